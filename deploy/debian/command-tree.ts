@@ -8,6 +8,8 @@ export interface NamedCommand {
 }
 
 export function flattenCommands(command: Command, words = command.name()): NamedCommand[] {
-  const subcommands = command.commands.flatMap((it) => flattenCommands(it, `${words} ${it.name()}`));
+  const subcommands = command.commands.flatMap((it) =>
+    flattenCommands(it, `${words} ${it.name()}`),
+  );
   return [{ words, command }, ...subcommands];
 }

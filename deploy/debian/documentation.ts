@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { createProgram } from '../../node/cli/command-line.ts';
 import { NODE_VERSION } from './architectures.ts';
 import { generateBashCompletion } from './bash-completion.ts';
-import { readCheckoutFile, checkoutPath } from './checkout.ts';
+import { checkoutPath, readCheckoutFile } from './checkout.ts';
 import { generateManPage } from './man-page.ts';
 import { MAINTAINER, type PackageTarget } from './package-target.ts';
 import type { Staging } from './staging.ts';

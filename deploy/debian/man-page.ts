@@ -17,7 +17,9 @@ const FILES = {
 };
 
 export function generateManPage(picket: Command, { version, date }: PackageTarget): string {
-  const leafCommands = flattenCommands(picket).filter(({ command }) => command.commands.length === 0);
+  const leafCommands = flattenCommands(picket).filter(
+    ({ command }) => command.commands.length === 0,
+  );
   return [
     `.TH PICKET 1 ${date.toISOString().slice(0, 10)} "Picket ${version}" "User Commands"`,
     // Disable hyphenation and justification: both garble paths and options.
@@ -44,7 +46,9 @@ function formatCommandSection({ words, command }: NamedCommand): string[] {
   return [
     `.SS ${escapeRoff(`${words} ${command.usage()}`)}`,
     escapeRoff(command.description()),
-    ...help.visibleArguments(command).map((it) => formatItem(it.name(), help.argumentDescription(it))),
+    ...help
+      .visibleArguments(command)
+      .map((it) => formatItem(it.name(), help.argumentDescription(it))),
     ...command.options.map((it) => formatItem(it.flags, help.optionDescription(it))),
   ];
 }

@@ -27,7 +27,11 @@ export async function fetchNodeRuntime(architecture: Architecture): Promise<Node
 }
 
 /** Creates `folder` atomically. */
-async function downloadRuntime(folder: string, spec: string, architecture: Architecture): Promise<void> {
+async function downloadRuntime(
+  folder: string,
+  spec: string,
+  architecture: Architecture,
+): Promise<void> {
   fs.mkdirSync(path.dirname(folder), { recursive: true });
   const scratch = fs.mkdtempSync(`${folder}.`);
   try {

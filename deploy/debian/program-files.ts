@@ -1,7 +1,7 @@
 /** The package's runtime files: program, Node.js, configuration and systemd units. */
 import fs from 'node:fs';
 import { ARCHITECTURES } from './architectures.ts';
-import { readCheckoutFile, checkoutPath } from './checkout.ts';
+import { checkoutPath, readCheckoutFile } from './checkout.ts';
 import type { PackageTarget } from './package-target.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
 import { strip } from './tools.ts';
@@ -28,7 +28,8 @@ export async function addProgram(
   staging: Staging,
   { version, arch, node }: PackageTarget,
 ): Promise<void> {
-  for (const [name, from, mode] of COPIED_FILES) staging.copy(name, checkoutPath(`deploy/${from}`), mode);
+  for (const [name, from, mode] of COPIED_FILES)
+    staging.copy(name, checkoutPath(`deploy/${from}`), mode);
   staging.link('usr/bin/picket', `${INSTALL_DIR}/bin/picket`);
   if (node !== null) staging.copy(`${INSTALL_DIR}/bin/node`, node.binary, EXECUTABLE);
   // The program reads its version from this file, and Node.js reads the module format.

@@ -17,7 +17,9 @@ export function runTool(
     execFile(program, args, { env: { ...process.env, ...env } }, (error, stdout) => {
       if (error === null) return resolve(stdout);
       const notInstalledMessage = `${program} is missing: sudo apt-get install ${debianPackage}`;
-      reject(new PackagingError(error.code === 'ENOENT' ? notInstalledMessage : error.message.trim()));
+      reject(
+        new PackagingError(error.code === 'ENOENT' ? notInstalledMessage : error.message.trim()),
+      );
     });
   });
 }

@@ -4,8 +4,8 @@ import type { Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import type {
   FactsMessage,
-  ServerStateMessage,
   ReadingsMessage,
+  ServerStateMessage,
 } from '../../node/net/local/host-messages.ts';
 
 /** The local server, however it was started. */

@@ -19,7 +19,7 @@ import { Announcer } from './announcer.ts';
 import type { HostComponent, HostContext } from './component.ts';
 import { acquireHostLock } from './host-lock.ts';
 import { ManagedServer } from './local-server.ts';
-import { ServerLauncher } from './peer-starter.ts';
+import { ServerLauncher } from './server-launcher.ts';
 import { WatchedProcess } from './watched-process.ts';
 
 export interface HostAgentOptions {
@@ -67,7 +67,14 @@ export class HostAgent {
     this.starter =
       command === null
         ? null
-        : new ServerLauncher({ directory, command, noRestartExitCodes, timers: clock, log, onServerProcess });
+        : new ServerLauncher({
+            directory,
+            command,
+            noRestartExitCodes,
+            timers: clock,
+            log,
+            onServerProcess,
+          });
     const context: HostContext = { config, clock, log, clusterKey, server: this.server };
     this.components = options.components?.(context, this.announcer) ?? [];
   }
@@ -79,7 +86,8 @@ export class HostAgent {
     await this.runStep('send dying gasps', () => this.announcer.start());
     this.server.start();
     this.starter?.start();
-    for (const component of this.components) await this.runStep('start a component', () => component.start());
+    for (const component of this.components)
+      await this.runStep('start a component', () => component.start());
     log.info('the host agent is up', { sid: config.sid, dataDir: config.dataDir });
   }
 

@@ -40,7 +40,8 @@ export class IncarnationTracker {
   /** Records a report from the local server. `process` uniquely identifies its process. */
   record(nowMs: number, process: string, { sid, runs }: IncarnationReport): void {
     for (const [serverId, boot] of runs) {
-      if (this.known.get(serverId)?.boot !== boot) this.known.set(serverId, { boot, sinceMs: nowMs });
+      if (this.known.get(serverId)?.boot !== boot)
+        this.known.set(serverId, { boot, sinceMs: nowMs });
     }
     const boot = runs.get(sid);
     if (boot !== undefined) this.local = { process, run: { sid, boot } };

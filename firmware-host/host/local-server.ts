@@ -7,14 +7,14 @@ import type { Cancel, Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import type {
   FactsMessage,
+  ReadingsMessage,
   ServerMessage,
   ServerStateMessage,
-  ReadingsMessage,
 } from '../../node/net/local/host-messages.ts';
 import type { Announcer } from './announcer.ts';
 import type { LocalServer } from './component.ts';
 import { HANG_POLL_MS, HangDetector } from './hang-detector.ts';
-import { ServerLink } from './peer-link.ts';
+import { ServerLink } from './server-link.ts';
 import type { WatchedProcess } from './watched-process.ts';
 
 export interface ManagedServerOptions {
@@ -125,7 +125,8 @@ export class ManagedServer implements LocalServer {
     this.isProcessConnected ??= this.identifyProcess();
     if (message.type === 'peer') this.message = message;
     if (!this.isProcessConnected || this.process === null || this.message === null) return;
-    if (message.type === 'peer') this.options.announcer.recordIncarnations(this.process.name, message);
+    if (message.type === 'peer')
+      this.options.announcer.recordIncarnations(this.process.name, message);
     if (!this.isStopping) this.hangDetector.recordMessage(this.message.leaderSid !== null);
   }
 

@@ -68,11 +68,16 @@ async function sendWithAuth(
   const { username = 'admin', password, digest } = device;
   if (password === undefined) return await send(device, request, undefined);
   const method = request.body === undefined ? 'GET' : 'POST';
-  const header = (): string | undefined => digest.buildHeader(method, request.path, username, password);
+  const header = (): string | undefined =>
+    digest.buildHeader(method, request.path, username, password);
   const response = await send(device, request, header());
   if (response.status !== 401) return response;
   const basic = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
-  const retryResponse = await send(device, request, digest.accept(response.challenge) ? header() : basic);
+  const retryResponse = await send(
+    device,
+    request,
+    digest.accept(response.challenge) ? header() : basic,
+  );
   // Devices lock out clients after repeated failed logins, so do not resend this one unasked.
   if (retryResponse.status === 401) digest.accept(undefined);
   return retryResponse;

@@ -3,7 +3,7 @@ import type { NetworkAccess } from '../../node/config/keys/power-line.ts';
 import { readSecret } from '../../node/config/secret-file.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import { describeError } from './device-response.ts';
-import { DigestAuth } from './digest-login.ts';
+import { DigestAuth } from './digest-auth.ts';
 import { RelayError } from './relay.ts';
 
 export interface NetworkDevice {

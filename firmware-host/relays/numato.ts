@@ -17,11 +17,13 @@ export function createNumatoOutput(port: string, relay: string, timers: Timers):
   return {
     name,
     hasTimer: false,
-    read: () => withSerialDevice(device, async (exchange) => await read(await resetPrompt(exchange))),
+    read: () =>
+      withSerialDevice(device, async (exchange) => await read(await resetPrompt(exchange))),
     set: (isOn) =>
       withSerialDevice(device, async (exchange) => {
         await sendCommand(await resetPrompt(exchange), `relay ${isOn ? 'on' : 'off'} ${relay}`);
-        if ((await read(exchange)) !== isOn) throw new RelayError(`${name} did not switch; try again`);
+        if ((await read(exchange)) !== isOn)
+          throw new RelayError(`${name} did not switch; try again`);
       }),
   };
 }

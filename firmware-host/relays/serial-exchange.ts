@@ -20,7 +20,10 @@ export interface SerialExchange {
   /** Resolves when the bytes have been transmitted. */
   send(bytes: Uint8Array): Promise<void>;
   /** Sends a request. `read` parses the bytes so far, and returns undefined if it needs more. */
-  request<Answer>(bytes: Uint8Array, read: (response: Buffer) => Answer | undefined): Promise<Answer>;
+  request<Answer>(
+    bytes: Uint8Array,
+    read: (response: Buffer) => Answer | undefined,
+  ): Promise<Answer>;
 }
 
 /** Rejects with a RelayError. */
@@ -49,7 +52,10 @@ export function withSerialDevice<Result>(
   });
 }
 
-async function openDevice({ port, baudRate }: SerialDevice, reader: ResponseReader): Promise<OpenPort> {
+async function openDevice(
+  { port, baudRate }: SerialDevice,
+  reader: ResponseReader,
+): Promise<OpenPort> {
   try {
     return await openPort(port, baudRate, reader);
   } catch (error) {

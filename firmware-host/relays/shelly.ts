@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { withDeviceLock } from '../serial/device-queue.ts';
-import { fieldOf, tryParseJson, sanitize } from './device-response.ts';
+import { fieldOf, sanitize, tryParseJson } from './device-response.ts';
 import { requestOverHttp } from './http-request.ts';
 import { requestOverMqtt } from './mqtt-request.ts';
 import { deviceAddress, type NetworkDevice } from './network-device.ts';
@@ -59,7 +59,8 @@ async function callRpc(device: NetworkDevice, method: string, params: object): P
         });
   const result = fieldOf(response, 'result');
   if (result !== undefined) return result;
-  const reason = fieldOf(fieldOf(response, 'error') ?? response, 'message') ?? 'unrecognized response';
+  const reason =
+    fieldOf(fieldOf(response, 'error') ?? response, 'message') ?? 'unrecognized response';
   throw new RelayError(
     `${deviceAddress(device)} responded: ${sanitize(String(reason))}; check the relay number`,
   );

@@ -3,7 +3,7 @@
  * switches immediately and reverts on a timer in the device.
  */
 import { withDeviceLock } from '../serial/device-queue.ts';
-import { fieldOf, tryParseJson, sanitize } from './device-response.ts';
+import { fieldOf, sanitize, tryParseJson } from './device-response.ts';
 import { requestOverHttp } from './http-request.ts';
 import { requestOverMqtt } from './mqtt-request.ts';
 import { deviceAddress, type NetworkDevice } from './network-device.ts';
@@ -35,7 +35,9 @@ export function createTasmotaOutput(device: NetworkDevice, relay: number): Relay
   };
   const checkOff = async (): Promise<void> => {
     // Without an index and an argument, TimedPower only lists the running timers.
-    const timers = await sendRequest(device, 'TimedPower', '', (json) => fieldOf(json, 'TimedPower'));
+    const timers = await sendRequest(device, 'TimedPower', '', (json) =>
+      fieldOf(json, 'TimedPower'),
+    );
     if (timers === null) throw unsupportedError('TimedPower');
     const status = await sendRequest(device, 'Status', '', (json) => fieldOf(json, 'Status'));
     if (fieldOf(status, 'PowerOnState') === ALWAYS_ON) {

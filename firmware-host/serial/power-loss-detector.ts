@@ -5,7 +5,7 @@
  * decides.
  */
 import type { PowerLossMessage, SupervisorStatus } from './messages.ts';
-import { SupervisorClock, diffMs } from './supervisor-clock.ts';
+import { diffMs, SupervisorClock } from './supervisor-clock.ts';
 
 /** A board that lost power cannot restart its server within this time. */
 const DELAY_MS_MAX = 1000;
@@ -32,7 +32,8 @@ export class PowerLossDetector {
 
   /** Returns whether this message is the first proof that its board lost power. */
   handlePowerLoss({ boot, board, now }: PowerLossMessage, atMs: number): boolean {
-    const isTimely = this.supervisorClock?.boot === boot && this.supervisorClock.delayOf(now, atMs) < DELAY_MS_MAX;
+    const isTimely =
+      this.supervisorClock?.boot === boot && this.supervisorClock.delayOf(now, atMs) < DELAY_MS_MAX;
     if (!isTimely) {
       this.unconfirmed.add(board);
       return false;

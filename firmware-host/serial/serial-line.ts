@@ -96,7 +96,9 @@ export class SerialLine {
       log.warn('serial port closed; retrying until it opens', { path, reason });
     }
     // Jitter keeps two programs that compete for the port from colliding on every attempt.
-    this.cancelRetry = timers.after(this.backoffMs * (0.5 + this.ports.random() / 2), () => this.start());
+    this.cancelRetry = timers.after(this.backoffMs * (0.5 + this.ports.random() / 2), () =>
+      this.start(),
+    );
     this.backoffMs = Math.min(this.backoffMs * 2, BACKOFF_MS_MAX);
   }
 }

@@ -177,11 +177,15 @@ export class SupervisorLink {
       }),
     );
     for (let attempt = 0; attempt <= RETRIES_MAX && !this.isStopped; attempt++) {
-      if (attempt > 0) await this.sleep(BACKOFF_RANGE_MS[0] + this.random() * (BACKOFF_RANGE_MS[1] - BACKOFF_RANGE_MS[0]));
+      if (attempt > 0)
+        await this.sleep(
+          BACKOFF_RANGE_MS[0] + this.random() * (BACKOFF_RANGE_MS[1] - BACKOFF_RANGE_MS[0]),
+        );
       const response = this.line.send(frame) ? await this.awaitResponse(seq) : null;
       if (response?.kind === 'status') return;
       if (response !== null) {
-        const reason = REFUSAL_REASONS.get(response.reason) ?? `reason ${response.reason}; update Picket`;
+        const reason =
+          REFUSAL_REASONS.get(response.reason) ?? `reason ${response.reason}; update Picket`;
         throw new RelayError(`the supervisor at ${path} did not switch board ${board}: ${reason}`);
       }
     }
@@ -238,7 +242,8 @@ export class SupervisorLink {
 
   private handlePowerLoss(message: PowerLossMessage): void {
     const wasUnconfirmed = this.detector.needsConfirmation;
-    if (this.detector.handlePowerLoss(message, this.receivedAtMs)) this.options.onPowerLoss(message.board);
+    if (this.detector.handlePowerLoss(message, this.receivedAtMs))
+      this.options.onPowerLoss(message.board);
     else if (this.detector.needsConfirmation && !wasUnconfirmed) this.sendHello();
   }
 

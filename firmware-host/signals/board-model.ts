@@ -67,6 +67,14 @@ export async function readBoardModel(root: string): Promise<BoardModel> {
   return parseBoardModel(null);
 }
 
-function model(name: string, ...unsupportedSignals: ReadonlyArray<readonly [SignalName, string]>): BoardModel {
-  return { name, isKnown: true, hotCelsius: HOT_CELSIUS, unsupportedSignals: new Map(unsupportedSignals) };
+function model(
+  name: string,
+  ...unsupportedSignals: ReadonlyArray<readonly [SignalName, string]>
+): BoardModel {
+  return {
+    name,
+    isKnown: true,
+    hotCelsius: HOT_CELSIUS,
+    unsupportedSignals: new Map(unsupportedSignals),
+  };
 }

@@ -4,7 +4,7 @@
  * caller supplies the timestamps, so servers, the host agent and simulations can all use it.
  */
 import { ACTIONS, mayHalt } from './fault-rules.ts';
-import { type FaultRow, buildFaultTable, LIMITS, type PolicyOptions } from './fault-table.ts';
+import { buildFaultTable, type FaultRow, LIMITS, type PolicyOptions } from './fault-table.ts';
 import {
   ALARM_CONFIRM_COUNT,
   type Finding,
@@ -39,10 +39,14 @@ export class FaultPolicy {
       if (reading.state === 'known') this.lastKnown.set(signal, { reading, atMs: nowMs });
     }
     const current = this.current(nowMs);
-    for (const state of this.states) state.applyReading(nowMs, readings.get(state.row.signal), current);
+    for (const state of this.states)
+      state.applyReading(nowMs, readings.get(state.row.signal), current);
     this.alarm = alarm && this.honorsAlarms ? createAlarmFinding(alarm, nowMs) : undefined;
     const confirmed = this.alarm && (alarm?.count ?? 0) >= ALARM_CONFIRM_COUNT ? [this.alarm] : [];
-    return mergeFindings([...confirmed, ...this.states.flatMap((state) => state.currentFinding(current) ?? [])]);
+    return mergeFindings([
+      ...confirmed,
+      ...this.states.flatMap((state) => state.currentFinding(current) ?? []),
+    ]);
   }
 
   /** Returns any single current reading that, if it persisted, would halt without permission. */
@@ -51,7 +55,9 @@ export class FaultPolicy {
     const row = this.rows.find(
       (it) => it.action === 'halt' && !it.asksFirst && classify(it, current) === 'bad',
     );
-    return row === undefined ? this.alarm : createFinding(row, nowMs, textOf(current.get(row.signal)));
+    return row === undefined
+      ? this.alarm
+      : createFinding(row, nowMs, textOf(current.get(row.signal)));
   }
 
   /**

@@ -229,7 +229,8 @@ export function buildFaultTable({ model, rules, criticalCelsius }: PolicyOptions
     )
       continue;
     const { bad, hysteresis, unit, range, limit: defaultLimit } = LIMITS[signal];
-    const baseLimit = rules.limits.get(signal) ?? (signal === 'heat' ? model.hotCelsius : defaultLimit);
+    const baseLimit =
+      rules.limits.get(signal) ?? (signal === 'heat' ? model.hotCelsius : defaultLimit);
     const limit = (usesCriticalTrip ? (criticalCelsius ?? 0) : baseLimit) + offset;
     const limitText = range === null ? unit : `${limit} ${unit}`;
     rows.push({
@@ -257,10 +258,20 @@ export function maxActionOf(signal: SignalName): FaultAction {
   return ACTIONS.findLast((action) => actions.includes(action)) ?? 'observe';
 }
 
-function above(limit: number, hysteresis: number, unit: string, range: Limit['range'] = null): Limit {
+function above(
+  limit: number,
+  hysteresis: number,
+  unit: string,
+  range: Limit['range'] = null,
+): Limit {
   return { bad: 'above', limit, hysteresis, unit, range };
 }
 
-function below(limit: number, hysteresis: number, unit: string, range: Limit['range'] = null): Limit {
+function below(
+  limit: number,
+  hysteresis: number,
+  unit: string,
+  range: Limit['range'] = null,
+): Limit {
   return { bad: 'below', limit, hysteresis, unit, range };
 }

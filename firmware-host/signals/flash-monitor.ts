@@ -11,10 +11,10 @@ import type { Log } from '../../node/core/log-sink.ts';
 import { type FlashDevice, readFlashDevice } from './flash-device.ts';
 import {
   ASSUMED_REWRITES,
-  formatBytes,
-  formatDays,
   estimateWear,
   type FlashConfig,
+  formatBytes,
+  formatDays,
   type WearEstimate,
 } from './flash-wear.ts';
 

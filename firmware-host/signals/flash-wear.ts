@@ -58,7 +58,10 @@ export function estimateWear(
   };
 }
 
-function computeDailyBudget({ dailyBudgetMb }: FlashConfig, ratedBytes: number | null): number | null {
+function computeDailyBudget(
+  { dailyBudgetMb }: FlashConfig,
+  ratedBytes: number | null,
+): number | null {
   if (dailyBudgetMb === 0) return null;
   if (dailyBudgetMb !== undefined) return dailyBudgetMb * MEGABYTE;
   return ratedBytes === null ? null : ratedBytes / (BUDGET_YEARS * DAYS_PER_YEAR);

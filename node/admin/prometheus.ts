@@ -96,7 +96,10 @@ export class PrometheusPort {
 
   /** Async, so that an error while reading the view also becomes a rejection. */
   private async collect(): Promise<string> {
-    return await Registry.merge([buildRegistry(this.options.view()), this.processRegistry]).metrics();
+    return await Registry.merge([
+      buildRegistry(this.options.view()),
+      this.processRegistry,
+    ]).metrics();
   }
 }
 

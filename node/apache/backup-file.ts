@@ -26,7 +26,8 @@ export function isBackupFile(file: string): boolean {
   } finally {
     fs.closeSync(fd);
   }
-  if (fs.statSync(file).size === 0) throw new NotApacheDataError(`${file} is empty`, REFETCH_REMEDY);
+  if (fs.statSync(file).size === 0)
+    throw new NotApacheDataError(`${file} is empty`, REFETCH_REMEDY);
   if (head.readUInt16BE() === GZIP_MAGIC) {
     throw new NotApacheDataError(
       `${file} is compressed with gzip`,
@@ -67,7 +68,8 @@ export async function restoreBackup(
   const tree = image.finish(writtenUntil);
   const { high, low } = tree.digest;
   const hasDifference = digest !== null && (digest.high !== high || digest.low !== low);
-  const mismatchMessage = `the tree in ${file} differs from its digest: it changed during the backup`;
+  const mismatchMessage =
+    `the tree in ${file} differs from its digest: it changed during ` + 'the backup';
   if (hasDifference && mustMatchDigests) {
     const remedy =
       'Take a backup while no client is writing, or accept this one with --ignore-digests';

@@ -33,8 +33,7 @@ export interface ApacheFiles {
   readonly sid: number | null;
 }
 
-const SOURCE_REMEDY =
-  "Specify the server's zoo.cfg or dataDir, and check that its disk is mounted";
+const SOURCE_REMEDY = "Specify the server's zoo.cfg or dataDir, and check that its disk is mounted";
 
 const SNAPSHOT = /^snapshot\.([0-9a-f]{1,16})(?:\.gz|\.snappy)?$/;
 const LOG = /^log\.([0-9a-f]{1,16})$/;
@@ -73,14 +72,19 @@ export function isApacheLog(name: string): boolean {
 
 export function stripVersionDirectory(directory: string): string {
   const absolutePath = path.resolve(directory);
-  return path.basename(absolutePath) === VERSION_DIRECTORY ? path.dirname(absolutePath) : absolutePath;
+  return path.basename(absolutePath) === VERSION_DIRECTORY
+    ? path.dirname(absolutePath)
+    : absolutePath;
 }
 
 function findVersionDirectory(baseDirectory: string): string {
   const directory = path.join(baseDirectory, VERSION_DIRECTORY);
   if (exists(directory)) return directory;
   // A backup may contain the files without the `version-2` directory.
-  if (exists(baseDirectory) && listFiles(baseDirectory).some((it) => isApacheSnapshot(it) || isApacheLog(it))) {
+  if (
+    exists(baseDirectory) &&
+    listFiles(baseDirectory).some((it) => isApacheSnapshot(it) || isApacheLog(it))
+  ) {
     return baseDirectory;
   }
   const problem = exists(baseDirectory)

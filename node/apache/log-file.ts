@@ -136,10 +136,15 @@ function isRecord(bytes: Buffer, start: number, end: number): boolean {
 
 /** The offset of a valid record after the first record in `tail`, or null. */
 function findRecord(tail: Buffer): number | null {
-  for (let position = 1; position + RECORD_HEAD_BYTES + TXN_HEADER_BYTES < tail.length; position += 1) {
+  for (
+    let position = 1;
+    position + RECORD_HEAD_BYTES + TXN_HEADER_BYTES < tail.length;
+    position += 1
+  ) {
     const length = tail.readInt32BE(position + 8);
     const end = position + RECORD_HEAD_BYTES + length + 1;
-    if (length >= TXN_HEADER_BYTES && end <= tail.length && isRecord(tail, position, end)) return position;
+    if (length >= TXN_HEADER_BYTES && end <= tail.length && isRecord(tail, position, end))
+      return position;
   }
   return null;
 }

@@ -43,8 +43,8 @@ export function expectCompleteLog(files: ApacheFiles, progress: ReplayProgress):
   }
   if (newestSnapshot !== undefined && snapshotZxid > lastZxid) {
     throw missingLogError(
-      `the log ends at ${formatZxid(lastLoggedZxid)}, but the damaged snapshot ${newestSnapshot.path} ` +
-        `reached ${formatZxid(snapshotZxid)}`,
+      `the log ends at ${formatZxid(lastLoggedZxid)}, but the damaged snapshot ` +
+        `${newestSnapshot.path} reached ${formatZxid(snapshotZxid)}`,
     );
   }
   const hasLaterEpoch = epoch > epochOf(Math.max(snapshotZxid, lastLoggedZxid));
@@ -54,9 +54,9 @@ export function expectCompleteLog(files: ApacheFiles, progress: ReplayProgress):
     ? [path.join(files.snapshotDirectory, 'currentEpoch'), `epoch ${epoch}`]
     : [newestSnapshot?.path, formatZxid(snapshotZxid)];
   throw missingLogError(
-    `the log ends at ${formatZxid(lastLoggedZxid)}, but ${file} shows that the server reached ` +
-      `${position}: a log is missing, unless no client has written since. Picket can check this if ` +
-      'you preserve the file timestamps when copying (cp -a, scp -rp)',
+    `the log ends at ${formatZxid(lastLoggedZxid)}, but ${file} shows that the server ` +
+      `reached ${position}: a log is missing, unless no client has written since. Picket can ` +
+      'check this if you preserve the file timestamps when copying (cp -a, scp -rp)',
   );
 }
 
@@ -77,7 +77,9 @@ function timestampsShowNoGap(files: ApacheFiles, { lastLoggedMs }: ReplayProgres
   const [log, snapshot] = [logs.at(-1), snapshots[0]];
   if (log === undefined) return false;
   if (Math.abs(readMtimeMs(log.path) - lastLoggedMs) > TOLERANCE_MS) return false;
-  const referenceFiles = ['currentEpoch', 'acceptedEpoch'].map((it) => path.join(snapshotDirectory, it));
+  const referenceFiles = ['currentEpoch', 'acceptedEpoch'].map((it) =>
+    path.join(snapshotDirectory, it),
+  );
   if (snapshot !== undefined) referenceFiles.push(snapshot.path);
   return readMtimeMs(logDirectory) <= Math.max(...referenceFiles.map(readMtimeMs)) + TOLERANCE_MS;
 }

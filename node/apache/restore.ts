@@ -16,11 +16,11 @@ import { TreeImage } from '../core/tree/tree-image.ts';
 import { isNext } from '../core/zab/history.ts';
 import { epochOf, formatZxid, type Zxid } from '../core/zxid.ts';
 import {
-  OTHER_SERVER_REMEDY,
   ApacheDataDamagedError,
+  ApacheDataInUseError,
   ApacheDataMissingError,
   ApacheSnapshotDamagedError,
-  ApacheDataInUseError,
+  OTHER_SERVER_REMEDY,
 } from './errors.ts';
 import { type ApacheFile, type ApacheFiles, findApacheFiles } from './files.ts';
 import { findWriterPid } from './live-server.ts';
@@ -58,7 +58,10 @@ export interface RestoredTree {
   readonly warnings: readonly string[];
 }
 
-/** Throws ApacheDataInUseError, NotApacheDataError, ApacheDataMissingError or ApacheDataDamagedError. */
+/**
+ * Throws ApacheDataInUseError, NotApacheDataError, ApacheDataMissingError or
+ * ApacheDataDamagedError.
+ */
 export async function restoreApacheTree(options: RestoreOptions): Promise<RestoredTree> {
   const files = findApacheFiles(options.dataDir, options.dataLogDir);
   const writerPid = findWriterPid(files);
@@ -163,7 +166,8 @@ function expectCompleteData(
   const first = files.logs[0]?.zxid ?? 0;
   // Epochs can pass without a write, so the first log may start in epoch 2 or later. Matching
   // digests prove that it is the first.
-  if (snapshotInfo === null && epochOf(first) > 1 && digestsMatched === 0) throw missingSnapshotError(first);
+  if (snapshotInfo === null && epochOf(first) > 1 && digestsMatched === 0)
+    throw missingSnapshotError(first);
   // The snapshot comes from `picket export` and ZooKeeper has not started an epoch since, so there
   // is no log yet.
   if (snapshotInfo?.exportEpoch != null && snapshotInfo.exportEpoch === files.currentEpoch) return;

@@ -147,11 +147,15 @@ class SnapshotFileReader {
       this.expectSeal();
     }
     if (input.length === LAST_ZXID_BYTES) {
-      const last = readZxid(this.readChecksummed(input.take(LAST_ZXID_BYTES - SEAL_BYTES)), 'last zxid');
+      const last = readZxid(
+        this.readChecksummed(input.take(LAST_ZXID_BYTES - SEAL_BYTES)),
+        'last zxid',
+      );
       writtenUntil = Math.max(writtenUntil, last);
       this.expectSeal();
     }
-    if (input.length > 0) throw new JuteError(`${remainingBytes} unexpected bytes follow its checksum`);
+    if (input.length > 0)
+      throw new JuteError(`${remainingBytes} unexpected bytes follow its checksum`);
     return { digest, writtenUntil, exportEpoch: this.exportEpoch };
   }
 

@@ -21,7 +21,13 @@ import type { SpareOptions } from './spare/spare-command.ts';
 import type { StatusOptions } from './status/status-command.ts';
 import type { MembersOptions } from './storage/members-command.ts';
 import { addStorageCommands } from './storage/storage-options.ts';
-import { BASE_PORT_DEFAULT, DIR_DEFAULT, SERVERS_DEFAULT, SERVERS_MAX, PORT_MAX } from './up/plan.ts';
+import {
+  BASE_PORT_DEFAULT,
+  DIR_DEFAULT,
+  PORT_MAX,
+  SERVERS_DEFAULT,
+  SERVERS_MAX,
+} from './up/plan.ts';
 import type { UpArguments } from './up/up-command.ts';
 import { wholeNumber } from './whole-number.ts';
 
@@ -245,14 +251,18 @@ function exitOnClosedOutput(): void {
   }
 }
 
-const SUGGESTION_PATTERN = /(unknown (?:option|command) '(.*)')\n\(Did you mean (?:one of )?(.*)\?\)/;
+const SUGGESTION_PATTERN =
+  /(unknown (?:option|command) '(.*)')\n\(Did you mean (?:one of )?(.*)\?\)/;
 
 /** Drops misleading suggestions: by edit distance, Commander offers `--forget` for `--force`. */
 function filterSuggestions(text: string): string {
-  const filtered = text.replace(SUGGESTION_PATTERN, (_all, error: string, input: string, suggestions: string) => {
-    const bestMatch = suggestSpelling(input.split('=')[0] ?? '', suggestions.split(', '));
-    return `${error}\n(${bestMatch === undefined ? 'See --help.' : `Did you mean ${bestMatch}?`})`;
-  });
+  const filtered = text.replace(
+    SUGGESTION_PATTERN,
+    (_all, error: string, input: string, suggestions: string) => {
+      const bestMatch = suggestSpelling(input.split('=')[0] ?? '', suggestions.split(', '));
+      return `${error}\n(${bestMatch === undefined ? 'See --help.' : 'Did you mean ' + `${bestMatch}?`})`;
+    },
+  );
   return printableLines(filtered);
 }
 

@@ -27,7 +27,9 @@ export function ownCommand(context: InvocationContext = currentContext()): strin
   const folders = context.searchPath.split(path.delimiter).filter((it) => path.isAbsolute(it));
   // npm prepends these folders to the PATH only while it runs a script.
   const userFolders = folders.filter((it) => !it.endsWith(path.join('node_modules', '.bin')));
-  const firstMatch = userFolders.map((it) => path.join(it, 'picket')).find((it) => fs.existsSync(it));
+  const firstMatch = userFolders
+    .map((it) => path.join(it, 'picket'))
+    .find((it) => fs.existsSync(it));
   if (firstMatch !== undefined && realPath(firstMatch) === program) return 'picket';
   const localBin = path.join(findNpmFolder(context.directory), 'node_modules/.bin/picket');
   if (realPath(localBin) === program) return 'npx picket';

@@ -37,7 +37,10 @@ export function normalizeValue(word: string): string {
   return normalizePunctuation(word).replace(/^(["'])(.*)\1$/, '$2');
 }
 
-function findOption(command: Command, rawName: string): { flag: string; option: Option } | undefined {
+function findOption(
+  command: Command,
+  rawName: string,
+): { flag: string; option: Option } | undefined {
   const normalized = normalizePunctuation(rawName);
   // A long dash may replace one or two plain dashes, and zkCli users write `-server`.
   const flags = [normalized, normalized.replace(normalized === rawName ? /^-(?!-)/ : /^-+/, '--')];

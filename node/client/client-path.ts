@@ -16,7 +16,9 @@ export function pathProblem(path: string, isSequential = false): string | undefi
   for (let index = 1; index <= fullPath.length; index += 1) {
     const unit = index < fullPath.length ? fullPath.charCodeAt(index) : SLASH;
     const isEnd = unit === SLASH;
-    const cause = isEnd ? segmentProblem(fullPath.slice(start, index), index) : characterProblem(unit, index);
+    const cause = isEnd
+      ? segmentProblem(fullPath.slice(start, index), index)
+      : characterProblem(unit, index);
     if (cause !== undefined) return `Invalid path string "${fullPath}" caused by ${cause}`;
     if (isEnd) start = index + 1;
   }

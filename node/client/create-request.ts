@@ -6,8 +6,8 @@ import type { Data } from '../core/tree/txn.ts';
 import type { CreateOptions } from './client-options.ts';
 
 /**
- * `defaultOpCode` is the op code for the ordinary modes: create returns a path, create2 a path and a Stat.
- * Containers and TTL znodes have separate op codes, which reply like create2.
+ * `defaultOpCode` is the op code for the ordinary modes: create returns a path, create2 a path and
+ * a Stat. Containers and TTL znodes have separate op codes, which reply like create2.
  */
 export function createRequest(
   defaultOpCode: typeof OpCode.create | typeof OpCode.create2,

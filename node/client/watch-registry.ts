@@ -102,7 +102,8 @@ export class WatchRegistry {
     collect(this.watchers.persistent, path, fired);
     // A recursive watch gets an event for each descendant, so NodeChildrenChanged is redundant.
     if (type !== 'NodeChildrenChanged' && this.watchers.recursive.size > 0) {
-      for (const current of pathAndAncestors(path)) collect(this.watchers.recursive, current, fired);
+      for (const current of pathAndAncestors(path))
+        collect(this.watchers.recursive, current, fired);
     }
     return [...fired];
   }
@@ -160,7 +161,8 @@ function collect(watchers: Watchers, path: string, target: Set<Watcher>): void {
 
 function pathAndAncestors(path: string): string[] {
   const paths: string[] = [];
-  for (let current = path; current !== ''; current = current.slice(0, current.lastIndexOf('/'))) paths.push(current);
+  for (let current = path; current !== ''; current = current.slice(0, current.lastIndexOf('/')))
+    paths.push(current);
   if (path !== '/') paths.push('/');
   return paths;
 }

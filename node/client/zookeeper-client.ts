@@ -38,7 +38,7 @@ import {
   type NodeAcl,
   type NodeChildren,
 } from '../jute/reply-decoder.ts';
-import { checkPath, ClientCalls, type Watch } from './client-calls.ts';
+import { ClientCalls, checkPath, type Watch } from './client-calls.ts';
 import { hasCode, MultiError, ZooKeeperError } from './client-error.ts';
 import {
   type CreateOptions,

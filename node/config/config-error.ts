@@ -42,6 +42,7 @@ export class ConfigError extends Error {
 export function formatProblem({ file, line, key, value, message }: ConfigProblem): string {
   const location = line === undefined ? file : `${file}:${line}`;
   const setting = value === undefined ? key : `${key}=${value}`;
-  const excerpt = setting.length > QUOTE_CHARS_MAX ? `${setting.slice(0, QUOTE_CHARS_MAX)}…` : setting;
+  const excerpt =
+    setting.length > QUOTE_CHARS_MAX ? `${setting.slice(0, QUOTE_CHARS_MAX)}…` : setting;
   return printable(`${location}: ${excerpt}: ${message}`);
 }

@@ -67,7 +67,9 @@ function readDirectory(settings: Settings, key: string, isTrial: boolean): strin
     settings.warn(key, `${value} is relative to the server's working directory; ${resolution}`);
   }
   if (isTrial) return absolute;
-  if (VOLATILE_DIRECTORIES.some((prefix) => absolute === prefix || absolute.startsWith(`${prefix}/`))) {
+  if (
+    VOLATILE_DIRECTORIES.some((prefix) => absolute === prefix || absolute.startsWith(`${prefix}/`))
+  ) {
     settings.warn(key, `${absolute} is lost on reboot; use a directory like /var/lib/picket`);
   }
   return absolute;

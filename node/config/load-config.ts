@@ -39,7 +39,12 @@ import {
   readReadOnlyMode,
   readTimeouts,
 } from './keys/zookeeper-keys.ts';
-import { checkHosts, isMembershipKey, type ParsedMembership, readMembership } from './membership.ts';
+import {
+  checkHosts,
+  isMembershipKey,
+  type ParsedMembership,
+  readMembership,
+} from './membership.ts';
 import { type Machine, type OwnSid, type ReadText, readOwnSid } from './my-id.ts';
 import type { PeerConfig, ServerSpec } from './peer-config.ts';
 import { checkSecrets } from './secret-checks.ts';
@@ -159,7 +164,9 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   const bindsToOwnHost = isReplicated && !config.quorumListenOnAllIps;
   checkHosts(membership, self?.sid, (it) => isRemoteCheck || (it === ownSid && bindsToOwnHost));
   checkSecrets(settings, config, isRemoteCheck, (file) => {
-    return readText === undefined ? readFileBytes(file) : Buffer.from(readRequiredText(file, readText));
+    return readText === undefined
+      ? readFileBytes(file)
+      : Buffer.from(readRequiredText(file, readText));
   });
   return { config, ownSid, findings, settings, note: reportUnusedKeys(settings) };
 }

@@ -197,9 +197,13 @@ function checkSize(
   if (participants <= 2) {
     const message =
       'the ensemble tolerates no server failure; fault tolerance needs at least 3 servers';
-    settings.warn(firstKey, `${participants} participant${participants === 1 ? '' : 's'}: ${message}`);
+    settings.warn(
+      firstKey,
+      `${participants} participant${participants === 1 ? '' : 's'}: ${message}`,
+    );
   } else if (participants % 2 === 0 && !isHierarchical) {
-    const advice = `no more failures are tolerated than with ${participants - 1}; use an odd number`;
+    const advice =
+      `no more failures are tolerated than with ${participants - 1}; use an ` + 'odd number';
     settings.warn(firstKey, `${participants} participants: ${advice}`);
   }
   return true;

@@ -84,7 +84,9 @@ function deriveSid(
   const local = new Set(hostNames.map((name) => name.toLowerCase()));
   const matches = servers.filter(({ host }) => local.has(host.toLowerCase()));
   const misnamedFile = findWithExtension(file);
-  const missing = `${file} is missing${misnamedFile === undefined ? '' : ` (rename ${misnamedFile} to myid)`}`;
+  const missing =
+    `${file} is ` +
+    `missing${misnamedFile === undefined ? '' : ` (rename ${misnamedFile} to myid)`}`;
   const [match] = matches;
   if (match !== undefined && matches.length === 1) {
     const remedy = `write ${match.sid} into it to pin this server's id`;

@@ -21,7 +21,12 @@ const HOST_KEY = /^server\.|(Address|Host)$/;
 const PATH_KEY = /(Dir|File)$|^picket\.supervisor\.port$/;
 
 /** Returns the cause and the remedy, or undefined if the line looks intentional. */
-export function detectNearMiss({ key, value, rawValue, continuations }: Property): string | undefined {
+export function detectNearMiss({
+  key,
+  value,
+  rawValue,
+  continuations,
+}: Property): string | undefined {
   if (PATH_KEY.test(key) && continuations.some((it) => /^\s*(#|[\w.]+\s*=)/.test(it))) {
     return 'the backslash at the end of this line joins the next line to the path; remove it';
   }

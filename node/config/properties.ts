@@ -47,7 +47,12 @@ export function parseProperties(text: string): ParsedProperties {
     const key = unescapeText(rawKey);
     const value = unescapeText(rawValue);
     if (key === undefined || value === undefined) {
-      problems.push({ line: position.line, key: key ?? rawKey, rawValue, message: MALFORMED_UNICODE });
+      problems.push({
+        line: position.line,
+        key: key ?? rawKey,
+        rawValue,
+        message: MALFORMED_UNICODE,
+      });
     } else {
       entries.push({
         key: key.trim(),

@@ -108,9 +108,11 @@ function secretWarning(line: string): string | undefined {
   const format = detectNonTextFormat(text);
   if (format !== undefined)
     return `is ${format}, whose header is not secret; save it as plain text`;
-  const consequence = 'which counts as part of the secret; rewrite the file unless that is intended';
+  const consequence =
+    'which counts as part of the secret; rewrite the file unless that is intended';
   if (/^(["']).*\1$/.test(text)) return `has a pair of quotes around its text, ${consequence}`;
-  if (normalizePunctuation(text) !== text) return `has a typographic dash, quote or space, ${consequence}`;
+  if (normalizePunctuation(text) !== text)
+    return `has a typographic dash, quote or space, ${consequence}`;
   if (/(^|\s)#\s/.test(text)) return `seems to have a comment in its first line, ${consequence}`;
   if (/^(\{\{.*\}\}|\$\{.*\})$/.test(text)) return 'contains an unexpanded template';
   return line === text ? undefined : 'has whitespace around the secret, which is ignored';

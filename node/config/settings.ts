@@ -5,7 +5,7 @@
 
 import { type ConfigProblem, type FindingCode, formatProblem } from './config-error.ts';
 import { canonicalKey, findKnownKey } from './keys/known-keys.ts';
-import { detectNearMiss, placeholderHint, detectWindowsPath } from './near-misses.ts';
+import { detectNearMiss, detectWindowsPath, placeholderHint } from './near-misses.ts';
 import { type Property, parseProperties } from './properties.ts';
 import { normalizePunctuation } from './text-file.ts';
 
@@ -92,7 +92,11 @@ export class Settings {
   }
 
   /** Decimal, or hexadecimal with 0x as Java's system properties allow. */
-  integer(key: string, { fallback, min, max }: IntegerRange, description = 'a whole number'): number {
+  integer(
+    key: string,
+    { fallback, min, max }: IntegerRange,
+    description = 'a whole number',
+  ): number {
     const text = this.text(key);
     if (text === undefined) return fallback;
     const value = parseInteger(text);
@@ -158,8 +162,8 @@ export class Settings {
 
   /**
    * For keys that ZooKeeper compares with a single word. Returns whether the value is exactly
-   * `word`. Any other value has no effect and, unless it is in `ignoredValues`, causes a warning that ends
-   * with `result`.
+   * `word`. Any other value has no effect and, unless it is in `ignoredValues`, causes a warning
+   * that ends with `result`.
    */
   isExactly(key: string, word: string, ignoredValues: readonly string[], result: string): boolean {
     const text = this.text(key);
@@ -224,7 +228,9 @@ export class Settings {
 }
 
 function rangeMessage(description: string, min: number, max: number): string {
-  return min < -max ? `must be ${description} up to ${max}` : `must be ${description} from ${min} to ${max}`;
+  return min < -max
+    ? `must be ${description} up to ${max}`
+    : `must be ${description} from ${min} to ${max}`;
 }
 
 function parseInteger(text: string): number {

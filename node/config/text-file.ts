@@ -69,12 +69,16 @@ function describeReadError(file: string, code: string): string {
   if (code === 'EACCES') return 'cannot be read (EACCES); give this user read permission';
   if (code !== 'ENOENT') return `cannot be read (${code})`;
   const misnamedFile = findWithExtension(file);
-  return misnamedFile === undefined ? 'does not exist' : `does not exist, but ${misnamedFile} does; rename it`;
+  return misnamedFile === undefined
+    ? 'does not exist'
+    : `does not exist, but ${misnamedFile} does; rename it`;
 }
 
 /** Finds the file under the extra extension that Notepad and TextEdit append and hide. */
 export function findWithExtension(file: string): string | undefined {
-  return ['.txt', '.TXT', '.rtf'].map((extension) => file + extension).find((it) => fs.existsSync(it));
+  return ['.txt', '.TXT', '.rtf']
+    .map((extension) => file + extension)
+    .find((it) => fs.existsSync(it));
 }
 
 /** Never fails: as in Java, bytes that are neither UTF-16 nor valid UTF-8 are read as Latin-1. */

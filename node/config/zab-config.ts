@@ -2,14 +2,18 @@
 import type { ZabConfig } from '../core/zab/context.ts';
 import { DEFAULT_WINDOW_LIMITS } from '../core/zab/history.ts';
 import { ENSEMBLE_ID_DIGITS } from '../core/zab/identity.ts';
-import { configText, buildQuorumVerifier } from './config-text.ts';
+import { buildQuorumVerifier, configText } from './config-text.ts';
 import type { PeerConfig } from './peer-config.ts';
 
 /** As in ZooKeeper, how long an election waits for a better vote after a quorum agrees. */
 const FINALIZE_WAIT_MS = 200;
 
 /** `boot` is the random hexadecimal id of this incarnation. */
-export function buildZabConfig(config: PeerConfig, boot: string, historyWindow = DEFAULT_WINDOW_LIMITS): ZabConfig {
+export function buildZabConfig(
+  config: PeerConfig,
+  boot: string,
+  historyWindow = DEFAULT_WINDOW_LIMITS,
+): ZabConfig {
   return {
     sid: config.sid,
     isObserver: config.isObserver,

@@ -122,7 +122,10 @@ export function limitsFor(
   const scalePart = (fullBytes: number): number => Math.min(fullBytes, scaleTotal(2 * fullBytes));
   const txnBytesMax = 2 * frameBytesMax;
   const packetBytesMax = packetBytesMaxOf({ ...LIMITS, txnBytesMax }, frameBytesMax);
-  const clientOutboundBytesMax = Math.max(scalePart(LIMITS.clientOutboundBytesMax), 2 * frameBytesMax);
+  const clientOutboundBytesMax = Math.max(
+    scalePart(LIMITS.clientOutboundBytesMax),
+    2 * frameBytesMax,
+  );
   const replyBytesMax = Math.max(scalePart(LIMITS.replyBytesMax), packetBytesMax);
   const proposalBytesMax = scalePart(LIMITS.proposalBytesMax);
   return {

@@ -6,7 +6,7 @@ import { HttpError } from './http-error.ts';
 import { jsonSyntaxError } from './json-syntax-error.ts';
 import type { HttpLimits } from './limits.ts';
 import type { Caller, Logins } from './logins.ts';
-import { type Source, identifySource } from './source.ts';
+import { identifySource, type Source } from './source.ts';
 
 /** Shared by the exchanges of one port. */
 export interface PortState {
@@ -61,7 +61,10 @@ export class Exchange {
 
   /** Authenticates the caller. Throws 401 for bad credentials, and 429 after too many failures. */
   caller(): Caller {
-    this.cachedCaller ??= this.port.logins.authenticate(this.source, this.request.headers.authorization);
+    this.cachedCaller ??= this.port.logins.authenticate(
+      this.source,
+      this.request.headers.authorization,
+    );
     return this.cachedCaller;
   }
 
@@ -90,7 +93,8 @@ export class Exchange {
         else if (this.reserve(chunk.length)) chunks.push(chunk);
         else abort(busyError());
       };
-      if (Number(request.headers['content-length']) > bytesMax) return abort(tooLargeError(bytesMax));
+      if (Number(request.headers['content-length']) > bytesMax)
+        return abort(tooLargeError(bytesMax));
       const unregister = this.onClose(() => abort(new HttpError(400, 'The body is incomplete.')));
       request.on('data', onData).on('end', () => {
         unregister();
@@ -178,7 +182,8 @@ export class Exchange {
 
   /** Reserves bytes against the port's limit until `release` or close. False if over the limit. */
   reserve(bytes: number): boolean {
-    if (this.isClosed || this.port.reservedBytes + bytes > this.port.limits.heldBytesMax) return false;
+    if (this.isClosed || this.port.reservedBytes + bytes > this.port.limits.heldBytesMax)
+      return false;
     this.port.reservedBytes += bytes;
     this.reservedBytes += bytes;
     return true;

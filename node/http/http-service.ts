@@ -120,7 +120,8 @@ export class HttpService {
     if (error instanceof ZooKeeperError) return toHttpError(error);
     const suppressed = this.bursts.open('failed');
     const stack = error instanceof Error ? error.stack : String(error);
-    if (suppressed !== null) this.options.log.error('HTTP request failed', { stack, hidden: suppressed });
+    if (suppressed !== null)
+      this.options.log.error('HTTP request failed', { stack, hidden: suppressed });
     return new HttpError(500, "The request failed; see this server's log.");
   }
 }

@@ -27,8 +27,12 @@ export function jsonSyntaxError(text: string): string | null {
     const previousChar = text.charAt(previous);
     let end = offset + 1;
     if (char === '' && closer === undefined && expected === 'separator') return null;
-    if (char === closer && previousChar === ',') return describeError(previous, 'remove the trailing comma');
-    if (char === closer && (expected === 'separator' || previousChar === '{' || previousChar === '[')) {
+    if (char === closer && previousChar === ',')
+      return describeError(previous, 'remove the trailing comma');
+    if (
+      char === closer &&
+      (expected === 'separator' || previousChar === '{' || previousChar === '[')
+    ) {
       closers.pop();
       expected = 'separator';
     } else if (expected === 'separator' && char === ',' && closer !== undefined) {
@@ -40,13 +44,17 @@ export function jsonSyntaxError(text: string): string | null {
       expected = char === '{' ? 'name' : 'value';
     } else if ((expected === 'name' || expected === 'value') && char === '"') {
       end = stringEnd(text, offset);
-      if (text[end] !== '"') return describeError(end === text.length ? offset : end, stringProblem(text[end]));
+      if (text[end] !== '"')
+        return describeError(end === text.length ? offset : end, stringProblem(text[end]));
       end += 1;
       expected = expected === 'name' ? 'colon' : 'separator';
     } else {
       const word = matchAt(WORD, text, offset);
       if (expected !== 'value' || !SCALAR.test(word)) {
-        return describeError(offset, tokenProblem(word || text.slice(offset, offset + 2), expected, closer));
+        return describeError(
+          offset,
+          tokenProblem(word || text.slice(offset, offset + 2), expected, closer),
+        );
       }
       end = offset + word.length;
       expected = 'separator';

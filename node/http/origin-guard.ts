@@ -11,11 +11,19 @@ export class OriginGuard {
   private readonly knownNames: ReadonlySet<string>;
   private readonly configuredNames: ReadonlySet<string>;
 
-  /** `serverHosts` holds the host names of all servers, and `configuredNames` holds picket.http.names. */
+  /**
+   * `serverHosts` holds the host names of all servers, and `configuredNames` holds
+   * picket.http.names.
+   */
   constructor(serverHosts: readonly string[], configuredNames: readonly string[]) {
     const names = serverHosts.filter((name) => isIP(name) === 0).map(normalizeHost);
     this.configuredNames = new Set(configuredNames.map(normalizeHost));
-    this.knownNames = new Set(['localhost', ...names, ...names.map(registryName), ...this.configuredNames]);
+    this.knownNames = new Set([
+      'localhost',
+      ...names,
+      ...names.map(registryName),
+      ...this.configuredNames,
+    ]);
   }
 
   /** Throws 421 or 403. If `isApiPath`, only browsers must use a known host name. */
@@ -23,7 +31,9 @@ export class OriginGuard {
     const hosts = parseHosts(headers);
     if (!isApiPath || isBrowser(headers)) {
       // DNS rebinding needs a host name, so any IP address is safe.
-      const name = hosts.map(normalizeHost).find((it) => !this.knownNames.has(it) && isIP(it) === 0);
+      const name = hosts
+        .map(normalizeHost)
+        .find((it) => !this.knownNames.has(it) && isIP(it) === 0);
       if (name !== undefined) {
         const remedy =
           "use the server's IP address, or add the name to picket.http.names in zoo.cfg";

@@ -39,7 +39,10 @@ export class LeaderContact {
     if (this.hasLostQuorum) return Promise.reject(noQuorumError());
     return new Promise((resolve, reject) => {
       const result = work();
-      const timer = setInterval(() => this.hasLostQuorum && reject(noQuorumError()), POLL_MS).unref();
+      const timer = setInterval(
+        () => this.hasLostQuorum && reject(noQuorumError()),
+        POLL_MS,
+      ).unref();
       result.finally(() => clearInterval(timer)).then(resolve, reject);
     });
   }

@@ -41,9 +41,11 @@ export class LiveChanges implements ChangeRecorder {
     const ancestors = this.ancestorsOf(path);
     for (const subscriber of this.subscribers) {
       const { root, changed } = subscriber;
-      if (changed === null || !isWithin(path, root) || !this.canList(subscriber, ancestors)) continue;
+      if (changed === null || !isWithin(path, root) || !this.canList(subscriber, ancestors))
+        continue;
       // A new ACL can hide or reveal the whole subtree.
-      if (kind === 'acl' || changed.size >= REGISTRY_LIMITS.liveChangesMax) subscriber.changed = null;
+      if (kind === 'acl' || changed.size >= REGISTRY_LIMITS.liveChangesMax)
+        subscriber.changed = null;
       else changed.add(path);
     }
   }

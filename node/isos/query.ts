@@ -18,7 +18,9 @@ export const DEPTH_MAX = Level.instance;
 export function allowOnly(query: URLSearchParams, allowed?: string): void {
   for (const name of query.keys()) {
     if (name === allowed) continue;
-    const hint = USAGE_HINTS.get(name) ?? `is unknown; valid options are ${[...USAGE_HINTS.keys()].join(', ')}`;
+    const hint =
+      USAGE_HINTS.get(name) ??
+      `is unknown; valid options are ${[...USAGE_HINTS.keys()].join(', ')}`;
     throw new HttpError(400, `The option ?${encodeURIComponent(name).slice(0, 40)} ${hint}.`);
   }
 }

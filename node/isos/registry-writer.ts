@@ -60,7 +60,8 @@ export class RegistryWriter {
     this.checkPermission(caller, node, Perms.write);
     if (data === undefined || isDeepStrictEqual(parseZnodeData(node.dataView), data))
       return 'unchanged';
-    const write = (): Promise<unknown> => this.inProcessClients.clientFor(caller).setData(path, text);
+    const write = (): Promise<unknown> =>
+      this.inProcessClients.clientFor(caller).setData(path, text);
     const isLarger = Buffer.byteLength(text) > (node.dataView?.length ?? 0);
     await (isLarger ? this.treeFullCache.grow(write) : write());
     return 'replaced';
@@ -84,7 +85,9 @@ export class RegistryWriter {
     return true;
   }
 
-  /** `isStillNeeded` is checked after queuing, because the caller may have moved to another server. */
+  /**
+   * `isStillNeeded` is checked after queuing, because the caller may have moved to another server.
+   */
   async register(caller: Caller, lease: Lease, isStillNeeded: () => boolean): Promise<Outcome> {
     if (this.renew(caller, lease)) return 'unchanged';
     return await this.openSemaphore.run(async () => {
@@ -166,7 +169,9 @@ export class RegistryWriter {
       if (node.isEphemeral) throw new ZooKeeperError(ErrorCode.noChildrenForEphemerals, path);
       this.checkQuota(path, text);
       const acl = this.tree.get(path)?.acl ?? node.acl;
-      const parents = missingParents.map((parent) => createRequest(OpCode.create, parent, '{}', { acl }));
+      const parents = missingParents.map((parent) =>
+        createRequest(OpCode.create, parent, '{}', { acl }),
+      );
       return [...parents, createRequest(OpCode.create, path, text, { acl, flags })];
     }
   }

@@ -14,12 +14,12 @@ import type { Caller } from '../http/logins.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { InProcessClients } from '../sessions/in-process-clients.ts';
 import { classOf } from './java-readers.ts';
-import { normalizeBody, type JsonObject } from './json.ts';
+import { type JsonObject, normalizeBody } from './json.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 import { LiveChanges, type LiveSubscriber } from './live-changes.ts';
 import { notFoundError, RegistryLookup } from './lookup.ts';
-import { INSTANCE_PATH_TEMPLATE, Level, levelOf, ROOT, parseRegistryPath } from './paths.ts';
+import { INSTANCE_PATH_TEMPLATE, Level, levelOf, parseRegistryPath, ROOT } from './paths.ts';
 import { allowOnly, DEPTH_MAX, parseDepth, parseTtlMs } from './query.ts';
 import { type Lease, type Outcome, RegistryWriter } from './registry-writer.ts';
 import { Semaphore } from './semaphore.ts';
@@ -69,10 +69,17 @@ export class Registry implements Site {
     const body = rawBody === undefined ? undefined : normalizeBody(rawBody);
     if (levelOf(path) < Level.instance) {
       allowOnly(query);
-      const result = await this.change(() => this.writer.declare(caller, path, body), isStillNeeded);
+      const result = await this.change(
+        () => this.writer.declare(caller, path, body),
+        isStillNeeded,
+      );
       return exchange.json(statusOf(result), { path, result, hint: missingIdHint(path, body) });
     }
-    const lease = { path, ttlMs: this.clampTtl(parseTtlMs(query)), ...parseRegistration(body ?? {}) };
+    const lease = {
+      path,
+      ttlMs: this.clampTtl(parseTtlMs(query)),
+      ...parseRegistration(body ?? {}),
+    };
     const result = await this.register(caller, lease, isStillNeeded);
     const hint = payloadHint(lease, this.writer.payloadClassFor(lease));
     exchange.json(statusOf(result), { path, result, ttl: lease.ttlMs / 1000, hint });
@@ -86,7 +93,10 @@ export class Registry implements Site {
 
   async register(caller: Caller, lease: Lease, isStillNeeded: () => boolean): Promise<Outcome> {
     if (this.leader.isRecent && this.writer.renew(caller, lease)) return 'unchanged';
-    return await this.write(() => this.writer.register(caller, lease, isStillNeeded), isStillNeeded);
+    return await this.write(
+      () => this.writer.register(caller, lease, isStillNeeded),
+      isStillNeeded,
+    );
   }
 
   /** Streams the subtree at `root`, then its changes, until disconnect or loss of quorum. */
@@ -99,7 +109,9 @@ export class Registry implements Site {
       return this.read(exchange, async (lookup) => {
         if (changed === null) return ['tree', await lookup.readElement(root, DEPTH_MAX)];
         // Sorting puts parents before their children.
-        return changed.size === 0 ? null : ['changes', await lookup.readStates([...changed].sort())];
+        return changed.size === 0
+          ? null
+          : ['changes', await lookup.readStates([...changed].sort())];
       });
     };
     let event = await nextEvent();

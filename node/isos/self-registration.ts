@@ -33,7 +33,10 @@ const POLL_MS = 100;
 /** Retry slowly: even a write that the leader rejects is journaled on every disk. */
 const REJECTED_BACKOFF_MS = 60_000;
 
-export async function keepSelfRegistered(registry: Registry, options: SelfRegistration): Promise<void> {
+export async function keepSelfRegistered(
+  registry: Registry,
+  options: SelfRegistration,
+): Promise<void> {
   const path = `${REGISTRY_SERVICE}/server${options.sid}`;
   const ttlMs = registry.clampTtl(TTL_MS_DEFAULT);
   let loggedReason = '';

@@ -130,7 +130,10 @@ export function decodeInstance(id: string, value: unknown): Instance {
   const { instance_status: status } = fieldsOf(metadata);
   const isUp = enabled !== false && /^(up)?$/i.test(toText(status));
   const builtEndpoint = buildEndpoint(fields);
-  const endpoint = typeof originalEndpoint === 'string' && toJavaUri(originalEndpoint) === builtEndpoint ? originalEndpoint : builtEndpoint;
+  const endpoint =
+    typeof originalEndpoint === 'string' && toJavaUri(originalEndpoint) === builtEndpoint
+      ? originalEndpoint
+      : builtEndpoint;
   return {
     id,
     endpoint: isEndpoint(endpoint) ? endpoint : null,

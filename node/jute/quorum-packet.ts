@@ -49,7 +49,9 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
     }
     case 'leaderInfo': {
       const trailer = encodeTrailer(message);
-      writeHeader(writer, PacketType.leaderInfo, makeZxid(message.epoch, 0)).int(4 + trailer.length);
+      writeHeader(writer, PacketType.leaderInfo, makeZxid(message.epoch, 0)).int(
+        4 + trailer.length,
+      );
       return writeNullIds(writer.int(message.protocolVersion).raw(trailer));
     }
     case 'ackEpoch':
@@ -94,7 +96,12 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
     case 'digest':
       return writePacket(writer, PacketType.digest, message.zxid, encodeDigestBody(message.digest));
     case 'diverged':
-      return writePacket(writer, PacketType.diverged, message.zxid, encodeDigestBody(message.digest));
+      return writePacket(
+        writer,
+        PacketType.diverged,
+        message.zxid,
+        encodeDigestBody(message.digest),
+      );
     case 'successor': {
       const zxid = makeZxid(message.epoch, 0);
       return writePacket(writer, PacketType.successor, zxid, encodeSuccessorBody(message.sid));
@@ -126,7 +133,12 @@ function encodePing(writer: JuteWriter, zxid: Zxid, sessions: readonly SessionTo
   return writeNullIds(writer);
 }
 
-function writePacket(writer: JuteWriter, type: number, zxid: Zxid, data: Uint8Array | null): JuteWriter {
+function writePacket(
+  writer: JuteWriter,
+  type: number,
+  zxid: Zxid,
+  data: Uint8Array | null,
+): JuteWriter {
   return writeNullIds(writeHeader(writer, type, zxid).buffer(data));
 }
 

@@ -7,7 +7,7 @@ import { OpCode } from '../core/request/op-code.ts';
 import type { AclList, Id } from '../core/tree/acl/acl.ts';
 import type { Stat } from '../core/tree/stat.ts';
 import type { Data } from '../core/tree/txn.ts';
-import { successResult, errorResult, type TxnResult } from '../core/tree/txn-result.ts';
+import { errorResult, successResult, type TxnResult } from '../core/tree/txn-result.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from './errors.ts';
 import type { JuteReader } from './reader.ts';

@@ -339,7 +339,8 @@ function readOps<T>(
     reader.int();
     if (isDone) return ops;
     const decode = decoders.get(type);
-    if (decode === undefined) throw new JuteError(`op code ${type} is not allowed in a ${requestName}`);
+    if (decode === undefined)
+      throw new JuteError(`op code ${type} is not allowed in a ${requestName}`);
     ops.push(decode(reader));
   }
 }

@@ -3,7 +3,7 @@
  * data, and both the terminal output and the HTML report are derived only from it. Times are
  * milliseconds since the start of the run. Boards are identified by server id.
  */
-import type { Figure } from './report/exhibit.ts';
+import type { Figure } from './report/figure.ts';
 
 export interface RunRecord extends RunHeading {
   readonly durationMs: number;

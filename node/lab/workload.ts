@@ -8,7 +8,7 @@ import type { HistoryEntry } from '../core/zab/history.ts';
 import type { Board, CapturedVote, ValueOrReason } from './boards/boards.ts';
 import type { Fault } from './boards/faults.ts';
 import type { Finding, RunEvent, TimedRequest } from './record.ts';
-import type { Figure } from './report/exhibit.ts';
+import type { Figure } from './report/figure.ts';
 import type { Znodes } from './run/lab-tree.ts';
 import type { Recorder } from './run/recorder.ts';
 import type { Maybe } from './run/run-clock.ts';

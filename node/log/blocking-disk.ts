@@ -82,8 +82,8 @@ class BlockingFile implements DiskFile {
 }
 
 /**
- * Passes system errors to `done`, with `fallback` as the value, and rethrows all others. `done` runs
- * outside the `try`, so that its exceptions are not mistaken for errors of `action`.
+ * Passes system errors to `done`, with `fallback` as the value, and rethrows all others. `done`
+ * runs outside the `try`, so that its exceptions are not mistaken for errors of `action`.
  */
 function complete<T>(action: () => T, fallback: T, done: (error: Error | null, value: T) => void) {
   let value = fallback;

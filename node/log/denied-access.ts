@@ -39,7 +39,10 @@ export function deniedFilesRemedy(directory: string): string {
   const quotedPath = shellQuote(path.resolve(directory));
   const isForeign = holdsForeignFiles(directory);
   const command = isForeign ? `sudo chown -R ${process.getuid?.()}` : 'chmod -R u+rwX';
-  return `Give ${describeUser()} full access to everything in it, for example: ${command} ${quotedPath}`;
+  return (
+    `Give ${describeUser()} full access to everything in it, for example: ${command} ` +
+    `${quotedPath}`
+  );
 }
 
 /**

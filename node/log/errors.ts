@@ -230,7 +230,10 @@ export function explainDiskError(error: unknown, file: string): Error {
     const errorPath = pathOf(error);
     if (errorPath === undefined) return new DirectoryNotWritableError(file, code, false);
     const isMkdir = syscall === 'mkdir';
-    return new DirectoryNotWritableError(isMkdir ? errorPath : deniedPath(errorPath, syscall), code);
+    return new DirectoryNotWritableError(
+      isMkdir ? errorPath : deniedPath(errorPath, syscall),
+      code,
+    );
   }
   if (UNSUPPORTED_CODES.has(code) && error instanceof Error && 'syscall' in error) {
     const remedy =

@@ -50,7 +50,11 @@ export class OsDisk implements Disk {
     if (firstCreated === undefined) return;
     // Flush the parent of every directory that was created.
     const top = path.dirname(firstCreated);
-    for (let current = path.dirname(absolutePath); current.length >= top.length; current = path.dirname(current)) {
+    for (
+      let current = path.dirname(absolutePath);
+      current.length >= top.length;
+      current = path.dirname(current)
+    ) {
       this.syncDirectorySync(current);
       if (current === path.dirname(current)) break;
     }

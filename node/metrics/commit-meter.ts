@@ -42,7 +42,8 @@ export class CommitMeter {
     if (isLocal) this.localCount += 1;
     this.unsampled += 1;
     this.remaining -= 1;
-    if (this.remaining > 0 && this.unsampled < COMMITS_PER_SAMPLE && this.total >= LARGE_BATCH) return;
+    if (this.remaining > 0 && this.unsampled < COMMITS_PER_SAMPLE && this.total >= LARGE_BATCH)
+      return;
     this.sample();
     if (this.remaining === 0) this.end();
   }

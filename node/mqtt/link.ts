@@ -159,7 +159,9 @@ export class MqttLink implements BrokerLink {
     const { client } = this;
     if (client === undefined) return;
     if (this.isConnected && finalMessage !== undefined) {
-      await this.withCloseTimeout((done) => this.publish(finalMessage.topic, finalMessage.payload, true, done));
+      await this.withCloseTimeout((done) =>
+        this.publish(finalMessage.topic, finalMessage.payload, true, done),
+      );
     }
     await this.close(client);
   }
@@ -215,7 +217,10 @@ export class MqttLink implements BrokerLink {
       if (isLoginRefused && verbatimPassword !== undefined) this.usesVerbatim = !this.usesVerbatim;
       const reason = errorMessage(error);
       if (isLoginRefused) {
-        this.onConnectionLost(client, `${reason}; check picket.mqtt.username and picket.mqtt.passwordFile`);
+        this.onConnectionLost(
+          client,
+          `${reason}; check picket.mqtt.username and picket.mqtt.passwordFile`,
+        );
       } else this.onConnectionLost(client, reason, /timeout|ETIMEDOUT/i.test(reason));
     });
     client.on('close', () => {
@@ -252,7 +257,8 @@ export class MqttLink implements BrokerLink {
     if (this.inFlightCount > 0) this.publishWaitTicks += 1;
     for (const request of this.requests) request.wait += 1;
     const [oldest] = this.requests;
-    if (this.publishWaitTicks >= WATCHDOG_TICKS) this.onConnectionLost(client, 'no PUBACK from the broker', true);
+    if (this.publishWaitTicks >= WATCHDOG_TICKS)
+      this.onConnectionLost(client, 'no PUBACK from the broker', true);
     else if (oldest !== undefined && oldest.wait >= WATCHDOG_TICKS) {
       this.onConnectionLost(client, 'no SUBACK from the broker', true);
     }

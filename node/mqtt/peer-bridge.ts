@@ -14,7 +14,7 @@ import type { Zxid } from '../core/zxid.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import type { ChangeKind } from '../replica/replica.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
-import { ENSEMBLE_ID_PATH, parseEnsembleId, newEnsembleIdData } from './ensemble-id.ts';
+import { ENSEMBLE_ID_PATH, newEnsembleIdData, parseEnsembleId } from './ensemble-id.ts';
 
 /** No identities, not even an address: the bridge cannot know who subscribes. */
 const ANYONE: Ids = [];

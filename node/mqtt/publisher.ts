@@ -323,7 +323,8 @@ export class Publisher {
       this.options.outbox.hasCapacity &&
       !sweep.isListing
     ) {
-      const isListingDue = sweep.hasPendingListing && this.sentSinceListing >= ITEMS_BETWEEN_LISTINGS;
+      const isListingDue =
+        sweep.hasPendingListing && this.sentSinceListing >= ITEMS_BETWEEN_LISTINGS;
       const item = isListingDue && !this.mustClaim ? undefined : this.nextItem();
       if (item !== undefined) this.send(item);
       else if (sweep.hasPendingListing && this.window.size === 0) {

@@ -72,7 +72,9 @@ export class RetainedListing {
     const remainingMs = Math.round(this.lastMessageAtMs + quietMs - timers.nowMs());
     if (remainingMs > 0) {
       // After a process pause, messages can sit unread in the socket.
-      this.cancel = timers.after(remainingMs, () => timers.afterIteration(() => this.endWhenIdle()));
+      this.cancel = timers.after(remainingMs, () =>
+        timers.afterIteration(() => this.endWhenIdle()),
+      );
       return;
     }
     this.end();

@@ -81,7 +81,8 @@ export class TopicOwner {
   }
 
   private read(cursor: Cursor | undefined): void {
-    const isSameEnsemble = cursor?.ensemble !== undefined && cursor.ensemble === this.cursor?.ensemble;
+    const isSameEnsemble =
+      cursor?.ensemble !== undefined && cursor.ensemble === this.cursor?.ensemble;
     this.isRead = true;
     this.cursor = cursor;
     if (isSameEnsemble) return;

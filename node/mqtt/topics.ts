@@ -6,7 +6,7 @@
  * path's UTF-8>`, and its payload still contains the path.
  */
 import { createHash } from 'node:crypto';
-import { BASE_RULE, isValidBaseTopic, INVALID_TOPIC_CHARS } from '../config/keys/mqtt-base.ts';
+import { BASE_RULE, INVALID_TOPIC_CHARS, isValidBaseTopic } from '../config/keys/mqtt-base.ts';
 
 /** MQTT 3.1.1, 1.5.3: a string is at most 65,535 bytes. */
 export const TOPIC_BYTES_MAX = 65_535;

@@ -14,9 +14,9 @@ export type ListenAddress =
   | { readonly isAvailable: false; readonly reason: string };
 
 /**
- * Finds the address to listen on, and never rejects. An empty `host` means all addresses. `peerHosts`
- * are the hosts of the servers that must reach the port. Among equally good addresses, `current` is
- * preferred.
+ * Finds the address to listen on, and never rejects. An empty `host` means all addresses.
+ * `peerHosts` are the hosts of the servers that must reach the port. Among equally good addresses,
+ * `current` is preferred.
  */
 export async function findListenAddress(
   host: string,
@@ -39,7 +39,9 @@ export async function findListenAddress(
     return { isAvailable: false, reason: `${label} is not an address of this machine` };
   }
   if (!isLoopback(preferred) || !isName(host) || LOCALHOST.test(host)) {
-    const kept = localAddresses.find((address) => address === current && net.isIP(address) === net.isIP(preferred));
+    const kept = localAddresses.find(
+      (address) => address === current && net.isIP(address) === net.isIP(preferred),
+    );
     return { isAvailable: true, address: kept ?? preferred };
   }
   // Debian's /etc/hosts maps the machine's own name to 127.0.1.1.

@@ -28,7 +28,11 @@ import { JuteReader } from '../jute/reader.ts';
 import { decodeRequest } from '../jute/requests.ts';
 import { SizeStats } from '../metrics/summary.ts';
 import type { Replica } from '../replica/replica.ts';
-import { type LocalSessions, type SessionSet, buildSessionSets } from '../sessions/local-sessions.ts';
+import {
+  buildSessionSets,
+  type LocalSessions,
+  type SessionSet,
+} from '../sessions/local-sessions.ts';
 import type { Downstream, Upstream } from '../sessions/upstream.ts';
 import { ExpiryPacer } from './expiry-pacer.ts';
 import { PrepMeter } from './prep-meter.ts';
@@ -36,7 +40,7 @@ import { ProposalWindow, type RequestOrigin, type WindowLimits } from './proposa
 import { createQuotaWarner } from './quota-warnings.ts';
 import { SessionGate, type SessionVerdict, UNCHECKED } from './session-gate.ts';
 import { type ContainerRules, TransientExpiry } from './transient-expiry.ts';
-import { TxnBuilder } from './txn-maker.ts';
+import { TxnBuilder } from './txn-builder.ts';
 
 /** The operations that the service needs from the Zab peer. */
 export interface Proposer {
@@ -362,7 +366,9 @@ export class LeaderService implements Upstream {
     const delayMs = Math.floor(tickTimeMs / 2);
     const scheduledAtMs = this.nowMs() + delayMs;
     // Read any pings that arrived during a process pause before expiring sessions.
-    this.cancelExpiry = clock.after(delayMs, () => clock.afterIteration(() => this.expire(scheduledAtMs)));
+    this.cancelExpiry = clock.after(delayMs, () =>
+      clock.afterIteration(() => this.expire(scheduledAtMs)),
+    );
   }
 
   private expire(scheduledAtMs: number): void {

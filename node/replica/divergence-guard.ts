@@ -96,7 +96,8 @@ export class DivergenceGuard {
     if (message.type !== 'diverged') return;
     const { zxid, digest } = message;
     const localDigest = this.options.replica.digests.at(zxid);
-    if (localDigest !== undefined && localDigest !== digest) return this.haltAsDiverged(zxid, localDigest, digest);
+    if (localDigest !== undefined && localDigest !== digest)
+      return this.haltAsDiverged(zxid, localDigest, digest);
     this.options.log.warn('the leader reports a divergence that this server cannot confirm', {
       zxid: formatZxid(zxid),
       own: localDigest ?? 'forgotten',
@@ -153,7 +154,8 @@ export class DivergenceGuard {
   private haltAsDiverged(zxid: Zxid, localDigest: string, quorumDigest: string): void {
     const zxidText = formatZxid(zxid);
     this.markAndHalt(
-      `the tree differs from that of a quorum at ${zxidText}: ${localDigest} here, ${quorumDigest} there`,
+      `the tree differs from that of a quorum at ${zxidText}: ${localDigest} here, ` +
+        `${quorumDigest} there`,
     );
   }
 

@@ -68,7 +68,10 @@ export function readEnsembleId(
   return { id, isSettled: state === 'settled', epoch: Number(epoch) };
 }
 
-export function formatEnsembleFile({ id, isSettled, epoch }: EnsembleId, journalId: string): string {
+export function formatEnsembleFile(
+  { id, isSettled, epoch }: EnsembleId,
+  journalId: string,
+): string {
   return [
     '# The ensemble to which this data belongs. To join another one: picket set-aside',
     `id=${id}`,

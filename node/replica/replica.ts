@@ -123,7 +123,8 @@ export class Replica implements TreeListener {
       [WatchEventType.dataChanged]: summaries.node_changed_watch_count,
       [WatchEventType.childrenChanged]: summaries.node_children_watch_count,
     };
-    const onFired = (type: WatchEventType, watchers: number) => summaryByType[type].record(watchers);
+    const onFired = (type: WatchEventType, watchers: number) =>
+      summaryByType[type].record(watchers);
     return new WatchTable(onFired, this.watchLimits);
   }
 }

@@ -36,7 +36,8 @@ export class StateFile {
     this.onFailed = onFailed;
     disk.makeDirectorySync(path.dirname(file));
     const temporaryFile = `${file}${TEMPORARY_SUFFIX}`;
-    if (disk.listSync(path.dirname(file)).includes(path.basename(temporaryFile))) disk.removeSync(temporaryFile);
+    if (disk.listSync(path.dirname(file)).includes(path.basename(temporaryFile)))
+      disk.removeSync(temporaryFile);
   }
 
   store(text: string, token: number): void {

@@ -5,7 +5,7 @@
  * list per line; lines that start with # are comments.
  */
 import path from 'node:path';
-import { type VoterList, parseVoterList } from '../core/zab/voter-list.ts';
+import { parseVoterList, type VoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';
 import { VotersFileError } from '../log/errors.ts';
 import { readStateLines } from './state-file.ts';

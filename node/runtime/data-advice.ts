@@ -8,7 +8,8 @@ import { shellQuote } from '../formats/shell-quote.ts';
 export function lostWritesAdvice(config: PeerConfig, afterZxid: string): string {
   const { dataDir, dataLogDir } = config;
   const logDir = dataLogDir === dataDir ? '' : ` --log-dir ${shellQuote(path.resolve(dataLogDir))}`;
-  const dumpCommand = `picket log dump ${shellQuote(path.resolve(dataDir))}${logDir} --after ${afterZxid}`;
+  const dumpCommand =
+    `picket log dump ${shellQuote(path.resolve(dataDir))}${logDir} --after ` + `${afterZxid}`;
   const rejoinAdvice = `To rejoin without them: ${formatSetAsideCommand(config)}`;
   return `Its data is unchanged. To list the lost writes: ${dumpCommand} . ${rejoinAdvice}`;
 }
@@ -25,7 +26,8 @@ export function foreignDataReason(
   const foreignSummary = `the data of ${formatServers(sids)} belongs to ${ids}`;
   // Without a majority on either side, suggesting a command could set the wrong data aside.
   const remedy = zab.isOutvoted
-    ? `to archive the data and rejoin empty, stop this server and run: ${formatSetAsideCommand(config)}`
+    ? 'to archive the data and rejoin empty, stop this server and run: ' +
+      `${formatSetAsideCommand(config)}`
     : 'start the other servers to see which data is misplaced, then run picket set-aside there';
   const ownEnsemble = `${zab.isOutvoted ? 'another ensemble,' : 'ensemble'} ${ensembleId?.id}`;
   return `this server's data belongs to ${ownEnsemble}, and ${foreignSummary}; ${remedy}`;

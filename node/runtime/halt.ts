@@ -16,10 +16,10 @@ import {
   JournalDamagedError,
   JournalMissingError,
   LockNotAFileError,
-  WritesDroppedError,
   OldJournalError,
   SnapshotDamagedError,
   VotersFileError,
+  WritesDroppedError,
 } from '../log/errors.ts';
 import { ExitCode } from './exit-codes.ts';
 

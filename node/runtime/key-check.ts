@@ -50,7 +50,8 @@ export class KeyCheck {
 
   /** Adds the key check fields to an outgoing message. */
   annotateOutgoing(link: number, message: ZabMessage): ZabMessage {
-    if (message.type === 'learnerInfo') return { ...message, keyProof: this.computeMac(message.boot) };
+    if (message.type === 'learnerInfo')
+      return { ...message, keyProof: this.computeMac(message.boot) };
     if (message.type !== 'leaderInfo' || this.links.get(link)?.differs !== true) return message;
     return { ...message, keyDiffers: true };
   }

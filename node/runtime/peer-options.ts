@@ -13,7 +13,7 @@ import type { ClientConnection } from '../net/client/client-connection.ts';
 import type { Network } from '../net/network.ts';
 import type { ChangeListener } from '../replica/replica.ts';
 import type { BoardSource } from './board/board-monitor.ts';
-import type { FaultStore } from './board/fault-memory.ts';
+import type { FaultStore } from './board/fault-store.ts';
 import type { RejoinTimeouts } from './board/rejoin-backoff.ts';
 import type { ExitCode } from './exit-codes.ts';
 

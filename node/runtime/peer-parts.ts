@@ -17,7 +17,7 @@ import { LeaderService, type Proposer } from '../proposals/leader-service.ts';
 import { TreeLimit } from '../proposals/tree-limit.ts';
 import { hasBootstrapMarker, withBootstrapVote } from '../replica/bootstrap-marker.ts';
 import { type DivergenceActions, DivergenceGuard } from '../replica/divergence-guard.ts';
-import { readJournalId, writeJournalId, readEnsembleId } from '../replica/ensemble-file.ts';
+import { readEnsembleId, readJournalId, writeJournalId } from '../replica/ensemble-file.ts';
 import { Quarantine } from '../replica/quarantine.ts';
 import type { Replica } from '../replica/replica.ts';
 import { type OpenedStore, Store } from '../replica/store.ts';
@@ -120,7 +120,8 @@ function loadRememberedVoters(disk: Disk, config: PeerConfig): readonly VoterLis
   const [server] = config.servers;
   const others = lists.find((list) => list !== String(server?.sid));
   if (config.mode === 'replicated' || server === undefined || others === undefined) return lists;
-  const history = `this server last ran in an ensemble with other servers (${formatVoters(others)})`;
+  const history =
+    'this server last ran in an ensemble with other servers ' + `(${formatVoters(others)})`;
   const forgetAdvice = 'if the other servers are permanently lost, run picket members --forget';
   const remedy = `update zoo.cfg if it is outdated; ${forgetAdvice}`;
   throw new HaltError(

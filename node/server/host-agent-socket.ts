@@ -13,10 +13,10 @@ import {
   decodeHostAgentMessage,
   encodeHostMessage,
   type FactsMessage,
-  type ServerMessage,
-  SERVER_SOCKET,
-  type ServerStateMessage,
   type ReadingsMessage,
+  SERVER_SOCKET,
+  type ServerMessage,
+  type ServerStateMessage,
 } from '../net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../net/local/local-link.ts';
 

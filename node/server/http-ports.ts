@@ -4,7 +4,7 @@
  */
 import { isIPv6 } from 'node:net';
 import os from 'node:os';
-import { ChangeLog } from '../admin/page/memory/change-log.ts';
+import { ChangeLog } from '../admin/web-ui/history/change-log.ts';
 import { type AdminConfig, isOnNetwork } from '../config/keys/http-keys.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { errorMessage } from '../core/system-error.ts';
@@ -141,7 +141,8 @@ function describeUrls(admin: AdminConfig, host: string, port: number, config: Pe
 /** The host that other machines should use: from the server line, or else a local address. */
 function advertisedHost({ servers, sid }: PeerConfig): string {
   const configuredHost = servers.find((server) => server.sid === sid)?.host;
-  if (configuredHost !== undefined && !isLocal(configuredHost) && configuredHost !== '0.0.0.0') return configuredHost;
+  if (configuredHost !== undefined && !isLocal(configuredHost) && configuredHost !== '0.0.0.0')
+    return configuredHost;
   const addresses = Object.values(os.networkInterfaces()).flat();
   return addresses.find((it) => it?.family === 'IPv4' && !it.internal)?.address ?? os.hostname();
 }

@@ -12,11 +12,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { BoardSensors } from '../../firmware-host/signals/board.ts';
 import { FlashMonitor } from '../../firmware-host/signals/flash-monitor.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
-import { EventLog } from '../admin/page/memory/event-log.ts';
 import type { PrometheusPort } from '../admin/prometheus.ts';
 import { PeerControl } from '../admin/view/peer-control.ts';
 import { createServerView } from '../admin/view/server-view.ts';
 import type { ServerView } from '../admin/view/view-types.ts';
+import { EventLog } from '../admin/web-ui/history/event-log.ts';
 import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../admin/words/four-letter.ts';
 import { FourLetterService } from '../admin/words/service.ts';
 import { readClusterKey } from '../config/cluster-key.ts';
@@ -35,19 +35,23 @@ import { assignEnsembleId, ChangeNumbering, treeSource } from '../mqtt/peer-brid
 import type { ServiceManager } from '../net/local/service-manager.ts';
 import { computeConnectionLimit, openFilesMax } from '../net/open-files.ts';
 import { systemClock } from '../net/system-clock.ts';
-import { type Fault, type FaultStore, RunDirectoryFaultStore } from '../runtime/board/fault-memory.ts';
+import {
+  type Fault,
+  type FaultStore,
+  RunDirectoryFaultStore,
+} from '../runtime/board/fault-store.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf, HaltError, startPort } from '../runtime/halt.ts';
 import { monitorPauses } from '../runtime/pause-monitor.ts';
 import { PeerRuntime } from '../runtime/peer-runtime.ts';
 import { HostAgentSocket } from './host-agent-socket.ts';
 import { filesForHttp, HttpPorts } from './http-ports.ts';
-import { formatServerStatus } from './peer-status.ts';
+import { formatServerStatus } from './server-status.ts';
 import {
   exitOnUncaughtError,
-  scheduleExit,
   reportFailedStart,
   Shutdown,
+  scheduleExit,
   shutDownOnSignal,
 } from './shutdown.ts';
 

@@ -234,7 +234,11 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     }
     this.admission.resume();
     if (clients.length === 0) return;
-    this.log.info('resumed serving clients', { clients: clients.length, pausedMs, resent: resentCount });
+    this.log.info('resumed serving clients', {
+      clients: clients.length,
+      pausedMs,
+      resent: resentCount,
+    });
   }
 
   private connectHeld(client: Client): void {

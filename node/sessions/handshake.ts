@@ -169,7 +169,8 @@ export class Handshake {
   private admit({ session }: Client, request: ConnectRequest): boolean {
     const { replica, throttle } = this.host;
     const { counters, summaries } = replica.metrics;
-    const newSessionKind = this.host.localSessionsFor(session.connection) === null ? 'global' : 'local';
+    const newSessionKind =
+      this.host.localSessionsFor(session.connection) === null ? 'global' : 'local';
     const kind = request.session.isNone ? newSessionKind : 'renew';
     if (!throttle.admit(kind, this.host.nowMs())) {
       this.closeThrottled(session.connection);

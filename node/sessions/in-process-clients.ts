@@ -103,7 +103,9 @@ export class InProcessClients {
       existing.client.detach();
     }
     const entry =
-      existing === undefined || isClosedOrFailed(existing.client) ? this.newEntry(normalized, auth) : existing;
+      existing === undefined || isClosedOrFailed(existing.client)
+        ? this.newEntry(normalized, auth)
+        : existing;
     entry.lastUsedAtMs = this.options.timers.nowMs();
     this.entries.set(key, entry);
     if (this.cancelSweep === null) this.scheduleSweep(IDLE_MS);

@@ -85,7 +85,10 @@ async function main({ port, path }: { port: number; path: string }): Promise<voi
     }),
   ];
   parentPort?.on('message', () => {
-    parentPort?.postMessage({ readMs: reader.take(), writeMs: writer.take() } satisfies MaxLatencies);
+    parentPort?.postMessage({
+      readMs: reader.take(),
+      writeMs: writer.take(),
+    } satisfies MaxLatencies);
   });
   parentPort?.postMessage('ready');
   await Promise.all([reader.run(), writer.run()]);

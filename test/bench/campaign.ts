@@ -7,13 +7,13 @@ import { errorMessage } from '../../node/core/system-error.ts';
 import { DataDisks, disksMissing } from './data-disks.ts';
 import { FIGURES, type FigureId } from './figures.ts';
 import { residentMb } from './process-usage.ts';
-import { BASELINE, type Results, describeMachine } from './results.ts';
+import { BASELINE, describeMachine, type Results } from './results.ts';
 import {
+  awaitServing,
   type LaunchOptions,
   type RunningServers,
   SERVERS,
   type ServerKind,
-  awaitServing,
 } from './server-kind.ts';
 import { withUnit } from './table.ts';
 import { type BenchContext, measureDevice, TESTS, warmUp } from './tests.ts';
@@ -65,7 +65,8 @@ export class Campaign {
   async run(): Promise<Results> {
     const { kinds, tests, rounds, log, onRound } = this.options;
     const disksSkipReason = tests.has(DEVICE) ? disksMissing() : undefined;
-    if (disksSkipReason !== undefined) this.recordProblem(`skipping the disk measurements: ${disksSkipReason}`);
+    if (disksSkipReason !== undefined)
+      this.recordProblem(`skipping the disk measurements: ${disksSkipReason}`);
     // The baseline runs first in round 1, because it sets the rate for the latency test.
     const order = [...kinds].sort(
       (a, b) => Number(b.name === BASELINE) - Number(a.name === BASELINE),

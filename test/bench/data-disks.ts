@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { errorMessage } from '../../node/core/system-error.ts';
-import { tryCommand, runCommand, removeDisks } from '../helpers/system/system-commands.ts';
+import { removeDisks, runCommand, tryCommand } from '../helpers/system/system-commands.ts';
 
 /** ZooKeeper preallocates 64 MiB for each log file. */
 const IMAGE_BYTES = 768 * 1024 * 1024;

@@ -9,12 +9,16 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { BenchTree } from '../../node/cli/bench/bench-tree.ts';
 import type { LoadResult } from '../../node/cli/bench/load-driver.ts';
-import { prepareWorkload, type Workload, type WorkloadSettings } from '../../node/cli/bench/workloads.ts';
+import {
+  prepareWorkload,
+  type Workload,
+  type WorkloadSettings,
+} from '../../node/cli/bench/workloads.ts';
 import { parseConnectString } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { type MemorySample, RISE_MAX, computeTrend } from './memory-trend.ts';
+import { computeTrend, type MemorySample, RISE_MAX } from './memory-trend.ts';
 import { longestPauseMs, PAUSES_DIR, recordPauses } from './pause-probe.ts';
 import { residentMb } from './process-usage.ts';
 import { useScratchDirectory } from './scratch.ts';
@@ -117,7 +121,9 @@ async function load(ensemble: PicketEnsemble, tree: BenchTree): Promise<LoadResu
 }
 
 /** A server's disk metrics since the last `srst`. */
-async function readDiskMetrics(clientPort: number): Promise<{ snapshots: number; flushMs: number }> {
+async function readDiskMetrics(
+  clientPort: number,
+): Promise<{ snapshots: number; flushMs: number }> {
   const report = parseMntr(await fourLetter(clientPort, 'mntr'));
   const value = (key: string): number => Number(report.get(`zk_${key}`));
   return { snapshots: value('cnt_snapshottime'), flushMs: value('max_fsynctime') };
@@ -134,7 +140,9 @@ function sample(pids: readonly number[], memory: readonly MemorySample[][]): voi
   for (const [index, mb] of residentMbs.entries()) memory[index]?.push({ atMs, mb });
   const progress = (memory[0]?.length ?? 0) / SAMPLES;
   if ((progress * PRINTED_SAMPLES) % 1 !== 0) return;
-  print(`${Math.round(100 * progress)} %: ${residentMbs.map((mb) => `${mb.toFixed(0)} MB`).join(', ')}`);
+  print(
+    `${Math.round(100 * progress)} %: ${residentMbs.map((mb) => `${mb.toFixed(0)} MB`).join(', ')}`,
+  );
 }
 
 async function measure(ensemble: PicketEnsemble, dir: string): Promise<Figures> {

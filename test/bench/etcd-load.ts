@@ -127,7 +127,8 @@ export class EtcdLoad implements LoadClient {
     if (type === FrameType.data || type === FrameType.headers) {
       const pendingCall = this.calls.get(stream);
       if (pendingCall === undefined) return;
-      if (type === FrameType.data && body.length >= MESSAGE_HEAD_BYTES) pendingCall.hasMessage = true;
+      if (type === FrameType.data && body.length >= MESSAGE_HEAD_BYTES)
+        pendingCall.hasMessage = true;
       if ((flags & Flag.endStream) !== 0) this.onEnd(stream, pendingCall);
     } else if (type === FrameType.settings && (flags & Flag.ack) === 0) {
       this.socket.write(SETTINGS_ACK);

@@ -6,7 +6,7 @@ import type { HostPort } from '../../node/client/connect-string.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { connectStringOf, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { until } from '../helpers/system/processes.ts';
-import { type Gap, computeGap } from './failover-gap.ts';
+import { computeGap, type Gap } from './failover-gap.ts';
 import { FailoverWriter } from './failover-writer.ts';
 
 /** The ways to make a leader fail. */

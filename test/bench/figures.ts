@@ -25,7 +25,10 @@ export const FIGURES = {
   memory: charted(lowerIsBetter('memory per server after load', 'MB')),
   'failover-kill': charted(lowerIsBetter('write outage when the leader is killed', 'ms')),
   'failover-stop': lowerIsBetter('write outage when the leader is stopped gracefully', 'ms'),
-  'device-bytes': lowerIsBetter('disk traffic per server for one 100-byte write, steady state', 'bytes'),
+  'device-bytes': lowerIsBetter(
+    'disk traffic per server for one 100-byte write, steady state',
+    'bytes',
+  ),
   'device-flushes': lowerIsBetter('disk flushes per server for one write', ''),
   'device-bytes-busy': lowerIsBetter('disk traffic per server and write, 64 × 16', 'bytes'),
 } as const satisfies Record<string, Figure>;

@@ -202,8 +202,13 @@ async function openClients(port: number, count: number): Promise<LightClient[]> 
   return clients;
 }
 
-async function runInBatches(count: number, size: number, action: () => Promise<void>): Promise<void> {
-  for (let offset = 0; offset < count; offset += size) await Promise.all(Array.from({ length: size }, action));
+async function runInBatches(
+  count: number,
+  size: number,
+  action: () => Promise<void>,
+): Promise<void> {
+  for (let offset = 0; offset < count; offset += size)
+    await Promise.all(Array.from({ length: size }, action));
 }
 
 /** Uses several requests, as a client library does after a reconnect. */

@@ -11,7 +11,7 @@ import { errorMessage } from '../../node/core/system-error.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Campaign, RATE_FIGURE, TEST_NAMES } from './campaign.ts';
 import { renderSvg } from './chart.ts';
-import { updatePage, PAGE } from './docs-page.ts';
+import { PAGE, updatePage } from './docs-page.ts';
 import { etcd } from './etcd-kind.ts';
 import { parseResults, type Results } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';

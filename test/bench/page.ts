@@ -22,7 +22,9 @@ interface BenchServer {
   readonly client: ZooKeeperClient;
 }
 
-const PARTS = new Map(Object.entries({ start: measureStartup, writers: measureWriters, million: measureLargeTree }));
+const PARTS = new Map(
+  Object.entries({ start: measureStartup, writers: measureWriters, million: measureLargeTree }),
+);
 const HELP = `usage: npm run suite -- bench-page [${[...PARTS.keys()].join('|')}...] [--rounds N]`;
 const DATA = bytes('a reading of some sensor '.repeat(4));
 
@@ -105,7 +107,12 @@ async function measureWriters({ pid, adminPort, client }: BenchServer): Promise<
   );
 }
 
-async function measureLargeTree({ pid, clientPort, adminPort, client }: BenchServer): Promise<void> {
+async function measureLargeTree({
+  pid,
+  clientPort,
+  adminPort,
+  client,
+}: BenchServer): Promise<void> {
   await client.multi([create('/big'), create('/bystander')]);
   for (let done = 0; done < 1_000_000; done += 2000) {
     await client.multi(
@@ -121,7 +128,8 @@ async function measureLargeTree({ pid, clientPort, adminPort, client }: BenchSer
   const operations = {
     idle: () => delay(1000, {}),
     'a page of a million children': () => webClient.get('children?path=/big&after=sensor-5'),
-    'a search through them, 100 bytes each': () => webClient.get('search?path=/&text=sensor-999999'),
+    'a search through them, 100 bytes each': () =>
+      webClient.get('search?path=/&text=sensor-999999'),
   };
   for (const [title, work] of Object.entries(operations)) {
     const [times, waits]: [number[], number[]] = [[], []];

@@ -32,7 +32,11 @@ const bystander = new ZooKeeperClient({ connectString: `127.0.0.1:${ensemble.cli
 function send(service: number, request: string): Promise<string> {
   return new Promise((resolve) => {
     const from = { localAddress: `127.0.1.${1 + (service % 250)}` };
-    const socket = net.connect({ host: '127.0.0.1', port: registryOf(1 + (service % 3)).port, ...from });
+    const socket = net.connect({
+      host: '127.0.0.1',
+      port: registryOf(1 + (service % 3)).port,
+      ...from,
+    });
     let status = 'none';
     socket.once('data', (chunk) => (status = chunk.toString('latin1', 9, 12))).resume();
     socket.on('error', () => undefined).on('close', () => resolve(status));

@@ -1,6 +1,13 @@
 /** Formats results as a text or Markdown table. */
 import { FIGURES, type FigureId } from './figures.ts';
-import { computeSpeedup, BASELINE, measuredFigures, PICKET_KIND, type Results, valueFor } from './results.ts';
+import {
+  BASELINE,
+  computeSpeedup,
+  measuredFigures,
+  PICKET_KIND,
+  type Results,
+  valueFor,
+} from './results.ts';
 
 export function formatText(results: Results): string {
   const rows = buildRows(results);
@@ -23,7 +30,9 @@ export function formatMarkdown(results: Results): string {
   const [heading = [], ...rows] = buildRows(results);
   const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
   const rule = heading.map((_, column) => (column === 0 ? '---' : '--:'));
-  return [line(heading), `|${rule.join('|')}|`, ...rows.map(line), '', formatSummary(results)].join('\n');
+  return [line(heading), `|${rule.join('|')}|`, ...rows.map(line), '', formatSummary(results)].join(
+    '\n',
+  );
 }
 
 /** Rounds to three significant digits, but never rounds the integer part. */
@@ -34,7 +43,9 @@ export function formatNumber(value: number): string {
 
 export function withUnit(value: number, figure: FigureId): string {
   const { unit } = FIGURES[figure];
-  return unit === '' || unit === '/s' ? `${formatNumber(value)}${unit}` : `${formatNumber(value)} ${unit}`;
+  return unit === '' || unit === '/s'
+    ? `${formatNumber(value)}${unit}`
+    : `${formatNumber(value)} ${unit}`;
 }
 
 export function formatSummary({ machine, rounds, seconds }: Results): string {

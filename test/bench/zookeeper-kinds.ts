@@ -27,7 +27,9 @@ export const picket: ServerKind = {
     // The web UI is enabled by default, and records every change.
     const configOf = () => ['admin.enableServer=true', 'admin.serverPort=0'];
     const ensembleOptions = { ...DEFAULTS, ...options, nodeFlags: [], configOf };
-    return toRunningServers(await PicketEnsemble.start(SERVERS, ensembleOptions), () => packageVersion());
+    return toRunningServers(await PicketEnsemble.start(SERVERS, ensembleOptions), () =>
+      packageVersion(),
+    );
   },
 };
 
@@ -44,7 +46,10 @@ export const zookeeper: ServerKind = {
 };
 
 /** `parseVersion` extracts the version from the string that `srvr` reports. */
-function toRunningServers(ensemble: Ensemble, parseVersion: (reported: string) => string): RunningServers {
+function toRunningServers(
+  ensemble: Ensemble,
+  parseVersion: (reported: string) => string,
+): RunningServers {
   const { connectString } = ensemble;
   const { hosts } = parseConnectString(connectString);
   return {

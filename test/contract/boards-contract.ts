@@ -6,11 +6,11 @@ import { it } from 'node:test';
 import { type Boards, BoardsError } from '../../node/lab/boards/boards.ts';
 import type { Fault } from '../../node/lab/boards/faults.ts';
 import {
-  boardOf,
-  withFault,
   awaitLeader,
+  boardOf,
   sendFourLetterWord,
   WAIT_MS,
+  withFault,
 } from '../helpers/lab/lab-boards.ts';
 import { RawSocket } from '../helpers/net/ports.ts';
 import { until } from '../helpers/system/processes.ts';

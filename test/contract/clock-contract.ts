@@ -29,7 +29,10 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
       });
       const scheduledMs = clock.nowMs();
       await until('the timer to fire', () => doneMs >= 0);
-      assert.ok(doneMs - scheduledMs >= delayMs - TOLERANCE_MS, `${doneMs - scheduledMs} of ${delayMs} ms`);
+      assert.ok(
+        doneMs - scheduledMs >= delayMs - TOLERANCE_MS,
+        `${doneMs - scheduledMs} of ${delayMs} ms`,
+      );
       times.push(clock.monotonicMs());
     }
     assert.ok(clock.nowMs() >= startMs + 26 - 4 * TOLERANCE_MS);

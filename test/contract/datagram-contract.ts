@@ -20,7 +20,11 @@ export function datagramContract(name: string, make: () => Promise<DatagramsUnde
       received.push({ text: Buffer.from(bytes).toString(), from });
     };
     const receiver = await subject.server.bindDatagrams(serverAddress, [clientAddress], onDatagram);
-    const sender = await subject.client.bindDatagrams(clientAddress, [serverAddress], () => undefined);
+    const sender = await subject.client.bindDatagrams(
+      clientAddress,
+      [serverAddress],
+      () => undefined,
+    );
     const texts = ['one', 'a longer one', ''];
     let serial = 0;
     const hasAll = (): boolean => texts.every((text) => received.some((one) => one.text === text));
@@ -44,7 +48,11 @@ export function datagramContract(name: string, make: () => Promise<DatagramsUnde
     const received: number[] = [];
     const onDatagram = (bytes: Uint8Array): void => void received.push(bytes[0] ?? -1);
     const receiver = await subject.server.bindDatagrams(serverAddress, [clientAddress], onDatagram);
-    const sender = await subject.client.bindDatagrams(clientAddress, [serverAddress], () => undefined);
+    const sender = await subject.client.bindDatagrams(
+      clientAddress,
+      [serverAddress],
+      () => undefined,
+    );
     await subject.until('a datagram', () => {
       sender.send(Uint8Array.of(7), serverAddress);
       return received.length > 0;
@@ -61,9 +69,17 @@ export function datagramContract(name: string, make: () => Promise<DatagramsUnde
     const first = await subject.server.bindDatagrams(serverAddress, [clientAddress], () => {
       received.first += 1;
     });
-    const secondBind = subject.server.bindDatagrams(serverAddress, [clientAddress], () => undefined);
+    const secondBind = subject.server.bindDatagrams(
+      serverAddress,
+      [clientAddress],
+      () => undefined,
+    );
     await assert.rejects(secondBind, (error) => errorCode(error) === 'EADDRINUSE');
-    const sender = await subject.client.bindDatagrams(clientAddress, [serverAddress], () => undefined);
+    const sender = await subject.client.bindDatagrams(
+      clientAddress,
+      [serverAddress],
+      () => undefined,
+    );
     first.close();
     // The port may close in a later event-loop iteration.
     await subject.settle();
@@ -85,7 +101,10 @@ export function datagramContract(name: string, make: () => Promise<DatagramsUnde
 }
 
 function addressesOf({ ports: [server, client], host, clientHost }: DatagramsUnderTest) {
-  return { serverAddress: { host, port: server }, clientAddress: { host: clientHost, port: client } };
+  return {
+    serverAddress: { host, port: server },
+    clientAddress: { host: clientHost, port: client },
+  };
 }
 
 function send(

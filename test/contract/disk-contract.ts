@@ -95,7 +95,10 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     const content = await harness.readDirect('a', 4096, 8192);
     assert.equal(text(content), 'b'.repeat(4096) + 'a'.repeat(4096));
     file.writeSync([Buffer.alloc(4096, 'c')], 8192);
-    assert.equal(text(harness.disk.readDirectSync(harness.path('a'), 8192, 8192)), 'c'.repeat(4096));
+    assert.equal(
+      text(harness.disk.readDirectSync(harness.path('a'), 8192, 8192)),
+      'c'.repeat(4096),
+    );
     await harness.done((done) => file.close(done));
     await assert.rejects(harness.open('b', 'durable'), hasErrorCode('ENOENT'));
     await assert.rejects(harness.readDirect('b', 0, 4096), hasErrorCode('ENOENT'));
@@ -134,10 +137,14 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     async (harness) => {
       harness.disk.makeDirectorySync(harness.path('folder'));
       harness.disk.makeDirectorySync(harness.path('folder'));
-      for (const name of ['b', 'a', 'c']) harness.disk.openSync(harness.path(name), 'create').closeSync();
+      for (const name of ['b', 'a', 'c'])
+        harness.disk.openSync(harness.path(name), 'create').closeSync();
       assert.deepEqual(harness.disk.listSync(harness.root), ['a', 'b', 'c']);
       assert.deepEqual(harness.disk.listSync(harness.path('missing')), []);
-      assert.throws(() => harness.disk.syncDirectorySync(harness.path('missing')), hasErrorCode('ENOENT'));
+      assert.throws(
+        () => harness.disk.syncDirectorySync(harness.path('missing')),
+        hasErrorCode('ENOENT'),
+      );
     },
   );
 

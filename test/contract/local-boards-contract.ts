@@ -8,13 +8,13 @@ import type { LocalBoards } from '../../node/lab/boards/local/local-boards.ts';
 import { openLocal } from '../../node/lab/boards/local/open-local.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import {
-  boardOf,
-  withFault,
   awaitLeader,
+  boardOf,
   otherSids,
   unwrap,
   WAIT_MS,
   withClient,
+  withFault,
 } from '../helpers/lab/lab-boards.ts';
 import { until } from '../helpers/system/processes.ts';
 import { boardsContract } from './boards-contract.ts';
@@ -48,17 +48,21 @@ function ensembleContract(kind: Kind): void {
     assert.ok(votes.some(({ notification }) => notification.leader === leader));
     assert.ok(votes.every(({ atMs }) => startMs < atMs && atMs < performance.now()));
     const [isolatedSid = 0, other = 0] = otherSids(leader);
-    await withFault(boards, { kind: 'oneWay', from: [leader, other], to: [isolatedSid] }, async () => {
-      const cutMs = performance.now();
-      const first = await until('a vote from the cut-off board', WAIT_MS, () => {
-        return votes.find(({ from, atMs }) => from === isolatedSid && atMs > cutMs);
-      });
-      await awaitLeader(boards, [leader, other]);
-      assert.deepEqual(
-        votes.filter(({ to, atMs }) => to === isolatedSid && atMs > first.atMs),
-        [],
-      );
-    });
+    await withFault(
+      boards,
+      { kind: 'oneWay', from: [leader, other], to: [isolatedSid] },
+      async () => {
+        const cutMs = performance.now();
+        const first = await until('a vote from the cut-off board', WAIT_MS, () => {
+          return votes.find(({ from, atMs }) => from === isolatedSid && atMs > cutMs);
+        });
+        await awaitLeader(boards, [leader, other]);
+        assert.deepEqual(
+          votes.filter(({ to, atMs }) => to === isolatedSid && atMs > first.atMs),
+          [],
+        );
+      },
+    );
   });
 
   boardsContract(() => boards);
@@ -109,7 +113,8 @@ function boardContract(kind: Kind): void {
 
   it('resumes a frozen server and restarts a killed one', async () => {
     const startIndex = events.length;
-    const newEvents = () => events.slice(startIndex).map((it) => (it.type === 'ended' ? it.how : it.type));
+    const newEvents = () =>
+      events.slice(startIndex).map((it) => (it.type === 'ended' ? it.how : it.type));
     await withFault(boards, { kind: 'hang', sids }, () => undefined);
     await create('/thawed');
     assert.deepEqual(newEvents(), []);

@@ -73,7 +73,10 @@ export function relayContract(name: string, make: () => Promise<RelayUnderTest>)
 
   check('reports an unreachable device, and does not resend the command', async (subject) => {
     await subject.disconnect();
-    await assert.rejects(subject.relay.off(60_000), { name: 'RelayError', message: /\S{8,}.*; \w+/ });
+    await assert.rejects(subject.relay.off(60_000), {
+      name: 'RelayError',
+      message: /\S{8,}.*; \w+/,
+    });
     await subject.reconnect();
     await subject.relay.on();
     await subject.relay.off(60_000);

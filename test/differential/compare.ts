@@ -115,7 +115,9 @@ export class Comparison {
   private async counts(at: number): Promise<Difference | null> {
     let last: Difference | null = null;
     const pollCounts = async (): Promise<boolean> => {
-      const [apache = [], picket = []] = (await this.pair.sendFourLetterWord('mntr')).map(parseCounts);
+      const [apache = [], picket = []] = (await this.pair.sendFourLetterWord('mntr')).map(
+        parseCounts,
+      );
       if (apache.every((line, i) => this.isEquivalent(line, picket[i] ?? ''))) return true;
       last = { at, what: 'counts', apache, picket };
       return false;

@@ -4,7 +4,7 @@
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { Field, Request } from './fields.ts';
-import { malformedRequest } from './odd-requests.ts';
+import { malformedRequest } from './malformed-requests.ts';
 import { mayClose, Op } from './operations.ts';
 import { requestCount, type Step } from './steps.ts';
 import * as words from './vocabulary.ts';

@@ -33,7 +33,8 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     name: 'recursive watches counted twice',
     reason: '3.8 also adds recursive watches from setWatches2 to the child watch table',
-    explains: (apache, picket) => parseLabeledNumber(WATCH_COUNT, picket) < parseLabeledNumber(WATCH_COUNT, apache),
+    explains: (apache, picket) =>
+      parseLabeledNumber(WATCH_COUNT, picket) < parseLabeledNumber(WATCH_COUNT, apache),
   },
   {
     name: "another session's watch",

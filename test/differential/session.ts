@@ -65,7 +65,8 @@ export class Session {
       difference = await this.compare(pick(steps, indexes));
     }
     if (difference === null) return null;
-    const smaller = kept === undefined ? await this.shrinkSteps(steps, indexes, difference) : indexes;
+    const smaller =
+      kept === undefined ? await this.shrinkSteps(steps, indexes, difference) : indexes;
     await this.stop();
     const confirmed = await this.compare(pick(steps, smaller));
     const isConfirmed = confirmed !== null;
@@ -101,7 +102,10 @@ export class Session {
   }
 
   /** A hang or crash counts as a difference; the next run gets a fresh pair. */
-  private async runComparison(comparison: Comparison, steps: readonly Step[]): Promise<Difference | null> {
+  private async runComparison(
+    comparison: Comparison,
+    steps: readonly Step[],
+  ): Promise<Difference | null> {
     try {
       return await comparison.run(steps);
     } catch (error) {

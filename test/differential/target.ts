@@ -6,7 +6,7 @@
 import { WireClient } from '../helpers/clients/wire-client.ts';
 import { until } from '../helpers/system/processes.ts';
 import { encodeConnect, encodeFrame, type Request } from './fields.ts';
-import { EVENT_XID, eventText, parseHeader, type IdNormalizer, replyText } from './normal-form.ts';
+import { EVENT_XID, eventText, type IdNormalizer, parseHeader, replyText } from './normal-form.ts';
 import { fixedXid, mayClose, Op } from './operations.ts';
 import type { Step } from './steps.ts';
 
@@ -182,7 +182,10 @@ export class Target implements IdNormalizer {
 
   private async requests(slot: Slot, requests: readonly Request[]): Promise<string[]> {
     const lines = await this.exchange(slot, requests);
-    if (lines.at(-1) !== CLOSED && requests.some((it) => closesConnection(it, lines.at(-1) ?? ''))) {
+    if (
+      lines.at(-1) !== CLOSED &&
+      requests.some((it) => closesConnection(it, lines.at(-1) ?? ''))
+    ) {
       lines.push((await isClosedSoon(slot.client)) ? CLOSED : 'still open');
     }
     if (lines.at(-1) === CLOSED) lines.push(...(await this.resume(slot)));
@@ -239,7 +242,10 @@ export class Target implements IdNormalizer {
   }
 
   /** Sends a connect request that must be rejected, on a separate connection. */
-  private async connectWithBadSession(slot: Slot, variant: 'password' | 'unknown' | 'ahead'): Promise<string> {
+  private async connectWithBadSession(
+    slot: Slot,
+    variant: 'password' | 'unknown' | 'ahead',
+  ): Promise<string> {
     const client = await WireClient.open(slot.port);
     const session = variant === 'unknown' ? '00000000deadbeef' : slot.sessionHex;
     const password = variant === 'ahead' ? slot.passwordHex : 'ab'.repeat(16);

@@ -133,7 +133,10 @@ export type WatchMode = 'standard' | 'persistent' | 'recursive';
 
 /** One mode per path: before 3.9, a session's last watch on a path replaces its others. */
 export function watchModeOf(znodePath: string): WatchMode {
-  return (['standard', 'standard', 'persistent', 'recursive'] as const)[hash(znodePath) % 4] ?? 'standard';
+  return (
+    (['standard', 'standard', 'persistent', 'recursive'] as const)[hash(znodePath) % 4] ??
+    'standard'
+  );
 }
 
 export function watchPath(prng: Prng, mode: WatchMode): string {

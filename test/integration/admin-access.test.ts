@@ -61,13 +61,21 @@ describe('the commands and the web UI', { skip }, () => {
   });
 
   it('a local proxy can reach the web UI but not the commands', async (t) => {
-    const { reach: probe, status } = await start(t, 'picket.page=write', `admin.serverAddress=${LOCAL}`);
+    const { reach: probe, status } = await start(
+      t,
+      'picket.page=write',
+      `admin.serverAddress=${LOCAL}`,
+    );
     const proxied = ['/commands/dump', '/'].map((path) => status(LOCAL, path, '-H', 'Via: 1.1 a'));
     assert.deepEqual([...proxied, ...probe(REMOTE)], [403, 200, CLOSED, CLOSED]);
   });
 
   it('the web UI and backups can be disabled', async (t) => {
-    const { reach: probe, status } = await start(t, 'picket.page=off', 'admin.snapshot.enabled=false');
+    const { reach: probe, status } = await start(
+      t,
+      'picket.page=off',
+      'admin.snapshot.enabled=false',
+    );
     assert.deepEqual(probe(LOCAL), [200, 404]);
     assert.equal(status(LOCAL, '/commands/snap', '-u', SUPER_LOGIN), 503);
   });

@@ -15,9 +15,9 @@ import {
   awaitAdminPort,
   type HttpCall,
   httpRequest,
-  withLogin,
   openRequest,
   SUPER_LOGIN,
+  withLogin,
 } from '../helpers/admin/admin-port.ts';
 import { LOAD, Writer } from '../helpers/clients/writer.ts';
 import { eventually } from '../helpers/net/ports.ts';
@@ -37,7 +37,8 @@ describe('a backup over HTTP', () => {
   let client: ZooKeeperClient;
   let port: number;
   const status = async (call: HttpCall) => (await httpRequest(port, SNAPSHOT, call)).status;
-  const createLarge = () => Promise.all(LARGE.map((it) => client.create(it, Buffer.alloc(1e6, it))));
+  const createLarge = () =>
+    Promise.all(LARGE.map((it) => client.create(it, Buffer.alloc(1e6, it))));
   const deleteLarge = () => Promise.all(LARGE.map((it) => client.delete(it)));
   /** Retries, because the server may not have noticed yet that the previous backup ended. */
   const startBackup = (): Promise<IncomingMessage> =>
@@ -92,7 +93,10 @@ describe('a backup over HTTP', () => {
     const nestedFile = path.join(home.dir, 'version-2/snapshot.1');
     fs.mkdirSync(path.dirname(nestedFile));
     fs.writeFileSync(nestedFile, backup);
-    await assert.rejects(restoreBackup(nestedFile, restoreOptions), /lacks the transactions in the log/);
+    await assert.rejects(
+      restoreBackup(nestedFile, restoreOptions),
+      /lacks the transactions in the log/,
+    );
   });
 
   it("is imported into an ensemble's zoo.cfg only with a sid", async () => {
@@ -142,7 +146,10 @@ describe('a backup over HTTP', () => {
       const adminPort = await awaitAdminPort(restored, sid);
       const { digests } = JSON.parse((await httpRequest(adminPort, '/commands/hash')).text);
       assert.equal(digests.at(-1).digest, Number(`0x${digest}`));
-      assert.equal((await httpRequest(adminPort, SNAPSHOT, { ...SUPER, method: 'HEAD' })).status, 200);
+      assert.equal(
+        (await httpRequest(adminPort, SNAPSHOT, { ...SUPER, method: 'HEAD' })).status,
+        200,
+      );
       assert.match((await httpRequest(adminPort, SNAPSHOT, SUPER)).text, /rateLimiterIntervalInMS/);
     }
     const reader = new ZooKeeperClient({ connectString: restored.connectString });

@@ -73,7 +73,10 @@ describe('four-letter words on three servers', () => {
       assert.match(text, new RegExp(`^${sessionHex(client)}:\n\t/app/own$`, 'm'));
       assert.match(text, new RegExp(`^${sessionHex(other)}:\n\t/lib/own$`, 'm'));
     }
-    const connection = new RegExp(`^\tip: /127\\.0\\.0\\.1:\\d+ sessionId: ${sessionHex(client)}$`, 'm');
+    const connection = new RegExp(
+      `^\tip: /127\\.0\\.0\\.1:\\d+ sessionId: ${sessionHex(client)}$`,
+      'm',
+    );
     assert.match(followerDump, connection);
     assert.doesNotMatch(leaderDump, connection);
   });
@@ -97,7 +100,8 @@ describe('four-letter words on three servers', () => {
 
   it('count proposals, commits and elections', async () => {
     const [leaderMetrics, followerMetrics] = [await mntr(leader), await mntr(follower)];
-    const metric = (metrics: Map<string, string>, name: string) => Number(metrics.get(`zk_${name}`));
+    const metric = (metrics: Map<string, string>, name: string) =>
+      Number(metrics.get(`zk_${name}`));
     const txns = metric(leaderMetrics, 'proposal_count');
     // The clients created two sessions and four znodes.
     assert.ok(txns >= 6);
@@ -110,7 +114,10 @@ describe('four-letter words on three servers', () => {
     assert.ok(metric(leaderMetrics, 'diff_count') + metric(leaderMetrics, 'snap_count') >= 2);
     assert.ok(metric(leaderMetrics, 'cnt_leader_unavailable_time') >= 1);
     assert.ok(metric(followerMetrics, 'cnt_follower_sync_time') >= 1);
-    assert.equal(metric(followerMetrics, 'cnt_election_time'), metric(followerMetrics, 'looking_count'));
+    assert.equal(
+      metric(followerMetrics, 'cnt_election_time'),
+      metric(followerMetrics, 'looking_count'),
+    );
     assert.equal(metric(followerMetrics, 'connection_request_count'), 1);
     // Session creation counts as an update.
     assert.equal(metric(followerMetrics, 'cnt_updatelatency'), 3);
@@ -121,7 +128,8 @@ describe('four-letter words on three servers', () => {
 
   it('time each stage of a write', async () => {
     const [leaderMetrics, followerMetrics] = [await mntr(leader), await mntr(follower)];
-    const metric = (metrics: Map<string, string>, name: string) => Number(metrics.get(`zk_${name}`));
+    const metric = (metrics: Map<string, string>, name: string) =>
+      Number(metrics.get(`zk_${name}`));
     const txns = metric(leaderMetrics, 'proposal_count');
     for (const stage of ['prep_process_time', 'proposal_process_time']) {
       assert.equal(metric(leaderMetrics, `cnt_${stage}`), txns, stage);
@@ -144,7 +152,9 @@ describe('four-letter words on three servers', () => {
     assert.ok(metric(followerMetrics, 'cnt_proposal_latency') >= 6);
     const acknowledged = metric(followerMetrics, 'cnt_proposal_ack_creation_latency');
     assert.equal(acknowledged, metric(followerMetrics, 'cnt_proposal_latency'));
-    const syncs = metric(leaderMetrics, 'cnt_inflight_diff_count') + metric(leaderMetrics, 'cnt_inflight_snap_count');
+    const syncs =
+      metric(leaderMetrics, 'cnt_inflight_diff_count') +
+      metric(leaderMetrics, 'cnt_inflight_snap_count');
     assert.equal(syncs, metric(leaderMetrics, 'diff_count') + metric(leaderMetrics, 'snap_count'));
     const applied = metric(followerMetrics, 'cnt_propagation_latency');
     assert.equal(metric(followerMetrics, 'cnt_commit_propagation_latency'), applied);
@@ -158,14 +168,20 @@ describe('four-letter words on three servers', () => {
     assert.equal(metric(followerMetrics, 'max_pending_session_queue_size'), 1);
     assert.equal(metric(followerMetrics, 'cnt_read_commitproc_time_ms'), 3);
     assert.equal(metric(followerMetrics, 'cnt_read_final_proc_time_ms'), 3);
-    assert.ok(metric(followerMetrics, 'cnt_sync_processor_queue_and_flush_time_ms') >= acknowledged);
+    assert.ok(
+      metric(followerMetrics, 'cnt_sync_processor_queue_and_flush_time_ms') >= acknowledged,
+    );
     assert.ok(metric(followerMetrics, 'sync_processor_request_queued') >= acknowledged);
-    assert.equal(metric(followerMetrics, 'cnt_sync_process_time'), metric(followerMetrics, 'cnt_fsynctime'));
+    assert.equal(
+      metric(followerMetrics, 'cnt_sync_process_time'),
+      metric(followerMetrics, 'cnt_fsynctime'),
+    );
   });
 
   it('count client port traffic', async () => {
     const followerMetrics = await mntr(follower);
-    const metric = (metrics: Map<string, string>, name: string) => Number(metrics.get(`zk_${name}`));
+    const metric = (metrics: Map<string, string>, name: string) =>
+      Number(metrics.get(`zk_${name}`));
     assert.ok(metric(followerMetrics, 'bytes_received_count') > 0);
     assert.ok(metric(followerMetrics, 'response_bytes') > 0);
     assert.ok(metric(followerMetrics, 'max_client_response_size') > 0);
@@ -195,7 +211,10 @@ describe('four-letter words on three servers', () => {
 
   it('reset statistics', async () => {
     assert.equal(await send(follower, 'crst'), 'Connection stats reset.\n');
-    assert.match(await send(follower, 'cons'), new RegExp(`recved=0,sent=0,sid=${sessionHex(client)},`));
+    assert.match(
+      await send(follower, 'cons'),
+      new RegExp(`recved=0,sent=0,sid=${sessionHex(client)},`),
+    );
     assert.notEqual((await mntr(follower)).get('zk_learner_commit_received_count'), '0');
     assert.equal(await send(follower, 'srst'), 'Server stats reset.\n');
     const srvr = await send(follower, 'srvr');

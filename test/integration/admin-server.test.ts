@@ -84,7 +84,10 @@ describe('the AdminServer', () => {
     await eventually('the warning', () =>
       /is in use.*without the service registry/.test(second.log(1)),
     );
-    assert.equal((await httpRequest(await awaitAdminPort(second, 1), '/commands/ruok')).status, 200);
+    assert.equal(
+      (await httpRequest(await awaitAdminPort(second, 1), '/commands/ruok')).status,
+      200,
+    );
   });
 
   it('reports the leader, the observers and loss of quorum', async (t) => {
@@ -92,7 +95,9 @@ describe('the AdminServer', () => {
     t.after(() => ensemble.stop());
     const leader = (await ensemble.leader()) ?? 0;
     const get = async (sid: number, name: string) =>
-      JSON.parse((await httpRequest(await awaitAdminPort(ensemble, sid), `/commands/${name}`)).text);
+      JSON.parse(
+        (await httpRequest(await awaitAdminPort(ensemble, sid), `/commands/${name}`)).text,
+      );
     const client = new ZooKeeperClient({ connectString: `127.0.0.1:${ensemble.clientPorts[2]}` });
     await client.connect();
     await client.close();
@@ -107,6 +112,9 @@ describe('the AdminServer', () => {
     await until('the error', 20_000, async () =>
       /not currently/.test((await get(1, 'ruok')).error),
     );
-    assert.equal((await httpRequest(await awaitAdminPort(ensemble, 1), '/commands/snap')).status, 503);
+    assert.equal(
+      (await httpRequest(await awaitAdminPort(ensemble, 1), '/commands/snap')).status,
+      503,
+    );
   });
 });

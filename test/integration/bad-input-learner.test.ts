@@ -133,7 +133,9 @@ test('the leader survives a learner that sends garbage after its handshake', asy
   for (const { sid } of ensemble.servers) {
     const errors = ensemble.log(sid, 100_000).match(/.*"level":"error".*/g) ?? [];
     // The impostors acknowledged transactions under this sid that the real server never had.
-    const others = errors.filter((line) => sid !== stoppedSid || !/lost acknowledged data/.test(line));
+    const others = errors.filter(
+      (line) => sid !== stoppedSid || !/lost acknowledged data/.test(line),
+    );
     assert.deepEqual(others, [], logsOf(ensemble));
   }
 });

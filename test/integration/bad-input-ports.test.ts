@@ -118,7 +118,10 @@ test('idle connections do not lock a peer out', async () => {
   await ensemble.restart(follower);
   assert.equal(await ensemble.mode(follower), 'follower');
   const openConnections = idle.filter(({ name, raw }) => name === quorumPort && !raw.isClosed);
-  assert.ok(openConnections.length > 100, `${openConnections.length} idle connections are still open`);
+  assert.ok(
+    openConnections.length > 100,
+    `${openConnections.length} idle connections are still open`,
+  );
   rssBefore.set(follower, rssKib(follower));
   await assertStillServing();
 });
@@ -133,7 +136,9 @@ for (const [what, bytes] of BAD_INPUTS) {
       }),
     );
     await Promise.all(
-      sockets.map(({ name, raw }) => withTimeout(WAIT_MS, `the ${name} to disconnect`, raw.awaitClosed())),
+      sockets.map(({ name, raw }) =>
+        withTimeout(WAIT_MS, `the ${name} to disconnect`, raw.awaitClosed()),
+      ),
     );
     await assertStillServing();
   });

@@ -23,7 +23,7 @@ import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { FAKETIME, setDate, withDate } from '../helpers/system/faked-date.ts';
 import { until } from '../helpers/system/processes.ts';
-import { tryCommand, runCommand, removeDisks } from '../helpers/system/system-commands.ts';
+import { removeDisks, runCommand, tryCommand } from '../helpers/system/system-commands.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];
@@ -169,7 +169,9 @@ function loggedReason(sid: number, { reason }: SignalFault, action: string): str
     .filter((line) => line.startsWith('{'));
   const texts = lines.map((line): string => JSON.parse(line).msg);
   const matching = texts.filter((text) => text.endsWith(`: this server ${action}`));
-  return matching.map((text) => text.slice(0, text.lastIndexOf(': '))).find((it) => reason.test(it));
+  return matching
+    .map((text) => text.slice(0, text.lastIndexOf(': ')))
+    .find((it) => reason.test(it));
 }
 
 /** Returns another server's view of a board. */
@@ -262,7 +264,8 @@ describe('board signals on real servers', { skip: skipReason() }, () => {
     }, async () => {
       const sid = await awaitLeader(ensemble);
       injectedOn.set(fault.signal, sid);
-      const isLogged = (): boolean => loggedReason(sid, fault, 'transfers leadership') !== undefined;
+      const isLogged = (): boolean =>
+        loggedReason(sid, fault, 'transfers leadership') !== undefined;
       await fault.inject(sid, isLogged);
       await until(`"${fault.signal}" in the log`, WAIT_MS, isLogged).catch((error: Error) =>
         assert.fail(`${error.message}\n${logsOf(ensemble)}`),

@@ -118,7 +118,10 @@ test('warns once about an address that is not available yet', async () => {
 test('suspects a wrong myid if its address is missing and another line names this machine', async () => {
   write('data/myid', '1');
   const localLine = `server.4=${os.hostname()}:2888:3888`;
-  assert.match((await check([...SERVERS, localLine])).warnings, /myid is 1, but server\.4 names this/);
+  assert.match(
+    (await check([...SERVERS, localLine])).warnings,
+    /myid is 1, but server\.4 names this/,
+  );
   const valid = ['server.1=127.0.0.1:2889:3889', ...SERVERS.slice(1), localLine];
   assert.doesNotMatch((await check(valid)).warnings, /myid/);
 });

@@ -5,11 +5,11 @@
 import { describe, test } from 'node:test';
 import {
   checkExtendedReads,
-  type StandaloneServer,
   checkPersistentWatches,
+  type StandaloneServer,
 } from '../helpers/clients/client-operations.ts';
 import { runIterations } from '../helpers/net/ports.ts';
-import { LocalEnsemble } from '../helpers/servers/local-peers.ts';
+import { LocalEnsemble } from '../helpers/servers/local-ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
 const SCENARIOS = [

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { ServerHome } from '../helpers/servers/server-home.ts';
-import { fakeDateEnv, FAKETIME, setDate } from '../helpers/system/faked-date.ts';
+import { FAKETIME, fakeDateEnv, setDate } from '../helpers/system/faked-date.ts';
 import { claimPorts, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;

@@ -49,7 +49,8 @@ function assertFound(failure: Failure | null, stepsMax: number, lines: RegExp): 
 
 test('detects a version that is too high by one', async () => {
   const failure = await runWithInjectedBug(() => (frame) => {
-    const isStat = frame.length === HEADER_BYTES + STAT_BYTES && frame.readInt32BE(ERR_OFFSET) === 0;
+    const isStat =
+      frame.length === HEADER_BYTES + STAT_BYTES && frame.readInt32BE(ERR_OFFSET) === 0;
     const version = isStat ? frame.readInt32BE(VERSION_OFFSET) : 0;
     if (version > 1) frame.writeInt32BE(version + 1, VERSION_OFFSET);
     return [frame];

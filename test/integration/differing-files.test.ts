@@ -10,7 +10,7 @@ import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { picketStatus } from '../helpers/commands/status-command.ts';
 import { eventually } from '../helpers/net/ports.ts';
 import { type ServerLine, serverLines } from '../helpers/servers/ensemble.ts';
-import { LocalServer } from '../helpers/servers/local-peers.ts';
+import { LocalServer } from '../helpers/servers/local-ensemble.ts';
 import { claimMembers } from '../helpers/servers/picket.ts';
 import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
 import { claimPorts, Program } from '../helpers/system/processes.ts';
@@ -27,7 +27,11 @@ async function start(
   fs.mkdirSync(home.dataDir);
   fs.writeFileSync(path.join(home.dataDir, 'myid'), String(sid));
   const text = fs.readFileSync(home.configFile, 'utf8');
-  const server = new LocalServer(sid, text, key === undefined ? {} : { clusterKey: Buffer.from(key) });
+  const server = new LocalServer(
+    sid,
+    text,
+    key === undefined ? {} : { clusterKey: Buffer.from(key) },
+  );
   t.after(() => server.stop().then(() => home.remove()));
   await server.start();
   return server;
@@ -85,7 +89,8 @@ for (const hasClientPorts of [true, false]) {
       (it, i): ServerLine => ({ ...it, clientPort: ports[i] ?? 0 }),
     );
     const lines = serverLines(members, hasClientPorts);
-    const startOutdated = (sid: number) => start(t, sid, lines.slice(0, 2), undefined, ports[sid - 1]);
+    const startOutdated = (sid: number) =>
+      start(t, sid, lines.slice(0, 2), undefined, ports[sid - 1]);
     const one = await startOutdated(1);
     await serving(one, await startOutdated(2));
     const newServer = await start(t, 3, lines, undefined, ports[2]);
@@ -97,7 +102,10 @@ for (const hasClientPorts of [true, false]) {
     assert.match(status, /Server 3 is not serving: .* lists the voters 1, 2, without server 3/);
     assert.match(status, /server 1 has different voters in its zoo.cfg: 1, 2, not 1, 2, 3/);
     assert.doesNotMatch(status, /earlier versions|Healthy\.|writes are unavailable/);
-    assert.ok(status.endsWith(`exit ${hasClientPorts ? ExitCode.impaired : ExitCode.noQuorum}`), status);
+    assert.ok(
+      status.endsWith(`exit ${hasClientPorts ? ExitCode.impaired : ExitCode.noQuorum}`),
+      status,
+    );
     assert.equal(one.log.count(/warn: server 3 is trying to vote, .* has no server\.3;/), 1);
   });
 }
@@ -113,7 +121,10 @@ test('a different or missing cluster key is reported on both sides', async (t) =
   assert.equal(leader.log.count(/key differs .* server (3,|4 \(server 4 has none\))/), 2);
   assert.match(await queryStatus(leader), /key differs between server 2 and servers 3 and 4/);
   await other.stop();
-  await eventually('server 3 to be forgotten', () => String(leader.runtime.keyMismatchSids) === '4');
+  await eventually(
+    'server 3 to be forgotten',
+    () => String(leader.runtime.keyMismatchSids) === '4',
+  );
 });
 
 test('exceeded quotas and slow flushes are logged', async (t) => {

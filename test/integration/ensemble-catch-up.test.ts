@@ -52,7 +52,9 @@ function otherThan(sid: number): number[] {
   return [1, 2, 3].filter((it) => it !== sid);
 }
 
-async function findLeaderAndFollower(ensemble: PicketEnsemble): Promise<[leader: number, follower: number]> {
+async function findLeaderAndFollower(
+  ensemble: PicketEnsemble,
+): Promise<[leader: number, follower: number]> {
   const leader = await awaitLeader(ensemble);
   return [leader, otherThan(leader)[0] ?? 0];
 }
@@ -205,7 +207,8 @@ test('journal growth triggers snapshots, which are used for recovery and purge o
   }
   await until('the old segments to be purged', WAIT_MS, () => {
     return (
-      listFiles('snapshots').filter(isSnapshot).length === 2 && !listFiles('journal').includes(oldest)
+      listFiles('snapshots').filter(isSnapshot).length === 2 &&
+      !listFiles('journal').includes(oldest)
     );
   });
   await client.setData('/s', 'the last');

@@ -24,8 +24,15 @@ async function startWriters(ensemble: PicketEnsemble, round: number): Promise<Wr
   return writers;
 }
 
-/** Runs the writers until `count` writes are acknowledged, then calls `interrupt` with more in flight. */
-async function interruptWriters(writers: readonly Writer[], count: number, interrupt: () => Promise<void>) {
+/**
+ * Runs the writers until `count` writes are acknowledged, then calls `interrupt` with more in
+ * flight.
+ */
+async function interruptWriters(
+  writers: readonly Writer[],
+  count: number,
+  interrupt: () => Promise<void>,
+) {
   let isInterrupted = false;
   const runs = writers.map((writer) =>
     writer

@@ -83,7 +83,11 @@ test('large writes from many clients with slow followers cause no election', asy
   assert.equal(await awaitLeader(cluster), leader);
   assert.equal(countElections(cluster), before, logsOf(cluster));
   for (const { sid } of cluster.servers) {
-    assert.doesNotMatch(cluster.log(sid, 100_000), /closed the link|"level":"error"/, logsOf(cluster));
+    assert.doesNotMatch(
+      cluster.log(sid, 100_000),
+      /closed the link|"level":"error"/,
+      logsOf(cluster),
+    );
   }
 });
 
@@ -93,7 +97,9 @@ test('a server keeps writing when clients reach the open file limit', async () =
   const { clientPort } = cluster.server(1);
   const writer = await openSession(clientPort);
   const clients = await Promise.all(Array.from({ length: 200 }, () => WireClient.open(clientPort)));
-  await until('some clients to be refused', WAIT_MS, () => clients.some((client) => !client.isOpen));
+  await until('some clients to be refused', WAIT_MS, () =>
+    clients.some((client) => !client.isOpen),
+  );
   assert.match(cluster.log(1), /open file limit \(ulimit -n\) allows only 30 clients/);
   // Write enough for several segments and at least one snapshot.
   const data = Buffer.alloc(30_000, 1);

@@ -51,14 +51,21 @@ async function openSession(sid: number, timeoutMs = 10_000): Promise<[WireClient
   const connection = await WireClient.open(portOf(sid));
   const response = await connection.handshake({ timeoutMs });
   assert.ok(response !== null && response.timeoutMs > 0);
-  return [connection, { session: response.session, password: response.password ?? new Uint8Array() }];
+  return [
+    connection,
+    { session: response.session, password: response.password ?? new Uint8Array() },
+  ];
 }
 
 function buildCreate(path: string, flags: number = CreateMode.ephemeral): Request {
   return { type: OpCode.create, path, data: null, acl: OPEN, flags, ttlMs: 0 };
 }
 
-async function assertSucceeds(connection: WireClient, xid: number, request: Request): Promise<WireReply> {
+async function assertSucceeds(
+  connection: WireClient,
+  xid: number,
+  request: Request,
+): Promise<WireReply> {
   const reply = await connection.call(xid, request);
   assert.ok(reply !== null, 'the connection is open');
   assert.deepEqual([reply.xid, reply.err], [xid, ErrorCode.ok]);
@@ -112,7 +119,11 @@ test('a session resumes on another server with its ephemerals, and setWatches mi
   for (const path of ['/resume/changed', '/resume/calm']) {
     await assertSucceeds(first, 2, { type: OpCode.getData, path, watch: true });
   }
-  const lastReply = await assertSucceeds(first, 3, { type: OpCode.getData, path: '/resume', watch: false });
+  const lastReply = await assertSucceeds(first, 3, {
+    type: OpCode.getData,
+    path: '/resume',
+    watch: false,
+  });
   first.drop();
   await client.setData('/resume/changed', 'while nobody was connected');
 
@@ -180,7 +191,8 @@ test("a session's ephemerals are deleted before the reply to closeSession", asyn
   for (const sid of SIDS) {
     const [connection] = await openSession(sid);
     const reader = await connectClient(ensemble, [sid]);
-    for (let i = 0; i < 20; i += 1) await assertSucceeds(connection, i, buildCreate(`/closing-${i}`));
+    for (let i = 0; i < 20; i += 1)
+      await assertSucceeds(connection, i, buildCreate(`/closing-${i}`));
     await reader.sync('/');
     const events: string[] = [];
     await reader.exists('/closing-0', ({ type }) => events.push(type));
@@ -243,7 +255,10 @@ test('a wrong password or an unknown session gets a response with timeout 0', as
     await assertRefused(sid, { session, password: new Uint8Array(16) });
     await assertRefused(sid, { session, password: sessionPassword(session).slice(0, 15) });
     const unknownSession = new SessionId(0x01234567, 0x89abcdef);
-    await assertRefused(sid, { session: unknownSession, password: sessionPassword(unknownSession) });
+    await assertRefused(sid, {
+      session: unknownSession,
+      password: sessionPassword(unknownSession),
+    });
   }
   await assertSucceeds(connection, 1, { type: OpCode.closeSession });
 });

@@ -5,7 +5,11 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assertEqualTrees, connectClient, computeTreeDigest } from '../helpers/clients/client-tree.ts';
+import {
+  assertEqualTrees,
+  computeTreeDigest,
+  connectClient,
+} from '../helpers/clients/client-tree.ts';
 import { LOAD, Writer } from '../helpers/clients/writer.ts';
 import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -19,10 +23,7 @@ const WAIT_MS = 300_000;
 function parseWriteCount(): number {
   const { PICKET_WRITES: text = String(WRITES_DEFAULT) } = process.env;
   const count = Number(text);
-  assert.ok(
-    Number.isSafeInteger(count) && count >= 100,
-    `PICKET_WRITES=${text}: a number >= 100`,
-  );
+  assert.ok(Number.isSafeInteger(count) && count >= 100, `PICKET_WRITES=${text}: a number >= 100`);
   return count;
 }
 

@@ -31,7 +31,10 @@ function skipReason(): string | false {
 }
 
 function mount(options: string): void {
-  assert.ok(succeeds('mount', '-o', `loop,${options}`, path.join(dir, 'image'), mountPoint), 'mount');
+  assert.ok(
+    succeeds('mount', '-o', `loop,${options}`, path.join(dir, 'image'), mountPoint),
+    'mount',
+  );
 }
 
 function unmount(): void {
@@ -106,7 +109,9 @@ describe('a file system with errors', { skip: skipReason() }, () => {
       const fixture = new Fixture();
       assert.equal(await fixture.readingText(), `${device}, no new errors`);
       injectError(device);
-      assert.throws(() => fs.writeFileSync(path.join(mountPoint, 'file'), 'text'), { code: 'EROFS' });
+      assert.throws(() => fs.writeFileSync(path.join(mountPoint, 'file'), 'text'), {
+        code: 'EROFS',
+      });
       assert.equal(await fixture.readingText(), `${device}, 1 new error, read-only`);
     } finally {
       unmount();

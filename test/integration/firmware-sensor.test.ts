@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, beforeEach, test } from 'node:test';
-import { findFirmwareSensor } from '../../firmware-host/host/senses/host-sensors.ts';
-import { runProgram } from '../../firmware-host/host/senses/run-program.ts';
+import { findFirmwareSensor } from '../../firmware-host/host/sensors/host-sensors.ts';
+import { runProgram } from '../../firmware-host/host/sensors/run-program.ts';
 import { BoardPrograms, setPath } from '../helpers/boards/board-programs.ts';
 import { BoardTree } from '../helpers/boards/board-tree.ts';
 

@@ -54,7 +54,11 @@ async function picket(...args: string[]): Promise<{ code: number | null; text: s
 }
 
 /** The arguments of the first matching command that the server's log suggests. */
-function awaitSuggestedCommand(ensemble: PicketEnsemble, sid: number, command: RegExp): Promise<string[]> {
+function awaitSuggestedCommand(
+  ensemble: PicketEnsemble,
+  sid: number,
+  command: RegExp,
+): Promise<string[]> {
   return until(`server ${sid} to advise ${command}`, WAIT_MS, () => {
     return command.exec(ensemble.log(sid, 200))?.[1]?.split(' ');
   });
@@ -76,7 +80,11 @@ test('a disk from another ensemble is refused, and the server joins after set-as
   copyData(dataDir(other, 3), dataDir(own, 3));
   await own.restart(3, false);
 
-  const command = await awaitSuggestedCommand(own, 3, /another ensemble.*: picket (set-aside \S+zoo\.cfg)/);
+  const command = await awaitSuggestedCommand(
+    own,
+    3,
+    /another ensemble.*: picket (set-aside \S+zoo\.cfg)/,
+  );
   const status = await statusJson(own.server(1).clientPort);
   assert.deepEqual([status.code, status.ensembleId], [30, ownId]);
   assert.deepEqual(status.foreignServers, [{ sid: 3, ensembleId: foreignId }]);

@@ -6,11 +6,11 @@ import { it, type TestContext } from 'node:test';
 import { AgentPort } from '../../firmware-host/host/power/agent-port.ts';
 import { signCommand } from '../../firmware-host/host/power/authentication.ts';
 import {
+  createCommand,
   HEARTBEAT_TIMEOUT_MS,
   outcome,
   type PowerCommand,
   type PowerOutcome,
-  createCommand,
 } from '../../firmware-host/host/power/protocol.ts';
 import { RemoteAgents } from '../../firmware-host/host/power/remote-agents.ts';
 import { eventually, ManualTimers, RecordingLog } from '../helpers/net/ports.ts';

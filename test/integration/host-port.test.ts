@@ -10,8 +10,8 @@ import { after, before, describe, it } from 'node:test';
 import {
   decodeServerMessage,
   encodeHostMessage,
-  type ServerMessage,
   SERVER_SOCKET,
+  type ServerMessage,
   type ServerStateMessage,
 } from '../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';

@@ -8,7 +8,7 @@ import { after, before, test } from 'node:test';
 import {
   HostSensors,
   type HostSensorsOptions,
-} from '../../firmware-host/host/senses/host-sensors.ts';
+} from '../../firmware-host/host/sensors/host-sensors.ts';
 import { loadConfig } from '../../node/config/load-config.ts';
 import { systemClock } from '../../node/net/system-clock.ts';
 import { BoardPrograms } from '../helpers/boards/board-programs.ts';

@@ -142,7 +142,11 @@ test('a file that is not a configuration is refused', () => {
 });
 
 test('an export needs no log until ZooKeeper has run on it', () => {
-  const picketConfig = writeConfig(path.join(home.dir, 'peer.cfg'), 'dataDir=peer', 'dataLogDir=peer-log');
+  const picketConfig = writeConfig(
+    path.join(home.dir, 'peer.cfg'),
+    'dataDir=peer',
+    'dataLogDir=peer-log',
+  );
   assertImports([fixture.dataDir, '--log-dir', logDir, '--to', picketConfig]);
   assert.ok(fs.existsSync(path.join(home.dir, 'peer-log/journal')));
   const apacheConfig = path.join(home.dir, 'theirs.cfg');

@@ -41,7 +41,10 @@ describe('picket lab clean', () => {
   it('removes a dead run whose pid was reused, and nothing else', async () => {
     const [dead, live, link] = [deadName(), newRunName(), deadName()];
     const [deadRunProcess, ...others] = [dead, live, 'picket-lab-notes'].map((name) => {
-      return new Program('cat', [], { cwd: makeRunDir(name), env: { ...scratch.env, [RUN_MARKER_ENV]: name } });
+      return new Program('cat', [], {
+        cwd: makeRunDir(name),
+        env: { ...scratch.env, [RUN_MARKER_ENV]: name },
+      });
     });
     fs.symlinkSync(live, path.join(scratch.runsDir, link));
     assert.match(await clean(), /skipped .*: it is not a directory/);

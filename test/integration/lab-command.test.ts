@@ -9,7 +9,7 @@ import { after, before, describe, it } from 'node:test';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import type { RunRecord } from '../../node/lab/record.ts';
 import { addressOf } from '../../node/lab/run/lab-tree.ts';
-import { boardOf, awaitLeader, withClient } from '../helpers/lab/lab-boards.ts';
+import { awaitLeader, boardOf, withClient } from '../helpers/lab/lab-boards.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { killAll, killOnExit, until, withTimeout } from '../helpers/system/processes.ts';
 

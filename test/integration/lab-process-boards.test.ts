@@ -27,7 +27,10 @@ describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
     return hardware;
   }
 
-  async function connectThroughRelay(hardware: RelayedHardware, port: 'quorumPort' | 'electionPort') {
+  async function connectThroughRelay(
+    hardware: RelayedHardware,
+    port: 'quorumPort' | 'electionPort',
+  ) {
     const { server } = await listen(hardware.peerAddress(2, 2)[port]);
     const clientSocket = net.connect(hardware.peerAddress(1, 2)[port], LOOPBACK);
     const serverSocket: net.Socket = (await once(server, 'connection'))[0];
@@ -37,7 +40,10 @@ describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
 
   it('buffer megabytes of data and the FIN during a cut, then deliver everything', async (t) => {
     const hardware = await buildRelays(t);
-    const { near: clientSocket, far: serverSocket } = await connectThroughRelay(hardware, 'quorumPort');
+    const { near: clientSocket, far: serverSocket } = await connectThroughRelay(
+      hardware,
+      'quorumPort',
+    );
     await hardware.connect(CUT);
     const sent = randomBytes(8_000_000);
     clientSocket.end(sent);
@@ -52,10 +58,17 @@ describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
 
   it('rewrite the election callback address to a relay', async (t) => {
     const hardware = await buildRelays(t);
-    const { near: clientSocket, far: serverSocket } = await connectThroughRelay(hardware, 'electionPort');
-    clientSocket.end(encodeInitialMessage(1, `${LOOPBACK}:${hardware.peerAddress(1, 1).electionPort}`));
+    const { near: clientSocket, far: serverSocket } = await connectThroughRelay(
+      hardware,
+      'electionPort',
+    );
+    clientSocket.end(
+      encodeInitialMessage(1, `${LOOPBACK}:${hardware.peerAddress(1, 1).electionPort}`),
+    );
     const port = hardware.peerAddress(2, 1).electionPort;
-    assert.deepEqual(readInitialMessage(await buffer(serverSocket))?.addresses, [{ host: LOOPBACK, port }]);
+    assert.deepEqual(readInitialMessage(await buffer(serverSocket))?.addresses, [
+      { host: LOOPBACK, port },
+    ]);
   });
 
   it('forward datagrams, and drop them during a cut', async (t) => {

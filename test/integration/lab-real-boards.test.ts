@@ -23,8 +23,8 @@ import { runScenario } from '../../node/lab/run/run-scenario.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
 import { boardsContract } from '../contract/boards-contract.ts';
 import {
-  boardOf,
   awaitLeader,
+  boardOf,
   sendFourLetterWord,
   WAIT_MS,
   withClient,
@@ -125,7 +125,10 @@ describe('real boards, by hand', () => {
     await assertRefused({ addresses: addressesOf(1, 1, 2) }, /both server 1/);
     await assertRefused(writeInventory({ picket_id: 4 }), /pi1 is server 1, not 4/);
     await assertRefused(writeInventory({ picket_id: '{{ n }}' }), /picket_id of pi1 is a template/);
-    await assertRefused({ inventory: import.meta.filename }, /not a JSON inventory.*ansible-inventory/);
+    await assertRefused(
+      { inventory: import.meta.filename },
+      /not a JSON inventory.*ansible-inventory/,
+    );
   });
 
   it('rejects a tree with application data', async () => {
@@ -133,9 +136,18 @@ describe('real boards, by hand', () => {
       let registryPath = '';
       for (const name of REGISTRY_SERVICE.split('/').slice(1))
         registryPath = await client.create(`${registryPath}/${name}`, '');
-      for (const znode of ['/own', `${registryPath}/server1`, `${registryPath}/mine`, '/ISoS/Mine', '/patroni'])
+      for (const znode of [
+        '/own',
+        `${registryPath}/server1`,
+        `${registryPath}/mine`,
+        '/ISoS/Mine',
+        '/patroni',
+      ])
         await client.create(znode, '', { flags: 1 });
-      await assertRefused(writeInventory(), /application data \(\S+0\/mine, \/ISoS\/Mine, \/patroni\)/);
+      await assertRefused(
+        writeInventory(),
+        /application data \(\S+0\/mine, \/ISoS\/Mine, \/patroni\)/,
+      );
     });
   });
 

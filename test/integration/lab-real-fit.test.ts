@@ -90,6 +90,8 @@ test('the registry workload runs with the default four-letter word whitelist', a
     signal,
   });
   assert.equal(record.outcome, 'as expected', record.summary);
-  const expiryResult = record.promises.find(({ promise }) => promise.startsWith('a silent service'));
+  const expiryResult = record.promises.find(({ promise }) =>
+    promise.startsWith('a silent service'),
+  );
   assert.match(String(expiryResult?.evidence), /add conf to 4lw.commands.whitelist/);
 });

@@ -46,9 +46,12 @@ after(async () => {
 });
 
 /**
- * Writes through the followers while `removeLeader` removes the leader; returns the old and new leader.
+ * Writes through the followers while `removeLeader` removes the leader; returns the old and new
+ * leader.
  */
-async function failOverUnderLoad(removeLeader: (leader: number) => Promise<void>): Promise<[number, number]> {
+async function failOverUnderLoad(
+  removeLeader: (leader: number) => Promise<void>,
+): Promise<[number, number]> {
   await ensemble.awaitServing(SIDS);
   const leader = await awaitLeader(ensemble);
   rounds += 1;

@@ -54,7 +54,11 @@ test('with upgrading, a session becomes global at its first ephemeral and can th
   withEnsemble([ENABLED, UPGRADING], async (ensemble, leader, others) => {
     for (const [homeSid, otherSid] of routes(leader, others)) {
       const scenario = new SessionScenario(ensemble, homeSid, otherSid, `/from-${homeSid}`);
-      assert.deepEqual(await scenario.run(), linesWithUpgrading(), `from ${homeSid} to ${otherSid}`);
+      assert.deepEqual(
+        await scenario.run(),
+        linesWithUpgrading(),
+        `from ${homeSid} to ${otherSid}`,
+      );
     }
     await assertDeadClientExpires(ensemble, others[0] ?? leader);
     await assertSurviveElection(ensemble, leader, others);
@@ -64,7 +68,11 @@ test('without upgrading, a local session cannot create an ephemeral but stays us
   withEnsemble([ENABLED], async (ensemble, leader, others) => {
     for (const [homeSid, otherSid] of routes(leader, others)) {
       const scenario = new SessionScenario(ensemble, homeSid, otherSid, `/from-${homeSid}`);
-      assert.deepEqual(await scenario.run(), linesWithoutUpgrading(), `from ${homeSid} to ${otherSid}`);
+      assert.deepEqual(
+        await scenario.run(),
+        linesWithoutUpgrading(),
+        `from ${homeSid} to ${otherSid}`,
+      );
     }
   }));
 

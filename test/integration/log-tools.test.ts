@@ -67,7 +67,9 @@ test('verify and dump work while the server is writing', async () => {
   const writing = (async () => {
     const createdPaths: string[] = [];
     while (isWriting) {
-      createdPaths.push(await client.create(`/n${createdPaths.length}`, Buffer.alloc(3000, 'data ')));
+      createdPaths.push(
+        await client.create(`/n${createdPaths.length}`, Buffer.alloc(3000, 'data ')),
+      );
     }
     return createdPaths;
   })();

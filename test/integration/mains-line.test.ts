@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import process from 'node:process';
 import { afterEach, describe, it } from 'node:test';
-import { MainsLine } from '../../firmware-host/host/senses/mains-line.ts';
-import { runProgram } from '../../firmware-host/host/senses/run-program.ts';
+import { MainsLine } from '../../firmware-host/host/sensors/mains-line.ts';
+import { runProgram } from '../../firmware-host/host/sensors/run-program.ts';
 import { BoardPrograms, setPath } from '../helpers/boards/board-programs.ts';
 import { eventually, ManualTimers, RecordingLog } from '../helpers/net/ports.ts';
 import { Program, until } from '../helpers/system/processes.ts';
 
-const SOURCE = new URL('../../firmware-host/host/senses/', import.meta.url);
+const SOURCE = new URL('../../firmware-host/host/sensors/', import.meta.url);
 
 class Fixture {
   readonly programs: BoardPrograms;

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { OPEN_ACL_UNSAFE, Perms } from '../../node/core/tree/acl/acl.ts';
-import { FakeTree, retain, readRetained } from '../helpers/mqtt/mqtt.ts';
+import { FakeTree, readRetained, retain } from '../helpers/mqtt/mqtt.ts';
 import {
+  awaitCursor,
+  awaitRetained,
   BridgedServer,
   cleanUp,
-  awaitCursor,
-  startLeadingBridge,
   listen,
-  awaitRetained,
   startAedes,
   startBridge,
+  startLeadingBridge,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 
 const OWNER = [{ perms: Perms.all, id: { scheme: 'auth', id: '' } }];

@@ -129,7 +129,9 @@ describe('the board topic', () => {
     const topics = await BoardListener.open();
     const leader = await topics.startServerBridge(2, new ManualClock());
     leader.updateBoards(viewFrom(2));
-    leader.updateBoards(viewFrom(2, { ...OFFLINE, health: 'failed', reason: 'no power', sinceMs: 9 }));
+    leader.updateBoards(
+      viewFrom(2, { ...OFFLINE, health: 'failed', reason: 'no power', sinceMs: 9 }),
+    );
     await topics.expectMessages(3, [
       { state: 'failed', sid: 3, reason: 'no power', since: 9, by: 2 },
     ]);
@@ -138,7 +140,10 @@ describe('the board topic', () => {
   it('reports an offline board after a grace period, and only from the leader', async () => {
     const topics = await BoardListener.open();
     const clock = new ManualClock();
-    const [first, leader] = [await topics.startServerBridge(1, clock), await topics.startServerBridge(2, clock)];
+    const [first, leader] = [
+      await topics.startServerBridge(1, clock),
+      await topics.startServerBridge(2, clock),
+    ];
     for (const [bridge, sid] of [
       [first, 1],
       [leader, 2],
@@ -157,7 +162,10 @@ describe('the board topic', () => {
   it('is overwritten by the board itself if it is still online', async () => {
     const topics = await BoardListener.open();
     const clock = new ManualClock();
-    const [leader, third] = [await topics.startServerBridge(2, clock), await topics.startServerBridge(3, clock)];
+    const [leader, third] = [
+      await topics.startServerBridge(2, clock),
+      await topics.startServerBridge(3, clock),
+    ];
     const healthy = { state: 'sound', sid: 3, celsius: 53, card: CARD };
     third.updateBoards(viewFrom(3));
     await topics.expectMessages(3, [healthy]);

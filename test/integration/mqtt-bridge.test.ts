@@ -7,11 +7,11 @@ import { FakeTree, quietLog, readRetained, TestBroker } from '../helpers/mqtt/mq
 import {
   assertAscending,
   assertRetainedEquals,
+  awaitCursor,
+  awaitPublished,
   cleanUp,
   cleanups,
-  awaitCursor,
   listen,
-  awaitPublished,
   startAedes,
   startBridge,
   WAIT_MS,
@@ -115,7 +115,8 @@ describe('MQTT bridge', () => {
     assert.equal(bridge2.status().resyncs, 1);
     await listener.until('the last event', () => listener.zxids().includes(tree.zxid));
     const zxids = new Set(listener.zxids());
-    for (let zxid = lastLedZxid + 1; zxid <= lastMissedZxid; zxid += 1) assert.ok(zxids.has(zxid), `${zxid}`);
+    for (let zxid = lastLedZxid + 1; zxid <= lastMissedZxid; zxid += 1)
+      assert.ok(zxids.has(zxid), `${zxid}`);
   });
 
   test('changes that keep outpacing the broker cause a bounded number of resyncs', async () => {
@@ -215,11 +216,20 @@ describe('MQTT bridge', () => {
     const bridge2 = startBridge(broker.url, tree, 2);
     const lastStatus = (sid: number): string | undefined =>
       listener.received.filter((m) => m.topic === `picket/peer/${sid}/state`).at(-1)?.payload;
-    await listener.until('both messages', () => lastStatus(1) !== undefined && lastStatus(2) !== undefined);
+    await listener.until(
+      'both messages',
+      () => lastStatus(1) !== undefined && lastStatus(2) !== undefined,
+    );
     bridge1.setRole('leading');
     bridge2.setRole('following');
-    await listener.until('the role of server 1', () => lastStatus(1) === '{"state":"leading","sid":1}');
-    await listener.until('the role of server 2', () => lastStatus(2) === '{"state":"following","sid":2}');
+    await listener.until(
+      'the role of server 1',
+      () => lastStatus(1) === '{"state":"leading","sid":1}',
+    );
+    await listener.until(
+      'the role of server 2',
+      () => lastStatus(2) === '{"state":"following","sid":2}',
+    );
     await bridge1.stop('halted: voltage');
     await listener.until('the shutdown message', () => /offline/.test(lastStatus(1) ?? ''));
     // Anything that server 1 published after its shutdown message arrives before this.

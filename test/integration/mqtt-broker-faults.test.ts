@@ -5,14 +5,14 @@ import { after, beforeEach, describe, test } from 'node:test';
 import { FakeTree, TestBroker } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
+  awaitCursor,
+  awaitPublished,
   cleanUp,
   cleanups,
-  awaitCursor,
-  startLeadingBridge,
   listen,
-  awaitPublished,
   startAedes,
   startBridge,
+  startLeadingBridge,
   WAIT_MS,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { claimPorts, until } from '../helpers/system/processes.ts';

@@ -1,17 +1,17 @@
 /** Anyone can write the cursor, so it proves neither the broker's state nor who the leader is. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import { FakeTree, mosquittoSkipReason, retain, readRetained } from '../helpers/mqtt/mqtt.ts';
+import { FakeTree, mosquittoSkipReason, readRetained, retain } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
+  awaitCursor,
+  awaitRetained,
   BridgedServer,
   cleanUp,
-  awaitCursor,
-  startLeadingBridge,
   listen,
-  startTestMosquitto,
   runPicket,
-  awaitRetained,
+  startLeadingBridge,
+  startTestMosquitto,
   WAIT_MS,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { until } from '../helpers/system/processes.ts';
@@ -25,7 +25,9 @@ async function startPublishing(limits = {}) {
   return { url, tree, bridge: await startLeadingBridge(url, tree, { limits }) };
 }
 
-describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoSkipReason() }, () => {
+describe('MQTT bridge when other clients modify the cursor', {
+  skip: mosquittoSkipReason(),
+}, () => {
   afterEach(cleanUp);
 
   for (const [description, payload] of [
@@ -83,7 +85,8 @@ describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoSk
     const cursor = await awaitRetained(url, CURSOR, /^(?!.*resync).*ensemble/);
     await awaitRetained(url, 'picket/state/a', /"x"/);
     await retain(url, 'picket/state/a', '');
-    const resync = (...extraArgs: string[]) => runPicket('mqtt', 'resync', server.home.configFile, ...extraArgs);
+    const resync = (...extraArgs: string[]) =>
+      runPicket('mqtt', 'resync', server.home.configFile, ...extraArgs);
     const result = await resync();
     assert.deepEqual([result.code, /has been republished/.test(result.output)], [0, true]);
     assert.equal((await readRetained(url, 'picket/state/a')).size, 1);
@@ -92,7 +95,10 @@ describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoSk
     await server.process?.stop('SIGTERM');
     const before = await readRetained(url, CURSOR);
     const failedResult = await resync('--ensemble', JSON.parse(cursor).ensemble);
-    assert.deepEqual([failedResult.code, /no leader responded/.test(failedResult.output)], [1, true]);
+    assert.deepEqual(
+      [failedResult.code, /no leader responded/.test(failedResult.output)],
+      [1, true],
+    );
     assert.deepEqual(await readRetained(url, CURSOR), before);
   });
 });

@@ -13,13 +13,13 @@ import { ChangeNumbering } from '../../node/mqtt/peer-bridge.ts';
 import { Replica } from '../../node/replica/replica.ts';
 import { FakeTree, type ReceivedEvent } from '../helpers/mqtt/mqtt.ts';
 import {
+  awaitCursor,
   BridgedServer,
   cleanUp,
-  awaitCursor,
-  startLeadingBridge,
   listen,
   startAedes,
   startBridge,
+  startLeadingBridge,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { blocksOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
@@ -84,7 +84,10 @@ describe("the manual's deduplication rule", () => {
 
   test('loses nothing when two leaders delete the ephemerals of a session in different orders', async () => {
     const paths = Array.from({ length: 100 }, (_, i) => `/${'e'.repeat(50)}${i}`);
-    const [first, second] = [await collectDeletions(paths), await collectDeletions(paths.toReversed())];
+    const [first, second] = [
+      await collectDeletions(paths),
+      await collectDeletions(paths.toReversed()),
+    ];
     assert.deepEqual(deduplicate([...first.slice(0, 30), ...second]).sort(), paths.sort());
   });
 });

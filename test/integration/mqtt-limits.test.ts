@@ -6,14 +6,14 @@ import { FullQueueRelay } from '../helpers/mqtt/full-queue-relay.ts';
 import { FakeTree, mosquittoSkipReason, readRetained } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
+  awaitCursor,
+  awaitPublished,
   cleanUp,
   cleanups,
-  awaitCursor,
-  startLeadingBridge,
   listen,
-  startTestMosquitto,
-  awaitPublished,
   startBridge,
+  startLeadingBridge,
+  startTestMosquitto,
   WAIT_MS,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { RecordingLog } from '../helpers/net/ports.ts';
@@ -60,11 +60,17 @@ describe('a broker with a packet size limit', { skip: mosquittoSkipReason() }, (
   });
 });
 
-describe('a broker that drops packets when its queue is full', { skip: mosquittoSkipReason() }, () => {
+describe('a broker that drops packets when its queue is full', {
+  skip: mosquittoSkipReason(),
+}, () => {
   const QUEUE_MAX = 30;
 
   /** The broker retains `paths`; the ring has missed the deletion of `deletedPaths`. */
-  async function resync(paths: string[], deletedPaths: string[], isObserved: boolean): Promise<void> {
+  async function resync(
+    paths: string[],
+    deletedPaths: string[],
+    isObserved: boolean,
+  ): Promise<void> {
     const { url, port } = await startTestMosquitto();
     const tree = new FakeTree();
     for (const path of paths) tree.create(path, 'x');
@@ -89,8 +95,15 @@ describe('a broker that drops packets when its queue is full', { skip: mosquitto
   }
 
   test('the sweep lists subtrees and finds the orphans that a truncated listing omits', async () => {
-    const paths = ['/app', ...['a', 'b', 'c', 'd'].flatMap((it) => parentWithChildren(`/app/${it}`, 20))];
-    await resync([...paths, ...parentWithChildren('/old', 70)], ['/app/d/19', ...parentWithChildren('/old', 70)], false);
+    const paths = [
+      '/app',
+      ...['a', 'b', 'c', 'd'].flatMap((it) => parentWithChildren(`/app/${it}`, 20)),
+    ];
+    await resync(
+      [...paths, ...parentWithChildren('/old', 70)],
+      ['/app/d/19', ...parentWithChildren('/old', 70)],
+      false,
+    );
   });
 
   test('with too many siblings to list, the deletions that the server saw are cleared', async () => {

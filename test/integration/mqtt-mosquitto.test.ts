@@ -7,14 +7,14 @@ import { FakeTree, mosquittoSkipReason, startMosquitto } from '../helpers/mqtt/m
 import {
   assertAscending,
   assertRetainedEquals,
+  awaitCursor,
+  awaitPublished,
   cleanUp,
   cleanups,
-  awaitCursor,
-  startLeadingBridge,
   listen,
-  startTestMosquitto,
-  awaitPublished,
   startBridge,
+  startLeadingBridge,
+  startTestMosquitto,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { run } from '../helpers/system/processes.ts';
 import { readFile } from '../tidy/source-files.ts';

@@ -2,17 +2,17 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { FakeTree, mosquittoSkipReason, retain, readRetained } from '../helpers/mqtt/mqtt.ts';
+import { FakeTree, mosquittoSkipReason, readRetained, retain } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
+  awaitCursor,
+  awaitPublished,
   cleanUp,
   cleanups,
-  awaitCursor,
-  startLeadingBridge,
   listen,
-  startTestMosquitto,
-  awaitPublished,
   startBridge,
+  startLeadingBridge,
+  startTestMosquitto,
   WAIT_MS,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { RecordingLog } from '../helpers/net/ports.ts';
@@ -26,7 +26,10 @@ function createTree(path: string): FakeTree {
 }
 
 /** A standalone server with one znode. */
-async function startServer(url: string, path: string): Promise<{ home: ServerHome; server: Program }> {
+async function startServer(
+  url: string,
+  path: string,
+): Promise<{ home: ServerHome; server: Program }> {
   const home = new ServerHome();
   const [port = 0] = await claimPorts(1);
   home.configure(port, [`picket.mqtt.url=${url}`]);
@@ -46,7 +49,9 @@ describe('a shared broker', { skip: mosquittoSkipReason() }, () => {
     const { url } = await startTestMosquitto();
     const awaitOnlyRetained = (path: string) =>
       until(`only ${path}`, WAIT_MS, async () => {
-        return [...(await readRetained(url, 'picket/state/+')).keys()].join() === `picket/state${path}`;
+        return (
+          [...(await readRetained(url, 'picket/state/+')).keys()].join() === `picket/state${path}`
+        );
       });
     const first = await startServer(url, '/kitchen');
     await awaitOnlyRetained('/kitchen');

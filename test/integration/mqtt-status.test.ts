@@ -6,15 +6,15 @@ import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
 import { FakeTree } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
+  awaitCursor,
+  awaitStatus,
   BridgedServer,
   cleanUp,
   cleanups,
   connect,
-  awaitCursor,
-  startLeadingBridge,
   startAedes,
   startBridge,
-  awaitStatus,
+  startLeadingBridge,
   WAIT_MS,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { awaitLeader, hostPort } from '../helpers/servers/ensemble.ts';

@@ -7,9 +7,9 @@ import { packetBytes } from '../helpers/mqtt/full-queue-relay.ts';
 import { FakeTree, quietLog } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
+  awaitCursor,
   cleanUp,
   cleanups,
-  awaitCursor,
   startAedes,
   startBridge,
   WAIT_MS,
@@ -20,7 +20,11 @@ import { until } from '../helpers/system/processes.ts';
 const [CONNACK, PUBLISH, PUBACK, SUBACK, UNSUBACK, PINGRESP] = [2, 3, 4, 9, 11, 13];
 
 /** Drops the broker's packets of these types on the first `count` connections. */
-async function startRelay(port: number, dropped: readonly number[], count: number): Promise<string> {
+async function startRelay(
+  port: number,
+  dropped: readonly number[],
+  count: number,
+): Promise<string> {
   let connections = 0;
   const server = net.createServer({ noDelay: true }, (client) => {
     connections += 1;

@@ -39,7 +39,11 @@ test('a datagram has been sent when `send` returns', async () => {
   const [to = 0, from = 0] = await claimPorts(2);
   const destination = { host: HOST, port: to };
   const receiver = await systemNetwork.bindDatagrams(destination, [], () => undefined);
-  const sender = await systemNetwork.bindDatagrams({ host: HOST, port: from }, [destination], () => {});
+  const sender = await systemNetwork.bindDatagrams(
+    { host: HOST, port: from },
+    [destination],
+    () => {},
+  );
   try {
     assert.equal(receiveQueueBytes(to), 0);
     sender.send(Buffer.from('the dying gasp'), destination);

@@ -84,7 +84,8 @@ async function checkAll(
     const response = await sendOpcode(port, opCode);
     const expectedClaim = expected(claim);
     const what = `opcode ${opCode}`;
-    if (expectedClaim !== undefined) assert.deepEqual(response, expectedResponse(expectedClaim, opCode, response), what);
+    if (expectedClaim !== undefined)
+      assert.deepEqual(response, expectedResponse(expectedClaim, opCode, response), what);
     else assert.notEqual(response.err, ErrorCode.unimplemented, what);
   }
   setUp.drop();

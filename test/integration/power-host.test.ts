@@ -100,7 +100,10 @@ it('a hung host agent does not block commands', { timeout: 45_000 }, async () =>
   process.kill(hungHost.pid, 'SIGSTOP');
   const remoteResult = await runPicketPower(configOf(1), 'on', 3);
   assert.equal(remoteResult.code, 36);
-  assert.match(remoteResult.text, /no relay is configured for board 3: .* board 2 does not respond\./);
+  assert.match(
+    remoteResult.text,
+    /no relay is configured for board 3: .* board 2 does not respond\./,
+  );
   const localResult = await runPicketPower(configOf(2), 'status');
   assert.equal(localResult.code, 36);
   assert.match(localResult.text, /the local host agent has stopped responding/);

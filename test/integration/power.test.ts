@@ -11,7 +11,7 @@ import { runPower } from '../../node/cli/power/power-command.ts';
 import { querySpare } from '../../node/cli/spare/spare-answer.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { PlugRelay, type PlugRelayOptions } from '../helpers/boards/plug-relay.ts';
-import { type HostOptions, KEY, PowerBoards, FAST_CLOCK } from '../helpers/boards/power-boards.ts';
+import { FAST_CLOCK, type HostOptions, KEY, PowerBoards } from '../helpers/boards/power-boards.ts';
 import { NO_SOCAT } from '../helpers/boards/serial-cable.ts';
 import { UsbDevice } from '../helpers/relays/usb-devices.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
@@ -161,7 +161,10 @@ describe('picket power', () => {
     await boards.startHost(entrySid, { relays: new Map([[targetSid, relay]]) });
     assert.equal((await boards.power(entrySid, 'off', targetSid, NOW)).code, 0);
     // The board is already off, so extending the time is harmless.
-    assert.equal((await boards.power(entrySid, 'off', targetSid, { now: true, for: 3_600_000 })).code, 0);
+    assert.equal(
+      (await boards.power(entrySid, 'off', targetSid, { now: true, for: 3_600_000 })).code,
+      0,
+    );
     assert.deepEqual(relay.commands, ['off 600000', 'off 3600000']);
     // Simulates the relay's button: the host agent assumes the board is off, but must still repeat
     // the safety check.
@@ -177,7 +180,14 @@ describe('picket power', () => {
     }
     assert.equal(relay.commands.length, 3);
     const [, last = ''] = numbers;
-    const { code, text } = await boards.runCli(entrySid, 'off', targetSid, '--now', '--anyway', last);
+    const { code, text } = await boards.runCli(
+      entrySid,
+      'off',
+      targetSid,
+      '--now',
+      '--anyway',
+      last,
+    );
     assert.equal(code, 0, text);
     assert.deepEqual(relay.commands.slice(3), ['off 600000']);
   });
@@ -247,7 +257,9 @@ describe('picket power', () => {
 
     // Accepts connections but never responds, like a hung host agent.
     const hungServer = net.createServer(() => undefined);
-    await new Promise<void>((done) => hungServer.listen(boards.hostPort, `127.0.0.${targetSid}`, done));
+    await new Promise<void>((done) =>
+      hungServer.listen(boards.hostPort, `127.0.0.${targetSid}`, done),
+    );
     try {
       const hungResult = await boards.power(entrySid, 'off', targetSid);
       assert.equal(hungResult.code, 36);
@@ -281,10 +293,16 @@ describe('picket power', () => {
     await boards.startHost(thirdSid, { relays, key: undefined });
     const localResult = await boards.power(thirdSid, 'off', targetSid, NOW);
     assert.equal(localResult.code, 36);
-    assert.match(localResult.text, /Without picket\.cluster\.keyFile, .* cannot switch other boards/);
+    assert.match(
+      localResult.text,
+      /Without picket\.cluster\.keyFile, .* cannot switch other boards/,
+    );
     const selfResult = await boards.power(thirdSid, 'off', thirdSid);
     assert.equal(selfResult.code, 36);
-    assert.match(selfResult.text, /another board must do it, which requires picket\.cluster\.keyFile/);
+    assert.match(
+      selfResult.text,
+      /another board must do it, which requires picket\.cluster\.keyFile/,
+    );
     const isOpen = await new Promise((resolve) => {
       const socket = net.connect(boards.hostPort, `127.0.0.${thirdSid}`);
       socket.once('connect', () => resolve(true)).once('error', () => resolve(false));

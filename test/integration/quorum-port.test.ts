@@ -18,11 +18,11 @@ import {
   RecordingLog,
 } from '../helpers/net/ports.ts';
 import {
+  createSnapshotSource,
   FROM_LEADER,
   FROM_LEARNER,
   RecordingImage,
   SESSIONS,
-  createSnapshotSource,
   TREE,
   znode,
 } from '../helpers/net/quorum-samples.ts';

@@ -95,22 +95,31 @@ test('a registration under an ephemeral znode is rejected and writes nothing', a
 });
 
 test('a registry over 16 MiB must be read in parts, and the web UI points to the tree view', async (t) => {
-  const { ensemble: standalone, registryOf: standaloneRegistry } = await startRegistries(1, { config: WEB_UI_CONFIG });
+  const { ensemble: standalone, registryOf: standaloneRegistry } = await startRegistries(1, {
+    config: WEB_UI_CONFIG,
+  });
   t.after(() => standalone.stop());
   const padding = { text: 'x'.repeat(65_000) };
-  await Promise.all(Array.from({ length: 260 }, (_, i) => standaloneRegistry(1).put(`/ISoS/A/C${i}`, padding)));
+  await Promise.all(
+    Array.from({ length: 260 }, (_, i) => standaloneRegistry(1).put(`/ISoS/A/C${i}`, padding)),
+  );
   assert.match((await standaloneRegistry(1).get('/ISoS')).body.error, /add \?depth=1/);
   assert.equal((await standaloneRegistry(1).get('/ISoS?depth=1')).status, 200);
-  const { status, error } = await new WebUiClient(await awaitAdminPort(standalone, 1)).get('registry');
+  const { status, error } = await new WebUiClient(await awaitAdminPort(standalone, 1)).get(
+    'registry',
+  );
   assert.equal(status, 413);
   assert.match(error, /open \/ISoS in the Tree tab/);
 });
 
 test('retries against a full tree write nothing, and succeed once space is freed', async (t) => {
   const config = ['picket.tree.bytesMax=1048576', 'maxSessionTimeout=120000'];
-  const { ensemble: standalone, registryOf: standaloneRegistry } = await startRegistries(1, { config });
+  const { ensemble: standalone, registryOf: standaloneRegistry } = await startRegistries(1, {
+    config,
+  });
   t.after(() => standalone.stop());
-  const put = async (path: string, body: object) => (await standaloneRegistry(1).put(path, body)).status;
+  const put = async (path: string, body: object) =>
+    (await standaloneRegistry(1).put(path, body)).status;
   const register = (id: string) => put(`/ISoS/A/C/S/${id}?ttl=120`, { endpoint });
   const lastZxid = async () => (await serverReport(standalone.server(1).clientPort))?.zxid;
   assert.equal(await register('early'), 201);
@@ -131,7 +140,10 @@ test('retries against a full tree write nothing, and succeed once space is freed
 test('a declaration is visible on other servers, and incomplete until it has children', async () => {
   assert.equal((await registryOf(1).put('/ISoS/K%C3%BCche', { a: 1 })).status, 201);
   const system = { path: '/ISoS/Küche', data: { a: 1 }, children: [], instances: [] };
-  assert.deepEqual((await registryOf(2).get('/ISoS/K%C3%BCche/')).body, { ...system, incomplete: true });
+  assert.deepEqual((await registryOf(2).get('/ISoS/K%C3%BCche/')).body, {
+    ...system,
+    incomplete: true,
+  });
   await registryOf(3).put('/ISoS/K%C3%BCche/Ces');
   const path = '/ISoS/Küche/Ces';
   const children = [{ path, data: {}, children: [], instances: [], incomplete: true }];
@@ -156,7 +168,10 @@ test('renewals, unchanged declarations and lookups write nothing, on any server'
   }
   assert.equal(await zxid(), before);
   const newRegistration = { endpoint: 'tcp://[::1]:7', room: 'hall' };
-  assert.equal((await registryOf(2).put('/ISoS/Quiet/C/S/i?ttl=999', newRegistration)).body.result, 'replaced');
+  assert.equal(
+    (await registryOf(2).put('/ISoS/Quiet/C/S/i?ttl=999', newRegistration)).body.result,
+    'replaced',
+  );
   const { body: found } = await registryOf(3).get('/ISoS/Quiet/C/S/i');
   assert.deepEqual(found, { id: 'i', endpoint: newRegistration.endpoint, data: { room: 'hall' } });
 });
@@ -221,17 +236,23 @@ test('the session of a dead client is not kept alive, even with a forged lease m
 
 test('concurrent registrations from one address succeed under missing parents', async () => {
   const puts = Array.from({ length: 240 }, (_, i) => {
-    return registryOf(1 + (i % 3)).put(`/ISoS/Many/C/S/${i}?ttl=120`, { endpoint: `${endpoint}${i}` });
+    return registryOf(1 + (i % 3)).put(`/ISoS/Many/C/S/${i}?ttl=120`, {
+      endpoint: `${endpoint}${i}`,
+    });
   });
   for (const { status, body } of await Promise.all(puts)) assert.equal(status, 201, body.error);
   assert.equal((await registryOf(1).ids('/ISoS/Many/C/S'))?.length, 240);
-  const picks = await Promise.all([1, 2, 3, 1, 2].map((sid) => registryOf(sid).get('/ISoS/Many/C/S?any')));
+  const picks = await Promise.all(
+    [1, 2, 3, 1, 2].map((sid) => registryOf(sid).get('/ISoS/Many/C/S?any')),
+  );
   assert.ok(new Set(picks.map(({ body }) => body)).size > 1);
 });
 
 test('identical concurrent registrations do not replace each other', async () => {
   const puts = Array.from({ length: 90 }, (_, i) => {
-    return registryOf(1 + (i % 3)).put(`/ISoS/Equal/C/S/${Math.floor(i / 30)}?ttl=120`, { endpoint });
+    return registryOf(1 + (i % 3)).put(`/ISoS/Equal/C/S/${Math.floor(i / 30)}?ttl=120`, {
+      endpoint,
+    });
   });
   const results = (await Promise.all(puts)).map(({ body }) => body.result);
   const writes = results.filter((result) => result !== 'unchanged');
@@ -292,11 +313,15 @@ test('each invalid request gets a status and a helpful message', async () => {
 });
 
 test('a registration without an instance id gets a hint', async () => {
-  const fetchHint = async (path: string, body: object) => (await registryOf(1).put(path, body)).body.hint;
+  const fetchHint = async (path: string, body: object) =>
+    (await registryOf(1).put(path, body)).body.hint;
   const service = '/ISoS/Hint/C/S';
   // A loop repeats the request, and an empty variable leaves a trailing slash.
   for (const path of [service, service, `${service}/`]) {
-    assert.match(await fetchHint(path, { endpoint }), /id is missing; .* \/ISoS\/Hint\/C\/S\/ID\.$/);
+    assert.match(
+      await fetchHint(path, { endpoint }),
+      /id is missing; .* \/ISoS\/Hint\/C\/S\/ID\.$/,
+    );
   }
   assert.match(await fetchHint('/ISoS/Hint', { endpoint }), /\/ISoS\/Hint\/CES\/SERVICE\/ID/);
   assert.match(await fetchHint(service, { address: 'pi3', port: 80 }), /id is missing/);
@@ -356,12 +381,16 @@ test('a server that cannot reach its leader serves lookups but confirms no renew
   isWriting = false;
   try {
     // Each lookup waits 250 ms for the leader.
-    for (let i = 0; i < 3; i += 1) assert.deepEqual(await registryOf(isolated).ids('/ISoS/Cut/C/S'), ['i']);
+    for (let i = 0; i < 3; i += 1)
+      assert.deepEqual(await registryOf(isolated).ids('/ISoS/Cut/C/S'), ['i']);
     const rejection = {
       status: 503,
       body: { error: 'This server has no quorum; try another server.' },
     };
-    assert.deepEqual(await registryOf(isolated).put('/ISoS/Cut/C/S/i?ttl=120', { endpoint }), rejection);
+    assert.deepEqual(
+      await registryOf(isolated).put('/ISoS/Cut/C/S/i?ttl=120', { endpoint }),
+      rejection,
+    );
     assert.deepEqual(await registryOf(isolated).get('/ISoS'), rejection);
     await Promise.all(writers);
   } finally {

@@ -262,7 +262,10 @@ describe('network relays', () => {
       device.password = 'open & sesame';
       const access = accessOf(device);
       const relayWithoutPassword = await openRelay({ ...options, access }, context);
-      await assert.rejects(relayWithoutPassword.off(1000), { name: 'RelayError', message: /password/ });
+      await assert.rejects(relayWithoutPassword.off(1000), {
+        name: 'RelayError',
+        message: /password/,
+      });
       fs.writeFileSync(passwordFile, 'wrong one\n');
       const line = { ...options, access: { ...access, passwordFile } };
       await assert.rejects((await openRelay(line, context)).off(1000), (error: Error) => {

@@ -10,13 +10,13 @@ import { loadAges } from '../../node/log/snapshots/ages-file.ts';
 import { readVoters } from '../../node/replica/voters-file.ts';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { RELEASES } from '../helpers/apache/released.ts';
+import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
 import {
   asSeenByClients,
   extractContent,
-  type ServerContent,
   readZnodes,
-} from '../helpers/servers/peer-content.ts';
-import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
+  type ServerContent,
+} from '../helpers/servers/server-content.ts';
 import { ServerHome } from '../helpers/servers/server-home.ts';
 import { claimPorts } from '../helpers/system/processes.ts';
 

@@ -10,7 +10,10 @@ import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 
-describe('two host agents on one supervisor', { skip: supervisorSkipReason('board'), timeout: 120_000 }, () => {
+describe('two host agents on one supervisor', {
+  skip: supervisorSkipReason('board'),
+  timeout: 120_000,
+}, () => {
   let board: SupervisorBoard;
   let links: SupervisorLink[];
   let lostBoards: number[][];

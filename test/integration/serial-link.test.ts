@@ -60,7 +60,9 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     const [, boot, expiresAt = 0, board, isOff, restoreAt = 0] = supervisor.commands[0] ?? [];
     assert.deepEqual([boot, board, isOff], [supervisor.boot, 2, 1]);
     const now = supervisor.now;
-    assert.ok(Math.abs(restoreAt - now - 60_000) < 1000 && expiresAt > now - 1000 && expiresAt < now + 3000);
+    assert.ok(
+      Math.abs(restoreAt - now - 60_000) < 1000 && expiresAt > now - 1000 && expiresAt < now + 3000,
+    );
     await link.on(2);
     assert.deepEqual(supervisor.switched, [
       [2, 1],
@@ -95,7 +97,10 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   });
 
   it('reports a power loss once, amid garbage and partial frames', async () => {
-    const partialFrame = encodeFrame(encodeItems([1, 16, 0, 0, supervisor.boot, 5, 0, 1])).subarray(0, 9);
+    const partialFrame = encodeFrame(encodeItems([1, 16, 0, 0, supervisor.boot, 5, 0, 1])).subarray(
+      0,
+      9,
+    );
     cable.send(Buffer.from('55aa17ff0102', 'hex'));
     cable.send(partialFrame);
     supervisor.reportPowerLoss(4);

@@ -80,7 +80,11 @@ test('SIGTERM and SIGINT exit with code 0 in any state', async () => {
 
 test('a missing or invalid configuration is reported with file, line and remedy', async () => {
   const missing = path.join(home.dir, 'none.cfg');
-  assertExit(await home.runToExit(missing), ExitCode.invalidInvocation, /none\.cfg.*cannot be read/);
+  assertExit(
+    await home.runToExit(missing),
+    ExitCode.invalidInvocation,
+    /none\.cfg.*cannot be read/,
+  );
   home.configure('abc', ['tickTime=-1']);
   const exit = await home.runToExit();
   assertExit(
@@ -91,7 +95,11 @@ test('a missing or invalid configuration is reported with file, line and remedy'
   );
   home.configure(clientPort);
   const env = { PICKET_LOG_LEVEL: 'loud' };
-  assertExit(await home.runToExit(home.configFile, env), ExitCode.invalidInvocation, /PICKET_LOG_LEVEL/);
+  assertExit(
+    await home.runToExit(home.configFile, env),
+    ExitCode.invalidInvocation,
+    /PICKET_LOG_LEVEL/,
+  );
 });
 
 test('invalid arguments exit with code 2', async () => {
@@ -272,7 +280,11 @@ test('a dataDir on a read-only file system is refused', { skip: mountSkipReason(
 test('a dataDir in use by another process is refused, and that process keeps running', async () => {
   home.configure(clientPort);
   const first = await home.serve();
-  assertExit(await home.runToExit(), ExitCode.dataDirInUse, new RegExp(`process ${first.pid} is using`));
+  assertExit(
+    await home.runToExit(),
+    ExitCode.dataDirInUse,
+    new RegExp(`process ${first.pid} is using`),
+  );
   assert.deepEqual(await first.stop('SIGTERM'), { code: 0, signal: null });
   // A killed server leaves a stale lock, which needs no manual removal.
   const killed = await home.serve();
@@ -320,7 +332,12 @@ test('an Apache ZooKeeper dataDir is refused', async () => {
   const version2 = path.join(home.dataDir, 'version-2');
   fs.mkdirSync(version2, { recursive: true });
   fs.writeFileSync(path.join(version2, 'log.100000001'), 'ZKLG');
-  assertExit(await home.runToExit(), ExitCode.dataDir, /Apache ZooKeeper/, /contains only this myid/);
+  assertExit(
+    await home.runToExit(),
+    ExitCode.dataDir,
+    /Apache ZooKeeper/,
+    /contains only this myid/,
+  );
   assert.deepEqual(
     fs.readdirSync(home.dataDir),
     ['version-2'],

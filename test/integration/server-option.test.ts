@@ -13,7 +13,11 @@ function picket(t: TestContext, line: string): Program {
 }
 
 /** Starts one server of three, and waits until its `srvr` response matches `state`. */
-async function startWithoutQuorum(t: TestContext, state: RegExp, config: string[] = []): Promise<string> {
+async function startWithoutQuorum(
+  t: TestContext,
+  state: RegExp,
+  config: string[] = [],
+): Promise<string> {
   const foreign = await claimMembers(2, 2);
   const ensemble = await PicketEnsemble.start(1, { foreign, config, wait: false });
   t.after(() => ensemble.stop());

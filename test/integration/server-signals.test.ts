@@ -102,11 +102,21 @@ for (const [target, lines, readyPattern] of PENDING_LOOKUPS) {
     home.configure(port, [DISABLE_ADMIN, ...lines]);
     fs.mkdirSync(home.dataDir);
     fs.writeFileSync(path.join(home.dataDir, 'myid'), '1\n');
-    const [resolvConf, preload] = [path.join(home.dir, 'resolv.conf'), path.join(home.dir, 'dns.cjs')];
+    const [resolvConf, preload] = [
+      path.join(home.dir, 'resolv.conf'),
+      path.join(home.dir, 'dns.cjs'),
+    ];
     fs.writeFileSync(resolvConf, 'nameserver 127.0.0.1\noptions timeout:30 attempts:5\n');
     fs.writeFileSync(preload, UNRESPONSIVE_NAME_SERVER);
     const command = [process.execPath, '-r', preload, MAIN, 'server', home.configFile];
-    const server = new Program('unshare', ['-mn', 'sh', '-c', NAMESPACE_SETUP, resolvConf, ...command]);
+    const server = new Program('unshare', [
+      '-mn',
+      'sh',
+      '-c',
+      NAMESPACE_SETUP,
+      resolvConf,
+      ...command,
+    ]);
     await server.waitFor(readyPattern);
     await until('a query', 20_000, () => /query/.test(server.output));
     process.kill(server.pid, 'SIGTERM');

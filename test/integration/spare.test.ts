@@ -27,7 +27,10 @@ async function startServer(view: EnsembleView | null, overrides = {}): Promise<F
 }
 
 /** Starts a fake leader, server 1, with this view of the others. */
-async function startLeader(others: readonly Partial<BoardView>[], overrides = {}): Promise<FourLetterStub> {
+async function startLeader(
+  others: readonly Partial<BoardView>[],
+  overrides = {},
+): Promise<FourLetterStub> {
   const boards = [
     board(1, { role: 'leading', isSpare: true }),
     ...others.map((each, index) => board(index + 2, { host: `board${index + 2}.local`, ...each })),

@@ -134,7 +134,10 @@ describe('picket status', () => {
     );
     await follower.stop();
     const degradedStatus = await statusJson(clientPort);
-    assert.deepEqual([degradedStatus.code, degradedStatus.boards[2]?.role, degradedStatus.mayFail], [30, 'offline', 0]);
+    assert.deepEqual(
+      [degradedStatus.code, degradedStatus.boards[2]?.role, degradedStatus.mayFail],
+      [30, 'offline', 0],
+    );
   });
 
   it('does not confuse servers that share a host', async () => {

@@ -105,16 +105,25 @@ describe('the supervisor firmware', { skip: supervisorSkipReason('board') }, () 
     t.diagnostic(
       `detected within ${Math.max(...detectionMs)} ms, reported within ${Math.max(...reportMs)} ms`,
     );
-    assert.ok(Math.max(...detectionMs) <= 2, `the report started after ${Math.max(...detectionMs)} ms`);
+    assert.ok(
+      Math.max(...detectionMs) <= 2,
+      `the report started after ${Math.max(...detectionMs)} ms`,
+    );
     assert.ok(Math.max(...reportMs) <= 5, `the report finished after ${Math.max(...reportMs)} ms`);
   });
 
   it('reports each of several simultaneous power losses before repeating any', async () => {
     for (const board of [2, 4, 5]) supervisor.setVoltage(board, 0);
-    const lossMessages = filterByKind(POWER_LOSS, await supervisor.run(40)).map(({ items }) => [items[3], items[4]]);
+    const lossMessages = filterByKind(POWER_LOSS, await supervisor.run(40)).map(({ items }) => [
+      items[3],
+      items[4],
+    ]);
     const counts = [0, 1, 2].flatMap((count) => [2, 4, 5].map((board) => [count, board]));
     assert.deepEqual(lossMessages.toSorted(), counts.toSorted());
-    assert.deepEqual(new Set(lossMessages.slice(0, 3).map(([, board]) => board)), new Set([2, 4, 5]));
+    assert.deepEqual(
+      new Set(lossMessages.slice(0, 3).map(([, board]) => board)),
+      new Set([2, 4, 5]),
+    );
   });
 
   it('ignores a short dip, and does not count flickering power as restored', async () => {
@@ -348,7 +357,9 @@ describe('the supervisor firmware', { skip: supervisorSkipReason('board') }, () 
     for (const { items } of reports) assert.deepEqual(items.slice(2, 4), [0, 0]);
   });
 
-  it('switches on time when its clock wraps around', { skip: supervisorSkipReason('firmware') }, async () => {
+  it('switches on time when its clock wraps around', {
+    skip: supervisorSkipReason('firmware'),
+  }, async () => {
     await supervisor.stop();
     const firmware = buildProgram('firmware', [`CLOCK_START=${2 ** 32 - 2000}`]);
     supervisor = await SupervisorBoard.start({ isStopped: true, firmware });

@@ -46,7 +46,9 @@ it('both ports receive the same messages, and each gets its response', {
     supervisor.setVoltage(3, 0);
     await lossMessage;
     for (const host of hosts) {
-      await until('the power loss', 5000, () => host.received.includes(POWER_LOSS_PREFIX.subarray(0, 2)));
+      await until('the power loss', 5000, () =>
+        host.received.includes(POWER_LOSS_PREFIX.subarray(0, 2)),
+      );
       host.stream.destroy();
     }
   } finally {

@@ -13,9 +13,12 @@ import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Program, until } from '../helpers/system/processes.ts';
 
 const TRY_SCRIPT = path.join(REPO_DIR, 'hw/try.js');
-const startTryScript = (...args: readonly string[]) => new Program(process.execPath, [TRY_SCRIPT, ...args]);
+const startTryScript = (...args: readonly string[]) =>
+  new Program(process.execPath, [TRY_SCRIPT, ...args]);
 
-it('shows the measurements and switches a board', { skip: supervisorSkipReason('board') }, async () => {
+it('shows the measurements and switches a board', {
+  skip: supervisorSkipReason('board'),
+}, async () => {
   const supervisor = await SupervisorBoard.start();
   try {
     const [port = ''] = supervisor.ports;

@@ -81,7 +81,10 @@ test('the connection throttle refuses handshakes when it runs out of tokens', as
   const refused = await WireClient.open(port);
   assert.equal(await refused.handshake(), null);
   const resumed = await WireClient.open(port);
-  assert.equal((await resumed.handshake({ session: openSession, password }))?.timeoutMs, response.timeoutMs);
+  assert.equal(
+    (await resumed.handshake({ session: openSession, password }))?.timeoutMs,
+    response.timeoutMs,
+  );
   const late = await WireClient.open(port);
   assert.equal(await late.handshake({ session: openSession, password }), null);
   assert.equal(await server.metric('connection_rejected'), 2);
@@ -166,10 +169,16 @@ test('a child list may exceed the frame size, but not the reply limit', async ()
   while (children * NAME_BYTES < 1024 * 1024) await add(900);
   const reply = await client.call(100_000, list);
   assert.equal(reply === null ? 0 : readStrings(reply.body).length, children);
-  assert.match(server.log, /"level":"warn"[^\n]*getChildren of \/many for [^\n]* is \d+ bytes, more/);
+  assert.match(
+    server.log,
+    /"level":"warn"[^\n]*getChildren of \/many for [^\n]* is \d+ bytes, more/,
+  );
   while (children * NAME_BYTES < LIMITS.replyBytesMax) await add(900);
   assert.equal((await client.call(100_001, list))?.err, ErrorCode.marshallingError);
-  assert.match(server.log, /"level":"error"[^\n]*getChildren of \/many for [^\n]* an error was sent/);
+  assert.match(
+    server.log,
+    /"level":"error"[^\n]*getChildren of \/many for [^\n]* an error was sent/,
+  );
   // This session and others still work.
   const count = { type: OpCode.getAllChildrenNumber, path: '/many' } as const;
   assert.equal((await client.call(100_002, count))?.body.int(), children);
@@ -225,7 +234,8 @@ for (const dropsStale of [true, false]) {
     await until('stale requests', WAIT_MS, async () => (await server.metric(name)) > 0);
     const reader = await server.openSession();
     const countRequest = { type: OpCode.getAllChildrenNumber, path: '/' } as const;
-    const countZnodes = async (xid: number) => (await reader.call(xid, countRequest))?.body.int() ?? 0;
+    const countZnodes = async (xid: number) =>
+      (await reader.call(xid, countRequest))?.body.int() ?? 0;
     const before = await countZnodes(1);
     if (dropsStale) {
       assert.ok(before < count, `${before} znodes`);

@@ -68,7 +68,8 @@ test('a session with 12,000 long-named ephemerals closes while some are in fligh
   for (let i = 0; i < 12_000; i += 3) {
     const ops = [i, i + 1, i + 2].map((n) => create(nameOf(n), CreateMode.ephemeral));
     client.send(2 + i, { type: OpCode.multi, ops });
-    for (; i - 3 * answered > 300; answered += 1) assert.equal(await nextErrorCode(client), ErrorCode.ok);
+    for (; i - 3 * answered > 300; answered += 1)
+      assert.equal(await nextErrorCode(client), ErrorCode.ok);
   }
   client.send(20_000, { type: OpCode.closeSession });
   for (; answered < 4000; answered += 1) assert.equal(await nextErrorCode(client), ErrorCode.ok);

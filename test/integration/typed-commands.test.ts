@@ -71,14 +71,18 @@ test('suggests quotes for data that consists of two words', async () => {
 test('runs commands from a file saved by Notepad', async () => {
   const text = '\ufeffcreate -s /saved Küche\r\n';
   for (const encoding of ['utf8', 'utf16le'] as const) {
-    const [, createdPath = ''] = /^Created (.*)$/m.exec(await shell(Buffer.from(text, encoding))) ?? [];
+    const [, createdPath = ''] =
+      /^Created (.*)$/m.exec(await shell(Buffer.from(text, encoding))) ?? [];
     assert.equal(String((await client.getData(createdPath)).data), 'Küche');
   }
 });
 
 test('data and names are escaped on a terminal, and raw in a pipe', async () => {
   const terminalOutput = await runOnTerminal('get', '/hostile');
-  assert.ok(terminalOutput.includes('\\u001b]0;owned\\u0007\\u009b2J\\rover\r\nsecond line'), terminalOutput);
+  assert.ok(
+    terminalOutput.includes('\\u001b]0;owned\\u0007\\u009b2J\\rover\r\nsecond line'),
+    terminalOutput,
+  );
   assert.ok((await runOnTerminal('ls', '/hostile')).includes('[\\u202egpj.exe]'));
   assert.ok((await shell('get /hostile\n')).includes(HOSTILE));
 });

@@ -177,7 +177,11 @@ describe('picket up', () => {
     context.after(() => server.close());
     const port = plan.peers[1]?.electionPort;
     await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
-    const { code, text } = await runExpectingFailure({ peers: 3, dir: plan.dir, basePort: plan.basePort });
+    const { code, text } = await runExpectingFailure({
+      peers: 3,
+      dir: plan.dir,
+      basePort: plan.basePort,
+    });
     assert.equal(code, 2);
     assert.match(text, new RegExp(`port ${port} \\(election port of server 2\\) is in use`));
     assert.match(text, /--base-port/);
@@ -206,7 +210,11 @@ describe('picket up', () => {
       fs.mkdirSync(dataDir, { recursive: true });
       fs.writeFileSync(path.join(dataDir, 'myid'), String(sid));
     }
-    const { code, text } = await runExpectingFailure({ peers: 2, dir: plan.dir, basePort: plan.basePort });
+    const { code, text } = await runExpectingFailure({
+      peers: 2,
+      dir: plan.dir,
+      basePort: plan.basePort,
+    });
     assert.equal(code, 2);
     assert.match(text, /holds the data of 3 servers/);
     assert.match(text, /Continue with 3: .* up --dir \S+ --base-port \d+$/m);
@@ -244,7 +252,8 @@ describe('picket up', () => {
     );
     const [server] = plan.peers;
     assert.ok(server !== undefined);
-    const isReady = () => fs.existsSync(server.logFile) && fs.readFileSync(server.logFile).length > 0;
+    const isReady = () =>
+      fs.existsSync(server.logFile) && fs.readFileSync(server.logFile).length > 0;
     await until('the server to ignore SIGTERM', WAIT_MS, isReady);
     stop.abort();
     await until('the first attempt', WAIT_MS, () => printed.some((line) => /Stopping/.test(line)));

@@ -1,7 +1,7 @@
 /** The host agent's UPS client on real sockets: valid responses and protocol errors. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { SupplySensor } from '../../firmware-host/host/senses/supply-sensor.ts';
+import { SupplySensor } from '../../firmware-host/host/sensors/supply-sensor.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
 import type { HostReading } from '../../node/net/local/host-messages.ts';
 import { UpsServer } from '../helpers/boards/ups-server.ts';
@@ -169,7 +169,10 @@ describe('a UPS service', () => {
   }
 
   it('that has lost its UPS reports an error', async () => {
-    assert.equal(await pollWithStatus('ERR DATA-STALE'), 'mains unknown: the service reports DATA-STALE');
+    assert.equal(
+      await pollWithStatus('ERR DATA-STALE'),
+      'mains unknown: the service reports DATA-STALE',
+    );
     service.fixedResponse = 'ERR UNKNOWN-UPS\n';
     assert.equal((await readingTexts())[0], 'mains unknown: the service has no UPS with that name');
   });

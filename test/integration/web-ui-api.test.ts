@@ -4,7 +4,7 @@ import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { computeAuthDigest } from '../../node/sessions/authentication.ts';
-import { awaitAdminPort, withLogin, SUPER_LOGIN } from '../helpers/admin/admin-port.ts';
+import { awaitAdminPort, SUPER_LOGIN, withLogin } from '../helpers/admin/admin-port.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import {
   ANA,
@@ -94,7 +94,8 @@ test('writes need a login, and errors name the invalid input', async () => {
     [`subtree?${query}`, { znodes: [{ path: 'a/b' }] }, /\/plain\/a does not exist/],
     ['constructor', {}, /Not found/],
   ];
-  for (const [call, body, error] of invalidRequests) assert.match((await ana.put(call, body)).error, error);
+  for (const [call, body, error] of invalidRequests)
+    assert.match((await ana.put(call, body)).error, error);
   assert.equal(await lastZxid(), zxid);
 });
 

@@ -242,7 +242,11 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
   });
 
   it('identifies its server by the lock, regardless of the pid file', async () => {
-    const unrelated = new Program(process.execPath, ['-e', 'setInterval(() => {}, 1000)', ' server ']);
+    const unrelated = new Program(process.execPath, [
+      '-e',
+      'setInterval(() => {}, 1000)',
+      ' server ',
+    ]);
     fs.mkdirSync(path.dirname(pidFile()), { recursive: true });
     fs.writeFileSync(pidFile(), String(unrelated.pid));
     assert.equal((await zkServer('start', config)).out, 'Starting zookeeper ... STARTED\n');

@@ -38,7 +38,9 @@ async function probePermissions(ensemble: Ensemble): Promise<Readonly<Record<str
     }
   };
   await attempt('anonymous exists', null, (it) => it.exists('/'));
-  await attempt('an owner creates', 'ann:secret', (it) => it.create('/own', '', { acl: CREATOR_ACL }));
+  await attempt('an owner creates', 'ann:secret', (it) =>
+    it.create('/own', '', { acl: CREATOR_ACL }),
+  );
   await attempt('the owner reads', 'ann:secret', (it) => it.getData('/own'));
   await attempt('anonymous getData', null, (it) => it.getData('/own'));
   await attempt('the superuser reads', 'super:geheim', (it) => it.getData('/own'));
@@ -64,7 +66,10 @@ for (const [description, config] of Object.entries(CONFIGS)) {
       ApacheEnsemble.start(1, { config }),
       PicketEnsemble.start(1, { config }),
     ]) {
-      await withEnsemble(pendingEnsemble, async (it) => void outcomes.push(await probePermissions(it)));
+      await withEnsemble(
+        pendingEnsemble,
+        async (it) => void outcomes.push(await probePermissions(it)),
+      );
     }
     assert.deepEqual(outcomes[1], outcomes[0]);
   });

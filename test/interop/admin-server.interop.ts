@@ -12,7 +12,7 @@ import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { claimPorts, until } from '../helpers/system/processes.ts';
-import { isKnownDifference, computeShape } from './admin-server-shapes.ts';
+import { computeShape, isKnownDifference } from './admin-server-shapes.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 import { SERVLET_API } from './software.ts';
 
@@ -103,7 +103,10 @@ async function compare(mode: string, apachePort: number, picketPort: number): Pr
   for (const call of CALLS.filter((name) => !ADDED_IN_3_9.test(name))) {
     const apacheResult = await httpRequest(apachePort, `/commands/${call}`);
     const picketResult = await httpRequest(picketPort, `/commands/${call}`);
-    assert.deepEqual([picketResult.status, picketResult.headers['content-type']], [200, 'application/json']);
+    assert.deepEqual(
+      [picketResult.status, picketResult.headers['content-type']],
+      [200, 'application/json'],
+    );
     const name = COMMAND_NAMES.find((names) => names.includes(call))?.[0] ?? call;
     if (apacheResult.status !== 200) {
       differences.add(`${mode} ${name} status ${apacheResult.status}`);
@@ -113,7 +116,10 @@ async function compare(mode: string, apachePort: number, picketPort: number): Pr
       assert.equal(picketResult.text, apacheResult.text);
     }
     if (IDENTICAL_EXCEPT_NUMBERS.test(call)) {
-      assert.equal(picketResult.text.replace(/-?\d+/g, 'N'), apacheResult.text.replace(/-?\d+/g, 'N'));
+      assert.equal(
+        picketResult.text.replace(/-?\d+/g, 'N'),
+        apacheResult.text.replace(/-?\d+/g, 'N'),
+      );
     }
     const [expected, actual] = [computeShape(apacheResult.text), computeShape(picketResult.text)];
     for (const it of expected) if (!actual.has(it)) differences.add(`${mode} ${name} lacks ${it}`);

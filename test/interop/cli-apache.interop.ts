@@ -6,7 +6,11 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { ApacheEnsemble, apacheClassPath, apacheUnavailableReason } from '../helpers/apache/apache.ts';
+import {
+  ApacheEnsemble,
+  apacheClassPath,
+  apacheUnavailableReason,
+} from '../helpers/apache/apache.ts';
 import { withoutDifferences } from './zkcli-differences.ts';
 
 const { PICKET_REQUIRE_INTEROP } = process.env;
@@ -42,7 +46,10 @@ describe('picket cli compared with zkCli', { skip, timeout: 120_000 }, () => {
       const set = await picket([...serverArgs, 'set', '-b', '/one', 'YWI='], '');
       assert.deepEqual([set.code, set.stderr], [0, '']);
       assert.match((await picket([...serverArgs, 'get', '-b', '/one'], '')).stdout, /^YWI=$/m);
-      assert.match((await picket([...serverArgs, 'get', '-x', '/one'], '')).stdout, /0000\| 61 62 .*\|ab /);
+      assert.match(
+        (await picket([...serverArgs, 'get', '-x', '/one'], '')).stdout,
+        /0000\| 61 62 .*\|ab /,
+      );
       assert.equal((await picket([...serverArgs, 'set', '-b', '/one', 'Y'], '')).code, 1);
       const missing = await picket([...serverArgs, 'get', '/none'], '');
       assert.deepEqual([missing.code, missing.stderr], [1, 'Node does not exist: /none\n']);

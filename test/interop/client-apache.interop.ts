@@ -12,7 +12,10 @@ import type { SessionEvent } from '../../node/client/zookeeper-session.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { ApacheEnsemble, apacheUnavailableReason } from '../helpers/apache/apache.ts';
-import { checkExtendedReads, checkPersistentWatches } from '../helpers/clients/client-operations.ts';
+import {
+  checkExtendedReads,
+  checkPersistentWatches,
+} from '../helpers/clients/client-operations.ts';
 
 const { PICKET_REQUIRE_INTEROP } = process.env;
 const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (apacheUnavailableReason() ?? false);
@@ -95,7 +98,9 @@ describe('the client against one ZooKeeper server', { skip, timeout: 120_000 }, 
     const other = await open();
     assert.equal(await client.create('/seq', null), '/seq');
     const modes = [CreateMode.persistentSequential, CreateMode.ephemeralSequential];
-    const createdPaths = await Promise.all(modes.map((flags) => other.create('/seq/n-', null, { flags })));
+    const createdPaths = await Promise.all(
+      modes.map((flags) => other.create('/seq/n-', null, { flags })),
+    );
     assert.deepEqual(createdPaths, ['/seq/n-0000000000', '/seq/n-0000000001']);
     const stat = await client.exists('/seq/n-0000000001');
     assert.equal(stat?.ephemeralOwner.toBigInt(), other.sessionId);

@@ -135,7 +135,9 @@ export async function patroniLoad(cluster: PatroniCluster, leader: PatroniNode):
       const thresholdS = Date.now() / 1000 + 1;
       await until('every node to reconnect to the store', TIMEOUT_MS, async () => {
         const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
-        return statuses.every((status) => status !== undefined && status.lastStoreContactS > thresholdS);
+        return statuses.every(
+          (status) => status !== undefined && status.lastStoreContactS > thresholdS,
+        );
       });
       await load.awaitProgress();
     },

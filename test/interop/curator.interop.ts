@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { parseChecks, startCurator, CURATOR_OPTIONS } from './curator.ts';
+import { CURATOR_OPTIONS, parseChecks, startCurator } from './curator.ts';
 import {
   interopTest,
   interopTestOnEach,

@@ -36,7 +36,11 @@ interopTest(
 
 async function serveOnArmhf(out: string): Promise<void> {
   const system = path.join(out, 'debian');
-  const bootstrapArgs = ['--variant=extract', '--architectures=armhf', '--include=nodejs,base-files'];
+  const bootstrapArgs = [
+    '--variant=extract',
+    '--architectures=armhf',
+    '--include=nodejs,base-files',
+  ];
   const args = [...bootstrapArgs, 'trixie', system, ...(await aptMirrorArgs('trixie'))];
   await run('mmdebstrap', args, { timeoutMs: TIMEOUT_MS });
   const root = await unpack(await buildPackage({ out, arch: 'armhf' }));

@@ -63,7 +63,10 @@ interopTest('picket_ensemble: three ZooKeeper servers', ['ansible', 'zookeeper']
       const [first = 0, second = 0] = [1, 2, 3].filter((sid) => sid !== leader);
       await Promise.all([ensemble.kill(first), ensemble.kill(second)]);
       const noQuorumResult = await query({ until: 'serving', timeout: 1 });
-      assert.deepEqual([noQuorumResult.failed, noQuorumResult.serving, noQuorumResult.leader], [true, false, null]);
+      assert.deepEqual(
+        [noQuorumResult.failed, noQuorumResult.serving, noQuorumResult.leader],
+        [true, false, null],
+      );
       assert.match(
         noQuorumResult.why,
         /^There is no leader, .* 1 of 3 voters responded, and a quorum needs 2/,
@@ -87,7 +90,11 @@ function withQuery(
 }
 
 /** Under write load, a restarted server must catch up with the state at the time of the call. */
-async function assertCatchesUp(ensemble: Ensemble, stoppedSid: number, query: Query): Promise<void> {
+async function assertCatchesUp(
+  ensemble: Ensemble,
+  stoppedSid: number,
+  query: Query,
+): Promise<void> {
   const others = ensemble.servers.filter(({ sid }) => sid !== stoppedSid).map(hostPort);
   const writer = new Writer('load', others.join(','), 20_000);
   await writer.client.connect();
@@ -104,5 +111,9 @@ async function assertCatchesUp(ensemble: Ensemble, stoppedSid: number, query: Qu
   await load;
   await writer.client.close();
   assert.equal(syncResult.reached, true, syncResult.why);
-  assert.ok(committed !== undefined && restartedReport !== undefined && restartedReport.zxid >= committed.zxid);
+  assert.ok(
+    committed !== undefined &&
+      restartedReport !== undefined &&
+      restartedReport.zxid >= committed.zxid,
+  );
 }

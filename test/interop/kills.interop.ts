@@ -10,12 +10,12 @@ import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { Program } from '../helpers/system/processes.ts';
 import { compileC, SINGLE_THREADED, THREADED } from './c-programs.ts';
 import { ansibleLoad, nodeClientLoad, ownClientLoad, patroniLoad } from './client-loads.ts';
-import { parseChecks, startCurator, CURATOR_OPTIONS } from './curator.ts';
+import { CURATOR_OPTIONS, parseChecks, startCurator } from './curator.ts';
 import {
   type EnsembleOptions,
   interopTest,
-  startKazoo,
   onApache,
+  startKazoo,
   startThree,
   withEnsemble,
   withTempDir,

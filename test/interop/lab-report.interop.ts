@@ -40,17 +40,29 @@ interopTest('reports of real runs show data loss on a phone screen', ['chromium'
   const splitBrainReport = await open(two.html, PHONE);
   assert.match(await readRegion(splitBrainReport, 'What failed?'), /network splits/);
   assert.match(await readRegion(splitBrainReport, 'Who was the leader?'), /two leaders for/);
-  assert.match(await readRegion(splitBrainReport, 'Was anything lost?'), /\? Yes .*\/osgi.*boards 1, 2, 3, 4, 5/);
+  assert.match(
+    await readRegion(splitBrainReport, 'Was anything lost?'),
+    /\? Yes .*\/osgi.*boards 1, 2, 3, 4, 5/,
+  );
   const majorityReport = await open(three.html, PHONE);
-  assert.match(await readRegion(majorityReport, 'Was anything lost?'), /\? No Board 1 did not acknowledge \/osgi/);
-  assert.match(await readRegion(await open(digests.html, PHONE), 'What failed?'), /stops by itself/);
+  assert.match(
+    await readRegion(majorityReport, 'Was anything lost?'),
+    /\? No Board 1 did not acknowledge \/osgi/,
+  );
+  assert.match(
+    await readRegion(await open(digests.html, PHONE), 'What failed?'),
+    /stops by itself/,
+  );
   const verdicts = (await open(registry.html, PHONE)).locator('.verdict');
   assert.deepEqual(await verdicts.allInnerTexts(), ['held', 'held', 'held']);
 });
 
 interopTest('the timeline positions events correctly, also when zoomed', ['chromium'], async () => {
   const page = await open(renderHtmlReport(sampleRecord()));
-  assert.match(await readRegion(page, 'What failed?'), /4\.0 s to 7\.0 s: Board 3 is unplugged, by hand/);
+  assert.match(
+    await readRegion(page, 'What failed?'),
+    /4\.0 s to 7\.0 s: Board 3 is unplugged, by hand/,
+  );
   assert.match(
     await readRegion(page, 'Who was the leader?'),
     /4\.0 s: board 3.* 5\.0 s to 10\.0 s: board 2/,

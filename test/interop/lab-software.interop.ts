@@ -6,11 +6,11 @@ import { PICKET_MAIN } from '../../node/lab/boards/commands.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
 import {
-  withFault,
   awaitLeader,
-  unwrap,
   sendFourLetterWord,
+  unwrap,
   WAIT_MS,
+  withFault,
 } from '../helpers/lab/lab-boards.ts';
 import { run, until } from '../helpers/system/processes.ts';
 import { Scratch } from '../lab/killed/scratch.ts';

@@ -19,7 +19,10 @@ function skipReason(missing: string | undefined): string | false {
 }
 
 // These tests mostly wait, so they run concurrently.
-describe('boards that need root', { concurrency: true, skip: skipReason(virtualUnavailableReason()) }, () => {
+describe('boards that need root', {
+  concurrency: true,
+  skip: skipReason(virtualUnavailableReason()),
+}, () => {
   it('real servers keep their guarantees under each fault', { timeout: 300_000 }, async () => {
     const output = await runPlan(generateEachFaultPlan(1));
     // Every fault was injected, and the servers exited with the expected codes.

@@ -19,7 +19,8 @@ const WAIT_MS = 60_000;
 const MOSQUITTO = '/usr/sbin/mosquitto';
 const SERVERS = [1, 2, 3].map((sid) => `server.${sid}=board${sid}:2888:3888`);
 const noBroker = fs.existsSync(MOSQUITTO) ? undefined : 'needs mosquitto';
-const missing = namespacesSkipReason() ?? apacheUnavailableReason() ?? notifySkipReason() ?? noBroker;
+const missing =
+  namespacesSkipReason() ?? apacheUnavailableReason() ?? notifySkipReason() ?? noBroker;
 const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (missing ?? false);
 
 describe('a network that comes up late', { skip, concurrency: true }, () => {

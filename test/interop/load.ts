@@ -162,6 +162,8 @@ export async function runWithLeaderKills(
 }
 
 function printStatistics(summaries: readonly string[]): void {
-  const statistics = summaries.flatMap((text) => text.match(/^(killed|steps|suspended).*$/gm) ?? []);
+  const statistics = summaries.flatMap(
+    (text) => text.match(/^(killed|steps|suspended).*$/gm) ?? [],
+  );
   process.stdout.write(statistics.map((line) => `kills: ${line}\n`).join(''));
 }

@@ -35,7 +35,12 @@ function defineScenarios(
         const kinds = new Map(followers.map((sid) => [kindOf(ensemble, sid), sid]));
         for (const firstSid of [leader, ...kinds.values()]) {
           const secondSid = sids.find((sid) => sid !== firstSid && sid !== leader) ?? leader;
-          const lines = await new SessionScenario(ensemble, firstSid, secondSid, `/from-${firstSid}`).run();
+          const lines = await new SessionScenario(
+            ensemble,
+            firstSid,
+            secondSid,
+            `/from-${firstSid}`,
+          ).run();
           const isApacheFollower = firstSid !== leader && kindOf(ensemble, firstSid) === 'apache';
           const expectedWithoutUpgrading = linesWithoutUpgrading(
             isApacheFollower ? ErrorCode.sessionExpired : undefined,
@@ -53,7 +58,11 @@ function kindOf(ensemble: Ensemble, sid: number): 'apache' | 'picket' {
   return ensemble instanceof MixedEnsemble ? ensemble.kindOf(sid) : 'apache';
 }
 
-defineScenarios('only ZooKeeper servers', (config) => ApacheEnsemble.start(3, { config }), 'apache');
+defineScenarios(
+  'only ZooKeeper servers',
+  (config) => ApacheEnsemble.start(3, { config }),
+  'apache',
+);
 
 defineScenarios(
   'a Picket follower of a ZooKeeper leader',

@@ -39,7 +39,8 @@ async function stopAndWipe(ensemble: Ensemble): Promise<void> {
   for (const { sid } of ensemble.servers) {
     await ensemble.kill(sid);
     for (const name of fs.readdirSync(dataDirOf(ensemble, sid))) {
-      if (name !== 'myid') fs.rmSync(path.join(dataDirOf(ensemble, sid), name), { recursive: true });
+      if (name !== 'myid')
+        fs.rmSync(path.join(dataDirOf(ensemble, sid), name), { recursive: true });
     }
   }
 }
@@ -54,7 +55,10 @@ async function fill(client: ZooKeeperClient): Promise<void> {
   await client.setData('/app', 'again');
   await client.create('/app/null', null);
   await client.create('/private', 'p', { acl: [CREATOR_ACL_ENTRY] });
-  await client.setAcl('/app/null', [CREATOR_ACL_ENTRY, { perms: 1, id: { scheme: 'world', id: 'anyone' } }]);
+  await client.setAcl('/app/null', [
+    CREATOR_ACL_ENTRY,
+    { perms: 1, id: { scheme: 'world', id: 'anyone' } },
+  ]);
   await client.create('/container', '', { flags: CreateMode.container });
   await client.create('/container/member', '');
   const ttl = { flags: CreateMode.persistentWithTtl, ttlMs: 3_600_000 };
@@ -116,7 +120,8 @@ async function migrate({ from, to, copy }: Migration): Promise<void> {
   } finally {
     await longLivedClient.close();
   }
-  for (const { sid } of to.servers) assert.equal((await readServerTree(to, sid)).has('/here'), false);
+  for (const { sid } of to.servers)
+    assert.equal((await readServerTree(to, sid)).has('/here'), false);
 }
 
 function picket(...args: readonly string[]): Promise<string> {

@@ -16,7 +16,7 @@ import {
   type Ensemble,
   hostPort,
 } from '../helpers/servers/ensemble.ts';
-import { interopTest, startKazoo, onApache, withEnsemble } from './harness.ts';
+import { interopTest, onApache, startKazoo, withEnsemble } from './harness.ts';
 import { assertEqualTrees } from './tree-dump.ts';
 
 /** More than the 500 transactions that ZooKeeper keeps in memory. */
@@ -118,8 +118,8 @@ async function testFarBehind(run: Run, sid: number, syncPattern = SNAP): Promise
 }
 
 /**
- * Restarts `sid` and waits until it has caught up. A ZooKeeper leader's log must match `syncPattern`, to
- * confirm that the scenario tested the intended kind of synchronization.
+ * Restarts `sid` and waits until it has caught up. A ZooKeeper leader's log must match
+ * `syncPattern`, to confirm that the scenario tested the intended kind of synchronization.
  */
 async function restartAndCheckSync(run: Run, sid: number, syncPattern: RegExp): Promise<void> {
   const { ensemble } = run;
@@ -180,8 +180,8 @@ async function testUncommittedWrite(
 }
 
 /**
- * Makes `targetSid` the leader of three voters: the third voter misses a write and the current leader
- * is killed, so that `targetSid` has the higher zxid of the remaining two.
+ * Makes `targetSid` the leader of three voters: the third voter misses a write and the current
+ * leader is killed, so that `targetSid` has the higher zxid of the remaining two.
  */
 async function makeLeader(run: Run, targetSid: number): Promise<void> {
   const { ensemble } = run;
@@ -198,7 +198,10 @@ async function makeLeader(run: Run, targetSid: number): Promise<void> {
 }
 
 /** Runs `body` while a session holds ephemerals; then closes it and compares all trees. */
-async function withMixedEnsemble(plan: MixedPlan, body: (run: Run) => Promise<void>): Promise<void> {
+async function withMixedEnsemble(
+  plan: MixedPlan,
+  body: (run: Run) => Promise<void>,
+): Promise<void> {
   await withEnsemble(startMixed(plan), async (ensemble) => {
     const run = new Run(ensemble);
     await run.awaitAllServing();

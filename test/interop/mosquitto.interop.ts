@@ -7,11 +7,11 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { MixedEnsemble } from '../helpers/apache/mixed.ts';
-import { cleanUp, connect, awaitStatus } from '../helpers/mqtt/mqtt-bridge.ts';
+import { awaitStatus, cleanUp, connect } from '../helpers/mqtt/mqtt-bridge.ts';
 import { awaitLeader, hostPort } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { claimPorts, Program, until } from '../helpers/system/processes.ts';
-import { interopTest, startKazoo, onApache, withEnsemble, withTempDir } from './harness.ts';
+import { interopTest, onApache, startKazoo, withEnsemble, withTempDir } from './harness.ts';
 import { MOSQUITTO, MOSQUITTO_SUB } from './software.ts';
 import { ZkCliSession } from './zkcli-session.ts';
 
@@ -80,7 +80,9 @@ async function waitForMessage(
   matches: (message: Message) => boolean,
 ): Promise<Message> {
   try {
-    return await until(description, RECEIVE_TIMEOUT_MS, () => parseMessages(subscriber).find(matches));
+    return await until(description, RECEIVE_TIMEOUT_MS, () =>
+      parseMessages(subscriber).find(matches),
+    );
   } catch (error) {
     throw new Error(`${error}; received:\n${subscriber.output.slice(-4_000)}`);
   }
@@ -102,18 +104,34 @@ function assertZxidOrder(messages: readonly Message[]): void {
 }
 
 /** Each change made in zkCli produces an event, and the final state is retained. */
-async function testZkCliChanges(hosts: string, port: number, allSubscriber: Program): Promise<void> {
+async function testZkCliChanges(
+  hosts: string,
+  port: number,
+  allSubscriber: Program,
+): Promise<void> {
   const session = await ZkCliSession.open(hosts);
   const event = (kind: string, topic: string) => (message: Message) =>
     message.topic === `picket/event${topic}` && message.value?.event === kind;
   await session.run('create /typed one');
-  const created = await waitForMessage(allSubscriber, 'the event of the create', event('created', '/typed'));
+  const created = await waitForMessage(
+    allSubscriber,
+    'the event of the create',
+    event('created', '/typed'),
+  );
   assert.equal(created.value?.data, 'one');
   await session.run('set /typed two');
-  const changed = await waitForMessage(allSubscriber, 'the event of the set', event('changed', '/typed'));
+  const changed = await waitForMessage(
+    allSubscriber,
+    'the event of the set',
+    event('changed', '/typed'),
+  );
   assert.equal(changed.value?.data, 'two');
   await session.run('create -e /typed/mine here');
-  await waitForMessage(allSubscriber, 'the event of the ephemeral', event('created', '/typed/mine'));
+  await waitForMessage(
+    allSubscriber,
+    'the event of the ephemeral',
+    event('created', '/typed/mine'),
+  );
   await waitForMessage(allSubscriber, 'the state', ({ topic, value }) => {
     return topic === 'picket/state/typed' && value?.data === 'two' && value.version === 1;
   });
@@ -122,10 +140,18 @@ async function testZkCliChanges(hosts: string, port: number, allSubscriber: Prog
     return topic === 'picket/state/typed' && value?.data === 'two';
   });
   await session.quit();
-  await waitForMessage(allSubscriber, 'the deletion of the ephemeral', event('deleted', '/typed/mine'));
-  await waitForMessage(lateSubscriber, 'the retained ephemeral to be cleared', ({ topic, value }) => {
-    return topic === 'picket/state/typed/mine' && value === undefined;
-  });
+  await waitForMessage(
+    allSubscriber,
+    'the deletion of the ephemeral',
+    event('deleted', '/typed/mine'),
+  );
+  await waitForMessage(
+    lateSubscriber,
+    'the retained ephemeral to be cleared',
+    ({ topic, value }) => {
+      return topic === 'picket/state/typed/mine' && value === undefined;
+    },
+  );
   await lateSubscriber.stop('SIGTERM');
 }
 
@@ -155,9 +181,13 @@ interopTest(
           await waitForMessage(allSubscriber, `the event of ${name}`, ({ topic, value }) => {
             return topic === `picket/event${name}` && value?.data === String(i);
           });
-          await waitForMessage(lateSubscriber, `the retained state of ${name}`, ({ topic, value }) => {
-            return topic === `picket/state${name}` && value?.data === String(i);
-          });
+          await waitForMessage(
+            lateSubscriber,
+            `the retained state of ${name}`,
+            ({ topic, value }) => {
+              return topic === `picket/state${name}` && value?.data === String(i);
+            },
+          );
         }
         assertZxidOrder(parseMessages(allSubscriber));
       });

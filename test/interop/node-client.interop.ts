@@ -9,7 +9,7 @@ import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { until } from '../helpers/system/processes.ts';
 import { interopTestOnEach } from './harness.ts';
-import { closeAllNodeClients, NodeClient, decodeZxid } from './node-client.ts';
+import { closeAllNodeClients, decodeZxid, NodeClient } from './node-client.ts';
 
 interopTestOnEach('node-zookeeper-client', [], async (ensemble) => {
   try {

@@ -64,7 +64,9 @@ interopTest(
         fs.rmSync(path.join(folder, '.picket'), { recursive: true, force: true });
         await runPrintedCommands(folder, 'npx picket', [node]);
       }
-      const version = await runInShell(dir, 'picket --version', [path.join(prefix, 'bin')]).awaitSuccess();
+      const version = await runInShell(dir, 'picket --version', [
+        path.join(prefix, 'bin'),
+      ]).awaitSuccess();
       assert.match(version, /^\d+\.\d+\.\d+\n$/);
     }),
   TIMEOUT_MS,

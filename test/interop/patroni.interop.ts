@@ -73,7 +73,9 @@ async function testStoreFailover(
     if (!isElected) return false;
     if (thresholdS === Number.POSITIVE_INFINITY) thresholdS = Date.now() / 1000 + 1;
     const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
-    return statuses.every((status) => status !== undefined && status.lastStoreContactS > thresholdS);
+    return statuses.every(
+      (status) => status !== undefined && status.lastStoreContactS > thresholdS,
+    );
   });
   await election;
   assert.equal((await cluster.leader(PATRONI_TIMEOUT_MS)).name, leader.name);

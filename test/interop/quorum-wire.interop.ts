@@ -31,10 +31,10 @@ import { QuorumPort } from '../../node/net/peer/quorum-port.ts';
 import { ApacheEnsemble, apacheUnavailableReason, freePorts } from '../helpers/apache/apache.ts';
 import { eventually, RawSocket, RecordingLog } from '../helpers/net/ports.ts';
 import {
+  createSnapshotSource,
   READ_ACL,
   RecordingImage,
   SESSION,
-  createSnapshotSource,
   znode,
 } from '../helpers/net/quorum-samples.ts';
 import { until } from '../helpers/system/processes.ts';

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { interopTest, startKazoo, onApache, withEnsemble } from './harness.ts';
-import { isolateFirst, prepare, recordResponses } from './read-only-conversation.ts';
+import { interopTest, onApache, startKazoo, withEnsemble } from './harness.ts';
+import { isolateFirst, prepare, recordResponses } from './read-only-transcript.ts';
 import { ZkCliSession } from './zkcli-session.ts';
 
 /** Without local sessions, ZooKeeper sends a new read-only client a truncated response. */

@@ -41,7 +41,10 @@ export async function assertEqualTrees(
   others.forEach((tree, i) => {
     const label = `servers ${sids[0]} and ${sids[i + 1]} ${when}`;
     for (const path of new Set([...first.keys(), ...tree.keys()])) {
-      assert.deepEqual({ path, who: label, ...tree.get(path) }, { path, who: label, ...first.get(path) });
+      assert.deepEqual(
+        { path, who: label, ...tree.get(path) },
+        { path, who: label, ...first.get(path) },
+      );
     }
   });
   return first;

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { SupplySensor } from '../../firmware-host/host/senses/supply-sensor.ts';
+import { SupplySensor } from '../../firmware-host/host/sensors/supply-sensor.ts';
 import type { HostReading } from '../../node/net/local/host-messages.ts';
 import { systemClock } from '../../node/net/system-clock.ts';
 import { RecordingLog } from '../helpers/net/ports.ts';

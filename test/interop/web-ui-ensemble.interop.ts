@@ -7,7 +7,7 @@ import { connectAsAna, readText, WEB_UI_CONFIG } from '../helpers/admin/web-ui.t
 import { MountedBoard, mountedBoardsSkipReason } from '../helpers/boards/mounted-board.ts';
 import { until } from '../helpers/system/processes.ts';
 import { interopTest } from './harness.ts';
-import { PHONE, BrowserUser } from './web-ui-visitor.ts';
+import { BrowserUser, PHONE } from './web-ui-user.ts';
 
 const RACKS = ['picket.domain.1=rack=a', 'picket.domain.2=rack=a', 'picket.domain.3=rack=b'];
 const SERVICE = '/ISoS/Vectors/Math/Sum';
@@ -56,7 +56,9 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
       await registryOf(3).put('/ISoS/Vectors/Math');
       await visitor.expectText('incomplete: no service');
       const register = (sid: number, id: string): Promise<unknown> => {
-        return registryOf(sid).put(`${SERVICE}/${id}?ttl=3`, { endpoint: `http://${id}.test:1/sum` });
+        return registryOf(sid).put(`${SERVICE}/${id}?ttl=3`, {
+          endpoint: `http://${id}.test:1/sum`,
+        });
       };
       await register(3, 'renewed');
       const renewing = setInterval(() => register(1, 'renewed').catch(() => undefined), 400);

@@ -19,7 +19,7 @@ import {
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { create } from '../helpers/tree/tree-driver.ts';
 import { interopTest } from './harness.ts';
-import { PHONE, proxyTo, serveSite, BrowserUser } from './web-ui-visitor.ts';
+import { BrowserUser, PHONE, proxyTo, serveSite } from './web-ui-user.ts';
 
 let browser: Browser;
 let client: ZooKeeperClient;
@@ -37,7 +37,10 @@ interopTest('the web UI of one server', ['chromium'], async (t) => {
   base = `http://board.test:${port}/`;
   await t.test('by mouse: data edits are conditional and preserve the encoding', testEditing);
   await t.test('by mouse: a subtree is exported, deleted, imported and restricted', testSubtrees);
-  await t.test('a delete that is too large to undo shows a warning before and after', testLargeDelete);
+  await t.test(
+    'a delete that is too large to undo shows a warning before and after',
+    testLargeDelete,
+  );
   await t.test('by keyboard only, through a proxy path', testKeyboard);
   await t.test(
     'behind a proxy that rewrites Host, reads work and a write explains the fix',

@@ -63,4 +63,10 @@ const CLEANUP_AND_MISC = [
   ...['config -c', 'nosuch'],
 ];
 
-export const SCRIPT: readonly string[] = [...NODES, ...WATCHES, ...ACCESS, ...QUOTAS, ...CLEANUP_AND_MISC];
+export const SCRIPT: readonly string[] = [
+  ...NODES,
+  ...WATCHES,
+  ...ACCESS,
+  ...QUOTAS,
+  ...CLEANUP_AND_MISC,
+];

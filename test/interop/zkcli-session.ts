@@ -81,7 +81,10 @@ export class ZkCliSession {
 
   private normalize(text: string): string {
     return text
-      .replace(/^(.Zxid = )(0x[0-9a-f]+)$/gm, (_, label, zxid) => label + this.placeholderFor('zxid', zxid))
+      .replace(
+        /^(.Zxid = )(0x[0-9a-f]+)$/gm,
+        (_, label, zxid) => label + this.placeholderFor('zxid', zxid),
+      )
       .replace(/^(.time = )(.*)$/gm, '$1TIME')
       .replace(/^(ephemeralOwner = )(0x[0-9a-f]{2,})$/gm, (_, label, id) => {
         return label + this.placeholderFor('session', id);
@@ -97,7 +100,9 @@ export class ZkCliSession {
     if (value === '0x0') return value;
     const existing = this.placeholders.get(`${kind} ${value}`);
     if (existing !== undefined) return existing;
-    const sameKind = [...this.placeholders.keys()].filter((key) => key.startsWith(`${kind} `)).length;
+    const sameKind = [...this.placeholders.keys()].filter((key) =>
+      key.startsWith(`${kind} `),
+    ).length;
     const name = `${kind}${sameKind + 1}`;
     this.placeholders.set(`${kind} ${value}`, name);
     return name;

@@ -63,7 +63,9 @@ interopTest('zkCli: every member, watches and a killed server', ['zookeeper'], (
     const leader = await awaitLeader(ensemble);
     const others = ensemble.servers.map(({ sid }) => sid).filter((sid) => sid !== leader);
     const [firstFollower = 0, secondFollower = 0] = others;
-    const hosts = [firstFollower, secondFollower, leader].map((sid) => hostPort(ensemble.server(sid))).join(',');
+    const hosts = [firstFollower, secondFollower, leader]
+      .map((sid) => hostPort(ensemble.server(sid)))
+      .join(',');
     const watcherSession = await ZkCliSession.open(hosts);
     await watcherSession.run('sync /');
     assert.equal(await watcherSession.run('get -w /one'), 'first');

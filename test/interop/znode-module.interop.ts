@@ -118,7 +118,11 @@ function tasks(ensemble: Ensemble): Promise<void> {
   return withTempDir(async (dir) => {
     const playbook = path.join(PROGRAMS_DIR, 'picket_znode.yml');
     const names = Object.keys(EXPECTED);
-    const results = await runAndReadResults(playbook, { zookeeper: ensemble.connectString, names }, dir);
+    const results = await runAndReadResults(
+      playbook,
+      { zookeeper: ensemble.connectString, names },
+      dir,
+    );
     assertAsExpected(results);
     assert.deepEqual(diffsOf(results.get('predicted')), [['', 'one\n']]);
     assert.deepEqual(diffsOf(results.get('created')), [['', 'one\n']]);

@@ -6,7 +6,7 @@ import type { BoardEvent } from '../../node/lab/boards/boards.ts';
 import type { LocalBoard } from '../../node/lab/boards/local/local-board.ts';
 import { ExitCode as Exit } from '../../node/runtime/exit-codes.ts';
 import { fourLetter, parseSrvr, type ServerReport } from '../helpers/admin/four-letter.ts';
-import { tryCommand, runCommand } from '../helpers/system/system-commands.ts';
+import { runCommand, tryCommand } from '../helpers/system/system-commands.ts';
 import type { LabFault } from './lab-plan.ts';
 
 type ExitStatus = number | string;

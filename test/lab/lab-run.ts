@@ -15,7 +15,7 @@ import { until } from '../helpers/system/processes.ts';
 import { Workload } from '../sim/workload.ts';
 import { SimClient } from '../sim/world/sim-client.ts';
 import { LabBoard } from './lab-board.ts';
-import { LabNemesis, findLeader, type NemesisContext } from './lab-nemesis.ts';
+import { findLeader, LabNemesis, type NemesisContext } from './lab-nemesis.ts';
 import type { LabPlan } from './lab-plan.ts';
 import { RealTime, realNetwork } from './real-time.ts';
 import { verifyRun } from './verdict.ts';
@@ -179,7 +179,10 @@ export class LabRun implements NemesisContext {
         const expected = referenceDigests.get(zxid) ?? digest;
         referenceDigests.set(zxid, expected);
         if (digest === expected) continue;
-        throw new Violation('digests', `server ${index + 1} has ${digest} at ${zxid}, not ${expected}`);
+        throw new Violation(
+          'digests',
+          `server ${index + 1} has ${digest} at ${zxid}, not ${expected}`,
+        );
       }
     }
   }

@@ -105,7 +105,19 @@ export class Boards {
     });
     this.createFiles(sid);
     const [port, address] = [`v${sid}`, `10.77.1.${sid}/24`];
-    runCommand('ip', 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', `${pid}`);
+    runCommand(
+      'ip',
+      'link',
+      'add',
+      port,
+      'type',
+      'veth',
+      'peer',
+      'name',
+      'eth0',
+      'netns',
+      `${pid}`,
+    );
     runCommand('ip', 'link', 'set', port, 'master', 'bridge', 'up');
     const mounts = ['etc', 'var'].map((it) => `mount --rbind ${this.fileOn(sid, it)} /${it}`);
     const setUp = [

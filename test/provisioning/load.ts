@@ -63,7 +63,8 @@ export class Load {
       onState: (event) => {
         if (event === 'SyncConnected') server = writer.client.server;
         const takenDown = `${this.site.takenDown.at(-1)?.address}:2181`;
-        if (event === 'Disconnected' && server !== takenDown) this.unexpectedDisconnects.push(`${server}`);
+        if (event === 'Disconnected' && server !== takenDown)
+          this.unexpectedDisconnects.push(`${server}`);
       },
     });
     return writer;

@@ -4,7 +4,11 @@ import type { Board } from './rig/board.ts';
 
 const TIMEOUT_MS = 40_000;
 
-export async function readUnitProperty(board: Board, name: string, unit = 'picket'): Promise<string> {
+export async function readUnitProperty(
+  board: Board,
+  name: string,
+  unit = 'picket',
+): Promise<string> {
   return (await board.sh(`systemctl show --value -p ${name} ${unit}`)).trim();
 }
 

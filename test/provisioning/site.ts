@@ -41,7 +41,11 @@ export class Site {
   }
 
   /** Writes the inventory. `hostVariables` holds additional variables per board. */
-  writeInventory(numbers: readonly number[], hostVariables: Readonly<Record<number, string>> = {}, extraLines = ''): void {
+  writeInventory(
+    numbers: readonly number[],
+    hostVariables: Readonly<Record<number, string>> = {},
+    extraLines = '',
+  ): void {
     const lines = numbers.map((number) => {
       const { name, address } = this.rig.board(number);
       const domainVariables = `picket_rack=r${number} picket_supply=s${number}`;

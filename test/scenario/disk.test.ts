@@ -10,6 +10,7 @@ import { type Recovered, recoverJournal } from '../../node/log/journal/recovery.
 import { writeSnapshot } from '../../node/log/snapshots/snapshot-writer.ts';
 import {
   appendNow,
+  createSnapshotSource,
   JOURNAL,
   node,
   options,
@@ -19,7 +20,6 @@ import {
   segmentPaths,
   snapshotFiles,
   snapshotNow,
-  createSnapshotSource,
   txn,
   txnBytes,
   txns,
@@ -51,9 +51,12 @@ function cutPowerAfterEachOperation(
       copy.failAt(operation, { type: 'crash' });
       let lastStep = 0;
       try {
-        scenario({ disk: copy, recovered: recoverJournal(options(copy, SMALL_SEGMENTS)) }, (step) => {
-          lastStep = step;
-        });
+        scenario(
+          { disk: copy, recovered: recoverJournal(options(copy, SMALL_SEGMENTS)) },
+          (step) => {
+            lastStep = step;
+          },
+        );
       } catch (error) {
         // `appendNow` throws if the power cut prevents the append from completing.
         if (!copy.hasCrashed) throw error;

@@ -50,7 +50,11 @@ const SCENARIOS: readonly Scenario[] = [
   {
     title: 'does not count pzxid and cversion of a parent twice (ZOOKEEPER-3125, 3249)',
     before: [create('/p'), create('/p/x'), create('/q'), create('/r')],
-    concurrentWrites: [remove('/p/x'), create('/p/x'), create('/r/n-', CreateMode.persistentSequential)],
+    concurrentWrites: [
+      remove('/p/x'),
+      create('/p/x'),
+      create('/r/n-', CreateMode.persistentSequential),
+    ],
   },
   {
     title: 'keeps the effect of closeSession on the parents (ZOOKEEPER-3145)',
@@ -139,7 +143,8 @@ describe('a fuzzy snapshot from a ZooKeeper leader', () => {
         for (const request of before) recorder.write(request);
         let visited = 0;
         const tree = recorder.fuzzyImage(() => {
-          if (visited === writePoint) for (const request of concurrentWrites) recorder.write(request);
+          if (visited === writePoint)
+            for (const request of concurrentWrites) recorder.write(request);
           visited += 1;
         });
         recorder.replayOnto(tree);
@@ -163,7 +168,12 @@ describe('a fuzzy snapshot from a ZooKeeper leader', () => {
     });
     recorder.replayOnto(tree);
     const client = new WatchRecorder();
-    const noWatches = { dataWatches: [], existWatches: [], persistentWatches: [], recursiveWatches: [] };
+    const noWatches = {
+      dataWatches: [],
+      existWatches: [],
+      persistentWatches: [],
+      recursiveWatches: [],
+    };
     new WatchTable().setWatches({ ...noWatches, relativeZxid, childWatches: ['/p'] }, tree, client);
     assert.deepEqual(client.events, ['childrenChanged /p -1']);
   });

@@ -51,7 +51,11 @@ test('a reconnecting client is notified of child changes that it missed', () => 
     const { driver, watches, client } = setUp('/a', '/a/old', '/b');
     const relativeZxid = driver.tree.lastZxid;
     for (const request of missedWrites) driver.write(request);
-    watches.setWatches({ ...NO_WATCHES, relativeZxid, childWatches: ['/a', '/b'] }, driver.tree, client);
+    watches.setWatches(
+      { ...NO_WATCHES, relativeZxid, childWatches: ['/a', '/b'] },
+      driver.tree,
+      client,
+    );
     assert.deepEqual(client.events, ['childrenChanged /a -1'], name);
   }
 });

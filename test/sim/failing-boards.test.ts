@@ -127,7 +127,8 @@ describe('failing boards', () => {
     );
     for (const hotBoard of [2, 4]) {
       const cluster = await Cluster.of(5, domains);
-      for (; cluster.leader.sid !== hotBoard; await cluster.runFor(1000)) cluster.leader.transferLeadership();
+      for (; cluster.leader.sid !== hotBoard; await cluster.runFor(1000))
+        cluster.leader.transferLeadership();
       cluster.leader.sensors.findings = [HOT];
       await cluster.runFor(5000);
       const racks = domains.map((line) => line.at(-1));
@@ -195,7 +196,11 @@ describe('failing boards', () => {
     await cluster.runFor(500);
     const reason = "the processor was at 106 °C, close to the board's thermal shutdown";
     assert.deepEqual(hotBoard.halts, [{ exitCode: 26, reason }]);
-    assert.deepEqual(getStatus(cluster.view(cluster.leader), hotBoard), ['offline', 'failed', reason]);
+    assert.deepEqual(getStatus(cluster.view(cluster.leader), hotBoard), [
+      'offline',
+      'failed',
+      reason,
+    ]);
     await cluster.runFor(20_000);
     assert.deepEqual([hotBoard.isRunning, hotBoard.isServing], [true, false]);
     const waits = `waiting for the board to recover: ${reason}. ${overrideHint('heat')}`;
@@ -252,7 +257,9 @@ describe('failing boards', () => {
   });
 
   it('never break the quorum, under random heat and voltage faults', async () => {
-    const { violation, trace, faults } = await run(generateBoardFaultPlan(2, 300_000), { linesMax: 60 });
+    const { violation, trace, faults } = await run(generateBoardFaultPlan(2, 300_000), {
+      linesMax: 60,
+    });
     assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
     assert.ok((faults.get('heat') ?? 0) > 0);
   });
@@ -358,7 +365,10 @@ describe('a board that has recovered', () => {
     const warmBoard = first(cluster.followers);
     warmBoard.setTemperature(70);
     await cluster.runFor(3000);
-    assert.equal(cluster.boards.publishedViews.get(warmBoard.sid)?.boards[warmBoard.sid - 1]?.celsius, 70);
+    assert.equal(
+      cluster.boards.publishedViews.get(warmBoard.sid)?.boards[warmBoard.sid - 1]?.celsius,
+      70,
+    );
   });
 
   it('no longer reports the mains as lost, and does not stop again', async () => {

@@ -89,11 +89,16 @@ export async function measureFailovers(
   });
   for (const board of ensemble.boards) board.start();
   const gaps: FailoverGap[] = [];
-  for (const stopKind of stopKinds) gaps.push(await measureFailover(ensemble, stopKind, gaps.length));
+  for (const stopKind of stopKinds)
+    gaps.push(await measureFailover(ensemble, stopKind, gaps.length));
   return gaps;
 }
 
-async function measureFailover(ensemble: SimEnsemble, stopKind: StopKind, round: number): Promise<FailoverGap> {
+async function measureFailover(
+  ensemble: SimEnsemble,
+  stopKind: StopKind,
+  round: number,
+): Promise<FailoverGap> {
   const { boards, log } = ensemble;
   await runUntil(ensemble, () => boards.every(({ isServing }) => isServing));
   const { leader } = ensemble;
@@ -105,7 +110,9 @@ async function measureFailover(ensemble: SimEnsemble, stopKind: StopKind, round:
   );
   const awaitWrites = async (): Promise<void> => {
     const targetCounts = writers.map(({ count }) => count + WRITES);
-    await runUntil(ensemble, () => writers.every(({ count }, i) => count >= (targetCounts[i] ?? 0)));
+    await runUntil(ensemble, () =>
+      writers.every(({ count }, i) => count >= (targetCounts[i] ?? 0)),
+    );
   };
   await awaitWrites();
   for (const writer of writers) writer.reset();

@@ -69,7 +69,10 @@ describe('an SD card from another ensemble', () => {
     for (const board of [one, three]) board.start();
     await boards.runFor(2000);
     for (const { peer } of [one, three]) {
-      assert.match(peer?.waitReason ?? '', /start the other servers to see which data is misplaced/);
+      assert.match(
+        peer?.waitReason ?? '',
+        /start the other servers to see which data is misplaced/,
+      );
     }
   });
 
@@ -195,8 +198,7 @@ describe('the `initialize` file', () => {
     board.drive.disk.makeDirectorySync('/data');
     board.drive.disk.openSync('/data/initialize', 'create').closeSync();
   }
-  const isMarked = ({ drive }: SimBoard) =>
-    drive.disk.listSync('/data').includes('initialize');
+  const isMarked = ({ drive }: SimBoard) => drive.disk.listSync('/data').includes('initialize');
 
   async function createServingEnsemble() {
     const all = await createStoppedEnsemble();

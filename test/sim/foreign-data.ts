@@ -5,7 +5,7 @@
 import { Prng } from '../../node/core/prng.ts';
 import type { SimDisk } from '../helpers/storage/sim-disk.ts';
 import { Boards } from './boards.ts';
-import { type Plan, generatePlan, type Target, type TimedFault } from './plan.ts';
+import { generatePlan, type Plan, type Target, type TimedFault } from './plan.ts';
 
 /** More than most runs have, so that the foreign history looks like the more recent one. */
 const ELECTIONS = 12;
@@ -43,7 +43,12 @@ export function addForeignDataFaults(plan: Plan): Plan {
     faults.push({ ...fault, afterIdStep: step, atMs: prng.below(8), forMs: 10 + prng.below(1500) });
   }
   for (let atMs = prng.below(6000); atMs < plan.durationMs; atMs += 1000 + prng.below(12_000)) {
-    faults.push({ kind: 'foreignCard', target: randomTarget(), atMs, forMs: 100 + prng.below(5000) });
+    faults.push({
+      kind: 'foreignCard',
+      target: randomTarget(),
+      atMs,
+      forMs: 100 + prng.below(5000),
+    });
   }
   return { ...plan, faults };
 }
@@ -51,8 +56,14 @@ export function addForeignDataFaults(plan: Plan): Plan {
 /** Short runs with few other faults. */
 export function generateIdentityPlan(seed: number, durationMs = 10_000): Plan {
   const plan = generatePlan(seed, durationMs);
-  const isRetained = ({ kind }: TimedFault): boolean => kind === 'powerCutAll' || kind === 'handOver';
+  const isRetained = ({ kind }: TimedFault): boolean =>
+    kind === 'powerCutAll' || kind === 'handOver';
   const lightLoad = { clients: 2, thinkMaxMs: 400, window: 1, dataBytesMax: 8, publishes: false };
   const participants = Math.max(3, plan.participants);
-  return addForeignDataFaults({ ...plan, ...lightLoad, participants, faults: plan.faults.filter(isRetained) });
+  return addForeignDataFaults({
+    ...plan,
+    ...lightLoad,
+    participants,
+    faults: plan.faults.filter(isRetained),
+  });
 }

@@ -1,6 +1,6 @@
 /** Plans in which servers are declared dead, by false dying gasps or by host agents. */
 import { Prng } from '../../node/core/prng.ts';
-import { type Fault, type Plan, generatePlan, type TimedFault } from './plan.ts';
+import { type Fault, generatePlan, type Plan, type TimedFault } from './plan.ts';
 import { GASP_FAULTS } from './world/false-gasps.ts';
 import { CABLE_FAULTS } from './world/serial-cable.ts';
 import { HOST_AGENT_FAULTS } from './world/sim-host-agent.ts';

@@ -47,7 +47,8 @@ describe('false dying gasps', () => {
 describe('host agents', () => {
   it('never kill a busy server or declare a live one dead', async () => {
     const results = [];
-    for (const seed of [3, 6]) results.push(await assertPasses(generateHostAgentPlan(seed, 25_000)));
+    for (const seed of [3, 6])
+      results.push(await assertPasses(generateHostAgentPlan(seed, 25_000)));
     const expected = [
       'stopped server killed by its host agent',
       'dying gasp from another host agent',

@@ -155,7 +155,9 @@ export class LinkFaults {
     };
     this.waitForBoard(find, (follower) => {
       follower.freeze();
-      this.addDeadline(FREEZE_LIMIT_MS, { description: `follower ${follower.sid} froze in synchronization` });
+      this.addDeadline(FREEZE_LIMIT_MS, {
+        description: `follower ${follower.sid} froze in synchronization`,
+      });
       this.undoAfter(forMs, () => follower.thaw());
     });
   }
@@ -188,7 +190,11 @@ export class LinkFaults {
   private addDeadline(withinMs: number, deadline: Omit<Deadline, 'atMs'>): void {
     if (this.isStopped) return;
     const atMs = this.ensemble.time.nowMs + withinMs;
-    this.deadlines.push({ ...deadline, atMs, description: `${withinMs} ms after ${deadline.description}` });
+    this.deadlines.push({
+      ...deadline,
+      atMs,
+      description: `${withinMs} ms after ${deadline.description}`,
+    });
   }
 
   private waitForBoard(
@@ -198,7 +204,8 @@ export class LinkFaults {
   ): void {
     const board = find();
     if (board !== undefined) action(board);
-    else if (remainingMs > 0) this.schedule(POLL_MS, () => this.waitForBoard(find, action, remainingMs - POLL_MS));
+    else if (remainingMs > 0)
+      this.schedule(POLL_MS, () => this.waitForBoard(find, action, remainingMs - POLL_MS));
   }
 
   private undoAfter(delayMs: number, undo: () => void): void {

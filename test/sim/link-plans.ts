@@ -2,7 +2,7 @@
 import { Prng } from '../../node/core/prng.ts';
 import { addForeignDataFaults } from './foreign-data.ts';
 import { type LinkFault, PHASES } from './link-faults.ts';
-import { generateLeaderPlan, type Plan, generatePlan, type TimedFault } from './plan.ts';
+import { generateLeaderPlan, generatePlan, type Plan, type TimedFault } from './plan.ts';
 import { generateSharedFaultPlan } from './shared-plans.ts';
 
 export const LINK_KINDS = ['freezeLeader', 'outage', 'freezeFollower', 'clone'] as const;
@@ -34,10 +34,10 @@ export function generateLinkPlan(
 }
 
 /**
- * The plans of a default soak. One in eight is a `generateLinkPlan`, and two in eight add outages and
- * frozen leaders to the other faults. Those never include a duplicate server, which could form a
- * second quorum across a partition. Two in eight have foreign data, and a few long ones have faults
- * that hit all boards simultaneously.
+ * The plans of a default soak. One in eight is a `generateLinkPlan`, and two in eight add outages
+ * and frozen leaders to the other faults. Those never include a duplicate server, which could form
+ * a second quorum across a partition. Two in eight have foreign data, and a few long ones have
+ * faults that hit all boards simultaneously.
  */
 export function generateSoakPlan(seed: number, durationMs: number): Plan {
   if (seed % 8 === 0) return generateLinkPlan(seed, durationMs);

@@ -11,7 +11,7 @@ import { coverageGaps } from './campaign/coverage-gaps.ts';
 import { WorkerPool } from './campaign/pool.ts';
 import { CampaignReport } from './campaign/report.ts';
 import { shrink } from './campaign/shrink.ts';
-import { asVerdict, type Verdict, runToVerdict } from './campaign/verdict.ts';
+import { asVerdict, runToVerdict, type Verdict } from './campaign/verdict.ts';
 import { generateIdentityPlan } from './foreign-data.ts';
 import { generateDyingGaspPlan, generateHostAgentPlan } from './host-plans.ts';
 import { generateLinkPlan, generateSoakPlan } from './link-plans.ts';
@@ -21,8 +21,8 @@ import {
   generateDataLossPlan,
   generateLeaderPlan,
   generateMembershipPlan,
-  type Plan,
   generateRelapsePlan,
+  type Plan,
 } from './plan.ts';
 import { encodePlan, parsePlan } from './plan-file.ts';
 import { run } from './run.ts';
@@ -99,7 +99,11 @@ const CAMPAIGNS = [
     'corrupted',
     (seed: number, durationMs: number) => {
       const target = ([1, 'leader', 4] as const)[seed % 3] ?? 1;
-      return generateCorruptionPlan({ seed, durationMs }, target, seed % 2 === 0 ? 'memory' : 'apply');
+      return generateCorruptionPlan(
+        { seed, durationMs },
+        target,
+        seed % 2 === 0 ? 'memory' : 'apply',
+      );
     },
   ],
   ['words', generateDyingGaspPlan],
@@ -109,13 +113,18 @@ const CAMPAIGNS = [
   ['members', generateMembershipPlan],
   ['identity', generateIdentityPlan],
 ] as const;
-const [campaign, generateCampaignPlan] = CAMPAIGNS.find(([name]) => values[name]) ?? ['', generateSoakPlan];
+const [campaign, generateCampaignPlan] = CAMPAIGNS.find(([name]) => values[name]) ?? [
+  '',
+  generateSoakPlan,
+];
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function numberOption(name: 'minutes' | 'seeds' | 'first' | 'seconds' | 'workers' | 'failures'): number {
+function numberOption(
+  name: 'minutes' | 'seeds' | 'first' | 'seconds' | 'workers' | 'failures',
+): number {
   const value = Number(values[name]);
   if (!Number.isFinite(value) || value < 0) throw new Error(`--${name} must be a number`);
   return value;
@@ -178,7 +187,8 @@ async function soak(): Promise<void> {
   const hasHosts = campaign === 'hosts';
   const missingEvents =
     hasAllFaults || hasHosts ? coverageGaps(report.sightings, report.seeds, hasHosts) : [];
-  if (missingEvents.length > 0) print(`FAILED: these expected events never occurred: ${missingEvents.join(', ')}`);
+  if (missingEvents.length > 0)
+    print(`FAILED: these expected events never occurred: ${missingEvents.join(', ')}`);
   if (failed.length + missingEvents.length > 0) process.exitCode = 1;
 }
 

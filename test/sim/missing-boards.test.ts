@@ -43,7 +43,10 @@ for (const afterMs of [5000, 7500]) {
     missingBoard.cutPower();
     while (findBoard(viewOf(leader), missingBoard).role !== 'offline') await boards.runFor(100);
     await boards.runFor(1500);
-    assert.deepEqual([viewOf(viewer).mayFail, findBoard(viewOf(viewer), missingBoard).role], [0, 'offline']);
+    assert.deepEqual(
+      [viewOf(viewer).mayFail, findBoard(viewOf(viewer), missingBoard).role],
+      [0, 'offline'],
+    );
     const missing = viewOf(viewer).boards.map(({ sid }) => sid === missingBoard.sid);
     assert.deepEqual(
       spareFlags(viewOf(viewer)),
@@ -61,8 +64,15 @@ it('an unplugged board is reported offline long before its link times out', asyn
     network.cut(other.host, missingBoard.host);
   }
   await boards.runFor(800);
-  assert.deepEqual(spareFlags(viewOf(leader)), [missingBoard.sid === 1, missingBoard.sid === 2, false]);
-  assert.deepEqual([viewOf(leader).mayFail, findBoard(viewOf(leader), missingBoard).role], [0, 'offline']);
+  assert.deepEqual(spareFlags(viewOf(leader)), [
+    missingBoard.sid === 1,
+    missingBoard.sid === 2,
+    false,
+  ]);
+  assert.deepEqual(
+    [viewOf(leader).mayFail, findBoard(viewOf(leader), missingBoard).role],
+    [0, 'offline'],
+  );
 });
 
 it('all servers agree that a board is offline, and since when', async () => {

@@ -30,7 +30,8 @@ export class Nemesis implements Checker {
     this.plan = plan;
     this.clients = clients;
     for (const fault of plan.faults) {
-      if (fault.afterIdStep === undefined) ensemble.time.at(fault.atMs, () => this.startFault(fault));
+      if (fault.afterIdStep === undefined)
+        ensemble.time.at(fault.atMs, () => this.startFault(fault));
     }
   }
 
@@ -251,7 +252,11 @@ export class Nemesis implements Checker {
   ): (() => void) | null {
     const { log } = this.ensemble;
     if (cutsPower) board.cutPower();
-    const damage = injectBitRot(board.drive.disk, board.config, { place, how, isCached: board.host.isOn });
+    const damage = injectBitRot(board.drive.disk, board.config, {
+      place,
+      how,
+      isCached: board.host.isOn,
+    });
     if (damage !== null) log.note(board.sid, `${damage} on disk`);
     if (cutsPower) board.start();
     if (damage === null) return cutsPower ? () => undefined : null;

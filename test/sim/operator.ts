@@ -65,7 +65,8 @@ export class Operator {
   /** Gives every board the current list. */
   end(): void {
     this.isStopped = true;
-    for (const board of this.ensemble.boards) if (board.voters !== this.list) this.installCurrentConfig(board);
+    for (const board of this.ensemble.boards)
+      if (board.voters !== this.list) this.installCurrentConfig(board);
   }
 
   private get isHealthy(): boolean {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
-import { type Plan, generatePlan } from './plan.ts';
+import { generatePlan, type Plan } from './plan.ts';
 import { parsePlan } from './plan-file.ts';
 import { run } from './run.ts';
 

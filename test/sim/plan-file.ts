@@ -28,7 +28,8 @@ export function parsePlan(text: string): Plan {
   const plan: Plan = generatePlan(seed);
   for (const [name, value] of Object.entries(plan)) {
     const fileValue = file.get(name) ?? value;
-    if (typeof fileValue !== typeof value) throw new Error(`the plan's ${name} is not a ${typeof value}`);
+    if (typeof fileValue !== typeof value)
+      throw new Error(`the plan's ${name} is not a ${typeof value}`);
     Object.assign(plan, { [name]: fileValue });
   }
   return plan;

@@ -223,7 +223,11 @@ export function generatePlan(seed: number, durationMs = 30_000): Plan {
     for (let atMs = prng.below(2 * meanIntervalMs); atMs < durationMs; ) {
       const fault = generateFault(prng.pick(kinds), prng, participants + observers);
       const forMs = 10 + prng.below(maxDurationMs);
-      faults.push({ ...fault, atMs, forMs: forMs + (fault.kind === 'secede' ? SECESSION_EXTRA_MS : 0) });
+      faults.push({
+        ...fault,
+        atMs,
+        forMs: forMs + (fault.kind === 'secede' ? SECESSION_EXTRA_MS : 0),
+      });
       atMs += 1 + prng.below(2 * meanIntervalMs);
     }
   }

@@ -11,22 +11,22 @@ import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { AckedDurable } from './checkers/acked-durable.ts';
 import { Agreement } from './checkers/agreement.ts';
 import { Amnesia } from './checkers/amnesia.ts';
-import { HostAgentChecker } from './checkers/announced.ts';
 import type { Checker, CheckerContext } from './checkers/checker.ts';
+import { Coverage, type CoverageEvent } from './checkers/coverage.ts';
 import { CriticalReadings } from './checkers/critical-readings.ts';
 import { Digests } from './checkers/digests.ts';
 import { Divergence } from './checkers/divergence.ts';
 import { FailoverClients } from './checkers/failover-clients.ts';
 import { GaspRecovery } from './checkers/gasp-recovery.ts';
+import { HostAgentChecker } from './checkers/host-agent.ts';
 import { Identity } from './checkers/identity.ts';
 import { Linearizable } from './checkers/linearizable.ts';
+import { MqttChecker } from './checkers/mqtt.ts';
 import { PrimaryOrder } from './checkers/primary-order.ts';
-import { MqttChecker } from './checkers/published.ts';
 import { QuotaCounts } from './checkers/quotas.ts';
 import { Recovery } from './checkers/recovery.ts';
 import { Results } from './checkers/results.ts';
 import { idlePhaseMs, Sessions, TIMEOUT_TICKS_MAX } from './checkers/sessions.ts';
-import { Coverage, type CoverageEvent } from './checkers/sightings.ts';
 import { Silence } from './checkers/silence.ts';
 import { SoftFaults } from './checkers/soft-faults.ts';
 import { Transients } from './checkers/transients.ts';
@@ -54,7 +54,7 @@ export interface RunResult {
   readonly operations: number;
   readonly committed: number;
   readonly faults: ReadonlyMap<string, number>;
-  /** Coverage counts: see checkers/sightings.ts. */
+  /** Coverage counts: see checkers/coverage.ts. */
   readonly sightings: ReadonlyMap<CoverageEvent, number>;
   readonly trace: readonly string[];
 }
@@ -87,7 +87,10 @@ class Run {
       linesMax: options.linesMax ?? 0,
       echo: options.echo ?? null,
       onStarted: (board) => {
-        attachCheckers(board, board.hasForeignCard ? [this.identity] : [...this.checkers, this.nemesis]);
+        attachCheckers(
+          board,
+          board.hasForeignCard ? [this.identity] : [...this.checkers, this.nemesis],
+        );
       },
       onHalted: (board) => this.notify((checker) => checker.onHalt?.(board)),
       hooks: (board) => ({
@@ -137,8 +140,10 @@ class Run {
     };
     const { hosts } = ensemble;
     if (hosts !== null) {
-      hosts.onDyingGasp = (sender, run) => this.notify((checker) => checker.onDyingGasp?.(sender, run));
-      hosts.onKill = (board, reason) => this.notify((checker) => checker.onAgentKill?.(board, reason));
+      hosts.onDyingGasp = (sender, run) =>
+        this.notify((checker) => checker.onDyingGasp?.(sender, run));
+      hosts.onKill = (board, reason) =>
+        this.notify((checker) => checker.onAgentKill?.(board, reason));
     }
     this.nemesis = new Nemesis(this.ensemble, plan, this.clients);
   }

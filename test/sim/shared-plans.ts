@@ -1,6 +1,6 @@
 /** Plans whose faults hit all boards simultaneously, because they share a room or a UPS. */
 import { Prng } from '../../node/core/prng.ts';
-import { generateBoardFaultPlan, type Fault, type Plan, type TimedFault } from './plan.ts';
+import { type Fault, generateBoardFaultPlan, type Plan, type TimedFault } from './plan.ts';
 
 const SHARED_FAULTS: readonly Fault[] = [
   { kind: 'heatAll', celsius: 106 },

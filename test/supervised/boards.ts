@@ -8,10 +8,14 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { addressOf, wrapInBoardNamespace, setCable } from '../../node/lab/boards/virtual/network.ts';
+import {
+  addressOf,
+  setCable,
+  wrapInBoardNamespace,
+} from '../../node/lab/boards/virtual/network.ts';
 import { lockOwner } from '../../node/log/lock/lock-file.ts';
 import { fourLetter, parseSrvr } from '../helpers/admin/four-letter.ts';
-import { NO_FAULT_STORE_ENV } from '../helpers/boards/forgets-faults.ts';
+import { NO_FAULT_STORE_ENV } from '../helpers/boards/no-fault-store.ts';
 import { assertNoPoweroff } from '../helpers/boards/no-poweroff.ts';
 import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
@@ -87,8 +91,9 @@ export class SupervisedBoard {
   }
 
   /**
-   * The board stops responding immediately, and its processes are killed slightly later. `onUnreachable`
-   * runs in between, because a real board is dead before its voltage drop can be measured.
+   * The board stops responding immediately, and its processes are killed slightly later.
+   * `onUnreachable` runs in between, because a real board is dead before its voltage drop can be
+   * measured.
    */
   losePower(onUnreachable: () => void = () => undefined): void {
     const pids = [this.serverPid, this.host?.pid].filter((pid) => pid !== undefined);
@@ -111,12 +116,17 @@ export class SupervisedBoard {
 
   async mode(): Promise<string | undefined> {
     if (!this.isPlugged) return undefined;
-    return parseSrvr(await fourLetter(CLIENT_PORT, 'srvr', RESPONSE_TIMEOUT_MS, this.address))?.mode;
+    return parseSrvr(await fourLetter(CLIENT_PORT, 'srvr', RESPONSE_TIMEOUT_MS, this.address))
+      ?.mode;
   }
 
   private spawn(...subcommand: readonly string[]): ChildProcess {
     const log = fs.openSync(path.join(this.directory, 'log'), 'a');
-    const [program, ...args] = wrapInBoardNamespace(this.sid, [process.execPath, ...SOURCE_MAPS, MAIN]);
+    const [program, ...args] = wrapInBoardNamespace(this.sid, [
+      process.execPath,
+      ...SOURCE_MAPS,
+      MAIN,
+    ]);
     const child = spawn(program, [...args, ...subcommand, this.configFile], {
       stdio: ['ignore', log, log],
       env: { ...process.env, ...NO_FAULT_STORE_ENV, PICKET_LOG: 'json', PICKET_LOG_LEVEL: 'info' },
@@ -141,7 +151,10 @@ export class SupervisedBoards {
     return boards;
   }
 
-  private constructor(supervisor: SupervisorBoard, { isServerExternal = false, unwired }: BoardsOptions) {
+  private constructor(
+    supervisor: SupervisorBoard,
+    { isServerExternal = false, unwired }: BoardsOptions,
+  ) {
     this.supervisor = supervisor;
     this.root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-supervised-'));
     process.once('exit', () => fs.rmSync(this.root, { recursive: true, force: true }));

@@ -11,7 +11,7 @@ import type { FailoverWriter } from '../bench/failover-writer.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Program, until } from '../helpers/system/processes.ts';
 import { type SupervisedBoard, SupervisedBoards } from './boards.ts';
-import { rerunInNamespaces, namespacesSkipReason } from './namespaces.ts';
+import { namespacesSkipReason, rerunInNamespaces } from './namespaces.ts';
 
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const CLIENT_PORT = 2181;

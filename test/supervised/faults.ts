@@ -11,7 +11,7 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { type SupervisedBoard, SupervisedBoards } from './boards.ts';
 import { IncarnationLog } from './incarnations.ts';
-import { rerunInNamespaces, namespacesSkipReason } from './namespaces.ts';
+import { namespacesSkipReason, rerunInNamespaces } from './namespaces.ts';
 
 const CLIENT_PORT = 2181;
 /** Enough to block a server's event loop for a while. */
@@ -52,7 +52,9 @@ const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<void>>>
     const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 10_000 });
     try {
       await client.connect();
-      const parentPath = await client.create('/busy-', '', { flags: CreateMode.persistentSequential });
+      const parentPath = await client.create('/busy-', '', {
+        flags: CreateMode.persistentSequential,
+      });
       const creates = Array.from({ length: BUSY_CREATES }, (_, index) => {
         return createRequest(OpCode.create, `${parentPath}/${index}`, '', {});
       });

@@ -9,7 +9,7 @@ import { awaitWrites, startWriters, WRITES_AFTER } from '../bench/failover-round
 import { medianOf } from '../bench/results.ts';
 import { until } from '../helpers/system/processes.ts';
 import { SupervisedBoards } from './boards.ts';
-import { rerunInNamespaces, namespacesSkipReason } from './namespaces.ts';
+import { namespacesSkipReason, rerunInNamespaces } from './namespaces.ts';
 
 const HELP = `usage: npm run suite -- bench-unplug [--rounds N]
 Times are milliseconds without an acknowledged write at the other boards; "before" is the longest
@@ -83,7 +83,10 @@ async function measureGap(cluster: SupervisedBoards, failure: FailureKind) {
 
 async function measure(rounds: number): Promise<void> {
   const cluster = await SupervisedBoards.start({ isServerExternal: true });
-  const results = FAILURES.map((failure) => ({ end: failure, gaps: [] as ReturnType<typeof computeGap>[] }));
+  const results = FAILURES.map((failure) => ({
+    end: failure,
+    gaps: [] as ReturnType<typeof computeGap>[],
+  }));
   for (let round = 1; round <= rounds; round += 1) {
     for (const { end: failure, gaps } of results) {
       const gap = await measureGap(cluster, failure);

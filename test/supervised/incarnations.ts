@@ -36,7 +36,11 @@ export class IncarnationLog {
       const incarnationId = await readIncarnationId(board);
       this.last.set(board.sid, incarnationId);
       if (!this.byIncarnation.has(incarnationId)) {
-        this.byIncarnation.set(incarnationId, { sid: board.sid, endedMs: Number.POSITIVE_INFINITY, isKillable: false });
+        this.byIncarnation.set(incarnationId, {
+          sid: board.sid,
+          endedMs: Number.POSITIVE_INFINITY,
+          isKillable: false,
+        });
       }
     }
   }
@@ -74,7 +78,8 @@ export class IncarnationLog {
           record !== undefined,
           `host agent ${sid} announced an unknown incarnation: ${msg}`,
         );
-        const hasEnded = record.isKillable || record.endedMs <= Number(new Date(time)) + ROUNDING_MS;
+        const hasEnded =
+          record.isKillable || record.endedMs <= Number(new Date(time)) + ROUNDING_MS;
         assert.ok(hasEnded, `host agent ${sid} announced a live server: ${msg}`);
       }
     }

@@ -10,7 +10,7 @@ import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import { boardsContract } from '../contract/boards-contract.ts';
 import { defineKillTests, type Subject } from '../lab/killed/killed-runs.ts';
 import { SupervisedBoards } from './boards.ts';
-import { rerunInNamespaces, namespacesSkipReason } from './namespaces.ts';
+import { namespacesSkipReason, rerunInNamespaces } from './namespaces.ts';
 
 /** The lab's own check, which runs before any command is sent to the host agent. */
 const QUORUM_REFUSAL = /refuses to break the quorum: omit --power/;

@@ -30,7 +30,10 @@ export function namespacesSkipReason(): string | undefined {
  * Reruns `script` in new namespaces. Resolves to its exit code, or to null if this process is
  * already inside them.
  */
-export async function rerunInNamespaces(script: string, args: readonly string[]): Promise<number | null> {
+export async function rerunInNamespaces(
+  script: string,
+  args: readonly string[],
+): Promise<number | null> {
   if (process.env[ENV_MARKER] !== undefined) return null;
   const [program, ...rest] = wrapInNewNetwork(BOARDS, [
     process.execPath,
@@ -38,7 +41,10 @@ export async function rerunInNamespaces(script: string, args: readonly string[])
     script,
     ...args,
   ]);
-  const child = spawn(program, rest, { stdio: 'inherit', env: { ...process.env, [ENV_MARKER]: '1' } });
+  const child = spawn(program, rest, {
+    stdio: 'inherit',
+    env: { ...process.env, [ENV_MARKER]: '1' },
+  });
   killOnExit(child);
   return await new Promise((resolve) => child.once('exit', (code) => resolve(code ?? 1)));
 }

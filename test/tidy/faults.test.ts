@@ -1,7 +1,7 @@
 /** Checks the manual's fault policy and table of supported boards against the product. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseBoardModel, KNOWN_MODELS } from '../../firmware-host/signals/board-model.ts';
+import { KNOWN_MODELS, parseBoardModel } from '../../firmware-host/signals/board-model.ts';
 import { DEFAULT_FAULT_RULES } from '../../firmware-host/signals/fault-rules.ts';
 import { buildFaultTable } from '../../firmware-host/signals/fault-table.ts';
 import { formatPolicyRow } from '../../firmware-host/signals/signal-format.ts';

@@ -21,7 +21,11 @@ function skipReason(): string | false {
 
 describe('supervisor.hex', () => {
   it('matches a build of the sources', { skip: skipReason() }, () => {
-    assert.equal(fs.readFileSync(buildProgram('firmware'), 'utf8'), text, 'run make -C hw/firmware');
+    assert.equal(
+      fs.readFileSync(buildProgram('firmware'), 'utf8'),
+      text,
+      'run make -C hw/firmware',
+    );
   });
 
   it('uses less than 16 KB of flash', (t) => {

@@ -24,7 +24,9 @@ export function installLines(): void {
   const missingLines = LINES.filter((line) => !fs.existsSync(binaryOf(line)));
   if (missingLines.length === 0) return;
   const system = process.platform === 'win32' ? 'win' : process.platform;
-  const packages = missingLines.map((line) => `node${line}@npm:node-${system}-${process.arch}@${line}`);
+  const packages = missingLines.map(
+    (line) => `node${line}@npm:node-${system}-${process.arch}@${line}`,
+  );
   process.stdout.write(`versions: npm install ${packages.join(' ')}\n`);
   fs.mkdirSync(CACHE_DIR, { recursive: true });
   const manifest = path.join(CACHE_DIR, 'package.json');

@@ -21,13 +21,13 @@ import { Perms } from '../../node/core/tree/acl/acl.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
 import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
 import { connectClient } from '../helpers/clients/client-tree.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import {
   asSeenByClients,
   extractContent,
   readZnodes,
   sessionText,
-} from '../helpers/servers/peer-content.ts';
-import { PicketEnsemble } from '../helpers/servers/picket.ts';
+} from '../helpers/servers/server-content.ts';
 import { run, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;

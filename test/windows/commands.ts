@@ -29,7 +29,11 @@ function runCommand([program = '', ...args]: readonly string[], code = 0): strin
 }
 
 /** Starts a server; resolves to a function that kills it, given its data directory. */
-async function startServer(t: TestContext, [program = '', ...args]: readonly string[], port: number) {
+async function startServer(
+  t: TestContext,
+  [program = '', ...args]: readonly string[],
+  port: number,
+) {
   const child = spawn(program, args, options);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (it) => (output += it));

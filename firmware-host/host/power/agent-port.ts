@@ -10,7 +10,12 @@ import type { Log } from '../../../node/core/log-sink.ts';
 import { FrameSplitter } from '../../../node/formats/frames.ts';
 import { Listener, type ListenPolicy } from '../../../node/net/listener.ts';
 import { LogBurst } from '../../../node/net/log-burst.ts';
-import { COMMAND_BYTES_MAX, createChallenge, signResponse, verifyCommand } from './authentication.ts';
+import {
+  COMMAND_BYTES_MAX,
+  createChallenge,
+  signResponse,
+  verifyCommand,
+} from './authentication.ts';
 import {
   outcome,
   type PowerCommand,

@@ -70,7 +70,8 @@ export function verifyCommand(
   const fields = verifyBody(content, (body) => computeMac(key, COMMAND_LABEL, challenge, body));
   const command = fields === null ? null : decodePowerCommand(fields);
   const fromSid = fields?.get('fromSid');
-  if (command === null || typeof fromSid !== 'number' || fields?.get('toSid') !== ownSid) return null;
+  if (command === null || typeof fromSid !== 'number' || fields?.get('toSid') !== ownSid)
+    return null;
   return { command, fromSid, mac };
 }
 
@@ -82,7 +83,10 @@ export function signResponse(
   key: Uint8Array,
 ): Buffer {
   const body = encodeCbor(message);
-  return encodeLengthPrefixed(computeMac(key, RESPONSE_LABEL, commandMac, encodeSequence(sequence), body), body);
+  return encodeLengthPrefixed(
+    computeMac(key, RESPONSE_LABEL, commandMac, encodeSequence(sequence), body),
+    body,
+  );
 }
 
 /** Returns null unless this is response number `sequence` to this command. */

@@ -42,9 +42,11 @@ export function denialReason({
   ownSid,
   hasKey,
 }: AuthorizationRequest): string | null {
-  const scope = PERMISSIONS[deed][requester === 'person' && !hasKey ? 'personWithoutKey' : requester];
+  const scope =
+    PERMISSIONS[deed][requester === 'person' && !hasKey ? 'personWithoutKey' : requester];
   if (scope === 'every' || (scope === 'own' && sid === ownSid)) return null;
   return hasKey
     ? `The host agent of board ${ownSid} does not accept this command for board ${sid}.`
-    : `${NO_KEY_PREFIX}, the host agent of board ${ownSid} cannot switch other boards: ${DOCS_HINT}.`;
+    : `${NO_KEY_PREFIX}, the host agent of board ${ownSid} cannot switch other boards: ` +
+        `${DOCS_HINT}.`;
 }

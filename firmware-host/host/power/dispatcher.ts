@@ -20,7 +20,7 @@ import {
 import { AgentUnreachableError } from './remote-agents.ts';
 import { shutDown } from './shut-down.ts';
 import { formatDuration, pause, type SwitchContext } from './switch-context.ts';
-import { restartHint, switchOff, checkWiring } from './switch-off.ts';
+import { checkWiring, restartHint, switchOff } from './switch-off.ts';
 
 /** If the host agent dies during a power cycle, power is restored with this extra delay. */
 const CYCLE_RESERVE_MS = 60_000;
@@ -54,8 +54,13 @@ export class PowerDispatcher {
       const switching = this.running?.job.command.sid ?? null;
       if (deed === 'busy') return outcome('done', '', { switching });
       const result =
-        deed === 'shutDown' ? await shutDown(this.context) : await this.route(command, requester, report);
-      this.log.info(`power ${deed} of board ${sid}: ${result.text}`, { asker: requester, end: result.end });
+        deed === 'shutDown'
+          ? await shutDown(this.context)
+          : await this.route(command, requester, report);
+      this.log.info(`power ${deed} of board ${sid}: ${result.text}`, {
+        asker: requester,
+        end: result.end,
+      });
       return result;
     } catch (error) {
       const reason = errorMessage(error);
@@ -74,7 +79,8 @@ export class PowerDispatcher {
     const otherSids = this.power.agents.sids.filter((sid) => sid !== command.sid);
     const busySid = requester === 'host' ? undefined : await this.findBusyAgent(command, otherSids);
     const localOutcome = busySid === undefined ? await this.executeLocally(command, report) : null;
-    if (localOutcome !== null && (localOutcome.end !== 'notHere' || requester === 'host')) return localOutcome;
+    if (localOutcome !== null && (localOutcome.end !== 'notHere' || requester === 'host'))
+      return localOutcome;
     const problems = localOutcome === null ? [] : [localOutcome.text];
     for (const sid of busySid === undefined ? otherSids : [busySid]) {
       try {
@@ -101,7 +107,10 @@ export class PowerDispatcher {
     return sids[boards.indexOf(command.sid)];
   }
 
-  private async executeLocally(command: PowerCommand, report: ReportProgress): Promise<PowerOutcome> {
+  private async executeLocally(
+    command: PowerCommand,
+    report: ReportProgress,
+  ): Promise<PowerOutcome> {
     const current = this.running;
     if (current !== null && !current.job.isPreemptedBy(command)) {
       const { sid, deed } = current.job.command;
@@ -111,7 +120,8 @@ export class PowerDispatcher {
     }
     const job = new PowerJob(command, this.power, report);
     const run = async (): Promise<PowerOutcome> => {
-      const earlyOutcome = current === null ? null : await this.preempt(current.job, current.result, job);
+      const earlyOutcome =
+        current === null ? null : await this.preempt(current.job, current.result, job);
       if (earlyOutcome !== null) return earlyOutcome;
       const blocker = await this.checkCanExecuteLocally(command);
       return blocker === null ? await this.switch(job) : outcome('notHere', blocker);
@@ -134,10 +144,13 @@ export class PowerDispatcher {
     const { sid, deed } = job.command;
     job.report(`Canceling \`picket power ${previous.command.deed} ${sid}\`.`);
     previous.cancel();
-    const previousOutcome = await job.withProgress('waiting for it to finish.', () => result.catch(() => null));
+    const previousOutcome = await job.withProgress('waiting for it to finish.', () =>
+      result.catch(() => null),
+    );
     if (deed !== 'on') return null;
     // The board has power and its server will not restart, so there is nothing to wait for.
-    if (previous.isLeftRunning && previousOutcome !== null) return outcome('done', previousOutcome.text);
+    if (previous.isLeftRunning && previousOutcome !== null)
+      return outcome('done', previousOutcome.text);
     // After a shorter cut, a halted board might not start.
     const offForMs = this.power.scheduler.remainingTime(sid)?.offForMs ?? OFF_MS_MIN;
     await pause(this.power.clock, Math.max(0, OFF_MS_MIN - offForMs));
@@ -151,7 +164,8 @@ export class PowerDispatcher {
       const { relay } = await relays.query(sid);
       if (sid !== ownSid || deed === 'on' || (isNow && relay.hasTimer)) return null;
       const operation = isNow ? 'restore its own power' : 'cut its own power once it is down';
-      const keyHint = agents.sids.length > 0 ? '' : ', which requires picket.cluster.keyFile on both';
+      const keyHint =
+        agents.sids.length > 0 ? '' : ', which requires picket.cluster.keyFile on both';
       return `Board ${sid} cannot ${operation}: another board must do it${keyHint}.`;
     } catch (error) {
       return `From board ${ownSid}: ${errorMessage(error)}.`;

@@ -45,7 +45,10 @@ export class PowerJob {
   }
 
   /** Runs `operation` and periodically reports its progress, at growing intervals. */
-  async withProgress<Result>(description: string, operation: () => Promise<Result>): Promise<Result> {
+  async withProgress<Result>(
+    description: string,
+    operation: () => Promise<Result>,
+  ): Promise<Result> {
     const { clock, timeouts } = this.context;
     const startMs = clock.nowMs();
     const intervalMs = POLLS_PER_PROGRESS_REPORT * timeouts.pollMs;

@@ -12,9 +12,9 @@ import { CommandPort } from './command-port.ts';
 import { Confirmations } from './confirmations.ts';
 import { PowerDispatcher } from './dispatcher.ts';
 import { createLivenessProbe, type LivenessProbe } from './liveness-probe.ts';
-import { RestoreScheduler } from './off-times.ts';
 import { RelayBank, type RelayOpeners } from './relay-bank.ts';
 import { RemoteAgents } from './remote-agents.ts';
+import { RestoreScheduler } from './restore-scheduler.ts';
 import type { EnsembleProbe } from './switch-context.ts';
 import { POWER_TIMEOUTS, type PowerTimeouts } from './switch-context.ts';
 

@@ -12,13 +12,13 @@ import {
   verifyResponse,
 } from './authentication.ts';
 import {
+  createCommand,
   forwardProgress,
   HEARTBEAT_MS,
   HEARTBEAT_TIMEOUT_MS,
   type PowerCommand,
   type PowerMessage,
   type PowerOutcome,
-  createCommand,
   type ReportProgress,
 } from './protocol.ts';
 
@@ -94,9 +94,11 @@ export class RemoteAgents {
       for (let attempt = 0; attempt < RECONNECTS_MAX; attempt += 1) {
         report(`${error.message} Reconnecting.`, true);
         await new Promise<void>((resolve) => this.options.timers.after(HEARTBEAT_MS, resolve));
-        const resumedOutcome = await this.request(sid, { ...createCommand('busy'), id }, report).catch(
-          () => null,
-        );
+        const resumedOutcome = await this.request(
+          sid,
+          { ...createCommand('busy'), id },
+          report,
+        ).catch(() => null);
         // An empty text means that it restarted, never received the command, or runs version 0.2.0.
         if (resumedOutcome?.text === '') break;
         if (resumedOutcome !== null) return resumedOutcome;

@@ -25,7 +25,10 @@ export async function shutDown({ config, log, server }: HostContext): Promise<Po
   const command = host.poweroff.join(' ');
   log.warn(`the server has stopped; shutting down the board: ${command}`);
   try {
-    await promisify(execFile)(program, args, { timeout: POWEROFF_TIMEOUT_MS, killSignal: 'SIGKILL' });
+    await promisify(execFile)(program, args, {
+      timeout: POWEROFF_TIMEOUT_MS,
+      killSignal: 'SIGKILL',
+    });
     return outcome('done', `Board ${sid} is shutting down.`);
   } catch (error) {
     const [reason = ''] = errorMessage(error).split('\n').slice(-2);

@@ -3,9 +3,9 @@ import type { Clock } from '../../../node/core/clock.ts';
 import type { Confirmations } from './confirmations.ts';
 
 import type { LivenessProbe } from './liveness-probe.ts';
-import type { RestoreScheduler } from './off-times.ts';
 import type { RelayBank } from './relay-bank.ts';
 import type { RemoteAgents } from './remote-agents.ts';
+import type { RestoreScheduler } from './restore-scheduler.ts';
 
 export interface SwitchContext {
   readonly ownSid: number;

@@ -2,7 +2,7 @@
 import { errorMessage } from '../../../node/core/system-error.ts';
 import type { Relay } from '../../relays/relay.ts';
 import { cancelHint, type PowerJob } from './job.ts';
-import { outcome, type PowerCommand, type PowerOutcome, createCommand } from './protocol.ts';
+import { createCommand, outcome, type PowerCommand, type PowerOutcome } from './protocol.ts';
 import { AgentUnreachableError } from './remote-agents.ts';
 import type { BoardProbeResult } from './switch-context.ts';
 import { formatDuration, pause, type SwitchContext } from './switch-context.ts';
@@ -26,7 +26,8 @@ export async function switchOff(
   const steps = new SwitchOffSteps(command, context, job, relay, initialProbe);
   // If the relay cannot report its state, assume the last one set, unless the server responds.
   const wasOff = isOn === null ? context.scheduler.remainingTime(command.sid) !== null : !isOn;
-  if (wasOff && !initialProbe.isResponding) return (await steps.cut()) ?? (await steps.verifyEffect());
+  if (wasOff && !initialProbe.isResponding)
+    return (await steps.cut()) ?? (await steps.verifyEffect());
   return (
     (await steps.checkNoOtherSwitch()) ??
     (await steps.checkSpare()) ??
@@ -67,10 +68,14 @@ class SwitchOffSteps {
   async checkNoOtherSwitch(): Promise<PowerOutcome | null> {
     // Include the target board's host agent: it may be switching the board that this one runs on.
     const { sids } = this.context.agents;
-    const switchingBoards = await Promise.all(sids.map((sid) => this.context.agents.querySwitchingBoard(sid)));
+    const switchingBoards = await Promise.all(
+      sids.map((sid) => this.context.agents.querySwitchingBoard(sid)),
+    );
     const busyIndex = switchingBoards.findIndex((each) => each !== null);
     if (busyIndex === -1) return null;
-    const message = `The host agent of board ${sids[busyIndex]} is switching board ${switchingBoards[busyIndex]}`;
+    const message =
+      `The host agent of board ${sids[busyIndex]} is switching board ` +
+      `${switchingBoards[busyIndex]}`;
     return outcome('failed', `${message}. Try again when that is done.`, { isBusy: true });
   }
 
@@ -94,7 +99,10 @@ class SwitchOffSteps {
     if (broker !== null) {
       const reason = `its relay is switched through the broker ${broker}, which runs on that board`;
       const remedy = `Use url=… or another broker in picket.power.${sid}.`;
-      return outcome('failed', `Board ${sid} was not shut down: ${reason}. ${remedy} ${NOT_CUT_HINT}`);
+      return outcome(
+        'failed',
+        `Board ${sid} was not shut down: ${reason}. ${remedy} ${NOT_CUT_HINT}`,
+      );
     }
     try {
       await this.relay.checkOff?.();
@@ -157,7 +165,8 @@ class SwitchOffSteps {
           const remedy = `${restartHint(sid)}, or unplug it and plug it in again`;
           return outcome('failed', `Board ${sid} is halted. ${message} To start it, ${remedy}.`);
         }
-        if (isFirst) this.job.report(`${message} Retrying for ${formatDuration(timeouts.cutMsMax)}.`);
+        if (isFirst)
+          this.job.report(`${message} Retrying for ${formatDuration(timeouts.cutMsMax)}.`);
       }
       await pause(clock, RETRY_POLLS * timeouts.pollMs);
     }
@@ -185,7 +194,8 @@ class SwitchOffSteps {
           `Board ${sid} was off for ${formatDuration(forMs)}. Its power is being restored.`,
         );
       }
-      if (!probe.isResponding && probe.isOnline !== true) return this.offOutcome(probe, returnsInMs);
+      if (!probe.isResponding && probe.isOnline !== true)
+        return this.offOutcome(probe, returnsInMs);
       if (this.hasRestarted()) {
         const text = `Board ${sid} was off and already has power again`;
         return outcome('done', `${text}: its server has restarted.`);
@@ -207,7 +217,11 @@ class SwitchOffSteps {
 
   private hasRestarted(): boolean {
     const incarnation = this.context.incarnationOf(this.command.sid);
-    return this.initialIncarnation !== null && incarnation !== null && incarnation !== this.initialIncarnation;
+    return (
+      this.initialIncarnation !== null &&
+      incarnation !== null &&
+      incarnation !== this.initialIncarnation
+    );
   }
 
   private async handleNoEffect({ offline }: BoardProbeResult): Promise<PowerOutcome> {
@@ -254,7 +268,8 @@ class SwitchOffSteps {
       if (unreachableSinceMs !== null && nowMs - unreachableSinceMs >= timeouts.haltMs) return null;
       // A board that stopped responding is halting, and needs the cut regardless of cancellation.
       if (!isUp) continue;
-      const message = `Board ${sid} was asked to shut down and is still running, without its server.`;
+      const message =
+        `Board ${sid} was asked to shut down and is still running, without ` + 'its server.';
       const restart = `To restart it, even if it halts later, ${restartHint(sid)}.`;
       if (this.job.isCanceled) {
         this.job.isLeftRunning = true;

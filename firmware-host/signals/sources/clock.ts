@@ -9,7 +9,10 @@ import { known, type SignalSource } from './source.ts';
 const STEP_MS = 500;
 const REPORT_DURATION_MS = 60_000;
 
-export function createClockSource(timers: Pick<Timers, 'nowMs'>, wallMs: () => number): SignalSource {
+export function createClockSource(
+  timers: Pick<Timers, 'nowMs'>,
+  wallMs: () => number,
+): SignalSource {
   const readOffset = (): number => wallMs() - timers.nowMs();
   let previousOffset = readOffset();
   let stepMs = 0;

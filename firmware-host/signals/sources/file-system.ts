@@ -16,7 +16,8 @@ export async function findFileSystem(
   const { partition } = disk;
   const counters = path.join(root, 'sys/fs/ext4', partition);
   const initialCount = await readNumber(path.join(counters, 'errors_count'));
-  if (initialCount === null) return unsupported(`${partition} is not ext4, and only ext4 counts errors`);
+  if (initialCount === null)
+    return unsupported(`${partition} is not ext4, and only ext4 counts errors`);
   const lastError = await readNumber(path.join(counters, 'last_error_time'));
   const isRecent = (lastError ?? 0) * 1000 >= (await readBootTimeMs(root, wallMs));
   const baseline = isRecent ? 0 : initialCount;

@@ -38,7 +38,8 @@ export class HostReadings {
   update(readings: readonly AgentReading[]): void {
     const atMs = this.timers.nowMs();
     for (const each of readings) {
-      const isSupported = each.signal === ALARM || HOST_SIGNALS.some((name) => name === each.signal);
+      const isSupported =
+        each.signal === ALARM || HOST_SIGNALS.some((name) => name === each.signal);
       if (isSupported) this.latest.set(each.signal, { reading: fromAgentReading(each), atMs });
     }
   }
@@ -58,8 +59,7 @@ export class HostReadings {
   current(signal: HostSignal | typeof ALARM): Reading | undefined {
     const entry = this.latest.get(signal);
     if (entry === undefined) return undefined;
-    if (this.timers.nowMs() - entry.atMs < READING_EXPIRES_MS)
-      return entry.reading;
+    if (this.timers.nowMs() - entry.atMs < READING_EXPIRES_MS) return entry.reading;
     return entry.reading.state === 'unsupported' ? undefined : EXPIRED;
   }
 }

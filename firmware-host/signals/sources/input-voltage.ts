@@ -1,12 +1,14 @@
 /** The input voltage of a Raspberry Pi 5, after its protection circuit: 4.9 V is still normal. */
 import type { BoardModel } from '../board-model.ts';
 import { known, type SourceLookup, unsupported } from './source.ts';
-import { NO_RESPONSE, PROGRAM_INTERVAL_MS, type RunProgram, createVcgencmd } from './vcgencmd.ts';
+import { createVcgencmd, NO_RESPONSE, PROGRAM_INTERVAL_MS, type RunProgram } from './vcgencmd.ts';
 
 const ARGS = ['pmic_read_adc', 'EXT5V_V'];
 
 export function findInputVoltage(model: BoardModel, run: RunProgram | undefined): SourceLookup {
-  const missingReason = model.isKnown ? model.unsupportedSignals.get('inputVoltage') : 'this is not a Raspberry Pi 5';
+  const missingReason = model.isKnown
+    ? model.unsupportedSignals.get('inputVoltage')
+    : 'this is not a Raspberry Pi 5';
   if (missingReason !== undefined) return unsupported(missingReason);
   const query = createVcgencmd(run);
   if (typeof query !== 'function') return query;

@@ -4,7 +4,7 @@
  */
 import type { BoardModel } from '../board-model.ts';
 import { known, type SourceLookup, unsupported } from './source.ts';
-import { NO_RESPONSE, PROGRAM_INTERVAL_MS, type RunProgram, createVcgencmd } from './vcgencmd.ts';
+import { createVcgencmd, NO_RESPONSE, PROGRAM_INTERVAL_MS, type RunProgram } from './vcgencmd.ts';
 
 /** An additional argument would clear the firmware's flags, which other programs read too. */
 const ARGS = ['get_throttled'];

@@ -53,7 +53,10 @@ export class Backups {
     };
     const timer = setInterval(() => {
       if (replica.tree !== tree) abort('the leader replaced the tree; try again');
-      else if (sizingSnapshot.backlogBytes + streamedSnapshot.backlogBytes > config.treeBytesMax * BACKLOG_SHARE) {
+      else if (
+        sizingSnapshot.backlogBytes + streamedSnapshot.backlogBytes >
+        config.treeBytesMax * BACKLOG_SHARE
+      ) {
         abort(
           'the tree changes faster than it is downloaded; use a faster link or retry under ' +
             'less load',

@@ -3,7 +3,7 @@ import type { SessionId } from '../../core/session-id.ts';
 import type { ConnectionView, ServerView } from '../view/view-types.ts';
 import { addressText, operationText } from '../words/stat.ts';
 import { type AdminCommandContext, type Command, resetCommand } from './command.ts';
-import { LazyObject, type JsonObject } from './json-text.ts';
+import { type JsonObject, LazyObject } from './json-text.ts';
 
 export const CLIENT_COMMANDS: readonly Command[] = [
   { names: ['connections', 'cons'], run: connections },
@@ -70,7 +70,10 @@ function watches({ view }: AdminCommandContext): JsonObject {
 }
 
 function watchesByPath({ view }: AdminCommandContext): JsonObject {
-  const entries = mapLazily(view.watchesByPath, ([path, ids]) => [path, mapLazily(ids, asLong)] as const);
+  const entries = mapLazily(
+    view.watchesByPath,
+    ([path, ids]) => [path, mapLazily(ids, asLong)] as const,
+  );
   return { path_to_session_ids: new LazyObject(entries) };
 }
 

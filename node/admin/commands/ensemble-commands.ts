@@ -4,7 +4,7 @@ import type { LearnerHandler } from '../../core/zab/leader/learner-handler.ts';
 import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
 import { formatAddress } from '../../net/sockets.ts';
 import { type AdminCommandContext, type Command, resetCommand } from './command.ts';
-import { LazyObject, type JsonObject } from './json-text.ts';
+import { type JsonObject, LazyObject } from './json-text.ts';
 
 export const ENSEMBLE_COMMANDS: readonly Command[] = [
   { names: ['leader', 'lead'], run: leader },
@@ -21,8 +21,13 @@ function isInEnsemble({ runtime }: AdminCommandContext): boolean {
 
 function leader(context: AdminCommandContext): JsonObject {
   const { mode, memory } = context.view;
-  if (!isInEnsemble(context) || memory.leader === null) return { error: 'server is not initialized' };
-  return { is_leader: mode === 'leader', leader_id: memory.leader.sid, leader_ip: memory.leader.host };
+  if (!isInEnsemble(context) || memory.leader === null)
+    return { error: 'server is not initialized' };
+  return {
+    is_leader: mode === 'leader',
+    leader_id: memory.leader.sid,
+    leader_ip: memory.leader.host,
+  };
 }
 
 function votingView(context: AdminCommandContext): JsonObject {

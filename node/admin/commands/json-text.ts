@@ -40,7 +40,8 @@ export class LazyObject {
 export function* serializeJson(value: Json, indent = ''): Generator<string> {
   if (typeof value === 'bigint') yield String(value);
   else if (value === null || typeof value !== 'object') yield JSON.stringify(value);
-  else if (value instanceof RawNumber) yield Number.isFinite(Number(value.text)) ? value.text : 'null';
+  else if (value instanceof RawNumber)
+    yield Number.isFinite(Number(value.text)) ? value.text : 'null';
   else if (value instanceof LazyObject) yield* serializeObject(value.entries, indent);
   else if (isList(value)) yield* serializeList(value, indent);
   else yield* serializeObject(Object.entries(value), indent);

@@ -7,7 +7,7 @@ import type { LastMinMax } from '../view/view-types.ts';
 import { formatDouble, mntrNumbers, mntrStates } from '../words/mntr.ts';
 import { formatBriefConnection } from './client-commands.ts';
 import { type AdminCommandContext, type Command, resetCommand } from './command.ts';
-import { RawNumber, type JsonObject } from './json-text.ts';
+import { type JsonObject, RawNumber } from './json-text.ts';
 
 export const SERVER_COMMANDS: readonly Command[] = [
   { names: ['ruok'], run: () => ({}) },

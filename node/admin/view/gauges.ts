@@ -4,7 +4,9 @@ import { bridgeGauges } from '../../core/bridge-report.ts';
 import type { ServerView } from './view-types.ts';
 
 /** Names have no `zk_` prefix. Leader gauges are present only on the leader. */
-export function* collectGauges(view: ServerView): Generator<readonly [name: string, value: number]> {
+export function* collectGauges(
+  view: ServerView,
+): Generator<readonly [name: string, value: number]> {
   yield ['ephemerals_count', view.ephemeralCount];
   yield ['num_alive_connections', view.connections.length];
   yield ['avg_latency', view.latencyMs.avg];

@@ -23,7 +23,9 @@ export function sessionsView(runtime: PeerRuntime): SessionsView {
   };
 }
 
-export function* listEphemerals({ replica }: PeerRuntime): Generator<[SessionId, Iterable<string>]> {
+export function* listEphemerals({
+  replica,
+}: PeerRuntime): Generator<[SessionId, Iterable<string>]> {
   const { tree } = replica;
   for (const [id] of tree.sessions.entries()) {
     if (tree.ephemeralsCountOf(id) > 0) yield [id, listEphemeralPaths(tree, id)];

@@ -70,7 +70,10 @@ export function unknownWordsWarning(configuredWords: readonly string[]): string 
  * always allowed (zkServer.sh, `picket cli` and `picket status` need them), and so is `isro` if
  * read-only mode is enabled.
  */
-export function fourLetterWhitelist(configuredWords: Iterable<string>, readOnlyMode = false): Whitelist {
+export function fourLetterWhitelist(
+  configuredWords: Iterable<string>,
+  readOnlyMode = false,
+): Whitelist {
   const words = new Set(configuredWords);
   const allowed = new Set(words.has('*') ? FOUR_LETTER_WORDS : words);
   for (const word of ['srvr', 'room', 'brds']) allowed.add(word);

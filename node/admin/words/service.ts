@@ -35,7 +35,8 @@ export class FourLetterService {
   private fail(connection: ClientConnection, word: string, error: unknown): void {
     if (error instanceof InvariantError) throw error;
     const suppressed = this.bursts.open(word);
-    if (suppressed !== null) this.log.error(`the four-letter word ${word} failed`, { error, hidden: suppressed });
+    if (suppressed !== null)
+      this.log.error(`the four-letter word ${word} failed`, { error, hidden: suppressed });
     connection.respond(`${word} failed; see the server's log.\n`);
   }
 }

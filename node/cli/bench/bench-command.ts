@@ -10,7 +10,13 @@ import { systemTimers } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { ownCommand } from '../invocation.ts';
 import { queryRefusalReason } from '../refusal-reason.ts';
-import { findCaveat, HEADING, type Measurement, formatResultLine, formatResultsJson } from './bench-report.ts';
+import {
+  findCaveat,
+  formatResultLine,
+  formatResultsJson,
+  HEADING,
+  type Measurement,
+} from './bench-report.ts';
 import { BenchTree } from './bench-tree.ts';
 import { LoadSession } from './load-session.ts';
 import { prepareWorkload, WORKLOADS, type Workload, type WorkloadSettings } from './workloads.ts';
@@ -34,7 +40,9 @@ export interface BenchOptions {
 export async function runBench(names: readonly string[], options: BenchOptions): Promise<number> {
   const unknownName = names.find((name) => !isWorkload(name));
   if (unknownName !== undefined) {
-    printError(`unknown workload '${unknownName}'; choose from ${Object.keys(WORKLOADS).join(', ')}`);
+    printError(
+      `unknown workload '${unknownName}'; choose from ${Object.keys(WORKLOADS).join(', ')}`,
+    );
     return ExitCode.invalidInvocation;
   }
   let hosts: readonly HostPort[];
@@ -78,8 +86,9 @@ async function measureAll(
   const names = servers.map(formatHostPort);
   const rate = settings.rate === null ? 'no rate limit' : `${settings.rate} requests/s`;
   print(
-    `${names.join(', ')}: ${settings.connections} connections, up to ${settings.outstanding} requests ` +
-      `outstanding on each, ${settings.dataBytes} bytes of data, ${rate}\n\n${HEADING}`,
+    `${names.join(', ')}: ${settings.connections} connections, up to ` +
+      `${settings.outstanding} requests outstanding on each, ${settings.dataBytes} bytes of ` +
+      `data, ${rate}\n\n${HEADING}`,
   );
   const measurements: Measurement[] = [];
   const tree = await BenchTree.create(options.server);
@@ -93,13 +102,17 @@ async function measureAll(
   } finally {
     await tree.remove().catch((error: Error) => {
       const removeCommand = `${ownCommand()} cli -server ${names.join(',')} deleteall ${tree.root}`;
-      printError(`${error.message}; to remove the remaining benchmark znodes, run: ${removeCommand}`);
+      printError(
+        `${error.message}; to remove the remaining benchmark znodes, run: ${removeCommand}`,
+      );
     });
   }
   for (const caveat of measurements.map(findCaveat)) if (caveat !== null) printError(caveat);
   if (options.json) process.stdout.write(`${formatResultsJson(names, settings, measurements)}\n`);
   if (abortSignal.aborted) return ExitCode.ok;
-  return measurements.some(({ result }) => result.latency.count === 0) ? ExitCode.unexpected : ExitCode.ok;
+  return measurements.some(({ result }) => result.latency.count === 0)
+    ? ExitCode.unexpected
+    : ExitCode.ok;
 }
 
 async function measure(

@@ -1,5 +1,5 @@
 /** A fixed-size latency histogram. With 128 buckets per power of two, the error is below 1%. */
-import { bucketOf, bucketMidpoint } from '../../metrics/summary.ts';
+import { bucketMidpoint, bucketOf } from '../../metrics/summary.ts';
 
 const SUB_BITS = 7;
 /** 2^32 microseconds is over an hour; longer latencies are clamped. */
@@ -30,7 +30,8 @@ export class LatencyHistogram {
     let cumulativeCount = 0;
     for (const [bucket, count] of this.buckets.entries()) {
       cumulativeCount += count;
-      if (cumulativeCount >= rank) return Math.min(bucketMidpoint(bucket, SUB_BITS), this.maxUs) / 1000;
+      if (cumulativeCount >= rank)
+        return Math.min(bucketMidpoint(bucket, SUB_BITS), this.maxUs) / 1000;
     }
     return 0;
   }

@@ -207,7 +207,8 @@ export class LoadDriver {
     const nowMs = this.nowMs();
     this.answered += count;
     const atMs = this.shape.rate === null ? nowMs : dueMs;
-    if (atMs >= this.measureFromMs && atMs < this.measureUntilMs) this.latency.add(nowMs - dueMs, count);
+    if (atMs >= this.measureFromMs && atMs < this.measureUntilMs)
+      this.latency.add(nowMs - dueMs, count);
   }
 
   private onLost(slot: ConnectionSlot, reason: Error): void {

@@ -79,7 +79,11 @@ export class LoadSession {
   send(frames: Buffer, tag: number, from = 0, to = frames.length): void {
     let offset = this.socket.write(frames, from, to);
     const { pending } = this.socket;
-    for (const end = offset + to - from; offset < end; offset += LENGTH_BYTES + pending.readInt32BE(offset)) {
+    for (
+      const end = offset + to - from;
+      offset < end;
+      offset += LENGTH_BYTES + pending.readInt32BE(offset)
+    ) {
       this.sentXid = nextXid(this.sentXid);
       pending.writeInt32BE(this.sentXid, offset + LENGTH_BYTES);
       this.tags.push(tag);

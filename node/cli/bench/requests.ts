@@ -83,7 +83,12 @@ export class CreateRequests implements Requests {
 
   send(session: LoadSession, count: number, tag: number): void {
     for (let i = 0; i < count; i += 1) {
-      this.pool.copy(this.frame, this.dataOffset, this.poolOffset, this.poolOffset + this.dataBytes);
+      this.pool.copy(
+        this.frame,
+        this.dataOffset,
+        this.poolOffset,
+        this.poolOffset + this.dataBytes,
+      );
       this.poolOffset = (this.poolOffset + this.dataBytes) % POOL_BYTES;
       session.send(this.frame, tag);
       this.incrementNumber();
@@ -114,7 +119,11 @@ export function createWriteFactory(paths: readonly string[], dataBytes: number):
  * Mixes reads and writes in random order. Every hundred requests contain exactly `readShare` (0 to
  * 1) reads; otherwise a run with fewer writes would make the servers look faster.
  */
-export function createMixedFactory(readShare: number, read: FrameFactory, write: FrameFactory): FrameFactory {
+export function createMixedFactory(
+  readShare: number,
+  read: FrameFactory,
+  write: FrameFactory,
+): FrameFactory {
   let remaining = 0;
   let readsLeft = 0;
   return () => {

@@ -12,11 +12,11 @@ import { LoadDriver, type LoadShape } from './load-driver.ts';
 import { RequestLoad } from './request-load.ts';
 import {
   CreateRequests,
-  EncodedRequests,
   createMixedFactory,
-  type Requests,
   createReadFactory,
   createWriteFactory,
+  EncodedRequests,
+  type Requests,
 } from './requests.ts';
 import { WatchLoad } from './watch-load.ts';
 
@@ -50,7 +50,10 @@ export async function prepareWorkload(
   return new LoadDriver(shape, await createClientFactory(settings, tree), timers);
 }
 
-async function createClientFactory(settings: WorkloadSettings, tree: BenchTree): Promise<OpenLoadClient> {
+async function createClientFactory(
+  settings: WorkloadSettings,
+  tree: BenchTree,
+): Promise<OpenLoadClient> {
   const { workload, servers, connections, outstanding, dataBytes } = settings;
   const distribute = (...requests: readonly Requests[]): OpenLoadClient => {
     return (index, attempt, events) =>
@@ -65,7 +68,11 @@ async function createClientFactory(settings: WorkloadSettings, tree: BenchTree):
       return distribute(new EncodedRequests(createReadFactory(await populate(ZNODES))));
     case 'mixed': {
       const paths = await populate(ZNODES);
-      const createFrame = createMixedFactory(READ_SHARE, createReadFactory(paths), createWriteFactory(paths, dataBytes));
+      const createFrame = createMixedFactory(
+        READ_SHARE,
+        createReadFactory(paths),
+        createWriteFactory(paths, dataBytes),
+      );
       return distribute(new EncodedRequests(createFrame));
     }
     case 'create': {

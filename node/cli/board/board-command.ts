@@ -4,15 +4,15 @@
  */
 
 import process from 'node:process';
-import { readFacts } from '../../../firmware-host/host/senses/read-facts.ts';
-import { runProgram } from '../../../firmware-host/host/senses/run-program.ts';
+import { readFacts } from '../../../firmware-host/host/sensors/read-facts.ts';
+import { runProgram } from '../../../firmware-host/host/sensors/run-program.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { clearBoardFaults, type Fault } from '../../runtime/board/fault-memory.ts';
+import { clearBoardFaults, type Fault } from '../../runtime/board/fault-store.ts';
 import { overrideHint } from '../../runtime/board/rejoin-backoff.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { withOwnCommand } from '../invocation.ts';

@@ -1,6 +1,6 @@
 /** Polls the board once and builds the report of `picket board`. */
-import { readUps } from '../../../firmware-host/host/senses/ups-readings.ts';
-import { UpsService } from '../../../firmware-host/host/senses/ups-service.ts';
+import { readUps } from '../../../firmware-host/host/sensors/ups-readings.ts';
+import { UpsService } from '../../../firmware-host/host/sensors/ups-service.ts';
 import { BoardSensors } from '../../../firmware-host/signals/board.ts';
 import type { FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
 import { findBlockDevice } from '../../../firmware-host/signals/flash-device.ts';
@@ -16,7 +16,7 @@ import type { SupplyConfig } from '../../config/peer-config.ts';
 import type { BoardFacts } from '../../core/boards/board-facts.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { systemClock } from '../../net/system-clock.ts';
-import { type Fault, readBoardFaults } from '../../runtime/board/fault-memory.ts';
+import { type Fault, readBoardFaults } from '../../runtime/board/fault-store.ts';
 import { deviceOf } from './device-of.ts';
 import { formatPolicy } from './policy-lines.ts';
 

@@ -39,7 +39,10 @@ export async function formatPolicy(options: PolicyLinesOptions): Promise<string[
 }
 
 /** Lists the signals that the server receives only from a host agent. */
-function formatHostSignals({ model, monitoredSignals }: BoardSensors, supplies: SupplyConfig | undefined): string {
+function formatHostSignals(
+  { model, monitoredSignals }: BoardSensors,
+  supplies: SupplyConfig | undefined,
+): string {
   const { ups, mainsLost } = supplies ?? {};
   const isAvailable: Readonly<Record<HostSignal, boolean>> = {
     inputVoltage: !model.unsupportedSignals.has('inputVoltage'),
@@ -47,7 +50,10 @@ function formatHostSignals({ model, monitoredSignals }: BoardSensors, supplies: 
     battery: ups !== undefined,
     mains: ups !== undefined || mainsLost !== undefined,
   };
-  const signals = HOST_SIGNALS.filter((signal) => isAvailable[signal] && !monitoredSignals.has(signal));
-  const hint = isAvailable.mains || monitoredSignals.has('mains') ? [] : ['a UPS configured in picket.ups'];
+  const signals = HOST_SIGNALS.filter(
+    (signal) => isAvailable[signal] && !monitoredSignals.has(signal),
+  );
+  const hint =
+    isAvailable.mains || monitoredSignals.has('mains') ? [] : ['a UPS configured in picket.ups'];
   return `a host agent (picket host) adds: ${[...signals, ...hint].join(', ')}`;
 }

@@ -6,10 +6,14 @@
 import process from 'node:process';
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import { ConfigError, type ConfigProblem, formatProblem } from '../../config/config-error.ts';
-import { configText, buildQuorumVerifier } from '../../config/config-text.ts';
+import { buildQuorumVerifier, configText } from '../../config/config-text.ts';
 import { type ConfigReadResult, readConfig, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { analyzeDomains, formatCriticalDomain, formatSharedDomain } from '../../core/boards/domains.ts';
+import {
+  analyzeDomains,
+  formatCriticalDomain,
+  formatSharedDomain,
+} from '../../core/boards/domains.ts';
 import { printable } from '../../core/printable.ts';
 import type { NameResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -60,7 +64,8 @@ export async function runCheck(file: string, { json }: { json: boolean }): Promi
 export async function checkConfig(file: string, names?: NameResolver): Promise<ConfigReadResult> {
   const readResult = readConfig(readConfigText(file), { file, allowsRemoteCheck: true });
   const whitelistWarning = unknownWordsWarning(readResult.config.fourLetterWhitelist);
-  if (whitelistWarning !== undefined) readResult.settings.warn(WHITELIST_KEY, whitelistWarning.replace(`${WHITELIST_KEY}: `, ''));
+  if (whitelistWarning !== undefined)
+    readResult.settings.warn(WHITELIST_KEY, whitelistWarning.replace(`${WHITELIST_KEY}: `, ''));
   checkPortNumbers(readResult);
   if (readResult.ownSid === 'elsewhere') return readResult;
   await probePorts(readResult, checkData(readResult) === 'in use', names);
@@ -106,7 +111,8 @@ async function summaryLines({ config, ownSid }: ConfigReadResult): Promise<strin
   const clients = clientPort === 0 ? 'no client port' : `clients on port ${clientPort}`;
   const role = isLocal ? `sid ${sid}, ${clients}` : 'for other machines';
   const lines = [...domainLines(config).summary, `${file}: ${mode}, ${role}, data in ${dataDir}`];
-  if (config.servers.length > 1 && config.clusterKeyFile === undefined) lines.push(NO_CLUSTER_KEY_NOTE);
+  if (config.servers.length > 1 && config.clusterKeyFile === undefined)
+    lines.push(NO_CLUSTER_KEY_NOTE);
   if (mode === 'replicated') lines.push(...configText(config).split('\n'));
   if (!isLocal) return lines;
   return lines.concat(await formatPolicy({ rules, supplies, device: deviceOf(config.dataLogDir) }));

@@ -51,7 +51,8 @@ export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in u
     const directories = [config.dataDir, config.dataLogDir];
     const error = explainOwnership(explainDirectoryError(thrown, config.dataDir), directories);
     if (!(error instanceof StorageError)) throw error;
-    const isWrongDirectory = error instanceof ApacheDataError || error instanceof ForeignJournalError;
+    const isWrongDirectory =
+      error instanceof ApacheDataError || error instanceof ForeignJournalError;
     if (isWrongDirectory) settings.problemWithTarget('dataDir', error.message);
     else settings.warn('dataDir', `the server would fail to start: ${error.message}`);
   }

@@ -103,7 +103,9 @@ function listLocalPorts({ config, settings, ownSid }: ConfigReadResult): LocalPo
     ports.push({ purpose: 'election', port: self.electionPort, host, ...serverLineKeys });
   }
   const client =
-    self?.clientPort === undefined ? { portKey: 'clientPort', hostKey: 'clientPortAddress' } : serverLineKeys;
+    self?.clientPort === undefined
+      ? { portKey: 'clientPort', hostKey: 'clientPortAddress' }
+      : serverLineKeys;
   ports.push({ purpose: 'client', port: clientPort, host: clientPortAddress, ...client });
   if (metrics !== undefined) {
     const keys = { portKey: 'metricsProvider.httpPort', hostKey: 'metricsProvider.httpHost' };
@@ -127,7 +129,11 @@ function listLocalPorts({ config, settings, ownSid }: ConfigReadResult): LocalPo
     .map((it) => (isAnyAddress(it.host) ? { ...it, host: '' } : it));
 }
 
-function resolveListenAddress(host: string, otherHosts: readonly string[], names?: NameResolver): Promise<ListenAddress> {
+function resolveListenAddress(
+  host: string,
+  otherHosts: readonly string[],
+  names?: NameResolver,
+): Promise<ListenAddress> {
   const timedOut: ListenAddress = {
     isAvailable: false,
     reason: `no name server answers for ${host}`,

@@ -30,7 +30,8 @@ export function powerWarnings({
   }
   for (const [sid, line] of power) {
     if (line.driver !== 'lcus' || !line.port.startsWith('/dev/serial/by-id/')) continue;
-    const problem = 'an LCUS relay has no serial number, so other USB devices can get this name too';
+    const problem =
+      'an LCUS relay has no serial number, so other USB devices can get this name too';
     const remedy = 'use its name in /dev/serial/by-path';
     lines.push(`${file}: picket.power.${sid}: ${problem}; ${remedy}`);
   }

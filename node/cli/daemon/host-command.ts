@@ -6,7 +6,7 @@ import type { HostComponent, HostContext } from '../../../firmware-host/host/com
 import { HostAgent } from '../../../firmware-host/host/host.ts';
 import { HostLockedError } from '../../../firmware-host/host/host-lock.ts';
 import { PowerControl } from '../../../firmware-host/host/power/power-control.ts';
-import { HostSensors } from '../../../firmware-host/host/senses/host-sensors.ts';
+import { HostSensors } from '../../../firmware-host/host/sensors/host-sensors.ts';
 import { SupervisorComponent } from '../../../firmware-host/host/supervisor-component.ts';
 import { openRelay } from '../../../firmware-host/relays/open-relay.ts';
 import { readClusterKey } from '../../config/cluster-key.ts';
@@ -16,7 +16,7 @@ import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
-import { scheduleExit, reportFailedStart } from '../../server/shutdown.ts';
+import { reportFailedStart, scheduleExit } from '../../server/shutdown.ts';
 import { onStopSignal } from '../../server/signals.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { MAIN_FILE } from '../package-files.ts';
@@ -84,7 +84,10 @@ function serverCommand(file: string): readonly string[] {
 }
 
 /** The components that run in addition to managing the server, in start order. */
-function createHostComponents(context: HostContext, announcer: Announcer): readonly HostComponent[] {
+function createHostComponents(
+  context: HostContext,
+  announcer: Announcer,
+): readonly HostComponent[] {
   const { config, clock: timers } = context;
   const supervisor = new SupervisorComponent(context, announcer);
   const relays = new Map(

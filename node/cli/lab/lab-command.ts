@@ -13,7 +13,11 @@ import type { RunRecord } from '../../lab/record.ts';
 import { formatElapsed } from '../../lab/report/format.ts';
 import { createLiveView } from '../../lab/report/live-view.ts';
 import { runScenario } from '../../lab/run/run-scenario.ts';
-import { findScenario, listScenarioNames, ScenarioError } from '../../lab/scenario/read-scenario.ts';
+import {
+  findScenario,
+  listScenarioNames,
+  ScenarioError,
+} from '../../lab/scenario/read-scenario.ts';
 import type { Scenario } from '../../lab/scenario/scenario.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatTable } from '../board/table-lines.ts';
@@ -21,10 +25,10 @@ import { ownCommand } from '../invocation.ts';
 import { PACKAGE_DIR, packageVersion } from '../package-files.ts';
 import { prepareReports, ReportError, writeReport } from './report-file.ts';
 import {
-  type LabRunOptions,
-  validateRunOptions,
   buildRealOptions,
+  type LabRunOptions,
   repeatCommand,
+  validateRunOptions,
   waitTimeoutMsOf,
 } from './run-options.ts';
 
@@ -35,7 +39,9 @@ const USER_ERRORS = [ScenarioError, TextFileError, BoardsError, ReportError];
 
 export function runList({ json }: { json: boolean }): Promise<number> {
   return runWithErrorReporting(() => {
-    const scenarios = listScenarioNames(SCENARIO_DIR).map((name) => findScenario(SCENARIO_DIR, name));
+    const scenarios = listScenarioNames(SCENARIO_DIR).map((name) =>
+      findScenario(SCENARIO_DIR, name),
+    );
     if (json)
       printLines(
         process.stdout,
@@ -79,7 +85,10 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
     }));
     prepareReports(options.reports);
     // Check --other now, or a bad path fails minutes later and Ctrl-C has to wait for npm.
-    if (options.other !== undefined && selected.some(({ scenario }) => usesOtherVersion(scenario.layout))) {
+    if (
+      options.other !== undefined &&
+      selected.some(({ scenario }) => usesOtherVersion(scenario.layout))
+    ) {
       await checkOtherVersion(options.other, (line) => printLines(progressStream(options), line));
     }
     const signal = createInterruptSignal();
@@ -166,7 +175,9 @@ function printLines(stream: NodeJS.WriteStream, ...lines: string[]): void {
 
 /** Also resolves when `signal` is aborted. */
 function waitForEnter(signal: AbortSignal): Promise<void> {
-  const closedError = new BoardsError('cannot prompt because standard input is closed: use a terminal');
+  const closedError = new BoardsError(
+    'cannot prompt because standard input is closed: use a terminal',
+  );
   if (signal.aborted) return Promise.resolve();
   if (process.stdin.readableEnded) return Promise.reject(closedError);
   const lines = readline.createInterface({ input: process.stdin, terminal: false, signal });

@@ -20,7 +20,10 @@ export interface LabRunOptions {
 
 const REAL_ONLY = ['inventory', 'addresses', 'power'] as const;
 
-export function validateRunOptions(names: readonly string[], options: LabRunOptions): string | undefined {
+export function validateRunOptions(
+  names: readonly string[],
+  options: LabRunOptions,
+): string | undefined {
   const { all, boards, inventory, addresses } = options;
   const lab = `${ownCommand()} lab`;
   if (all && names.length > 0) return 'Use either --all or scenario names, not both.';
@@ -28,7 +31,10 @@ export function validateRunOptions(names: readonly string[], options: LabRunOpti
     return `Specify a scenario: ${lab} run leader-unplugged\nTo list the scenarios: ${lab} list`;
   if (boards !== 'real') {
     const misplacedOption = REAL_ONLY.find((name) => options[name] !== undefined);
-    return misplacedOption && `--${misplacedOption} is only for real boards; add --boards real to use them.`;
+    return (
+      misplacedOption &&
+      `--${misplacedOption} is only for real boards; add --boards real to use them.`
+    );
   }
   if (all) return '--all is not allowed on real boards; list the scenarios by name.';
   if ((inventory === undefined) === (addresses === undefined))

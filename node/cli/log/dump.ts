@@ -38,7 +38,8 @@ export async function dumpFile(file: string, emit: Emit): Promise<void> {
   if (segmentSeq(name) !== null) {
     dumpRecords(openSegment(file, new OsDisk().readFileSync(file)), null, emit);
   }
-  if (zxid !== null) loadSnapshot(new OsDisk(), path.dirname(file), zxid, createDumpSink(name, emit));
+  if (zxid !== null)
+    loadSnapshot(new OsDisk(), path.dirname(file), zxid, createDumpSink(name, emit));
   if (isApacheLog(name)) dumpApacheLog(file, emit);
   if (isApacheSnapshot(name)) await readApacheSnapshot(file, createDumpSink(name, emit));
 }

@@ -77,7 +77,13 @@ function formatValue(value: DumpField): string {
 }
 
 function headerFields({ session, cxid, zxid, timeMs }: TxnHeader): DumpFields {
-  return { type: '', zxid: formatZxid(zxid), time: formatTime(timeMs), session: `${session}`, cxid };
+  return {
+    type: '',
+    zxid: formatZxid(zxid),
+    time: formatTime(timeMs),
+    session: `${session}`,
+    cxid,
+  };
 }
 
 function opFields(txn: SingleTxn): DumpFields {

@@ -138,10 +138,7 @@ function isFile(target: string): boolean {
   const stat = fs.statSync(target, { throwIfNoEntry: false });
   if (stat === undefined) throw new NotPicketDataError(`${target} does not exist`, TARGET_REMEDY);
   if (stat.isFile() && !isDumpable(path.basename(target))) {
-    throw new NotPicketDataError(
-      `${target} is not a Picket or ZooKeeper file name`,
-      TARGET_REMEDY,
-    );
+    throw new NotPicketDataError(`${target} is not a Picket or ZooKeeper file name`, TARGET_REMEDY);
   }
   return stat.isFile();
 }
@@ -179,8 +176,8 @@ function refuseApacheDirectory(directory: string): void {
     throw new NotPicketDataError(
       `${directory} contains Apache ZooKeeper files, not a Picket journal`,
       `Specify one file, as in: picket log verify ${shellQuote(path.join(folder, name))}. ` +
-        `To check all of them without changing any: picket import ${shellQuote(baseDirectory)} --to ` +
-        'NEW-DIRECTORY',
+        'To check all of them without changing any: picket import ' +
+        `${shellQuote(baseDirectory)} --to NEW-DIRECTORY`,
     );
   }
 }

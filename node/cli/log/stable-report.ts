@@ -7,7 +7,10 @@ import { errorCode } from '../../core/system-error.ts';
 import type { DataReport } from './verify.ts';
 
 /** Returns null if `isTimedOut` returns true before two passes agree. */
-export function readStableReport(read: () => DataReport, isTimedOut: () => boolean): DataReport | null {
+export function readStableReport(
+  read: () => DataReport,
+  isTimedOut: () => boolean,
+): DataReport | null {
   let previousDamage = '';
   do {
     let damage: string;

@@ -43,7 +43,10 @@ export function* bridgeNotes(
 ): Generator<string> {
   const mainBridge = bridges?.find(({ sid }) => sid === leaderSid) ?? bridges?.[0];
   if (bridges === undefined || mainBridge === undefined) return;
-  const lag = mainBridge.lag === null ? '' : `, lag ${mainBridge.lag} ${mainBridge.lag === 1 ? 'change' : 'changes'}`;
+  const lag =
+    mainBridge.lag === null
+      ? ''
+      : `, lag ${mainBridge.lag} ${mainBridge.lag === 1 ? 'change' : 'changes'}`;
   yield `MQTT bridge on server ${mainBridge.sid}: ${mainBridge.state}${lag}.`;
   const sidsByReason = new Map<string, number[]>();
   for (const { sid, reason } of bridges) {

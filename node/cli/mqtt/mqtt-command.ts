@@ -46,7 +46,8 @@ async function runAction(action: Action, file: string, { ensemble }: MqttOptions
   }
   const { mqtt, clientPort, clientPortAddress = 'localhost' } = loadLocalConfig(file);
   if (mqtt === undefined) return fail(`${file} has no MQTT broker: set picket.mqtt.url`);
-  const localId = ensemble ?? (await fetchEnsembleId({ host: clientPortAddress, port: clientPort }));
+  const localId =
+    ensemble ?? (await fetchEnsembleId({ host: clientPortAddress, port: clientPort }));
   if (localId === undefined) {
     const remedy = 'it gets one once the leader runs this version with picket.mqtt.url set';
     return fail(`this ensemble has no id yet; ${remedy}`, ExitCode.unexpected);
@@ -66,7 +67,8 @@ async function runAction(action: Action, file: string, { ensemble }: MqttOptions
     }
     if (owner === undefined) return print(`${topic} does not belong to any ensemble yet.`);
     print(
-      `${topic} belongs to another ensemble (${owner}), so this one (${localId}) publishes nothing.`,
+      `${topic} belongs to another ensemble (${owner}), so this one (${localId}) ` +
+        'publishes nothing.',
     );
     print('To keep both, set a different picket.mqtt.topic.');
     print(`To replace the other ensemble's retained znodes: ${takeOverCommand(file)}`);

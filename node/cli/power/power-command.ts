@@ -6,11 +6,11 @@
 import process from 'node:process';
 import { CONFIRMATION_MINUTES } from '../../../firmware-host/host/power/confirmations.ts';
 import {
+  createCommand,
   type PowerCommand,
   type PowerOutcome,
   type PowerResult,
   type PowerState,
-  createCommand,
 } from '../../../firmware-host/host/power/protocol.ts';
 import { formatDuration } from '../../../firmware-host/host/power/switch-context.ts';
 import { ConfigError } from '../../config/config-error.ts';
@@ -152,7 +152,9 @@ function formatPowerCells(state: PowerState | undefined): readonly string[] {
   if (state === undefined) return [EMPTY_CELL, EMPTY_CELL, EMPTY_CELL, 'none in zoo.cfg'];
   const { isOn, offForMs, returnsInMs, relay, problem } = state;
   const power = isOn === null ? 'unknown' : isOn ? 'on' : 'off';
-  const times = [offForMs, returnsInMs].map((ms) => (ms === null ? EMPTY_CELL : formatDuration(ms)));
+  const times = [offForMs, returnsInMs].map((ms) =>
+    ms === null ? EMPTY_CELL : formatDuration(ms),
+  );
   return [power, ...times, problem === '' ? relay : problem];
 }
 

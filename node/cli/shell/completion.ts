@@ -36,7 +36,8 @@ export async function completeLine(
   const [command = ''] = precedingText.split(/\s+/);
   if (word.raw.startsWith('-')) return [completeWord(Shell.optionsOf(command), word.raw), word.raw];
   const option = /\s(-\S+)$/.exec(precedingText)?.[1];
-  const keywords = option === undefined ? KEYWORDS.get(precedingText) : KEYWORDS.get(`${command} ${option}`);
+  const keywords =
+    option === undefined ? KEYWORDS.get(precedingText) : KEYWORDS.get(`${command} ${option}`);
   return [completeWord(keywords ?? [], word.raw), word.raw];
 }
 

@@ -54,21 +54,27 @@ export function parseMemoryUsage(response: string, server: string): MemoryUsage 
   };
 }
 
-export function explainTreeLimit({ leader, isLeader, treeBytes, treeBytesMax }: MemoryUsage): string {
+export function explainTreeLimit({
+  leader,
+  isLeader,
+  treeBytes,
+  treeBytesMax,
+}: MemoryUsage): string {
   const limit = isLeader ? ` of ${formatSize(treeBytesMax)}` : '';
   return (
     `The tree is full: ${leader} rejects writes that enlarge it. The tree uses ` +
-    `${formatSize(treeBytes)}${limit}; delete znodes, or raise picket.tree.bytesMax there and on every ` +
-    'other server that can become leader.'
+    `${formatSize(treeBytes)}${limit}; delete znodes, or raise picket.tree.bytesMax there ` +
+    'and on every other server that can become leader.'
   );
 }
 
 export function explainWatchLimit(usage: MemoryUsage, server = 'this server'): string {
   const { watchBytes, watchBytesMax, clientWatchBytesMax } = usage;
   return (
-    `The memory limit for watches is reached: all clients together use ${formatSize(watchBytes)} of ` +
-    `${formatSize(watchBytesMax)} at ${server}, and one client may use ${formatSize(clientWatchBytesMax)}; ` +
-    'remove watches, or raise picket.watches.bytesMax there.'
+    'The memory limit for watches is reached: all clients together use ' +
+    `${formatSize(watchBytes)} of ${formatSize(watchBytesMax)} at ${server}, and one ` +
+    `client may use ${formatSize(clientWatchBytesMax)}; remove watches, or raise ` +
+    'picket.watches.bytesMax there.'
   );
 }
 
@@ -87,7 +93,10 @@ export const ROOM_COMMAND: Command = {
     const { leader, isLeader, treeBytes, treeBytesMax, watchBytes, watchBytesMax } = usage;
     const limit = isLeader ? ` of ${formatSize(treeBytesMax)}` : `; ${leader} enforces the limit`;
     out(`znodes: ${formatSize(treeBytes)}${limit} (picket.tree.bytesMax)`);
-    out(`watches: ${formatSize(watchBytes)} of ${formatSize(watchBytesMax)} (picket.watches.bytesMax)`);
+    out(
+      `watches: ${formatSize(watchBytes)} of ${formatSize(watchBytesMax)} ` +
+        '(picket.watches.bytesMax)',
+    );
   },
 };
 

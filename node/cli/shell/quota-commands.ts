@@ -87,7 +87,10 @@ const DELETE_QUOTA: Command = {
       if (key === undefined) await deleteQuota(client, ROOT + path);
       else {
         const { data } = await client.getData(ROOT + path + LIMITS);
-        await client.setData(ROOT + path + LIMITS, formatLimits({ ...parseQuota(data), [key]: -1 }));
+        await client.setData(
+          ROOT + path + LIMITS,
+          formatLimits({ ...parseQuota(data), [key]: -1 }),
+        );
       }
     });
   },
@@ -170,7 +173,9 @@ async function warnIfExceeded(
   const { count, bytes } = parseQuota((await context.client.getData(ROOT + path + STATS)).data);
   const isBelow = (limit: number, usage: number) => limit > -1 && limit < usage;
   const warn = (kind: string, usage: number): void => {
-    context.out(`[Warning]: the ${kind} quota you create is less than the existing ${kind}:${usage}`);
+    context.out(
+      `[Warning]: the ${kind} quota you create is less than the existing ${kind}:${usage}`,
+    );
   };
   if (isBelow(limits.count, count) || isBelow(limits.countHardLimit, count)) warn('count', count);
   if (isBelow(limits.bytes, bytes) || isBelow(limits.byteHardLimit, bytes)) warn('bytes', bytes);

@@ -34,7 +34,10 @@ export async function listSubtree(
   return sortDepthFirst(root, childrenByPath);
 }
 
-function sortDepthFirst(root: string, childrenByPath: ReadonlyMap<string, readonly string[]>): string[] {
+function sortDepthFirst(
+  root: string,
+  childrenByPath: ReadonlyMap<string, readonly string[]>,
+): string[] {
   const paths = [root];
   const stack = [root];
   for (let path = stack.pop(); path !== undefined; path = stack.pop()) {

@@ -85,7 +85,8 @@ const DELETE_ALL: Command = {
     const [path = ''] = flags.operands;
     const batchSize = parseBatchSize(flags);
     // The root and /zookeeper belong to the server, so `deleteall /` deletes everything else.
-    const isDeletable = (candidate: string) => candidate !== '/' && !/^\/zookeeper(\/|$)/.test(candidate);
+    const isDeletable = (candidate: string) =>
+      candidate !== '/' && !/^\/zookeeper(\/|$)/.test(candidate);
     const paths = await listSubtree(context.client, path);
     const toDelete = path === '/' ? paths.filter(isDeletable) : paths;
     if (await deleteBottomUp(context.client, toDelete, batchSize)) return;

@@ -41,7 +41,10 @@ async function probeBoard(sid: number, addresses: Addresses): Promise<BoardProbe
   ]);
   const isResponding = targetResponse !== null && targetResponse.kind !== 'silent';
   if (response?.response.kind !== 'boards') return { isResponding, isOnline: null, offline: [] };
-  const { leaderSid, boards } = await queryEnsembleStatus(response.response.boards, response.server.port);
+  const { leaderSid, boards } = await queryEnsembleStatus(
+    response.response.boards,
+    response.server.port,
+  );
   const role = boards.find((board) => board.sid === sid)?.role ?? null;
   const offlineBoards = boards.filter((board) => board.role === 'offline' && board.sid !== sid);
   return {

@@ -14,7 +14,7 @@ import {
 } from '../status/ensemble-status.ts';
 import { queryAny } from '../status/query-any.ts';
 import { queryServer } from '../status/query-server.ts';
-import { type Outlook, computeOutlook } from './outlook.ts';
+import { computeOutlook, type Outlook } from './outlook.ts';
 
 export interface SpareAnswer extends Outlook {
   readonly sid: number;
@@ -53,18 +53,29 @@ interface EnsembleSnapshot {
 }
 
 /** A follower's copy may be slightly stale, so query the leader. */
-async function fetchLatestView(server: HostPort, initialResponse: BrdsResponse): Promise<EnsembleSnapshot> {
+async function fetchLatestView(
+  server: HostPort,
+  initialResponse: BrdsResponse,
+): Promise<EnsembleSnapshot> {
   const status = await queryEnsembleStatus(initialResponse, server.port);
   const leader = status.boards.find(({ sid }) => sid === status.leaderSid);
-  if (leader === undefined || leader.sid === initialResponse.askedSid) return { response: initialResponse, status };
-  const leaderResponse = await queryServer({ host: leader.host, port: leader.clientPort ?? server.port });
+  if (leader === undefined || leader.sid === initialResponse.askedSid)
+    return { response: initialResponse, status };
+  const leaderResponse = await queryServer({
+    host: leader.host,
+    port: leader.clientPort ?? server.port,
+  });
   if (leaderResponse.kind === 'boards' && leaderResponse.boards.askedSid === leader.sid) {
-    return { response: leaderResponse.boards, status: await queryEnsembleStatus(leaderResponse.boards, server.port) };
+    return {
+      response: leaderResponse.boards,
+      status: await queryEnsembleStatus(leaderResponse.boards, server.port),
+    };
   }
   if (leaderResponse.kind === 'plain') return { response: initialResponse, status };
   // The leader may have died since. If so, the other servers have noticed by now.
   const retry = await queryServer(server);
-  if (retry.kind !== 'boards') return { response: initialResponse, status: { ...status, leaderSid: null } };
+  if (retry.kind !== 'boards')
+    return { response: initialResponse, status: { ...status, leaderSid: null } };
   return { response: retry.boards, status: await queryEnsembleStatus(retry.boards, server.port) };
 }
 

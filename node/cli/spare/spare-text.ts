@@ -39,7 +39,8 @@ function formatNextFailure({ mayFail, fatal }: SpareAnswer): string {
 function formatUnsafe(answer: SpareAnswer, name: string): string {
   const { leaderSid, left, missing, needed, isMajority } = answer;
   const verb = missing.length === 1 ? 'is' : 'are';
-  const offline = missing.length === 0 ? '' : ` ${capitalize(formatServers(missing))} ${verb} offline.`;
+  const offline =
+    missing.length === 0 ? '' : ` ${capitalize(formatServers(missing))} ${verb} offline.`;
   if (leaderSid === null) {
     return `The ensemble has no leader, so it needs every board.${offline}`;
   }

@@ -9,7 +9,7 @@ import type { CriticalDomain } from '../../core/boards/domains.ts';
 import { BRIDGE_STATES } from '../../core/bridge-report.ts';
 import { MEMBER_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { isIdText } from '../../core/zab/identity.ts';
-import { type VoterList, parseVoterList } from '../../core/zab/voter-list.ts';
+import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import type { IdConflict } from '../../net/peer/election-identity.ts';
 
 const TEXT_MAX = 300;
@@ -46,10 +46,16 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...(waitsFor === undefined ? {} : { waitsFor: decodeText(waitsFor, REASON_MAX) }),
     ...(otherKeySids === undefined
       ? {}
-      : { otherKeySids: decodeList(otherKeySids, (other) => decodeCount(other, 0, MEMBER_SID_MAX)) }),
+      : {
+          otherKeySids: decodeList(otherKeySids, (other) => decodeCount(other, 0, MEMBER_SID_MAX)),
+        }),
     ...(isIdText(ensembleId) ? { ensembleId } : {}),
-    ...(foreignServers === undefined ? {} : { foreignServers: decodeList(foreignServers, decodeForeignServer) }),
-    ...(idConflicts === undefined ? {} : { idConflicts: decodeList(idConflicts, decodeIdConflict) }),
+    ...(foreignServers === undefined
+      ? {}
+      : { foreignServers: decodeList(foreignServers, decodeForeignServer) }),
+    ...(idConflicts === undefined
+      ? {}
+      : { idConflicts: decodeList(idConflicts, decodeIdConflict) }),
   };
 }
 

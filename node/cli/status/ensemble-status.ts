@@ -61,7 +61,10 @@ const MODES: ReadonlyMap<string, BoardRole> = new Map<string, BoardRole>([
 ]);
 
 /** `first` came from `port`, which is assumed to be the client port of servers that report none. */
-export async function queryEnsembleStatus(first: BrdsResponse, port: number): Promise<EnsembleStatus> {
+export async function queryEnsembleStatus(
+  first: BrdsResponse,
+  port: number,
+): Promise<EnsembleStatus> {
   const responses = await queryIndividually(first, port);
   const views = [...responses.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
   const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
@@ -119,7 +122,9 @@ function mergeVoters(queried: VotersView, views: readonly BrdsResponse[]): Voter
 /** Returns responses by sid: `first`, and one from each server that it does not fully describe. */
 async function queryIndividually(first: BrdsResponse, port: number): Promise<Responses> {
   const { askedSid, leaderSid, boards } = first;
-  const responses = new Map<number, StatusResponse>([[askedSid, { kind: 'boards', boards: first }]]);
+  const responses = new Map<number, StatusResponse>([
+    [askedSid, { kind: 'boards', boards: first }],
+  ]);
   const isUnknown = ({ sid, role, health }: BoardView): boolean => {
     if (sid === askedSid) return false;
     // The leader has only the reason why a waiting server stopped, not its current health.
@@ -155,7 +160,8 @@ function buildBoardStatus(
   }
   const reported = withDuration(board, view.timeMs);
   if (response === undefined) return reported;
-  if (response.kind === 'plain') return { ...reported, role: parseRole(response.lines) ?? reported.role };
+  if (response.kind === 'plain')
+    return { ...reported, role: parseRole(response.lines) ?? reported.role };
   // Trust the leader's view if only the server's client port is unreachable.
   const isServing = view.leaderSid !== null && SERVING_ROLES.has(reported.role);
   return isServing || (view.leaderSid !== null && reported.role === 'waiting')

@@ -16,7 +16,9 @@ export async function queryAny(hosts: readonly HostPort[]): Promise<ServerRespon
     return { server, response };
   });
   const responses = await Promise.all(queries);
-  return responses.reduce((best, candidate) => (rankOf(candidate.response) > rankOf(best.response) ? candidate : best));
+  return responses.reduce((best, candidate) =>
+    rankOf(candidate.response) > rankOf(best.response) ? candidate : best,
+  );
 }
 
 /** The error message for when no server responds. */

@@ -2,7 +2,11 @@
 
 import { formatAge } from '../../core/boards/board-format.ts';
 import type { BoardRole } from '../../core/boards/board-report.ts';
-import { formatCriticalDomain, formatServers, formatSharedDomain } from '../../core/boards/domains.ts';
+import {
+  formatCriticalDomain,
+  formatServers,
+  formatSharedDomain,
+} from '../../core/boards/domains.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters } from '../../core/zab/voter-list.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
@@ -166,7 +170,10 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
   for (const domain of domains.shared) yield `Note: ${formatSharedDomain(domain)}.`;
 }
 
-function* generateVoterNotes({ voters, boards }: EnsembleStatus, askedSid: number): Generator<string> {
+function* generateVoterNotes(
+  { voters, boards }: EnsembleStatus,
+  askedSid: number,
+): Generator<string> {
   const { own, others, remembered } = voters;
   for (const { sid, voters: list } of others) {
     const localVoters = `${formatVoters(own)} at server ${askedSid}`;
@@ -178,8 +185,10 @@ function* generateVoterNotes({ voters, boards }: EnsembleStatus, askedSid: numbe
   if (formerLists.length === 0 || !isLooking) return;
   const formerVoters = formerLists.map(formatVoters).join(' and ');
   const configuredVoters = formatVoters(own);
-  const requirement = `it needs a majority of both those and the voters in its zoo.cfg (${configuredVoters})`;
-  yield `Server ${askedSid} last served with the voters ${formerVoters}, and ${requirement}: see picket members.`;
+  const requirement =
+    'it needs a majority of both those and the voters in its zoo.cfg ' + `(${configuredVoters})`;
+  yield `Server ${askedSid} last served with the voters ${formerVoters}, and ${requirement}: see ` +
+    'picket members.';
 }
 
 /** Pads or truncates the text to exactly `width`. Truncated text ends in an ellipsis. */

@@ -14,7 +14,11 @@ import {
 } from '../../apache/files.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import { readConfiguredDirectories, isFile, type ConfiguredDirectories } from './config-directories.ts';
+import {
+  type ConfiguredDirectories,
+  isFile,
+  readConfiguredDirectories,
+} from './config-directories.ts';
 
 export interface ApacheSource {
   readonly dataDir: string;
@@ -45,7 +49,14 @@ export function resolveApacheSource(source: string, logDir: string | undefined):
 /** The server's possible working directories. `conf` is usually next to `bin` and `data`. */
 function listBaseDirectories(file: string): string[] {
   const configDirectory = path.dirname(file);
-  return [...new Set([process.cwd(), configDirectory, path.dirname(configDirectory), path.parse(file).root])];
+  return [
+    ...new Set([
+      process.cwd(),
+      configDirectory,
+      path.dirname(configDirectory),
+      path.parse(file).root,
+    ]),
+  ];
 }
 
 /** Resolves the directories to absolute paths, once for each base under which they have data. */
@@ -132,7 +143,8 @@ function findConfigs(dataDir: string): Config[] {
       if (!isFile(file)) continue;
       for (const configured of resolveDirectories(file, readConfiguredDirectories(file))) {
         const hasSeparateLog = realPath(configured.dataLogDir) !== realDataDir;
-        if (realPath(configured.dataDir) === realDataDir && hasSeparateLog) found.push({ file, ...configured });
+        if (realPath(configured.dataDir) === realDataDir && hasSeparateLog)
+          found.push({ file, ...configured });
       }
     } catch {
       // Skip files that are unreadable or are not configurations.
@@ -154,7 +166,9 @@ function listNearbyDirectories(dataDir: string): string[] {
   const realDataDir = realPath(dataDir);
   return [realDataDir, path.dirname(realDataDir)]
     .flatMap((parent) => listOrEmpty(parent).map((name) => path.join(parent, name)))
-    .filter((directory) => directory !== realDataDir && path.basename(directory) !== VERSION_DIRECTORY);
+    .filter(
+      (directory) => directory !== realDataDir && path.basename(directory) !== VERSION_DIRECTORY,
+    );
 }
 
 function listApacheFiles(directory: string): string[] {

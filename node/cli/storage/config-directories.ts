@@ -63,7 +63,9 @@ export function resolvePicketDirectories(
     const message = 'does not exist; specify an existing zoo.cfg or a directory';
     throw new ConfigError([{ ...WHOLE_FILE, file: location, message }]);
   }
-  const configured = isConfig ? readConfiguredDirectories(location) : { dataDir: location, dataLogDir: undefined };
+  const configured = isConfig
+    ? readConfiguredDirectories(location)
+    : { dataDir: location, dataLogDir: undefined };
   const dataDir = path.resolve(configured.dataDir);
   return { dataDir, dataLogDir: path.resolve(logDir ?? configured.dataLogDir ?? dataDir) };
 }

@@ -6,7 +6,7 @@
 import path from 'node:path';
 import process from 'node:process';
 import { isBackupFile, restoreBackup } from '../../apache/backup-file.ts';
-import { ApacheDataMissingError, ApacheDataInUseError } from '../../apache/errors.ts';
+import { ApacheDataInUseError, ApacheDataMissingError } from '../../apache/errors.ts';
 import { type RestoredTree, type RestoreOptions, restoreApacheTree } from '../../apache/restore.ts';
 import { readMyId } from '../../config/my-id.ts';
 import { SID_RANGE } from '../../config/sid.ts';
@@ -17,8 +17,8 @@ import { formatZxid } from '../../core/zxid.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import {
   type ApacheSource,
-  resolveApacheSource,
   expectNoLogElsewhere,
+  resolveApacheSource,
   withLocationHints,
 } from './apache-source.ts';
 import { isFile, listsServers, resolvePicketDirectories } from './config-directories.ts';
@@ -91,7 +91,10 @@ async function restore(
 }
 
 /** Without --to, Picket will start with ZooKeeper's zoo.cfg, so use that file's directories. */
-function resolveTarget(location: string, { to, toLogDir, logDir }: ImportOptions): PicketDirectories {
+function resolveTarget(
+  location: string,
+  { to, toLogDir, logDir }: ImportOptions,
+): PicketDirectories {
   if (to !== undefined) return resolvePicketDirectories(to, toLogDir);
   const source = resolveApacheSource(location, logDir);
   return resolvePicketDirectories(source.dataDir, toLogDir ?? source.dataLogDir);

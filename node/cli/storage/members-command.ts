@@ -42,7 +42,8 @@ function readStoredVoters({ dataDir }: PeerConfig): readonly VoterList[] {
 
 function describeVoters(config: PeerConfig, lists: readonly VoterList[]): string[] {
   const configuredVoters = voterListOf(buildQuorumVerifier(config));
-  const servers = config.servers.length === 0 ? 'no server lines: standalone' : formatVoters(configuredVoters);
+  const servers =
+    config.servers.length === 0 ? 'no server lines: standalone' : formatVoters(configuredVoters);
   const lastKnown =
     lists.length === 0 ? 'no voters yet' : lists.map(formatVoters).join(', and before that with ');
   const head = [`zoo.cfg has    ${servers}`, `last served    with ${lastKnown}`];

@@ -15,7 +15,8 @@ export function findServerPid(dataDir: string): number | null {
   const directoryId = readDirectoryId(dataDir);
   for (const name of directoryId === null ? [] : listOrEmpty('/proc')) {
     if (!/^\d+$/.test(name)) continue;
-    if (readDirectoryId(readServerDataDir(path.join('/proc', name))) === directoryId) return Number(name);
+    if (readDirectoryId(readServerDataDir(path.join('/proc', name))) === directoryId)
+      return Number(name);
   }
   return null;
 }
@@ -27,10 +28,13 @@ function readServerDataDir(proc: string): string {
     const main = args.findIndex((arg) => MAIN_CLASS.test(arg));
     if (main === -1) return '';
     const cwd = fs.readlinkSync(path.join(proc, 'cwd'));
-    const resolveInProcess = (name: string): string => path.join(proc, 'root', path.resolve(cwd, name));
+    const resolveInProcess = (name: string): string =>
+      path.join(proc, 'root', path.resolve(cwd, name));
     // The arguments are either a configuration file, or a port followed by a directory.
     const [first = '', second = ''] = args.slice(main + 1);
-    return resolveInProcess(/^\d+$/.test(first) ? second : readConfiguredDirectories(resolveInProcess(first)).dataDir);
+    return resolveInProcess(
+      /^\d+$/.test(first) ? second : readConfiguredDirectories(resolveInProcess(first)).dataDir,
+    );
   } catch {
     // The process has exited or belongs to another user.
     return '';

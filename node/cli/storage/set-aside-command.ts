@@ -83,8 +83,12 @@ function holdsData(source: string): boolean {
 
 /** Whether an interrupted run may have moved the journal already. */
 function wasSetAside(journal: string): boolean {
-  const directory = fs.lstatSync(journal, { throwIfNoEntry: false }) ? journal : path.dirname(journal);
-  return fs.existsSync(directory) && fs.readdirSync(directory).some((name) => name.startsWith(PREFIX));
+  const directory = fs.lstatSync(journal, { throwIfNoEntry: false })
+    ? journal
+    : path.dirname(journal);
+  return (
+    fs.existsSync(directory) && fs.readdirSync(directory).some((name) => name.startsWith(PREFIX))
+  );
 }
 
 /** A symlink or mount point must stay, so that new data is written to the same disk. */

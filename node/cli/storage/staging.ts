@@ -37,7 +37,8 @@ export async function stageAndPublish(
   for (const directory of directories) makeDirectory(new OsDisk(), directory);
   const lock = lockDirectories(directories);
   const removeStaged = (): void => {
-    for (const target of paths.filter(isLeftover)) fs.rmSync(target, { recursive: true, force: true });
+    for (const target of paths.filter(isLeftover))
+      fs.rmSync(target, { recursive: true, force: true });
     for (const directory of directories) {
       // Retry in case a write in progress has just created a file.
       fs.rmSync(stagingDirectoryOf(directory), { recursive: true, force: true, maxRetries: 3 });
@@ -91,7 +92,9 @@ function isLeftover(file: string): boolean {
 }
 
 function writeMarker(directory: string, lastPath: string): void {
-  fs.writeFileSync(path.join(stagingDirectoryOf(directory), MARKER_NAME), lastPath, { flush: true });
+  fs.writeFileSync(path.join(stagingDirectoryOf(directory), MARKER_NAME), lastPath, {
+    flush: true,
+  });
 }
 
 /** Node handles a signal that arrived during a blocking step two event-loop iterations later. */

@@ -54,7 +54,11 @@ export function addStorageCommands(
     .description('print every record')
     .argument('<path>', TARGET_HELP)
     .option('--log-dir <directory>', 'the dataLogDir, if separate from dataDir')
-    .option('--after <zxid>', 'print only transactions after this zxid, such as 0x200000003', parseZxid)
+    .option(
+      '--after <zxid>',
+      'print only transactions after this zxid, such as 0x200000003',
+      parseZxid,
+    )
     .option('--json', 'print one JSON object per line')
     .addHelpText('after', example('log dump /var/lib/picket --after 0x200000003'))
     .action(async (target: string, options: LogOptions) => {

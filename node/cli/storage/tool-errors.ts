@@ -2,8 +2,8 @@
 
 import {
   ApacheDataDamagedError,
-  NotApacheDataError,
   ApacheDataInUseError,
+  NotApacheDataError,
 } from '../../apache/errors.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { printableLines } from '../../core/printable.ts';

@@ -12,8 +12,8 @@ import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { displayPath } from '../invocation.ts';
 import { type Login, loadOrCreateLogin } from './login.ts';
-import { pluralize, killCommand, upCommand } from './messages.ts';
-import { majorityOf, type ServerPlan, type UpPlan, generateZooCfg } from './plan.ts';
+import { killCommand, pluralize, upCommand } from './messages.ts';
+import { generateZooCfg, majorityOf, type ServerPlan, type UpPlan } from './plan.ts';
 import { alternativeCommand, savePorts } from './ports.ts';
 import { UpError } from './up-error.ts';
 
@@ -48,13 +48,14 @@ export async function checkDirectory(plan: UpPlan): Promise<number> {
   const requestedCount = plan.peers.length;
   const existingCount = countServers(plan.dir);
   if (existingCount === 0 || existingCount === requestedCount) return existingCount;
-  if (existingCount < requestedCount && existingCount >= majorityOf(requestedCount)) return existingCount;
+  if (existingCount < requestedCount && existingCount >= majorityOf(requestedCount))
+    return existingCount;
   const { basePort } = plan.options;
   throw UpError.usage(
-    `${displayPath(plan.dir)} holds the data of ${pluralize(existingCount, 'server')}; resizing to ${requestedCount} ` +
-      'could lose acknowledged writes\n' +
-      `Continue with ${existingCount}:     ${upCommand({ dir: plan.dir, basePort })}\n` +
-      `Start fresh with ${requestedCount}:  ` +
+    `${displayPath(plan.dir)} holds the data of ${pluralize(existingCount, 'server')}; ` +
+      `resizing to ${requestedCount} could lose acknowledged writes\nContinue with ` +
+      `${existingCount}:     ${upCommand({ dir: plan.dir, basePort })}\nStart fresh with ` +
+      `${requestedCount}:  ` +
       upCommand({ peers: requestedCount, dir: findUnusedSibling(plan), basePort }),
   );
 }

@@ -21,6 +21,10 @@ export function loadOrCreateLogin(dir: string): Login {
     fs.rmSync(file, { force: true });
     fs.writeFileSync(file, `${randomBytes(10).toString('hex')}\n`, { mode: 0o600, flag: 'wx' });
   }
-  const { text: password } = readSecret(file, { key: 'login', description: 'password', bytesMin: 1 });
+  const { text: password } = readSecret(file, {
+    key: 'login',
+    description: 'password',
+    bytesMin: 1,
+  });
   return { user: USER, password, digest: computeAuthDigest(`${USER}:${password}`, 'sha1') };
 }

@@ -4,8 +4,8 @@ import { shellQuote } from '../../formats/shell-quote.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import { displayPath, ownCommand, withOwnCommand } from '../invocation.ts';
 import type { Login } from './login.ts';
-import type { ExitStatus, ServerChild } from './peer-process.ts';
 import { DIR_DEFAULT, majorityOf, type ServerPlan, type UpOptions, type UpPlan } from './plan.ts';
+import type { ExitStatus, ServerChild } from './server-child.ts';
 
 export function formatBanner(
   plan: UpPlan,
@@ -97,7 +97,8 @@ function watchHint({ mqtt, mqttPort }: UpPlan): string {
 
 function survivorsText(plan: UpPlan, survivors: readonly number[]): string {
   if (survivors.length === 0) return 'no server is left';
-  const serverList = survivors.length === 1 ? `server ${survivors[0]}` : `servers ${survivors.join(', ')}`;
+  const serverList =
+    survivors.length === 1 ? `server ${survivors[0]}` : `servers ${survivors.join(', ')}`;
   if (survivors.length >= majorityOf(plan.peers.length))
     return `${serverList} ${survivors.length === 1 ? 'keeps' : 'keep'} running`;
   return `${serverList} cannot serve without a majority of ${plan.peers.length}`;

@@ -4,8 +4,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { exitMessage } from './messages.ts';
-import type { ServerChild } from './peer-process.ts';
 import type { UpPlan } from './plan.ts';
+import type { ServerChild } from './server-child.ts';
 import { queryState } from './srvr.ts';
 
 const POLL_INTERVAL_MS = 500;
@@ -62,7 +62,9 @@ export class EnsembleMonitor {
       child.ended.then((status) => {
         if (stop.aborted) return;
         this.downSids.add(child.server.sid);
-        const survivors = this.plan.peers.map(({ sid }) => sid).filter((sid) => !this.downSids.has(sid));
+        const survivors = this.plan.peers
+          .map(({ sid }) => sid)
+          .filter((sid) => !this.downSids.has(sid));
         this.report(exitMessage(this.plan, child, status, survivors));
       });
     }

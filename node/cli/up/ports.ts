@@ -46,7 +46,8 @@ export async function choosePorts(
     const freePort = reason === undefined ? port : await findNextFreePort(port, reserved);
     chosenPorts[name] = freePort;
     reserved.add(freePort);
-    if (reason !== undefined) print(`Note: port ${port} ${reason}, so the ${purpose} is on ${freePort}.`);
+    if (reason !== undefined)
+      print(`Note: port ${port} ${reason}, so the ${purpose} is on ${freePort}.`);
     else if (port !== defaultPort) print(`Note: the ${purpose} is on ${port}, as last time.`);
     if (freePort === defaultPort) continue;
     if (defaultPort === BASE_PORT_DEFAULT) print(await defaultClientPortNote());
@@ -70,7 +71,9 @@ export async function checkPorts(plan: UpPlan): Promise<void> {
   const unavailable = await findUnavailablePorts(plan);
   const [first] = unavailable;
   if (first === undefined) return;
-  const lines = unavailable.map(({ port, purpose, reason }) => `port ${port} (${purpose}) ${reason}`);
+  const lines = unavailable.map(
+    ({ port, purpose, reason }) => `port ${port} (${purpose}) ${reason}`,
+  );
   throw UpError.usage(
     `${lines.join('\n')}\nFind the process: ${listenerCommand(first.port)}\nStop it, or use ` +
       `other ports: ${await alternativeCommand(plan, plan.dir)}`,
@@ -120,18 +123,23 @@ function readSavedPorts(plan: UpPlan): ChosenPorts {
   }
 }
 
-async function findNextFreePort(unavailable: number, reserved: ReadonlySet<number>): Promise<number> {
+async function findNextFreePort(
+  unavailable: number,
+  reserved: ReadonlySet<number>,
+): Promise<number> {
   for (let step = 1; step <= STEPS_MAX; step += 1) {
     const port = wrapPort(unavailable + step * STEP);
     if (!reserved.has(port) && (await probePort(port)) === undefined) return port;
   }
   throw UpError.usage(
-    `neither port ${unavailable} nor ${STEPS_MAX} others can be opened on 127.0.0.1; check that the ` +
-      'loopback interface is up, or choose a --base-port',
+    `neither port ${unavailable} nor ${STEPS_MAX} others can be opened on 127.0.0.1; check ` +
+      'that the loopback interface is up, or choose a --base-port',
   );
 }
 
-async function findUnavailablePorts(plan: UpPlan): Promise<readonly (PlannedPort & { reason: string })[]> {
+async function findUnavailablePorts(
+  plan: UpPlan,
+): Promise<readonly (PlannedPort & { reason: string })[]> {
   const unavailable = [];
   for (const planned of plan.ports.filter(({ isFixed }) => isFixed)) {
     const reason = await tryListen(planned.port, '127.0.0.1');

@@ -11,18 +11,18 @@ import { MAIN_FILE } from '../package-files.ts';
 import { EmbeddedBroker } from './broker.ts';
 import {
   checkDirectory,
-  readLogTail,
   countServers,
+  readLogTail,
   removeRecord,
   writeFiles,
   writeRecord,
 } from './directory.ts';
 import { checkMqttOptions, queryTopicOwner, warnAboutForeignTopic } from './external-broker.ts';
-import { formatBanner, pluralize, describeExit, killCommand } from './messages.ts';
+import { describeExit, formatBanner, killCommand, pluralize } from './messages.ts';
 import { EnsembleMonitor, pollServers } from './monitor.ts';
-import { ServerChild } from './peer-process.ts';
 import { makePlan, SERVERS_DEFAULT, type ServerPlan, type UpOptions, type UpPlan } from './plan.ts';
 import { choosePorts } from './ports.ts';
+import { ServerChild } from './server-child.ts';
 import { UpError } from './up-error.ts';
 
 const START_TIMEOUT_MS = 30_000;
@@ -60,7 +60,8 @@ export async function runUp(options: UpArguments, overrides: UpOverrides = {}): 
     const { mqttPort } = plan;
     const owner = mqttPort === undefined ? await queryTopicOwner(plan, print) : undefined;
     warnAboutEvenSize(plan, print);
-    if (existingCount > 0 && existingCount < peers) print(`The ensemble grows from ${existingCount} to ${peers} servers.`);
+    if (existingCount > 0 && existingCount < peers)
+      print(`The ensemble grows from ${existingCount} to ${peers} servers.`);
     const login = writeFiles(plan);
     const onServing: OnServing = async (processes, leader) => {
       await warnAboutForeignTopic(plan, owner, print);
@@ -143,14 +144,19 @@ async function waitUntilServing(
 
 async function exitReport({ server, ended }: ServerChild): Promise<string> {
   const exitDescription = describeExit(await ended);
-  return `server ${server.sid} ${exitDescription}; last lines of ${server.logFile}:\n${readLogTail(server, LOG_LINES)}`;
+  return (
+    `server ${server.sid} ${exitDescription}; last lines of ${server.logFile}:\n` +
+    `${readLogTail(server, LOG_LINES)}`
+  );
 }
 
 function startTimeoutReport(notServing: readonly ServerPlan[]): string {
   const sidList = notServing.map(({ sid }) => sid).join(', ') || 'none, but there is no leader';
   const [first] = notServing;
   const tail =
-    first === undefined ? '' : `; last lines of ${first.logFile}:\n${readLogTail(first, LOG_LINES)}`;
+    first === undefined
+      ? ''
+      : `; last lines of ${first.logFile}:\n${readLogTail(first, LOG_LINES)}`;
   return `servers not serving after ${START_TIMEOUT_MS / 1000} s: ${sidList}${tail}`;
 }
 

@@ -46,7 +46,11 @@ function parseDomains(text: string): ReadonlyMap<string, string> | string {
 }
 
 /** Warns about names that a voter's line omits, which could hide a shared domain. */
-function warnAboutMissingDomains(settings: Settings, servers: readonly ServerSpec[], domains: Domains): void {
+function warnAboutMissingDomains(
+  settings: Settings,
+  servers: readonly ServerSpec[],
+  domains: Domains,
+): void {
   const voters = servers.filter(({ role }) => role === 'participant');
   const names = new Set(voters.flatMap(({ sid }) => [...(domains.get(sid)?.keys() ?? [])]));
   for (const { sid } of voters) {

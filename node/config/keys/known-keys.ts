@@ -197,7 +197,10 @@ function splitWords(text: string): string[] {
   return text.trim().split(/\s+/);
 }
 
-function expandKeyGroups(status: KeyStatus, rows: ReadonlyArray<readonly [string, string]>): KnownKey[] {
+function expandKeyGroups(
+  status: KeyStatus,
+  rows: ReadonlyArray<readonly [string, string]>,
+): KnownKey[] {
   return rows.flatMap(([note, keys]) =>
     splitWords(keys).map((word) => {
       const [name = '', equivalent] = word.split('=');

@@ -19,8 +19,10 @@ export function reportUnusedKeys(settings: Settings): string | undefined {
       unknownCount += 1;
       if (unknownCount <= UNKNOWN_KEYS_MAX) settings.warn(key, unknownKeyWarning(key, value));
     } else if (known.status === 'supported') settings.warnAboutNearMiss(key);
-    else if (known.status === 'notApplicable' && known.equivalentValues.length === 0) unneeded.push(key);
-    else if (!known.equivalentValues.includes(value)) settings.warn(key, `has no effect: ${known.note}`);
+    else if (known.status === 'notApplicable' && known.equivalentValues.length === 0)
+      unneeded.push(key);
+    else if (!known.equivalentValues.includes(value))
+      settings.warn(key, `has no effect: ${known.note}`);
   }
   if (unknownCount > UNKNOWN_KEYS_MAX) {
     settings.warn('file', `has ${unknownCount} unknown keys in total; is it a zoo.cfg?`);

@@ -37,7 +37,10 @@ export function readTimeouts(settings: Settings, isReplicated: boolean): Timeout
   if (minSessionTimeoutMs > maxSessionTimeoutMs) {
     const key = min === -1 ? 'maxSessionTimeout' : 'minSessionTimeout';
     const comparison = `${minSessionTimeoutMs} > ${maxSessionTimeoutMs} ms`;
-    settings.problem(key, `minSessionTimeout must not be larger than maxSessionTimeout (${comparison})`);
+    settings.problem(
+      key,
+      `minSessionTimeout must not be larger than maxSessionTimeout (${comparison})`,
+    );
   }
   const limit = (key: string, fallback: number): number => {
     // A standalone ZooKeeper server ignores these limits.
@@ -113,7 +116,8 @@ export function readClientListener(
     if (address !== undefined && !isAnyAddress(address) && address !== self?.clientHost) {
       // ZooKeeper compares resolved addresses, and a name may resolve to the same one.
       const lineHost = self?.clientHost ?? '';
-      const mayResolveEqual = !isAnyAddress(lineHost) && (isIP(address) === 0 || isIP(lineHost) === 0);
+      const mayResolveEqual =
+        !isAnyAddress(lineHost) && (isIP(address) === 0 || isIP(lineHost) === 0);
       if (mayResolveEqual) settings.warn('clientPortAddress', `${line}, which takes precedence`);
       else settings.problem('clientPortAddress', `${line}; they must match`);
     }
@@ -123,7 +127,9 @@ export function readClientListener(
   const clientPort = linePort ?? port;
   if (clientPort === 0 && settings.get('clientPort')?.value !== '0' && !isPortUnknown) {
     const isSecureOnly = settings.get('secureClientPort') !== undefined;
-    const detail = isSecureOnly ? ': secureClientPort needs TLS, which Picket does not support' : '';
+    const detail = isSecureOnly
+      ? ': secureClientPort needs TLS, which Picket does not support'
+      : '';
     settings.warn('clientPort', `is not set; no client can connect to this server${detail}`);
   }
   if (self !== undefined && (clientPort === self.quorumPort || clientPort === self.electionPort)) {
@@ -239,7 +245,11 @@ export function readDataRules(settings: Settings): DataRules {
   const extendedTypesEnabled = settings.flag('extendedTypesEnabled', true);
   const enforceQuota = settings.flag('enforceQuota', true);
   const warningRange = { fallback: 1000, min: 0, max: INT_MAX };
-  const fsyncWarningMs = settings.lenientInteger('fsync.warningthresholdms', warningRange, 'milliseconds');
+  const fsyncWarningMs = settings.lenientInteger(
+    'fsync.warningthresholdms',
+    warningRange,
+    'milliseconds',
+  );
   return { extendedTypesEnabled, enforceQuota, fsyncWarningMs };
 }
 

@@ -7,12 +7,18 @@ interface BoardIdentity {
 }
 
 /** Returns a user-facing error, without a final period, if the name matches no board or several. */
-export function resolveBoardName<T extends BoardIdentity>(name: string, boards: readonly T[]): T | string {
+export function resolveBoardName<T extends BoardIdentity>(
+  name: string,
+  boards: readonly T[],
+): T | string {
   const normalized = name.trim().toLowerCase();
   const sidMatch = boards.find(({ sid }) => String(sid) === normalized);
   if (sidMatch !== undefined) return sidMatch;
   const exactMatches = boards.filter(({ host }) => host.toLowerCase() === normalized);
-  const matches = exactMatches.length > 0 ? exactMatches : boards.filter(({ host }) => firstLabel(host) === normalized);
+  const matches =
+    exactMatches.length > 0
+      ? exactMatches
+      : boards.filter(({ host }) => firstLabel(host) === normalized);
   const [board, ...otherMatches] = matches;
   if (board === undefined) {
     const list = boards.map(({ sid, host }) => `${sid} (${host})`).join(', ');

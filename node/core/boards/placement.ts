@@ -86,7 +86,8 @@ class MoveSearch {
         this.move(sid, from, target);
         const remainingMoves = this.searchToDepth(count - 1);
         this.move(sid, target, from);
-        if (remainingMoves !== null) return [{ sid, to: this.domains[index] ?? '' }, ...remainingMoves];
+        if (remainingMoves !== null)
+          return [{ sid, to: this.domains[index] ?? '' }, ...remainingMoves];
       }
     }
     return null;

@@ -25,7 +25,9 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
   const parent = overlay.get(parentPath);
   if (parent === null) return errorTxn(ErrorCode.noNode);
   if (!scope.isAllowed(parent.acl, Perms.create)) return errorTxn(ErrorCode.noAuth);
-  const path = isSequential(request) ? request.path + formatSequence(parent.cversion) : request.path;
+  const path = isSequential(request)
+    ? request.path + formatSequence(parent.cversion)
+    : request.path;
   if (validatePath(path, false) !== null || path.length > PATH_LENGTH_MAX) {
     return errorTxn(ErrorCode.badArguments);
   }

@@ -25,7 +25,7 @@ import { Field, NO_ROW } from './table/znode-rows.ts';
 import { ZnodeTable } from './table/znode-table.ts';
 import { TreeWalk } from './tree-walk.ts';
 import type { Data, MultiTxn, SingleTxn, Txn, TxnHeader } from './txn.ts';
-import { successResult, errorResult, type TxnResult } from './txn-result.ts';
+import { errorResult, successResult, type TxnResult } from './txn-result.ts';
 import { encodeUtf8 } from './utf8.ts';
 
 /**
@@ -250,7 +250,11 @@ export class DataTree {
         return successResult(txn.type, txn.path, txn.type === OpCode.create ? null : statOf(node));
       }
       case OpCode.createContainer:
-        return successResult(txn.type, txn.path, statOf(this.createNode(header, txn, CONTAINER_OWNER)));
+        return successResult(
+          txn.type,
+          txn.path,
+          statOf(this.createNode(header, txn, CONTAINER_OWNER)),
+        );
       case OpCode.createTtl: {
         const node = this.createNode(header, txn, ttlOwner(txn.ttlMs));
         return successResult(txn.type, txn.path, statOf(node));

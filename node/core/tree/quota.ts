@@ -129,7 +129,8 @@ export class Quotas {
     const subtreeRoot = this.tree.get(path);
     if (stats === undefined) return;
     const count = subtreeRoot === undefined ? 0 : subtreeRoot.descendants + 1;
-    const bytes = subtreeRoot === undefined ? 0 : subtreeRoot.descendantBytes + subtreeRoot.dataLength;
+    const bytes =
+      subtreeRoot === undefined ? 0 : subtreeRoot.descendantBytes + subtreeRoot.dataLength;
     this.write(stats, count, bytes);
   }
 

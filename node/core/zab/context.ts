@@ -84,7 +84,13 @@ export function buildLeaderInfo(
 ): LeaderInfoMessage {
   const protocolVersion = PROTOCOL_VERSION;
   const acknowledgedField = acknowledged === undefined ? {} : { acknowledged };
-  return { type: 'leaderInfo', epoch, protocolVersion, ...buildTrailer(config), ...acknowledgedField };
+  return {
+    type: 'leaderInfo',
+    epoch,
+    protocolVersion,
+    ...buildTrailer(config),
+    ...acknowledgedField,
+  };
 }
 
 /** Whether this peer is the only participant, so no other peer can lead. */
@@ -126,7 +132,8 @@ export class ZabContext {
   /** Appends that are not durable yet, oldest first. */
   private readonly appends: { token: number; readonly sinceMs: number }[] = [];
   /** The current role's callbacks for appends that are not durable yet, oldest first. */
-  private readonly durableCallbacks: { readonly token: number; readonly onDurable: () => void }[] = [];
+  private readonly durableCallbacks: { readonly token: number; readonly onDurable: () => void }[] =
+    [];
 
   constructor(config: ZabConfig, history: History, stored: StoredState) {
     const { mustResync = false, remembered = [], ensemble = null } = stored;

@@ -47,7 +47,8 @@ export class DigestQuorum {
     if (dropped !== null) verdicts.push(dropped);
     open.digests.set(sid, digest);
     if (open.quorumDigest !== null) {
-      if (digest !== open.quorumDigest) verdicts.push(divergedVerdict(zxid, open.quorumDigest, [sid]));
+      if (digest !== open.quorumDigest)
+        verdicts.push(divergedVerdict(zxid, open.quorumDigest, [sid]));
       return verdicts;
     }
     const counted = this.supportersOf(open, digest);

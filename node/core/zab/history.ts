@@ -43,7 +43,10 @@ export interface WindowLimits {
 }
 
 /** ZooKeeper keeps 500 committed transactions. A board can afford more, up to 4 MiB. */
-export const DEFAULT_WINDOW_LIMITS: WindowLimits = { entriesMax: 20_000, bytesMax: 4 * 1024 * 1024 };
+export const DEFAULT_WINDOW_LIMITS: WindowLimits = {
+  entriesMax: 20_000,
+  bytesMax: 4 * 1024 * 1024,
+};
 
 /** Above this, the oldest epochs are dropped. */
 const ANCESTORS_MAX = 1000;

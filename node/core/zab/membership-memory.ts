@@ -19,7 +19,13 @@
  * vote (amnesia.ts).
  */
 import type { QuorumVerifier } from './quorum-verifier.ts';
-import { type VoterList, parseVoterList, parseConfigVersion, voterListFromConfig, voterListOf } from './voter-list.ts';
+import {
+  parseConfigVersion,
+  parseVoterList,
+  type VoterList,
+  voterListFromConfig,
+  voterListOf,
+} from './voter-list.ts';
 
 export type ListsBySid = ReadonlyMap<number, readonly VoterList[]>;
 

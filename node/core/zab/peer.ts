@@ -331,7 +331,8 @@ export class ZabPeer {
   }
 
   private notification(from: number, notification: Notification): void {
-    if (this.ctx.affiliations.receive(from, notification)) return this.handleForeignNotification(from, notification);
+    if (this.ctx.affiliations.receive(from, notification))
+      return this.handleForeignNotification(from, notification);
     if (this.probe !== null) return this.probe.receive(from, notification, this.ctx.nowMs);
     this.lost.delete(from);
     this.ctx.heartbeats.recordVote(from, notification);
@@ -442,8 +443,12 @@ export class ZabPeer {
 
   private message(link: number, message: ZabMessage): void {
     const { successorLink } = this.ctx;
-    this.incarnations.record(message, successorLink?.link === link ? successorLink.leader : this.learner?.leader);
-    if (this.earlyLinks.message(link, message) || successorLink?.message(link, message) === true) return;
+    this.incarnations.record(
+      message,
+      successorLink?.link === link ? successorLink.leader : this.learner?.leader,
+    );
+    if (this.earlyLinks.message(link, message) || successorLink?.message(link, message) === true)
+      return;
     this.leader?.message(link, message);
     this.learner?.message(link, message);
   }

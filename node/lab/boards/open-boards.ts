@@ -1,5 +1,5 @@
 /** Sets up lab boards of any kind. */
-import { type Boards, type BoardsOptions, addDiskRemedy } from './boards.ts';
+import { addDiskRemedy, type Boards, type BoardsOptions } from './boards.ts';
 import { openLocal } from './local/open-local.ts';
 import { openReal } from './real/open-real.ts';
 

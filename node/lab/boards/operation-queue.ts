@@ -1,5 +1,5 @@
 /** A queue that runs operations on the boards one at a time. */
-import { BoardsError, addDiskRemedy } from './boards.ts';
+import { addDiskRemedy, BoardsError } from './boards.ts';
 
 export class OperationQueue {
   isClosed = false;

@@ -12,7 +12,7 @@ import type { Zxid } from '../../core/zxid.ts';
 import { type DecodedTxn, decodeTxn } from '../../jute/txns.ts';
 import type { Operation } from '../clients/history.ts';
 import { ANONYMOUS } from '../clients/identity.ts';
-import { storedAclFor, formatAcl } from './access-model.ts';
+import { formatAcl, storedAclFor } from './access-model.ts';
 
 interface CxidGroup {
   readonly writes: Operation[];
@@ -48,7 +48,8 @@ export class Attribution {
     const unmatchedEntries: HistoryEntry[] = [];
     for (const entry of entries) {
       const answeredWrite = writes.find(({ outcome }) => outcomeZxid(outcome) === entry.zxid);
-      if (answeredWrite === undefined || !unmatchedWrites.delete(answeredWrite)) unmatchedEntries.push(entry);
+      if (answeredWrite === undefined || !unmatchedWrites.delete(answeredWrite))
+        unmatchedEntries.push(entry);
       else this.recordMatch(answeredWrite, entry.zxid);
     }
     for (const entry of unmatchedEntries) {
@@ -128,7 +129,9 @@ function couldProduce({ request, session }: Operation, txn: Txn): boolean {
   if (txn.type === OpCode.error) return request.type !== OpCode.multi;
   if (txn.type === OpCode.multi) {
     if (request.type !== OpCode.multi || request.ops.length !== txn.txns.length) return false;
-    return hasFailed(txn) || request.ops.every((op, index) => matchesPathAndData(op, txn.txns[index]));
+    return (
+      hasFailed(txn) || request.ops.every((op, index) => matchesPathAndData(op, txn.txns[index]))
+    );
   }
   if (request.type === OpCode.setAcl && txn.type === OpCode.setAcl) {
     const acl = storedAclFor(request.acl, session.identity ?? ANONYMOUS);

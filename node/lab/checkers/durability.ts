@@ -18,7 +18,11 @@ export function checkAppliedOnce(
   const { duplicates: repeated, zxids } = attributeTransactions(operations, committed);
   for (const { write, zxid } of repeated) {
     const detail = `${formatZxid(zxids.get(write) ?? 0)} and ${formatZxid(zxid)}`;
-    throw new Violation(RULE, `${describeOperation(write)} was applied twice: as ${detail}`, write.doneMs);
+    throw new Violation(
+      RULE,
+      `${describeOperation(write)} was applied twice: as ${detail}`,
+      write.doneMs,
+    );
   }
 }
 

@@ -7,8 +7,8 @@ import { Violation } from './violation.ts';
 
 /**
  * Zab's agreement property: journals are identical where they overlap, up to the committed zxid
- * `lastZxid`. A journal may end earlier, because a follower can apply transactions that were stored by
- * a quorum without it.
+ * `lastZxid`. A journal may end earlier, because a follower can apply transactions that were stored
+ * by a quorum without it.
  */
 export function checkJournalsAgree(journals: ReadonlyMap<number, Journal>, lastZxid: Zxid): void {
   for (const [sid, journal] of journals) {
@@ -21,7 +21,9 @@ export function checkJournalsAgree(journals: ReadonlyMap<number, Journal>, lastZ
         const otherEntry = otherEntries[index] ?? entry;
         if (entry.zxid === otherEntry.zxid && isSameTxn(entry, otherEntry)) continue;
         const otherText =
-          entry.zxid === otherEntry.zxid ? 'another with the same zxid' : formatZxid(otherEntry.zxid);
+          entry.zxid === otherEntry.zxid
+            ? 'another with the same zxid'
+            : formatZxid(otherEntry.zxid);
         throw new Violation(
           'agreement',
           `the journal of board ${sid} has transaction ${formatZxid(entry.zxid)} where the ` +

@@ -14,12 +14,12 @@ import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import type { ReplyBody } from '../clients/decode-reply.ts';
 import type { ClientHistory, Operation } from '../clients/history.ts';
 import { ANONYMOUS } from '../clients/identity.ts';
-import { AclBit, isAllowed, formatAcl, visibleAclFor } from './access-model.ts';
+import { AclBit, formatAcl, isAllowed, visibleAclFor } from './access-model.ts';
 import { attributeTransactions, decodeCached, isSameData, isWrite } from './attribution.ts';
 import { describeOperation } from './operation-text.ts';
-import { type RestoredWatches, restoreWatches } from './restored.ts';
+import { type RestoredWatches, restoreWatches } from './restored-watches.ts';
 import { Violation } from './violation.ts';
-import { type TreeChange, type ModelResult, ZnodeModel } from './znode-model.ts';
+import { type ModelResult, type TreeChange, ZnodeModel } from './znode-model.ts';
 
 export const RULE = 'results';
 
@@ -56,7 +56,11 @@ export class ResponseChecker {
   finish(): void {
     const { operations } = this.options.history;
     for (const operation of operations) this.indexRead(operation);
-    const { writes, ambiguous: unclear, zxids: attributedZxids } = attributeTransactions(operations, this.options.committed);
+    const {
+      writes,
+      ambiguous: unclear,
+      zxids: attributedZxids,
+    } = attributeTransactions(operations, this.options.committed);
     for (const entry of this.options.committed) {
       const { zxid } = entry;
       const { header, txn } = decodeCached(entry);
@@ -96,7 +100,10 @@ export class ResponseChecker {
     if (txn.type === OpCode.deleteContainer) {
       const problem = this.model.expire(txn.path, header);
       if (problem === null) return null;
-      throw new Violation(RULE, `the leader deleted ${txn.path} at ${zxidText()}, but it ${problem}`);
+      throw new Violation(
+        RULE,
+        `the leader deleted ${txn.path} at ${zxidText()}, but it ${problem}`,
+      );
     }
     if (txn.type === OpCode.createSession) {
       if (this.model.sessions.has(`${session}`))
@@ -209,8 +216,10 @@ function findProblem(
     if (results.length !== request.ops.length) return `has ${results.length} results`;
     for (const [index, result] of results.entries()) {
       const expectedResult = expected.results?.[index];
-      if (result.err !== expectedResult?.err) return `has ${result.err} as result ${index}, not ${expectedResult?.err}`;
-      if (result.path !== null && result.path !== expectedResult.path) return `created ${result.path}`;
+      if (result.err !== expectedResult?.err)
+        return `has ${result.err} as result ${index}, not ${expectedResult?.err}`;
+      if (result.path !== null && result.path !== expectedResult.path)
+        return `created ${result.path}`;
       const difference = result.stat && describeStatDifference(result.stat, expectedResult.stat);
       if (difference) return difference;
     }

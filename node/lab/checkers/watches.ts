@@ -2,7 +2,7 @@
  * Checks watch delivery. A read registers a one-shot watch on its connection at the zxid of its
  * response. The committed changes determine the expected events. The client must receive exactly
  * those, in zxid order, each before any response that reflects the change, unless it lacks read
- * permission. Events may be lost only when the connection closes (see `restored.ts`).
+ * permission. Events may be lost only when the connection closes (see `restored-watches.ts`).
  */
 import { OpCode } from '../../core/request/op-code.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
@@ -11,9 +11,9 @@ import type { ClientHistory, Operation, ReceivedEvent } from '../clients/history
 import { ANONYMOUS, type ClientIdentity } from '../clients/identity.ts';
 import { AclBit, isAllowed } from './access-model.ts';
 import type { ResponseChecker } from './responses.ts';
-import { type ExpectedEvent, EventType, type RestoredWatches } from './restored.ts';
+import { EventType, type ExpectedEvent, type RestoredWatches } from './restored-watches.ts';
 import { Violation } from './violation.ts';
-import { type TreeChange, parentOf } from './znode-model.ts';
+import { parentOf, type TreeChange } from './znode-model.ts';
 
 const RULE = 'watches';
 
@@ -43,7 +43,10 @@ export function checkWatches(history: ClientHistory, results: ReplayResults): vo
   for (const log of logs.values()) checkConnection(log, results);
 }
 
-function checkConnection({ client, replies, events: allEvents }: ConnectionLog, results: ReplayResults): void {
+function checkConnection(
+  { client, replies, events: allEvents }: ConnectionLog,
+  results: ReplayResults,
+): void {
   const expected = computeExpectedEvents(replies, results);
   // setWatches is sent first. Without its response, the zxid at which it applied is unknown.
   const hasSetWatchesReply = replies.some(({ request }) => request.type === OpCode.setWatches);
@@ -52,7 +55,8 @@ function checkConnection({ client, replies, events: allEvents }: ConnectionLog, 
     const { type, path, zxid } = event;
     // Events of the same transaction may arrive in any order.
     let matchIndex = index;
-    while (matchIndex < expected.length && !isSameEvent(expected[matchIndex], event)) matchIndex += 1;
+    while (matchIndex < expected.length && !isSameEvent(expected[matchIndex], event))
+      matchIndex += 1;
     if (matchIndex === expected.length) fail(client, event, 'was not expected');
     const skipped = expected[index];
     if (skipped === undefined) continue;
@@ -72,12 +76,18 @@ function checkConnection({ client, replies, events: allEvents }: ConnectionLog, 
   }
 }
 
-function isSameEvent(expected: ExpectedEvent | undefined, { type, path, zxid }: ReceivedEvent): boolean {
+function isSameEvent(
+  expected: ExpectedEvent | undefined,
+  { type, path, zxid }: ReceivedEvent,
+): boolean {
   return expected?.zxid === zxid && expected.type === type && expected.path === path;
 }
 
 /** The events expected on a connection, in order. */
-function computeExpectedEvents(replies: readonly Operation[], { changes, restored }: ReplayResults): ExpectedEvent[] {
+function computeExpectedEvents(
+  replies: readonly Operation[],
+  { changes, restored }: ReplayResults,
+): ExpectedEvent[] {
   const identity = replies[0]?.session.identity ?? ANONYMOUS;
   const data = new Set<string>();
   const child = new Set<string>();
@@ -117,7 +127,12 @@ function findFirstAfter(changes: readonly TreeChange[], zxid: Zxid): number {
   return low;
 }
 
-function applyRestoredWatches(restoredWatches: RestoredWatches, data: Set<string>, child: Set<string>, expected: ExpectedEvent[]): void {
+function applyRestoredWatches(
+  restoredWatches: RestoredWatches,
+  data: Set<string>,
+  child: Set<string>,
+  expected: ExpectedEvent[],
+): void {
   expected.push(...restoredWatches.events);
   for (const path of restoredWatches.data) data.add(path);
   for (const path of restoredWatches.child) child.add(path);

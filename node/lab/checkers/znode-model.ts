@@ -109,7 +109,8 @@ export class ZnodeModel {
 
   closeSession(context: TxnContext): void {
     for (const [path, { ephemeralOwner }] of [...this.nodes]) {
-      if (!ephemeralOwner.isNone && ephemeralOwner.equals(context.session)) this.removeNode(path, context);
+      if (!ephemeralOwner.isNone && ephemeralOwner.equals(context.session))
+        this.removeNode(path, context);
     }
     this.sessions.delete(`${context.session}`);
   }
@@ -120,7 +121,8 @@ export class ZnodeModel {
     if (node === undefined) return 'does not exist';
     if (this.childrenOf(path).size > 0) return 'has children';
     if (node.ephemeralOwner.isNone || isSession(node.ephemeralOwner)) return 'must not expire';
-    if (node.ephemeralOwner.equals(CONTAINER) && node.createCount === 0) return 'never had children';
+    if (node.ephemeralOwner.equals(CONTAINER) && node.createCount === 0)
+      return 'never had children';
     this.undo = [];
     this.removeNode(path, context);
     return null;
@@ -168,7 +170,8 @@ export class ZnodeModel {
         const node = this.nodes.get(op.path);
         const guardNode = op.type === OpCode.delete ? this.nodes.get(parentOf(op.path)) : node;
         if (guardNode === undefined) return { err: ErrorCode.noNode };
-        if (!isAllowed(guardNode.acl, PERMISSIONS[op.type], identity)) return { err: ErrorCode.noAuth };
+        if (!isAllowed(guardNode.acl, PERMISSIONS[op.type], identity))
+          return { err: ErrorCode.noAuth };
         if (node === undefined) return { err: ErrorCode.noNode };
         if (op.version !== -1 && op.version !== node.version) return { err: ErrorCode.badVersion };
         if (op.type === OpCode.check) return { err: ErrorCode.ok };
@@ -201,7 +204,12 @@ export class ZnodeModel {
     if (isSession(parent.ephemeralOwner)) return { err: ErrorCode.noChildrenForEphemerals };
     const { zxid } = context;
     const { cversion, createCount } = parent;
-    this.put(parentPath, { ...parent, cversion: cversion + 1, createCount: createCount + 1, pzxid: zxid });
+    this.put(parentPath, {
+      ...parent,
+      cversion: cversion + 1,
+      createCount: createCount + 1,
+      pzxid: zxid,
+    });
     this.put(path, { ...createZnode(context, op.data, acl), ephemeralOwner: ownerOf(op, context) });
     const siblings = this.childrenOf(parentPath);
     siblings.add(nameOf(path));

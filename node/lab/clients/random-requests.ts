@@ -50,7 +50,9 @@ export class RandomRequests {
   }
 
   startClient(client: RecordingClient): void {
-    client.environment.schedule(client.prng.below(this.options.thinkMaxMs), () => this.sendBurst(client));
+    client.environment.schedule(client.prng.below(this.options.thinkMaxMs), () =>
+      this.sendBurst(client),
+    );
   }
 
   readFinalState(client: RecordingClient): void {
@@ -76,7 +78,9 @@ export class RandomRequests {
         }
       }
     }
-    client.environment.schedule(1 + prng.below(this.options.thinkMaxMs), () => this.sendBurst(client));
+    client.environment.schedule(1 + prng.below(this.options.thinkMaxMs), () =>
+      this.sendBurst(client),
+    );
   }
 
   /** The returned requests are sent together, even if that exceeds the window. */

@@ -33,7 +33,8 @@ export class CourseClient {
       const isConnectionError = [connectionLoss, sessionExpired, sessionMoved].some((it) =>
         hasCode(error, it),
       );
-      if (isConnectionError || error instanceof BoardsError || this.context.signal.aborted) return null;
+      if (isConnectionError || error instanceof BoardsError || this.context.signal.aborted)
+        return null;
       throw error;
     }
   }

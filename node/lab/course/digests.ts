@@ -45,12 +45,19 @@ export const DIGESTS: Workload = {
           if ('reason' in dataDir || stateOf(context, board) !== 'stopped') continue;
           await corruptSnapshot(dataDir.value, board, ZNODE, CORRUPT_VALUE);
           corrupted.push(board);
-          context.note(`On board ${board}, ${ZNODE} is changed from ${CORRECT_VALUE} to ${CORRUPT_VALUE}`);
+          context.note(
+            `On board ${board}, ${ZNODE} is changed from ${CORRECT_VALUE} to ${CORRUPT_VALUE}`,
+          );
         }
       },
       async finish() {
         if (corrupted.length === 0) {
-          return { findings: { [CORRUPTION_DETECTED]: untestedFinding(reason), [NONE_LOST]: untestedFinding(reason) } };
+          return {
+            findings: {
+              [CORRUPTION_DETECTED]: untestedFinding(reason),
+              [NONE_LOST]: untestedFinding(reason),
+            },
+          };
         }
         await awaitComparison(context, corrupted);
         const finalValues = await readValues(context);
@@ -72,7 +79,10 @@ export const DIGESTS: Workload = {
           'it restarts.';
         const columns = ['Board', 'Initial value', 'Changed to', 'Halted at', 'Final value'];
         return {
-          findings: { [CORRUPTION_DETECTED]: checkHalts(corrupted, halts), [NONE_LOST]: checkValues(finalValues) },
+          findings: {
+            [CORRUPTION_DETECTED]: checkHalts(corrupted, halts),
+            [NONE_LOST]: checkValues(finalValues),
+          },
           corrupted,
           exhibits: [{ type: 'table', title, caption, columns, rows }],
         };
@@ -119,7 +129,9 @@ function checkHalts(corrupted: readonly number[], halts: readonly EventOf<'board
 function checkValues(values: ReadonlyMap<number, string>): Finding {
   const violations = [...values]
     .filter(([, value]) => value !== CORRECT_VALUE)
-    .map(([board, value]) => `On board ${board}, ${ZNODE} is ${value} instead of ${CORRECT_VALUE}.`);
+    .map(
+      ([board, value]) => `On board ${board}, ${ZNODE} is ${value} instead of ${CORRECT_VALUE}.`,
+    );
   const evidence = `At the end, ${ZNODE} is ${CORRECT_VALUE} on all ${values.size} boards.`;
   return { ...createFinding(values.size, violations, evidence), isAboutLoss: true };
 }

@@ -6,9 +6,14 @@ import { counterOf } from '../../core/zxid.ts';
 import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Workload, WorkloadContext } from '../workload.ts';
-import { awaitState, stateOf, waitFor, queryZxid } from './board-waits.ts';
+import { awaitState, queryZxid, stateOf, waitFor } from './board-waits.ts';
 import { CourseClient } from './course-client.ts';
-import { type ElectionRecord, checkVoteChanges, checkWinner, createElectionDiagram } from './votes.ts';
+import {
+  checkVoteChanges,
+  checkWinner,
+  createElectionDiagram,
+  type ElectionRecord,
+} from './votes.ts';
 
 const BEST_WINS = 'the newest history among the voters wins';
 const VOTES_ONLY_IMPROVE = 'a board changes its vote only for a better one';
@@ -57,7 +62,8 @@ export const ELECTION: Workload = {
 
 /** The counter may be ahead, because the unacknowledged last write may have been committed. */
 export function checkCounter(acknowledged: number, finalValue: number): Finding {
-  const evidence = `${ZNODE} was acknowledged up to ${acknowledged}, and its final value is ${finalValue}.`;
+  const evidence =
+    `${ZNODE} was acknowledged up to ${acknowledged}, and its final value is ` + `${finalValue}.`;
   const violations = finalValue >= acknowledged ? [] : [evidence];
   return { ...createFinding(acknowledged, violations, evidence), isAboutLoss: true };
 }

@@ -1,9 +1,15 @@
 /** The `generals` workload: runs the Byzantine generals model with four army sizes. */
 import type { Finding } from '../record.ts';
-import type { Figure, MessageStep } from '../report/exhibit.ts';
-import { pluralize, formatCount } from '../report/format.ts';
+import type { Figure, MessageStep } from '../report/figure.ts';
+import { formatCount, pluralize } from '../report/format.ts';
 import type { Workload } from '../workload.ts';
-import { type Battle, simulateBattle, type Campaign, COMMANDER, runCampaign } from './oral-messages.ts';
+import {
+  type Battle,
+  type Campaign,
+  COMMANDER,
+  runCampaign,
+  simulateBattle,
+} from './oral-messages.ts';
 
 type Size = Pick<Campaign, 'generals' | 'traitors'>;
 
@@ -33,7 +39,12 @@ export const GENERALS: Workload = {
       simulateBattle({ generals: 4, traitors: [3], order }, () => true),
       simulateBattle({ generals: 4, traitors: [COMMANDER], order }, (n) => n === 1),
     ];
-    return { finish: async () => ({ findings, exhibits: [...examples.map(createDiagram), createSizingTable()] }) };
+    return {
+      finish: async () => ({
+        findings,
+        exhibits: [...examples.map(createDiagram), createSizingTable()],
+      }),
+    };
   },
 };
 
@@ -47,7 +58,10 @@ function checkCampaign({ battles, isExhaustive }: Campaign): Finding {
   const casesText = `${pluralize(battles.length, 'case')}: any traitors, both orders, ${lies}.`;
   const [example] = failed;
   if (example === undefined) {
-    return { verdict: 'held', evidence: [`In the model, loyal generals agreed in all ${casesText}`] };
+    return {
+      verdict: 'held',
+      evidence: [`In the model, loyal generals agreed in all ${casesText}`],
+    };
   }
   const count =
     `In the model, loyal generals disagreed in ${formatCount(failed.length)} ` + `of ${casesText}`;
@@ -66,7 +80,8 @@ function outcomeText({ traitors, order, decisions }: Battle): string {
 function createDiagram(battle: Battle): Figure {
   const { generals, traitors, messages, decisions, isAgreed } = battle;
   const messageSteps = messages.map(({ from, to, order, isLie }): MessageStep => {
-    const honestRemark = from === COMMANDER ? 'The commander gives his order.' : 'Forwarded unchanged.';
+    const honestRemark =
+      from === COMMANDER ? 'The commander gives his order.' : 'Forwarded unchanged.';
     return {
       from,
       to,

@@ -91,10 +91,12 @@ export function runCampaign(generals: number, traitorCount: number, prng: Prng):
   for (const traitors of combinations(range(generals), traitorCount)) {
     for (const order of ['attack', 'retreat'] as const) {
       const army = { generals, traitors, order };
-      const patternCount = 2 ** simulateBattle(army, () => true).messages.filter(({ isLie }) => isLie).length;
+      const patternCount =
+        2 ** simulateBattle(army, () => true).messages.filter(({ isLie }) => isLie).length;
       if (patternCount > LIE_PATTERNS_MAX) isExhaustive = false;
       for (const pattern of range(Math.min(patternCount, LIE_PATTERNS_MAX))) {
-        const lies = (n: number): boolean => (patternCount > LIE_PATTERNS_MAX ? prng.oneIn(2) : (pattern >> n) % 2 > 0);
+        const lies = (n: number): boolean =>
+          patternCount > LIE_PATTERNS_MAX ? prng.oneIn(2) : (pattern >> n) % 2 > 0;
         battles.push(simulateBattle(army, lies));
       }
     }

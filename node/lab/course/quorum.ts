@@ -11,7 +11,7 @@ import { BoardsError } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';
 import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import type { Figure } from '../report/exhibit.ts';
+import type { Figure } from '../report/figure.ts';
 import { formatRunTime } from '../report/format.ts';
 import type { Workload, WorkloadContext } from '../workload.ts';
 import { stateOf, waitFor } from './board-waits.ts';
@@ -103,7 +103,9 @@ async function rejoinBoards(context: WorkloadContext): Promise<void> {
   const queryEnsembleId = async (sid: number): Promise<string | undefined> =>
     /"ensembleId":"(\w+)"/.exec(await context.sendFourLetterWord(sid, 'brds'))?.[1];
   const [survivingId, ...ids] = await Promise.all([2, ...servers].map(queryEnsembleId));
-  const foreign = servers.filter((_, index) => survivingId !== undefined && (ids[index] ?? survivingId) !== survivingId);
+  const foreign = servers.filter(
+    (_, index) => survivingId !== undefined && (ids[index] ?? survivingId) !== survivingId,
+  );
   const start = await context.inject({ kind: 'stop', sids: servers, change: { servers } });
   if (start === null) return;
   for (const sid of foreign) setAside(context, sid);
@@ -125,7 +127,10 @@ function setAside(context: WorkloadContext, sid: number): void {
 }
 
 /** Waits until the boards agree: a diverged board keeps serving until its digest is compared. */
-async function traceWrites(context: WorkloadContext, writes: readonly Write[]): Promise<TracedWrite[]> {
+async function traceWrites(
+  context: WorkloadContext,
+  writes: readonly Write[],
+): Promise<TracedWrite[]> {
   let traced: (Write & { missingOn: number[] })[] = [];
   await context.until(context.waitTimeoutMs, async () => {
     traced = writes.map((write) => ({ ...write, missingOn: [] }));

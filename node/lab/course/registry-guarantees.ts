@@ -2,7 +2,7 @@
 
 import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import { pluralize, formatElapsed, formatRunTime } from '../report/format.ts';
+import { formatElapsed, formatRunTime, pluralize } from '../report/format.ts';
 
 export interface Service {
   readonly name: string;
@@ -28,7 +28,8 @@ export function checkLiveServices(
       .filter(({ name, lastRenewalMs }) => answeredMs < lastRenewalMs && !names.includes(name))
       .map(({ name }) => `At ${formatRunTime(answeredMs)}, board ${board} did not list ${name}.`),
   );
-  const evidence = `All ${pluralize(lookups.length, 'successful lookup')} listed every live service.`;
+  const evidence =
+    `All ${pluralize(lookups.length, 'successful lookup')} listed every ` + 'live service.';
   return { ...createFinding(lookups.length, violations, evidence), isAboutLoss: true };
 }
 
@@ -40,7 +41,9 @@ export function checkExpiry(
   electionsMs: readonly number[],
 ): Finding {
   if (tickMs === null)
-    return untestedFinding('The boards do not report their tickTime: add conf to 4lw.commands.whitelist.');
+    return untestedFinding(
+      'The boards do not report their tickTime: add conf to 4lw.commands.whitelist.',
+    );
   const lookupsAfterStop = lookups.filter(({ requestedMs }) => requestedMs > lastRenewalMs);
   const allowedMs = ttlMs + 2 * tickMs;
   const violations = lookupsAfterStop.flatMap(({ board, requestedMs, names }) => {
@@ -56,8 +59,9 @@ export function checkExpiry(
     return untestedFinding('No service stopped renewing for long enough.');
   }
   const evidence =
-    `The entry of ${name} was removed ${formatElapsed((removal?.requestedMs ?? 0) - lastRenewalMs)} ` +
-    `after its last renewal; the limit (TTL plus two ticks) is ${formatElapsed(allowedMs)}.`;
+    `The entry of ${name} was removed ` +
+    `${formatElapsed((removal?.requestedMs ?? 0) - lastRenewalMs)} after its last renewal; ` +
+    `the limit (TTL plus two ticks) is ${formatElapsed(allowedMs)}.`;
   return createFinding(lookupsAfterStop.length, violations, evidence);
 }
 
@@ -74,5 +78,9 @@ export function checkRenewals(rounds: readonly RenewalRound[]): Finding {
     return `During ${pluralize(renewals, 'renewal')}, the boards committed ${transactionsText}.`;
   });
   const idleRoundText = texts[rounds.findIndex(({ transactions }) => transactions === 0)];
-  return createFinding(rounds.length, idleRoundText === undefined ? texts : [], idleRoundText ?? '');
+  return createFinding(
+    rounds.length,
+    idleRoundText === undefined ? texts : [],
+    idleRoundText ?? '',
+  );
 }

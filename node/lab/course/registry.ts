@@ -1,10 +1,10 @@
 /** The `registry` workload: services renew their entries while clients query every board. */
 
 import { untestedFinding } from '../guarantees/findings.ts';
-import type { Figure } from '../report/exhibit.ts';
+import type { Figure } from '../report/figure.ts';
 import { eventsOf } from '../report/spans.ts';
 import type { RunningWorkload, Workload, WorkloadContext, WorkloadResult } from '../workload.ts';
-import { waitFor, queryZxid } from './board-waits.ts';
+import { queryZxid, waitFor } from './board-waits.ts';
 import { ClientLoops } from './loops.ts';
 import { REGISTRY_PORT_KEY, RegistryCaller } from './registry-caller.ts';
 import {
@@ -123,7 +123,13 @@ class RegistryRun implements RunningWorkload {
     const { context } = this;
     const caller = new RegistryCaller(context, name, context.boards);
     const lastRenewalMs = Number.POSITIVE_INFINITY;
-    const service = { name, ttlMs: TTL_MS, lastRenewalMs, renewals: 0, loops: new ClientLoops(context) };
+    const service = {
+      name,
+      ttlMs: TTL_MS,
+      lastRenewalMs,
+      renewals: 0,
+      loops: new ClientLoops(context),
+    };
     this.services.push(service);
     let delayMs = 0;
     // Pause first, so that a stopped loop ends with a renewal and `lastRenewalMs` is exact.
@@ -139,13 +145,21 @@ class RegistryRun implements RunningWorkload {
 
   private async countWrites(): Promise<void> {
     const { context, rounds } = this;
-    const liveServices = this.services.filter(({ lastRenewalMs }) => lastRenewalMs > context.nowMs());
+    const liveServices = this.services.filter(
+      ({ lastRenewalMs }) => lastRenewalMs > context.nowMs(),
+    );
     const lastZxid = async (): Promise<number> =>
       Math.max(...(await Promise.all(context.boardIds.map((board) => queryZxid(context, board)))));
-    while (liveServices.length > 0 && rounds.length < ROUNDS_MAX && rounds.at(-1)?.transactions !== 0) {
+    while (
+      liveServices.length > 0 &&
+      rounds.length < ROUNDS_MAX &&
+      rounds.at(-1)?.transactions !== 0
+    ) {
       const startZxid = await lastZxid();
       for (const service of liveServices) service.renewals = 0;
-      await waitFor(context, 'the services to renew', () => liveServices.every((it) => it.renewals > 1));
+      await waitFor(context, 'the services to renew', () =>
+        liveServices.every((it) => it.renewals > 1),
+      );
       const renewals = liveServices.reduce((sum, service) => sum + service.renewals, 0);
       rounds.push({ renewals, transactions: (await lastZxid()) - startZxid });
     }

@@ -6,8 +6,8 @@
 
 import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import type { Figure } from '../report/exhibit.ts';
-import { pluralize, formatCount } from '../report/format.ts';
+import type { Figure } from '../report/figure.ts';
+import { formatCount, pluralize } from '../report/format.ts';
 import type { Workload, WorkloadContext } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
 import { addClock, append, type ClockEvent, readNewEvents } from './event-log.ts';
@@ -49,7 +49,8 @@ export const STATE_MACHINE: Workload = {
       return { name, steps: [], client: new CourseClient(context, name, boards) };
     };
     const replicas = context.boardIds.map((board) => createReplica(`replica ${board}`, [board]));
-    for (const { client, steps } of replicas) loops.repeat(TICK_MS, () => readNewEvents(client, steps));
+    for (const { client, steps } of replicas)
+      loops.repeat(TICK_MS, () => readNewEvents(client, steps));
     return {
       async finish() {
         await loops.stop();
@@ -102,7 +103,10 @@ async function startClock(
   });
 }
 
-export function checkReplicas(replicas: readonly Replica[], sendLog: SendLog): Record<string, Finding> {
+export function checkReplicas(
+  replicas: readonly Replica[],
+  sendLog: SendLog,
+): Record<string, Finding> {
   const [longest] = replicas.toSorted((a, b) => b.steps.length - a.steps.length);
   const referenceOrder = longest?.steps.map(eventText) ?? [];
   const acknowledged = sendLog.acknowledged.map(eventText);
@@ -114,7 +118,8 @@ export function checkReplicas(replicas: readonly Replica[], sendLog: SendLog): R
     const mismatchIndex = replicaSteps.findIndex((event, index) => event !== referenceOrder[index]);
     if (mismatchIndex >= 0) {
       differences.push(
-        `Step ${mismatchIndex + 1} is ${replicaSteps[mismatchIndex]} in ${name}, ${referenceOrder[mismatchIndex]} in ${longest?.name}.`,
+        `Step ${mismatchIndex + 1} is ${replicaSteps[mismatchIndex]} in ${name}, ` +
+          `${referenceOrder[mismatchIndex]} in ${longest?.name}.`,
       );
     }
     const applied = new Set<string>();
@@ -126,12 +131,18 @@ export function checkReplicas(replicas: readonly Replica[], sendLog: SendLog): R
       if (!applied.has(event)) losses.push(`${name} is missing the acknowledged ${event}.`);
     }
   }
-  const orderEvidence = `No two replicas differ in any of ${pluralize(referenceOrder.length, 'step')}.`;
-  const lossEvidence = `Each replica has all ${pluralize(acknowledged.length, 'acknowledged event')}.`;
-  const duplicateEvidence = `No step was applied twice, with ${pluralize(sendLog.resendCount, 'event')} resent.`;
+  const orderEvidence =
+    'No two replicas differ in any of ' + `${pluralize(referenceOrder.length, 'step')}.`;
+  const lossEvidence =
+    'Each replica has all ' + `${pluralize(acknowledged.length, 'acknowledged event')}.`;
+  const duplicateEvidence =
+    'No step was applied twice, with ' + `${pluralize(sendLog.resendCount, 'event')} resent.`;
   return {
     [SAME_ORDER]: createFinding(referenceOrder.length, differences, orderEvidence),
-    [NO_LOST_EVENTS]: { ...createFinding(acknowledged.length, losses, lossEvidence), isAboutLoss: true },
+    [NO_LOST_EVENTS]: {
+      ...createFinding(acknowledged.length, losses, lossEvidence),
+      isAboutLoss: true,
+    },
     [NO_DUPLICATES]: createFinding(referenceOrder.length, duplicates, duplicateEvidence),
   };
 }

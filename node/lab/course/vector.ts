@@ -2,8 +2,8 @@
 import type { Prng } from '../../core/prng.ts';
 import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import type { Figure } from '../report/exhibit.ts';
-import { pluralize, formatCount, formatRunTime } from '../report/format.ts';
+import type { Figure } from '../report/figure.ts';
+import { formatCount, formatRunTime, pluralize } from '../report/format.ts';
 import type { Workload, WorkloadContext } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
 import { ClientLoops } from './loops.ts';
@@ -109,12 +109,14 @@ function checkSum({ readings, moves }: Trial): Finding {
   const [first] = badReadings;
   const readsText = pluralize(readings.length, 'read');
   if (first === undefined) {
-    const heldEvidence = `All ${readsText} added up to ${SUM}, during ${pluralize(moves.length, 'move')}.`;
+    const heldEvidence =
+      `All ${readsText} added up to ${SUM}, during ` + `${pluralize(moves.length, 'move')}.`;
     return createFinding(moves.length, [], heldEvidence);
   }
   const { atMs, cells } = first;
   const evidence = [
-    `At ${formatRunTime(atMs)} a client read ${formatVector(cells)}, which adds up to ${sumOf(cells)}.`,
+    `At ${formatRunTime(atMs)} a client read ${formatVector(cells)}, which adds up to ` +
+      `${sumOf(cells)}.`,
     `${formatCount(badReadings.length)} of ${readsText} had a wrong sum.`,
   ];
   return { verdict: 'broken', evidence, atMs };
@@ -126,12 +128,14 @@ export function checkMoves(moves: Trial['moves'], last: readonly Cell[] | null):
   const seenVersions = new Set<string>();
   const violations = moves.flat().flatMap(({ path, version }) => {
     const name = `Version ${version + 1} of ${path}`;
-    if (seenVersions.has(name)) return `${name} was acknowledged for two moves, so the first was lost.`;
+    if (seenVersions.has(name))
+      return `${name} was acknowledged for two moves, so the first was lost.`;
     seenVersions.add(name);
     const isPresent = last.some((cell) => cell.path === path && cell.version > version);
     return isPresent ? [] : `${name} was acknowledged but is missing at the end.`;
   });
-  const heldEvidence = `The coordinated vector holds all ${pluralize(moves.length, 'acknowledged move')}.`;
+  const heldEvidence =
+    'The coordinated vector holds all ' + `${pluralize(moves.length, 'acknowledged move')}.`;
   return createFinding(moves.length, violations, heldEvidence);
 }
 

@@ -4,7 +4,7 @@ import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
 import type { CapturedVote } from '../boards/boards.ts';
 import { createFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import type { MessageStep, SequenceFigure } from '../report/exhibit.ts';
+import type { MessageStep, SequenceFigure } from '../report/figure.ts';
 import { pluralize } from '../report/format.ts';
 
 export interface ElectionRecord {
@@ -27,7 +27,9 @@ export function checkWinner(election: ElectionRecord): Finding {
   }
   const voters = new Set([leader, ...support.map(({ from }) => from)]);
   const violations = votes
-    .filter(({ from, notification }) => voters.has(from) && isGreaterVote(notification, winningVote))
+    .filter(
+      ({ from, notification }) => voters.has(from) && isGreaterVote(notification, winningVote),
+    )
     .map(({ from, notification }) => {
       return `Board ${from} voted ${formatVote(notification)}, but ${formatVote(winningVote)} won.`;
     });
@@ -35,7 +37,8 @@ export function checkWinner(election: ElectionRecord): Finding {
     violations.push(`Board ${leader} is the leader with only ${pluralize(voters.size, 'vote')}.`);
   }
   const names = [...voters].sort().join(', ');
-  const evidence = `Boards ${names} voted ${formatVote(winningVote)}, and none of them sent a better vote.`;
+  const evidence =
+    `Boards ${names} voted ${formatVote(winningVote)}, and none of them sent a ` + 'better vote.';
   return createFinding(votes.length, [...new Set(violations)], evidence);
 }
 
@@ -48,7 +51,9 @@ export function checkVoteChanges(election: ElectionRecord): Finding {
   for (const [index, { from, to, notification }] of votes.entries()) {
     const previous = lastOnLink(votes.slice(0, index), from, to);
     if (previous === undefined) continue;
-    const change = `Board ${from} changed its vote from ${formatVote(previous)} to ${formatVote(notification)}.`;
+    const change =
+      `Board ${from} changed its vote from ${formatVote(previous)} to ` +
+      `${formatVote(notification)}.`;
     (isGreaterVote(notification, previous) ? changes : violations).add(change);
   }
   const evidence = [`${pluralize(votes.length, 'vote')} arrived.`, ...changes].join(' ');
@@ -79,13 +84,19 @@ export function createElectionDiagram(election: ElectionRecord): SequenceFigure 
       from: boards.indexOf(from),
       to: boards.indexOf(to),
       label: formatVote(notification),
-      remark: current === undefined ? '' : describeComparison(notification, current, to, formatVote),
+      remark:
+        current === undefined ? '' : describeComparison(notification, current, to, formatVote),
       isStressed: isBetter,
     };
   });
-  const winningVote = votes.find(({ notification }) => notification.leader === leader)?.notification;
-  const lateVote = winningVote && votes.find(({ notification }) => isGreaterVote(notification, winningVote));
-  const reason = lateVote ? `: a majority had decided before ${formatVote(lateVote.notification)} arrived` : '';
+  const winningVote = votes.find(
+    ({ notification }) => notification.leader === leader,
+  )?.notification;
+  const lateVote =
+    winningVote && votes.find(({ notification }) => isGreaterVote(notification, winningVote));
+  const reason = lateVote
+    ? `: a majority had decided before ${formatVote(lateVote.notification)} arrived`
+    : '';
   const isShort = votes.some(({ notification }) => !formatVote(notification).includes('0x'));
   return {
     type: 'messages',
@@ -95,13 +106,22 @@ export function createElectionDiagram(election: ElectionRecord): SequenceFigure 
       `(candidate, its last zxid)${isShort ? '; only the counter of the zxid is shown' : ''}. ` +
       'A board that receives a better vote than its own adopts it and sends it to all others.',
     parties: boards.map((board) => `Board ${board}`),
-    steps: [...initialSteps, ...messages, localStep(leader, 'leads', `Board ${leader} is elected${reason}.`)],
+    steps: [
+      ...initialSteps,
+      ...messages,
+      localStep(leader, 'leads', `Board ${leader} is elected${reason}.`),
+    ],
   };
 }
 
 type VoteFormatter = (vote: Vote) => string;
 
-function describeComparison(vote: Vote, current: Vote, board: number, formatVote: VoteFormatter): string {
+function describeComparison(
+  vote: Vote,
+  current: Vote,
+  board: number,
+  formatVote: VoteFormatter,
+): string {
   if (isSameVote(vote, current)) return `The same as board ${board}'s vote.`;
   const [rank, size] = isGreaterVote(vote, current) ? ['Better', 'higher'] : ['Worse', 'lower'];
   let reason = `the same zxid, a ${size} id`;
@@ -117,7 +137,9 @@ function votesOf({ received, boards }: ElectionRecord): CapturedVote[] {
   });
   const round = Math.max(...lookingVotes.map(({ notification }) => notification.electionEpoch));
   const votes: CapturedVote[] = [];
-  for (const vote of lookingVotes.filter(({ notification }) => notification.electionEpoch === round)) {
+  for (const vote of lookingVotes.filter(
+    ({ notification }) => notification.electionEpoch === round,
+  )) {
     const previous = lastOnLink(votes, vote.from, vote.to);
     if (previous === undefined || !isSameVote(previous, vote.notification)) votes.push(vote);
   }

@@ -6,15 +6,21 @@ import type { Journal } from '../boards/boards.ts';
 import type { FaultKind } from '../boards/faults.ts';
 import { checkJournalsAgree, findCommitted } from '../checkers/journals.ts';
 import type { Finding } from '../record.ts';
-import { BOARD_STATE_LABELS, pluralize, formatElapsed, formatRunTime } from '../report/format.ts';
+import { BOARD_STATE_LABELS, formatElapsed, formatRunTime, pluralize } from '../report/format.ts';
 import { exitText } from '../run/board-states.ts';
 import { boardsText } from '../run/fault-text.ts';
-import { LAB_ZNODE, canOpenSession, readTree, type Znodes } from '../run/lab-tree.ts';
+import { canOpenSession, LAB_ZNODE, readTree, type Znodes } from '../run/lab-tree.ts';
 import { awaitAllBoards, type RunState } from '../run/run-state.ts';
 import type { FinalState, WorkloadResult } from '../workload.ts';
 import { Guarantee } from './catalog.ts';
 import { checkFaultGuarantees } from './during-faults.ts';
-import { brokenFinding, heldFinding, logLines, untestedFinding, catchViolation } from './findings.ts';
+import {
+  brokenFinding,
+  catchViolation,
+  heldFinding,
+  logLines,
+  untestedFinding,
+} from './findings.ts';
 
 const READ_ATTEMPTS_MAX = 3;
 
@@ -35,7 +41,9 @@ export async function checkRecovery(run: RunState): Promise<Finding> {
   const { clock, states, boards, faults, waitTimeoutMs } = run;
   const missing = await awaitAllBoards(run);
   if (missing.length > 0) {
-    const stateTexts = missing.map((sid) => `board ${sid} ${BOARD_STATE_LABELS[states.stateOf(sid)]}`);
+    const stateTexts = missing.map(
+      (sid) => `board ${sid} ${BOARD_STATE_LABELS[states.stateOf(sid)]}`,
+    );
     return brokenFinding(
       [
         `${formatElapsed(waitTimeoutMs)} after the last repair, ${stateTexts.join(', ')}`,
@@ -98,7 +106,8 @@ export async function checkBoardGuarantees(
   return {
     ...checkFaultGuarantees(run),
     [Guarantee.sameData]:
-      catchViolation(() => checkJournalsAgree(journals, last)) ?? checkSameData(run, trees, journals.size),
+      catchViolation(() => checkJournalsAgree(journals, last)) ??
+      checkSameData(run, trees, journals.size),
     [Guarantee.noCrash]: checkNoCrash(run, result.corrupted),
     [Guarantee.powerCut]: checkPowerCut(run, loss),
     ...addCaveats(run, workloadFindings),
@@ -117,17 +126,23 @@ async function readTrees({ boards, states, clock }: RunState): Promise<FinalStat
         read[index] ? [[sid, read[index]]] : [],
       ),
     );
-    const isConsistent = trees.size === boards.all.length && findTreeDifferences(trees).length === 0;
+    const isConsistent =
+      trees.size === boards.all.length && findTreeDifferences(trees).length === 0;
     if (isConsistent || attempt === READ_ATTEMPTS_MAX) return trees;
     await clock.sleep(500);
   }
 }
 
-function checkSameData({ boards }: RunState, trees: FinalState['trees'], journals: number): Finding {
+function checkSameData(
+  { boards }: RunState,
+  trees: FinalState['trees'],
+  journals: number,
+): Finding {
   const differences = findTreeDifferences(trees);
   if (differences.length > 0) return brokenFinding(differences);
   const unread = boards.all.map(({ sid }) => sid).filter((sid) => !trees.has(sid));
-  if (unread.length > 0) return untestedFinding(`the tree of ${boardsText(unread)} could not be read`);
+  if (unread.length > 0)
+    return untestedFinding(`the tree of ${boardsText(unread)} could not be read`);
   const [size = 0] = [...trees.values()].map((tree) => tree.size);
   if (trees.size < 2 || size < 2) return untestedFinding('there was nothing to compare');
   return heldFinding(
@@ -183,7 +198,9 @@ export function checkNoCrash(
   const expectedHalts = new Set(
     exits.map(({ sid, how }) => `board ${sid} halted as expected for its fault (${exitText(how)})`),
   );
-  return expectedHalts.size === 0 ? heldFinding('no server exited unless the lab stopped it') : heldFinding(...expectedHalts);
+  return expectedHalts.size === 0
+    ? heldFinding('no server exited unless the lab stopped it')
+    : heldFinding(...expectedHalts);
 }
 
 function checkPowerCut({ faults }: RunState, loss: Finding | undefined): Finding {

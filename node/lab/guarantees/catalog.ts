@@ -1,7 +1,7 @@
 /** The guarantees that any scenario with boards can list, regardless of its workload. */
 
 import { parseTime } from '../scenario/times.ts';
-import { quote, ScenarioValueError, formatSuggestion } from '../scenario/value-error.ts';
+import { formatSuggestion, quote, ScenarioValueError } from '../scenario/value-error.ts';
 import type { Workload } from '../workload.ts';
 
 export const Guarantee = {
@@ -19,7 +19,12 @@ export const Guarantee = {
 /** Shorthand for the workload's guarantees plus those that must hold under any fault. */
 export const DEFAULT_GUARANTEES = 'the usual promises';
 
-const BASE_GUARANTEES = [Guarantee.sameData, Guarantee.oneLeader, Guarantee.noCrash, Guarantee.recovery];
+const BASE_GUARANTEES = [
+  Guarantee.sameData,
+  Guarantee.oneLeader,
+  Guarantee.noCrash,
+  Guarantee.recovery,
+];
 
 /** The guarantees that a sentence in a scenario file expands to. */
 export function expandGuarantees(
@@ -27,7 +32,8 @@ export function expandGuarantees(
   { guarantees, expectedToBreak = [], isModel, writesRarely }: Workload,
 ): readonly string[] {
   const defaults = guarantees.filter((guarantee) => !expectedToBreak.includes(guarantee));
-  if (sentence === DEFAULT_GUARANTEES) return isModel ? defaults : [...defaults, ...BASE_GUARANTEES];
+  if (sentence === DEFAULT_GUARANTEES)
+    return isModel ? defaults : [...defaults, ...BASE_GUARANTEES];
   const isPause = !isModel && parsePauseLimit(sentence) !== undefined;
   if (
     writesRarely &&

@@ -12,11 +12,11 @@ import { ResponseChecker } from '../checkers/responses.ts';
 import { checkWatches } from '../checkers/watches.ts';
 import type { ClientHistory, Operation } from '../clients/history.ts';
 import type { Finding } from '../record.ts';
-import { pluralize, formatCount, formatRunTime } from '../report/format.ts';
+import { formatCount, formatRunTime, pluralize } from '../report/format.ts';
 import { boardsText } from '../run/fault-text.ts';
 import { LAB_ZNODE } from '../run/lab-tree.ts';
 import type { FinalState } from '../workload.ts';
-import { brokenFinding, heldFinding, untestedFinding, catchViolation } from './findings.ts';
+import { brokenFinding, catchViolation, heldFinding, untestedFinding } from './findings.ts';
 
 export const ClientGuarantee = {
   checkDurability: 'no acknowledged write is lost',
@@ -35,7 +35,8 @@ export function checkClientGuarantees(
 ): Record<string, Finding> {
   const writes = history.operations.filter((it) => isWrite(it) && it.outcome.type === 'ok');
   const { committed, isPicketOnly } = finalState;
-  const apacheReason = 'Apache ZooKeeper does not report the exact zxid at which it executed a read';
+  const apacheReason =
+    'Apache ZooKeeper does not report the exact zxid at which it executed a read';
   const skipped = untestedFinding('reason' in committed ? committed.reason : apacheReason);
   return {
     [ClientGuarantee.checkDurability]: {
@@ -71,8 +72,8 @@ function checkDurability(
       ({ session, connection }) => session === write.session && connection === write.connection,
     )?.server;
     return (
-      `board ${server} acknowledged ${describeOperation(write)} at ${formatRunTime(write.doneMs)}; ` +
-      `it is missing on ${boardsText(missingOn)}`
+      `board ${server} acknowledged ${describeOperation(write)} at ` +
+      `${formatRunTime(write.doneMs)}; it is missing on ${boardsText(missingOn)}`
     );
   });
   if (lost.length > 0)
@@ -93,7 +94,10 @@ function checkDurability(
     `${pluralize(entries.length, 'znode')} that clients created and never deleted were read back ` +
     `from ${boardsText([...trees.keys()])}`;
   return 'value' in committed
-    ? heldFinding(`all ${pluralize(writes.length, 'acknowledged write')} are in the journal`, readBack)
+    ? heldFinding(
+        `all ${pluralize(writes.length, 'acknowledged write')} are in the journal`,
+        readBack,
+      )
     : heldFinding(readBack);
 }
 
@@ -106,7 +110,8 @@ function appliedOnce({ operations }: ClientHistory, { trees, committed }: FinalS
   for (const [path, { data }] of tree) {
     if (!path.startsWith(`${LEDGER}/`)) continue;
     const first = paths.get(`${data}`);
-    if (first !== undefined) return brokenFinding([`one request created both ${first} and ${path}`]);
+    if (first !== undefined)
+      return brokenFinding([`one request created both ${first} and ${path}`]);
     paths.set(`${data}`, path);
   }
   if (paths.size === 0) return untestedFinding('no write could be read back');
@@ -166,8 +171,8 @@ function replayHistory(
       (eventCount === 0
         ? untestedFinding('no watch was triggered')
         : heldFinding(
-            `${pluralize(eventCount, 'event')} arrived, each before any response that reflected its ` +
-              'change, and none is missing',
+            `${pluralize(eventCount, 'event')} arrived, each before any response that ` +
+              'reflected its change, and none is missing',
           )),
   };
 }

@@ -16,10 +16,15 @@ export function conclude(
   { findings = {}, abortReason, isAborted }: RunFindings,
 ): Pick<RunRecord, 'promises' | 'outcome' | 'summary'> {
   const promises = scenario.guarantees.map((guarantee): GuaranteeResult => {
-    const finding: Finding = findings[guarantee.promise] ?? untestedFinding('the run stopped before this check');
+    const finding: Finding =
+      findings[guarantee.promise] ?? untestedFinding('the run stopped before this check');
     // If steps were skipped, a violation still counts, but a guarantee that held is unproven.
     const isUnproven = abortReason !== undefined && finding.verdict === 'held';
-    return { ...guarantee, ...finding, ...(isUnproven ? untestedFinding('not all steps were executed') : {}) };
+    return {
+      ...guarantee,
+      ...finding,
+      ...(isUnproven ? untestedFinding('not all steps were executed') : {}),
+    };
   });
   const selectGuarantees = (
     expected: GuaranteeResult['expected'],
@@ -28,7 +33,10 @@ export function conclude(
     promises
       .filter((it) => it.expected === expected && verdicts.includes(it.verdict))
       .map(({ promise }) => `"${promise}"`);
-  const [failed, notDemonstrated] = [selectGuarantees('held', 'broken'), selectGuarantees('broken', 'held', 'not tried')];
+  const [failed, notDemonstrated] = [
+    selectGuarantees('held', 'broken'),
+    selectGuarantees('broken', 'held', 'not tried'),
+  ];
   if (failed.length > 0)
     return {
       promises,
@@ -41,7 +49,8 @@ export function conclude(
     return {
       promises,
       outcome: 'not tried',
-      summary: `The scenario is meant to break ${notDemonstrated.join(', ')}, but this run did not.`,
+      summary:
+        `The scenario is meant to break ${notDemonstrated.join(', ')}, but this ` + 'run did not.',
     };
   const heldCount = selectGuarantees('held', 'held').length;
   const demonstratedCount = selectGuarantees('broken', 'broken').length;

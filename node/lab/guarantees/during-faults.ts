@@ -1,8 +1,8 @@
 /** Guarantees about the behavior of clients and boards during a fault, checked from the record. */
 import { type FaultKind, sidsOf } from '../boards/faults.ts';
-import { isLinkUp, computeWiring } from '../boards/local/wiring.ts';
+import { computeWiring, isLinkUp } from '../boards/local/wiring.ts';
 import type { Finding, RunEvent, TimedRequest } from '../record.ts';
-import { pluralize, formatElapsed, formatRunTime } from '../report/format.ts';
+import { formatElapsed, formatRunTime, pluralize } from '../report/format.ts';
 import { boardsText } from '../run/fault-text.ts';
 import type { RunClock } from '../run/run-clock.ts';
 import type { InjectedFault } from '../run/run-state.ts';
@@ -60,7 +60,8 @@ export function isGuaranteePending(run: RunObservations, injected: InjectedFault
 
 function checkWritesContinue({ faults, recorder: { requests } }: RunObservations): Finding {
   if (faults.length === 0) return untestedFinding('no fault was injected');
-  if (!requests.some(({ type }) => type === 'write')) return untestedFinding('no client sent a write');
+  if (!requests.some(({ type }) => type === 'write'))
+    return untestedFinding('no client sent a write');
   const evidence: string[] = [];
   for (const injected of faults) {
     const writes = requests.filter((request) => isWrittenDuring(request, injected));
@@ -78,7 +79,8 @@ function checkWritesContinue({ faults, recorder: { requests } }: RunObservations
         ? `the first after ${formatElapsed(endOf(first) - injected.fromMs)}`
         : `counted from ${formatRunTime(injected.confirmedMs)}, when the fault was confirmed`;
     evidence.push(
-      `${injected.text}: ${pluralize(writes.length, 'write')} acknowledged during the fault, ${timingText}`,
+      `${injected.text}: ${pluralize(writes.length, 'write')} acknowledged during the ` +
+        `fault, ${timingText}`,
     );
   }
   return heldFinding(...evidence);
@@ -101,7 +103,9 @@ function checkNewLeader(run: RunObservations): Finding {
         `${formatElapsed(Math.max(0, next.atMs - injected.fromMs))} later`,
     );
   }
-  return evidence.length === 0 ? untestedFinding('no fault required a new leader') : heldFinding(...evidence);
+  return evidence.length === 0
+    ? untestedFinding('no fault required a new leader')
+    : heldFinding(...evidence);
 }
 
 function checkMinority({ faults, scenario, recorder }: RunObservations): Finding {
@@ -146,7 +150,9 @@ function checkSessions({ recorder, clock }: RunObservations): Finding {
     ({ atMs }) => clock.stalledMs(atMs - EXPIRY_CAUSE_MS, atMs) === 0,
   );
   if (unexplained.length === 0)
-    return untestedFinding('a session expired, but its client had been stalled by load on this machine');
+    return untestedFinding(
+      'a session expired, but its client had been stalled by load on this machine',
+    );
   return brokenFinding(
     unexplained.map(
       ({ client, atMs }) =>
@@ -166,7 +172,9 @@ function checkOneLeader(run: RunObservations): Finding {
     leaders.set(epoch, board);
   }
   if (leaders.size === 0) return untestedFinding('no leader was seen to commit');
-  return heldFinding([...leaders].map(([epoch, board]) => `board ${board} led epoch ${epoch}`).join(', '));
+  return heldFinding(
+    [...leaders].map(([epoch, board]) => `board ${board} led epoch ${epoch}`).join(', '),
+  );
 }
 
 function checkLongestPause(
@@ -228,7 +236,8 @@ function deposesLeader(
   const downSids = active.filter(({ kind }) => SERVER_DOWN_FAULTS.includes(kind)).flatMap(sidsOf);
   const voters = votersOf(scenario);
   const reachableVoters = voters.filter(
-    (sid) => !downSids.includes(sid) && isLinkUp(wiring, leader, sid) && isLinkUp(wiring, sid, leader),
+    (sid) =>
+      !downSids.includes(sid) && isLinkUp(wiring, leader, sid) && isLinkUp(wiring, sid, leader),
   );
   return 2 * reachableVoters.length <= voters.length;
 }

@@ -24,7 +24,11 @@ export function brokenFinding(evidence: readonly string[], atMs?: number): Findi
 }
 
 /** The verdict for a list of violations. If no items were `checkedCount`, it is `not tried`. */
-export function createFinding(checkedCount: number, violations: readonly string[], evidence: string): Finding {
+export function createFinding(
+  checkedCount: number,
+  violations: readonly string[],
+  evidence: string,
+): Finding {
   if (violations.length > 0) {
     const omittedCount = violations.length - VIOLATIONS_MAX;
     const rest = omittedCount > 0 ? [`And ${omittedCount} more.`] : [];
@@ -61,7 +65,9 @@ function formatLogLine(line: string): string {
   try {
     const { msg, ...fields } = JSON.parse(line);
     const extraFields = Object.entries(fields).filter(([name]) => !COMMON_FIELDS.includes(name));
-    return [msg, ...extraFields.map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(' ');
+    return [msg, ...extraFields.map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(
+      ' ',
+    );
   } catch {
     return line;
   }

@@ -6,9 +6,9 @@ import type { RunRecord } from '../record.ts';
 import { describeEvent, isUnrequestedExit } from './event-text.ts';
 import {
   capitalize,
-  pluralize,
   formatElapsed,
   formatRunTime,
+  pluralize,
   type Tone,
   toSentence,
 } from './format.ts';
@@ -18,8 +18,8 @@ import {
   faultSpans,
   leaderSpans,
   lengthOf,
-  sortLongestFirst,
   type Span,
+  sortLongestFirst,
 } from './spans.ts';
 import { clientNames, clientWaits, computeLatencies, writeGaps } from './waits.ts';
 
@@ -82,7 +82,8 @@ function leaderAnswer(record: RunRecord): SummaryAnswer {
     return `${formatPeriod(span)}: board ${span.board}${epoch}${remark}`;
   });
   const overlapMs = spans.reduce(
-    (longest, span, at) => Math.max(longest, ...spans.slice(0, at).map((it) => overlapOf(it, span))),
+    (longest, span, at) =>
+      Math.max(longest, ...spans.slice(0, at).map((it) => overlapOf(it, span))),
     0,
   );
   if (overlapMs > 0) {
@@ -93,8 +94,10 @@ function leaderAnswer(record: RunRecord): SummaryAnswer {
   }
   const descriptions = terms.join(', then ') || 'no leader';
   const changesText = `${terms.length - 1} leader changes, ending with ${terms.at(-1)}`;
-  const overlapText = overlapMs >= OVERLAP_MS_MIN ? `; two leaders for ${formatElapsed(overlapMs)}` : '';
-  const headline = capitalize(terms.length > LEADERS_NAMED_MAX ? changesText : descriptions) + overlapText;
+  const overlapText =
+    overlapMs >= OVERLAP_MS_MIN ? `; two leaders for ${formatElapsed(overlapMs)}` : '';
+  const headline =
+    capitalize(terms.length > LEADERS_NAMED_MAX ? changesText : descriptions) + overlapText;
   return { question: 'Who was the leader?', headline, details, tone: 'plain' };
 }
 
@@ -102,7 +105,9 @@ function leaderAnswer(record: RunRecord): SummaryAnswer {
 function isDeposed(span: BoardSpan, spans: readonly BoardSpan[]): boolean {
   const previous = spans.findLast(({ board, atMs }) => board === span.board && atMs < span.atMs);
   if (previous === undefined || (span.epoch ?? previous.epoch) !== previous.epoch) return false;
-  return spans.some((it) => previous.atMs < it.atMs && it.atMs < span.atMs && span.endMs <= it.endMs);
+  return spans.some(
+    (it) => previous.atMs < it.atMs && it.atMs < span.atMs && span.endMs <= it.endMs,
+  );
 }
 
 /** The sequence of leaders. Concurrent leaders of a split ensemble share one entry. */
@@ -167,6 +172,8 @@ function waitAnswer(record: RunRecord): SummaryAnswer {
     unanswered > 0 && `${pluralize(unanswered, 'request')} got no response; that is not data loss`,
   ].flatMap((text) => (text ? toSentence(text) : []));
   // Name the client: one on a dead board may wait a long time while all others continue.
-  const longest = wait ? `${formatElapsed(lengthOf(wait))} (${wait.name})` : formatElapsed(longestMs);
+  const longest = wait
+    ? `${formatElapsed(lengthOf(wait))} (${wait.name})`
+    : formatElapsed(longestMs);
   return { question, headline: `Up to ${longest}`, details, tone: 'plain' };
 }

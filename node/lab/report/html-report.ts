@@ -3,19 +3,19 @@
  * prior knowledge: the summary comes first, then the evidence, then a glossary.
  */
 import type { GuaranteeResult, RunEvent, RunRecord, TimedRequest } from '../record.ts';
-import { formatPeriod, type SummaryAnswer, buildSummaryAnswers } from './answers.ts';
+import { buildSummaryAnswers, formatPeriod, type SummaryAnswer } from './answers.ts';
 import { describeEvent, isHeadline, toneOf } from './event-text.ts';
-import { renderFigure } from './exhibit-html.ts';
+import { renderFigure } from './figure-html.ts';
 import {
-  pluralize,
   formatCount,
   formatElapsed,
   formatRunTime,
   guaranteeText,
   OUTCOME_LABELS,
   OUTCOME_TONES,
-  splitParagraphs,
+  pluralize,
   setupText,
+  splitParagraphs,
   toSentence,
   VERDICT_TONES,
 } from './format.ts';
@@ -58,7 +58,7 @@ export function renderHtmlReport(record: RunRecord): string {
     <style>${STYLE}</style></head><body><main>
     ${renderHeader(record)}
     <div class="answers">${buildSummaryAnswers(record).map(renderAnswer)}</div>
-    ${hasBoards && section('Timeline', 'Seconds since the start of the run.', renderTimeline(record))}
+    ${hasBoards && section('Timeline', 'Seconds since the start ' + 'of the run.', renderTimeline(record))}
     ${guaranteesSection(record)}
     ${exhibits}
     ${eventsSection(record)}

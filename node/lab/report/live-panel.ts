@@ -1,9 +1,9 @@
 /** The live status panel at the bottom of the terminal: boards, clients and the operator prompt. */
 import type { BoardState, RunEvent, RunHeading, RunStatus } from '../record.ts';
 import { PHASE_LABELS, stateText } from './event-text.ts';
-import { compareNames, pluralize, formatElapsed, formatRunTime } from './format.ts';
+import { compareNames, formatElapsed, formatRunTime, pluralize } from './format.ts';
 import { type BoardSpan, boardSpans, eventsOf, faultSpans, type History } from './spans.ts';
-import type { StyledText, Style, Terminal } from './terminal.ts';
+import type { Style, StyledText, Terminal } from './terminal.ts';
 import { WAIT_MS_MIN } from './waits.ts';
 
 export interface PanelState {
@@ -58,14 +58,22 @@ function boardLine(terminal: Terminal, history: History, id: number): string {
     .filter((label) => !stateLabel.includes(label));
   return terminal.line(
     [`board ${id}  `, 'strong'],
-    ...renderHistoryStrip(spans, history.durationMs, Math.min(MARKS_MAX, terminal.columns - TEXT_COLUMNS)),
+    ...renderHistoryStrip(
+      spans,
+      history.durationMs,
+      Math.min(MARKS_MAX, terminal.columns - TEXT_COLUMNS),
+    ),
     [stateLabel, last === undefined ? 'faint' : MARKS[last.state][1]],
     [faults.length > 0 ? ` (${faults.join(', ')})` : '', 'bad'],
   );
 }
 
 /** The board's recent states, with the newest on the right. */
-function renderHistoryStrip(spans: readonly BoardSpan[], nowMs: number, length: number): StyledText[] {
+function renderHistoryStrip(
+  spans: readonly BoardSpan[],
+  nowMs: number,
+  length: number,
+): StyledText[] {
   if (length <= 0) return [];
   const marks = Array.from({ length }, (_, index): StyledText => {
     const markMs = (Math.ceil(nowMs / MARK_MS) - (length - 1 - index)) * MARK_MS;
@@ -86,7 +94,9 @@ function clientLines(terminal: Terminal, { clients }: RunStatus, rows: number): 
   const lines = visibleClients.map(({ name, board, answered, waitingMs }) => {
     const isWaiting = waitOf(waitingMs) > 0;
     const style: Style = isWaiting ? 'open' : 'plain';
-    const activity = isWaiting ? `waiting ${formatElapsed(waitingMs)}` : pluralize(answered, 'response');
+    const activity = isWaiting
+      ? `waiting ${formatElapsed(waitingMs)}`
+      : pluralize(answered, 'response');
     return terminal.line(
       [name.padEnd(nameColumns), 'plain'],
       [`${activity.padEnd(17)} `, style],

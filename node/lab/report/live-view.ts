@@ -2,12 +2,12 @@
  * Shows a run in progress. On a terminal, the main events scroll above a panel that is redrawn ten
  * times a second. On a pipe, every event and every long client wait is printed as a plain line.
  */
-import type { RunEvent, RunHeading, RunListener, RunStatus, RunRecord } from '../record.ts';
+import type { RunEvent, RunHeading, RunListener, RunRecord, RunStatus } from '../record.ts';
 import { describeEvent, isHeadline, toneOf } from './event-text.ts';
 import { formatElapsed, formatRunTime, setupText, toSentence } from './format.ts';
 import { panelLines, promptLines } from './live-panel.ts';
 import { summaryLines } from './summary.ts';
-import { type StyledText, type Screen, Terminal } from './terminal.ts';
+import { type Screen, type StyledText, Terminal } from './terminal.ts';
 
 const REDRAW_MS = 100;
 const LONG_WAIT_MS = 500;

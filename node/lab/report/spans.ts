@@ -46,7 +46,9 @@ export function boardSpans({ events, durationMs }: History, id: number): BoardSp
 export function clientSpans({ events, durationMs }: History, name: string): ClientSpan[] {
   const judging = eventsOf(events, 'phase').find(({ phase }) => phase === 'judging');
   const endMs = judging?.atMs ?? durationMs;
-  const ownEvents = eventsOf(events, 'client').filter((it) => it.client === name && it.atMs < endMs);
+  const ownEvents = eventsOf(events, 'client').filter(
+    (it) => it.client === name && it.atMs < endMs,
+  );
   return toSpans(ownEvents, endMs);
 }
 

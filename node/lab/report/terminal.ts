@@ -58,7 +58,10 @@ export class Terminal {
   }
 
   /** Word-wraps text after a margin. On a pipe, the text stays on one line for `grep`. */
-  paragraph([text, style]: StyledText, [margin, marginStyle]: StyledText = ['', 'plain']): string[] {
+  paragraph(
+    [text, style]: StyledText,
+    [margin, marginStyle]: StyledText = ['', 'plain'],
+  ): string[] {
     const width = this.screen.isTTY ? this.columns - margin.length : Number.POSITIVE_INFINITY;
     const lines: string[] = [];
     for (const word of printable(text).split(' ')) {

@@ -9,12 +9,12 @@ import {
   clientSpans,
   eventsOf,
   faultSpans,
-  packIntoRows,
   leaderSpans,
   lengthOf,
-  sortLongestFirst,
   longestUncovered,
+  packIntoRows,
   type Span,
+  sortLongestFirst,
   toSpans,
 } from './spans.ts';
 import { renderTimeAxis } from './time-axis.ts';
@@ -157,7 +157,11 @@ function writesLane({ requests, durationMs }: RunRecord): Content {
   const chart = html`<svg class="writes" role="img" aria-label="Completed writes over time"
     viewBox="0 -${maxCount} ${durationMs / columnMs} ${maxCount}" preserveAspectRatio="none">
     <path d="${path}"/></svg>`;
-  return renderLane('Writes', `up to ${formatCount(Math.round((maxCount * 1000) / columnMs))}/s`, chart);
+  return renderLane(
+    'Writes',
+    `up to ${formatCount(Math.round((maxCount * 1000) / columnMs))}/s`,
+    chart,
+  );
 }
 
 function renderLane(name: string, note: string | undefined, track: Content): Html {

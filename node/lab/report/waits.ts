@@ -1,7 +1,14 @@
 /** Computes client waiting times: latencies, and gaps in which no write completed. */
 import type { RunRecord, TimedRequest } from '../record.ts';
 import { compareNames } from './format.ts';
-import { clientSpans, eventsOf, type History, lengthOf, sortLongestFirst, type Span } from './spans.ts';
+import {
+  clientSpans,
+  eventsOf,
+  type History,
+  lengthOf,
+  type Span,
+  sortLongestFirst,
+} from './spans.ts';
 
 /** Shorter waits are normal latency and are not shown individually. */
 export const WAIT_MS_MIN = 100;
@@ -28,9 +35,14 @@ export function clientWaits(record: RunRecord, name: string): Span[] {
   const slow = record.requests
     .filter((it) => it.client === name && (it.tookMs >= WAIT_MS_MIN || !isAnswered(it)))
     .map((request) => ({ ...spanOf(request), isOver: isAnswered(request) }));
-  const disconnections = disconnectedSpans(record, name).map((span) => ({ ...span, isOver: false }));
+  const disconnections = disconnectedSpans(record, name).map((span) => ({
+    ...span,
+    isOver: false,
+  }));
   const waits: { atMs: number; endMs: number; isComplete: boolean }[] = [];
-  for (const { atMs, endMs, isOver: isComplete } of [...slow, ...disconnections].sort((a, b) => a.atMs - b.atMs)) {
+  for (const { atMs, endMs, isOver: isComplete } of [...slow, ...disconnections].sort(
+    (a, b) => a.atMs - b.atMs,
+  )) {
     const last = waits.at(-1);
     if (last === undefined || last.isComplete || atMs > last.endMs + WAIT_MS_MIN) {
       const fromMs = trimOverlapping({ atMs, endMs }, waits);
@@ -134,7 +146,8 @@ export interface Latencies {
 
 export function computeLatencies(requests: readonly TimedRequest[]): Latencies {
   const times = Float64Array.from(requests.filter(isAnswered), ({ tookMs }) => tookMs).sort();
-  const percentile = (fraction: number): number | undefined => times[Math.ceil(times.length * fraction) - 1];
+  const percentile = (fraction: number): number | undefined =>
+    times[Math.ceil(times.length * fraction) - 1];
   return {
     answered: times.length,
     unanswered: requests.length - times.length,

@@ -96,7 +96,12 @@ export class BoardStates {
     const atMs = this.clock.timeOf(event.atMs);
     if (event.type === 'started') this.setState(event.sid, 'silent', atMs, 'starting');
     else if (this.stateOf(event.sid) !== 'off' && !this.unplugging.includes(event.sid)) {
-      this.setState(event.sid, 'stopped', atMs, event.isRequested ? undefined : exitText(event.how));
+      this.setState(
+        event.sid,
+        'stopped',
+        atMs,
+        event.isRequested ? undefined : exitText(event.how),
+      );
     }
   }
 

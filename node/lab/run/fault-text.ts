@@ -1,6 +1,6 @@
 /** Describes faults and repairs for the terminal and the report. */
 import { type Fault, sidsOf } from '../boards/faults.ts';
-import { capitalize, pluralize, formatElapsed } from '../report/format.ts';
+import { capitalize, formatElapsed, pluralize } from '../report/format.ts';
 
 const LIST_FORMAT = new Intl.ListFormat('en-GB');
 
@@ -15,7 +15,10 @@ export function faultText(fault: Fault, leader: number | undefined): FaultText {
   return { label, text: capitalize(text), repair: capitalize(repair) };
 }
 
-/** Describes the repair of `fault`, noting where a fault in `activeFaults` still has the same effect. */
+/**
+ * Describes the repair of `fault`, noting where a fault in `activeFaults` still has the same
+ * effect.
+ */
 export function repairText(fault: Fault, activeFaults: readonly Fault[]): string {
   if (!('sids' in fault))
     return activeFaults.every((other) => 'sids' in other)
@@ -49,7 +52,11 @@ function describeFault(
     `the ${noun}${pluralSuffix} ${noun === 'server' ? 'on' : 'of'} ${boards} ${verb}`;
   switch (fault.kind) {
     case 'power':
-      return ['no power', `${subject} ${verb} unplugged`, `${plainSubject} ${verb} plugged in again`];
+      return [
+        'no power',
+        `${subject} ${verb} unplugged`,
+        `${plainSubject} ${verb} plugged in again`,
+      ];
     case 'cable':
       return [
         'no cable',

@@ -63,7 +63,9 @@ async function forEachPath(paths: string[], visit: (path: string) => Promise<voi
     if (!hasCode(error, ErrorCode.noNode)) throw error;
   };
   while (paths.length > 0)
-    await Promise.all(paths.splice(0, IN_FLIGHT_MAX).map((path) => visit(path).catch(ignoreNoNode)));
+    await Promise.all(
+      paths.splice(0, IN_FLIGHT_MAX).map((path) => visit(path).catch(ignoreNoNode)),
+    );
 }
 
 async function withClient<T>(

@@ -38,7 +38,9 @@ export class Recorder {
     const client = this.getClient(name);
     const [oldest] = client.inFlight;
     const isDisconnected = state === 'disconnected' || state === 'expired';
-    client.disconnectedMs = isDisconnected ? (client.disconnectedMs ?? oldest?.atMs ?? this.clock.nowMs()) : null;
+    client.disconnectedMs = isDisconnected
+      ? (client.disconnectedMs ?? oldest?.atMs ?? this.clock.nowMs())
+      : null;
     client.board = state === 'connected' ? (board ?? null) : null;
     this.add({
       type: 'client',
@@ -61,7 +63,11 @@ export class Recorder {
     return (outcome) => {
       client.inFlight.delete(started);
       if (outcome !== 'unknown') client.answered += 1;
-      this.requests.push({ ...started, tookMs: roundMs(this.clock.nowMs() - started.atMs), outcome });
+      this.requests.push({
+        ...started,
+        tookMs: roundMs(this.clock.nowMs() - started.atMs),
+        outcome,
+      });
     };
   }
 
@@ -78,10 +84,17 @@ export class Recorder {
 
   status(): RunStatus {
     const atMs = this.clock.nowMs();
-    const clients = [...this.clients].map(([name, { board, answered, disconnectedMs, inFlight }]) => {
-      const [oldest] = inFlight;
-      return { name, board, answered, waitingMs: atMs - (disconnectedMs ?? oldest?.atMs ?? atMs) };
-    });
+    const clients = [...this.clients].map(
+      ([name, { board, answered, disconnectedMs, inFlight }]) => {
+        const [oldest] = inFlight;
+        return {
+          name,
+          board,
+          answered,
+          waitingMs: atMs - (disconnectedMs ?? oldest?.atMs ?? atMs),
+        };
+      },
+    );
     return { atMs, clients };
   }
 

@@ -20,7 +20,7 @@ import { conclude, type RunFindings } from '../guarantees/conclusion.ts';
 import { logLines } from '../guarantees/findings.ts';
 import type { Phase, RunHeading, RunListener, RunRecord } from '../record.ts';
 import { formatCount, formatElapsed, toSentence } from '../report/format.ts';
-import { type PlannedStep, expandSteps } from '../scenario/plan.ts';
+import { expandSteps, type PlannedStep } from '../scenario/plan.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { DOMAIN } from '../scenario/targets.ts';
 import type { RunningWorkload, WorkloadContext } from '../workload.ts';
@@ -78,7 +78,10 @@ class Run {
       if (abortReason !== undefined) this.recorder.add({ type: 'not tried', text: abortReason });
       const runFindings =
         abortReason === undefined
-          ? await Promise.race([this.runPhases().catch(toAbortedFindings), this.waitForInterruption()])
+          ? await Promise.race([
+              this.runPhases().catch(toAbortedFindings),
+              this.waitForInterruption(),
+            ])
           : { abortReason };
       record = {
         ...heading,
@@ -146,7 +149,10 @@ class Run {
     const limitMessage =
       `A run can record at most ${formatCount(REQUESTS_MAX)} requests; ` +
       'shorten it, or use fewer clients.';
-    return { abortReason: signal.aborted ? 'The run was interrupted.' : limitMessage, isAborted: true };
+    return {
+      abortReason: signal.aborted ? 'The run was interrupted.' : limitMessage,
+      isAborted: true,
+    };
   }
 
   private async runPhases(): Promise<RunFindings> {
@@ -170,7 +176,8 @@ class Run {
     const firstFaults = expandSteps(scenario.initialFaults, context.boardIds, seed);
     executor.checkSupported([...firstFaults, ...plan]);
     if (executor.abortReason !== undefined) return { abortReason: executor.abortReason };
-    const incompatibility = boards.kind === 'real' ? findIncompatibility(scenario, boards.all) : null;
+    const incompatibility =
+      boards.kind === 'real' ? findIncompatibility(scenario, boards.all) : null;
     if (incompatibility !== null) {
       recorder.add({ type: 'not tried', text: incompatibility });
       return { abortReason: incompatibility };

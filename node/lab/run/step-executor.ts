@@ -6,7 +6,7 @@ import { isGuaranteePending } from '../guarantees/during-faults.ts';
 import { formatElapsed, toSentence } from '../report/format.ts';
 import type { PlannedStep } from '../scenario/plan.ts';
 import type { FaultStep } from '../scenario/scenario.ts';
-import { findAbsentTarget, resolveTarget, type EnsembleState } from '../scenario/targets.ts';
+import { type EnsembleState, findAbsentTarget, resolveTarget } from '../scenario/targets.ts';
 import { boardsText, faultText, repairText } from './fault-text.ts';
 import { awaitAllBoards, type InjectedFault, type RunState } from './run-state.ts';
 
@@ -57,7 +57,10 @@ export class StepExecutor {
     } else if (action.type === 'wait for all boards') {
       const missing = await awaitAllBoards(this.run);
       if (missing.length > 0)
-        this.abortAtStep(action.sentence, `${boardsText(missing)} still did not serve ${timeoutText}`);
+        this.abortAtStep(
+          action.sentence,
+          `${boardsText(missing)} still did not serve ${timeoutText}`,
+        );
     }
   }
 
@@ -72,7 +75,10 @@ export class StepExecutor {
     return this.repair([...this.active.keys()]);
   }
 
-  private async executeFaultStep(action: FaultStep, { ms, seed, board }: PlannedStep): Promise<void> {
+  private async executeFaultStep(
+    action: FaultStep,
+    { ms, seed, board }: PlannedStep,
+  ): Promise<void> {
     const { clock, waitTimeoutMs } = this.run;
     const sides = await clock.until(waitTimeoutMs, () => {
       const prng = new Prng(seed);
@@ -131,7 +137,8 @@ export class StepExecutor {
       { type: 'fault', id: faults.length, boards: sids, label, text, ...this.delayOf(injected) },
       fromMs,
     );
-    if (fault.kind === 'power') for (const sid of sids) this.recordPowerChange(sid, false, injected);
+    if (fault.kind === 'power')
+      for (const sid of sids) this.recordPowerChange(sid, false, injected);
     if (caveat !== undefined && !faults.some((earlier) => earlier.caveat === caveat))
       recorder.add({ type: 'note', text: caveat });
     const injectedFault = {
@@ -158,7 +165,11 @@ export class StepExecutor {
     const areGuaranteesMet = (): boolean =>
       !faultsToRepair.some((injectedFault) => isGuaranteePending(this.run, injectedFault));
     const quietMs = Math.min(waitTimeoutMs, SILENT_EXTENSION_MS);
-    if ((await clock.until(quietMs, areGuaranteesMet)) || quietMs === waitTimeoutMs || clock.signal.aborted)
+    if (
+      (await clock.until(quietMs, areGuaranteesMet)) ||
+      quietMs === waitTimeoutMs ||
+      clock.signal.aborted
+    )
       return;
     const text =
       `The fault lasts up to ${formatElapsed(waitTimeoutMs)} longer (--patience): the lab ` +

@@ -49,7 +49,11 @@ export function createWorkloadContext(options: WorkloadContextOptions): Workload
       const selectedBoards = all.filter(({ sid }) => sids?.includes(sid) ?? true);
       // Spread the clients over the boards, so that a fault on any board affects a client.
       const first = nextBoard++ % selectedBoards.length;
-      return connect(name, [...selectedBoards.slice(first), ...selectedBoards.slice(0, first)], options);
+      return connect(
+        name,
+        [...selectedBoards.slice(first), ...selectedBoards.slice(0, first)],
+        options,
+      );
     },
     async sendFourLetterWord(sid, word) {
       const board = all.find((it) => it.sid === sid);
@@ -83,7 +87,8 @@ async function connect(
 ): Promise<ZooKeeperClient> {
   clock.signal.throwIfAborted();
   const client: ZooKeeperClient = new ZooKeeperClient({
-    connectString: selectedBoards.map(addressOf).join() + (boards?.kind === 'real' ? LAB_ZNODE : ''),
+    connectString:
+      selectedBoards.map(addressOf).join() + (boards?.kind === 'real' ? LAB_ZNODE : ''),
     sessionTimeoutMs: SESSION_TIMEOUT_MS,
     shuffle: (hosts) => hosts,
     onState: (event) => {
@@ -101,5 +106,7 @@ async function connect(
     );
   if (await clock.until(waitTimeoutMs, tryConnect)) return client;
   await client.close();
-  throw new BoardsError(`${name} got no session from ${boardsText(selectedBoards.map(({ sid }) => sid))}`);
+  throw new BoardsError(
+    `${name} got no session from ${boardsText(selectedBoards.map(({ sid }) => sid))}`,
+  );
 }

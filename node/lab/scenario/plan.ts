@@ -41,7 +41,10 @@ export function expandSteps(
 }
 
 /** Upper bounds for the number of steps and their total duration, for any seed. */
-export function estimatePlanSize(steps: readonly Step[], boards: number): { count: number; ms: number } {
+export function estimatePlanSize(
+  steps: readonly Step[],
+  boards: number,
+): { count: number; ms: number } {
   const size = { count: 0, ms: 0 };
   for (const step of steps) {
     if (!('steps' in step)) {

@@ -4,8 +4,14 @@ import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import type { BoardPlan, Layout } from '../boards/boards.ts';
 import { BOARDS_MAX, findInvalidSettings } from '../boards/local/zoo-cfg.ts';
 import { DOMAIN, parseTarget } from './targets.ts';
-import { quote, ScenarioValueError, formatSuggestion } from './value-error.ts';
-import { parseCount, readSentence, readText, type YamlValue, type YamlValues } from './yaml-values.ts';
+import { formatSuggestion, quote, ScenarioValueError } from './value-error.ts';
+import {
+  parseCount,
+  readSentence,
+  readText,
+  type YamlValue,
+  type YamlValues,
+} from './yaml-values.ts';
 
 export const LAYOUT_KEYS = [
   'boards',

@@ -19,8 +19,15 @@ import { estimatePlanSize } from './plan.ts';
 import { LAYOUT_KEYS, readLayout } from './read-layout.ts';
 import type { Action, FaultStep, Scenario, Step } from './scenario.ts';
 import { parseAction } from './sentences.ts';
-import { didYouMean, quote, ScenarioValueError, formatSuggestion } from './value-error.ts';
-import { parseCount, hasEntries, readSentence, readText, type YamlValue, YamlValues } from './yaml-values.ts';
+import { didYouMean, formatSuggestion, quote, ScenarioValueError } from './value-error.ts';
+import {
+  hasEntries,
+  parseCount,
+  readSentence,
+  readText,
+  type YamlValue,
+  YamlValues,
+} from './yaml-values.ts';
 
 export const SCENARIO_KEYS = [
   'title',
@@ -98,7 +105,10 @@ function buildScenario(yaml: YamlValues, name: string, text: string): Scenario {
   const workload = yaml.read(keys.get('workload'), parseWorkload) ?? MIXED;
   for (const [key, value] of keys) {
     if (!SCENARIO_KEYS.includes(key))
-      yaml.addError(value, `${quote(key)} is not a scenario key; ${formatSuggestion(key, SCENARIO_KEYS)}`);
+      yaml.addError(
+        value,
+        `${quote(key)} is not a scenario key; ${formatSuggestion(key, SCENARIO_KEYS)}`,
+      );
     else if (workload.isModel && LAYOUT_KEYS.includes(key))
       yaml.addError(
         value,
@@ -113,7 +123,8 @@ function buildScenario(yaml: YamlValues, name: string, text: string): Scenario {
     const requirement = workload.checkBoards?.(
       boards.map(({ isObserver = false }, index) => ({ sid: index + 1, isObserver })),
     );
-    if (requirement) throw new ScenarioValueError(`the workload ${workload.name} needs ${requirement}`);
+    if (requirement)
+      throw new ScenarioValueError(`the workload ${workload.name} needs ${requirement}`);
   });
   const reader = new StepReader(yaml, boards, workload);
   const firstFaults = yaml.list(keys.get('from the start'), (value) => reader.firstFault(value));
@@ -149,7 +160,9 @@ function parseWorkload(value: YamlValue): Workload {
   const workload = WORKLOADS.find((candidate) => candidate.name === name);
   if (workload !== undefined) return workload;
   const names = WORKLOADS.map((candidate) => candidate.name);
-  throw new ScenarioValueError(`${quote(name)} is not a workload; ${formatSuggestion(name, names)}`);
+  throw new ScenarioValueError(
+    `${quote(name)} is not a workload; ${formatSuggestion(name, names)}`,
+  );
 }
 
 function readGuarantees(
@@ -165,7 +178,10 @@ function readGuarantees(
     .list(keys.get('must hold'), (value) => {
       const sentence = readSentence(value);
       const expanded = expandGuarantees(sentence, workload);
-      if (sentence === DEFAULT_GUARANTEES || !expanded.some((guarantee) => broken.includes(guarantee)))
+      if (
+        sentence === DEFAULT_GUARANTEES ||
+        !expanded.some((guarantee) => broken.includes(guarantee))
+      )
         return expanded;
       throw new ScenarioValueError(
         `${quote(sentence)} is also listed under "must break"; remove one entry`,
@@ -242,10 +258,13 @@ class StepReader {
   private action(value: YamlValue): Action {
     const step = parseAction(readSentence(value), this.boards, this.workload.steps ?? []);
     if (step.type !== 'fault') return step;
-    const ambiguousTarget = step.target.find((part) => part === 'that board' || part === 'the others');
+    const ambiguousTarget = step.target.find(
+      (part) => part === 'that board' || part === 'the others',
+    );
     if (ambiguousTarget !== undefined && !this.isBoardNamed && this.yaml.problems.length === 0) {
       throw new ScenarioValueError(
-        `no earlier step specifies a board, so "${ambiguousTarget}" is ambiguous; specify the board`,
+        `no earlier step specifies a board, so "${ambiguousTarget}" is ambiguous; ` +
+          'specify the board',
       );
     }
     this.isBoardNamed = true;

@@ -4,7 +4,7 @@ import type { BoardPlan } from '../boards/boards.ts';
 import { type Action, type FaultStep, FIXED_SENTENCES } from './scenario.ts';
 import { parseTarget } from './targets.ts';
 import { parseTime, parseTimeRange } from './times.ts';
-import { didYouMean, quote, ScenarioValueError, formatSuggestion } from './value-error.ts';
+import { didYouMean, formatSuggestion, quote, ScenarioValueError } from './value-error.ts';
 
 const CELSIUS_MAX = 125;
 const CARD_DELAY_MS_MAX = 10_000;
@@ -171,7 +171,9 @@ function parseFault(
       createFault: read(amount, boards),
       ...(time === undefined ? {} : { time: parseTimeRange(time) }),
     };
-    const duplicateSid = step.other.find((part) => typeof part === 'number' && step.target.includes(part));
+    const duplicateSid = step.other.find(
+      (part) => typeof part === 'number' && step.target.includes(part),
+    );
     if (duplicateSid === undefined) return step;
     throw new ScenarioValueError(
       `board ${duplicateSid} is on both sides of the cut; list it on one side only`,

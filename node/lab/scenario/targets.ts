@@ -5,7 +5,7 @@
 import type { Prng } from '../../core/prng.ts';
 import type { Board, BoardPlan, Domains } from '../boards/boards.ts';
 import type { BoardState } from '../record.ts';
-import { quote, ScenarioValueError, formatSuggestion } from './value-error.ts';
+import { formatSuggestion, quote, ScenarioValueError } from './value-error.ts';
 
 const PHRASES = [
   'the leader',
@@ -23,7 +23,10 @@ const PHRASES = [
 /** The names that `picket.domain.N` uses for racks and power supplies. */
 export const DOMAIN = { rack: 'rack', supply: 'power' } as const;
 
-type TargetPart = number | (typeof PHRASES)[number] | { readonly domain: string; readonly name: string };
+type TargetPart =
+  | number
+  | (typeof PHRASES)[number]
+  | { readonly domain: string; readonly name: string };
 export type Target = readonly TargetPart[];
 
 export function parseTarget(text: string, boards: readonly BoardPlan[]): Target {
@@ -90,10 +93,16 @@ export interface EnsembleState {
 }
 
 /** Null if some part of the target currently matches no board. */
-export function resolveTarget(target: Target, ensemble: EnsembleState, prng: Prng): number[] | null {
+export function resolveTarget(
+  target: Target,
+  ensemble: EnsembleState,
+  prng: Prng,
+): number[] | null {
   const sids: number[] = [];
   for (const part of target) {
-    const matches = ensemble.boards.filter((board) => matchesBoard(part, board, ensemble)).map(({ sid }) => sid);
+    const matches = ensemble.boards
+      .filter((board) => matchesBoard(part, board, ensemble))
+      .map(({ sid }) => sid);
     const isRandom = part === 'a follower' || part === 'an observer' || part === 'any board';
     const candidates = matches.filter((sid) => !sids.includes(sid));
     if ((isRandom ? candidates : matches).length === 0) return null;
@@ -102,13 +111,18 @@ export function resolveTarget(target: Target, ensemble: EnsembleState, prng: Prn
   return sids.sort((a, b) => a - b);
 }
 
-function matchesBoard(part: TargetPart, board: EnsembleState['boards'][number], ensemble: EnsembleState): boolean {
+function matchesBoard(
+  part: TargetPart,
+  board: EnsembleState['boards'][number],
+  ensemble: EnsembleState,
+): boolean {
   const { sid, state, domains, hasFault } = board;
   if (typeof part === 'number') return sid === part;
   if (typeof part === 'object') return domains[part.domain]?.toLowerCase() === part.name;
   const sharesWithLeader = (domain: string): boolean =>
     domain in domains &&
-    domains[domain] === ensemble.boards.find((other) => other.sid === ensemble.leader)?.domains[domain];
+    domains[domain] ===
+      ensemble.boards.find((other) => other.sid === ensemble.leader)?.domains[domain];
   switch (part) {
     case 'the leader':
       return sid === ensemble.leader;

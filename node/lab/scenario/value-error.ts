@@ -13,7 +13,9 @@ export function quote(text: string): string {
 /** Suggests the choice closest to `text`, or lists all choices. */
 export function formatSuggestion(text: string, choices: readonly string[]): string {
   const closest = suggestSpelling(text, choices);
-  return closest === undefined ? `write one of ${choices.map(quote).join(', ')}` : didYouMean(closest);
+  return closest === undefined
+    ? `write one of ${choices.map(quote).join(', ')}`
+    : didYouMean(closest);
 }
 
 export function didYouMean(closest: string): string {

@@ -71,7 +71,11 @@ export class YamlValues {
   }
 
   /** Each value gets the line number of its key. `example` is a valid entry for error messages. */
-  entries(value: YamlValue | undefined, example: string, keyOf = readSentence): Map<string, YamlValue> {
+  entries(
+    value: YamlValue | undefined,
+    example: string,
+    keyOf = readSentence,
+  ): Map<string, YamlValue> {
     const entries = new Map<string, YamlValue>();
     this.read(value, ({ node, line }) => {
       if (!isMap(node)) throw new ScenarioValueError(`write lines like "${example}" here`);

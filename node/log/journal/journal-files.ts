@@ -34,7 +34,8 @@ export function findJournal(disk: Disk, directory: string, sid: number | null): 
   const result = readHeads(disk, directory, sid);
   const { heads } = result;
   const allSeqs = [...heads.keys()].sort((a, b) => a - b);
-  if (allSeqs.length === 0) return { seqs: [], seals: new Map(), voidSeqs: [], isLastFlushed: false };
+  if (allSeqs.length === 0)
+    return { seqs: [], seals: new Map(), voidSeqs: [], isLastFlushed: false };
   const last = allSeqs.findLast((seq) => heads.get(seq)?.begin !== null);
   let isLastFlushed = false;
   for (const seq of allSeqs.filter((it) => last === undefined || it > last)) {

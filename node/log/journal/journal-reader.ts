@@ -13,7 +13,12 @@ import { type RecordKey, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
 import { type CommittedSink, chooseBase, type HistoryTxn, Replay } from './replay.ts';
 import type { FirstBatch } from './segment-image.ts';
-import { decodePayload, type OpenedSegment, type ScannedSegment, scanSegment } from './segment-reader.ts';
+import {
+  decodePayload,
+  type OpenedSegment,
+  type ScannedSegment,
+  scanSegment,
+} from './segment-reader.ts';
 
 export interface JournalLocation {
   readonly disk: Disk;
@@ -109,7 +114,8 @@ export function readJournal(
   for (const seq of seqs) {
     const segment = seq === lastSeq ? last : readSegment(disk, directory, seq);
     const { previous, state } = beginOf(segment);
-    if (currentSegment !== null) replay?.replaySegment(currentSegment, scanSegment(currentSegment, previous));
+    if (currentSegment !== null)
+      replay?.replaySegment(currentSegment, scanSegment(currentSegment, previous));
     replay ??= new Replay(base, state, sink);
     replay.expectState(segment.path, state);
     segments.push({ seq, precedingZxid: replay.fold.last });

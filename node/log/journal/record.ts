@@ -30,7 +30,9 @@ export const RecordType = {
   vote: 8,
   /** Follows the mark of a segment's first batch and links it to the previous segment. */
   begin: 16,
-  /** Written to a segment's last block once the next segment has a batch: see `buildSealedBlock`. */
+  /**
+   * Written to a segment's last block once the next segment has a batch: see `buildSealedBlock`.
+   */
   sealed: 17,
 } as const;
 export type RecordType = (typeof RecordType)[keyof typeof RecordType];
@@ -129,7 +131,11 @@ export function readSegmentRecord(
 
 /** The first valid record for this key at any aligned position from `offset`. */
 export function findRecord(bytes: Buffer, offset: number, key: RecordKey): PlacedRecord | null {
-  for (let position = offset; position + RECORD_HEADER_BYTES <= bytes.length; position += ALIGNMENT) {
+  for (
+    let position = offset;
+    position + RECORD_HEADER_BYTES <= bytes.length;
+    position += ALIGNMENT
+  ) {
     const record = readSegmentRecord(bytes, position, key);
     if (record !== null) return record;
   }

@@ -27,7 +27,12 @@ import {
 import { type JournalHistory, type JournalReadResult, readJournal } from './journal-reader.ts';
 import type { CommittedSink } from './replay.ts';
 import { segmentName } from './segment-header.ts';
-import { buildSegment, type FirstBatch, buildSealedBlock, sealedBlockOffset } from './segment-image.ts';
+import {
+  buildSealedBlock,
+  buildSegment,
+  type FirstBatch,
+  sealedBlockOffset,
+} from './segment-image.ts';
 import { SegmentPool, SPARE_NAME, TEMPORARY_SUFFIX } from './segment-pool.ts';
 
 export interface Recovered extends JournalHistory {
@@ -47,7 +52,8 @@ export function recoverJournal(
     removeTemporaryFiles(disk, directory);
     removeTemporaryFiles(disk, snapshotDirectory);
     const readResult = readJournal(options, sink);
-    const recovered = readResult === null ? beginJournal(options) : continueJournal(options, readResult);
+    const recovered =
+      readResult === null ? beginJournal(options) : continueJournal(options, readResult);
     // Written last, because the start marker proves that a journal existed (see expectJournal).
     makeDirectory(disk, snapshotDirectory);
     writeStartMarker(disk, snapshotDirectory, recovered.journal.end.seq);
@@ -130,7 +136,10 @@ function startSegment(
   if (first.previous !== null && previousKey !== null) {
     const { seq: sealedSeq, end } = first.previous;
     const sealedFile = disk.openSync(path.join(directory, segmentName(sealedSeq)), 'durable');
-    sealedFile.writeSync([buildSealedBlock(previousKey, layout)], sealedBlockOffset(end, 0, layout));
+    sealedFile.writeSync(
+      [buildSealedBlock(previousKey, layout)],
+      sealedBlockOffset(end, 0, layout),
+    );
     sealedFile.closeSync();
   }
   for (const unusedSeq of voidSeqs) pool.recycle(unusedSeq, segments.length + 1, throwOnError);

@@ -39,7 +39,11 @@ export interface BaseSnapshot {
 }
 
 /** Selects the newest valid snapshot. `snapshots` is sorted oldest first. */
-export function chooseBase(disk: Disk, directory: string, snapshots: readonly Zxid[]): BaseSnapshot {
+export function chooseBase(
+  disk: Disk,
+  directory: string,
+  snapshots: readonly Zxid[],
+): BaseSnapshot {
   const damaged: string[] = [];
   for (const zxid of snapshots.toReversed()) {
     try {
@@ -113,7 +117,10 @@ export class Replay {
   private drainToSink(): void {
     if (this.sink === null || !this.isContiguous) return;
     const firstUncommitted = this.txns.findIndex(({ zxid }) => zxid > this.fold.committed);
-    const committed = this.txns.splice(0, firstUncommitted === -1 ? this.txns.length : firstUncommitted);
+    const committed = this.txns.splice(
+      0,
+      firstUncommitted === -1 ? this.txns.length : firstUncommitted,
+    );
     for (const txn of committed) this.sink.apply(txn);
   }
 

@@ -62,12 +62,21 @@ export function buildSegment(
   const bodies = [beginBody(first), ...first.bodies];
   const { end } = encodeBatch(bodies, first.committed, initialChain, layout);
   const header = encodeHeader(end);
-  const encoded = encodeBatch(bodies, first.committed, { ...initialChain, lastCrc: header.crc }, layout);
+  const encoded = encodeBatch(
+    bodies,
+    first.committed,
+    { ...initialChain, lastCrc: header.crc },
+    layout,
+  );
   return { seq, bytes: Buffer.concat([header.bytes, encoded.bytes]), chain: encoded.chain };
 }
 
 /** Builds the block that marks a segment as having a successor, so a lost last file is detected. */
-export function buildSealedBlock(key: RecordKey, { blockBytes }: BlockLayout, zerosBefore = 0): Buffer {
+export function buildSealedBlock(
+  key: RecordKey,
+  { blockBytes }: BlockLayout,
+  zerosBefore = 0,
+): Buffer {
   const bytes = Buffer.alloc(zerosBefore + alignUp(recordBytes(0), blockBytes));
   const body = { type: RecordType.sealed, payload: EMPTY_PAYLOAD };
   writeSegmentRecord(bytes, zerosBefore, body, key, { prevCrc: 0, batch: 0 });

@@ -12,7 +12,7 @@ import { alignUp, type BlockLayout, batchBytes, type ChainState, encodeBatch } f
 import { type FoldState, lastZxidOf } from './fold.ts';
 import type { SegmentInfo } from './journal-reader.ts';
 import { type RecordBody, recordKey } from './record.ts';
-import { beginBody, buildSegment, buildSealedBlock, sealedBlockOffset } from './segment-image.ts';
+import { beginBody, buildSealedBlock, buildSegment, sealedBlockOffset } from './segment-image.ts';
 import { SegmentPool } from './segment-pool.ts';
 
 /** Size of the reusable batch buffer. Larger batches are allocated separately. */
@@ -89,7 +89,10 @@ export class SegmentWriter {
     this.file = start.file;
     this.chain = start.chain;
     // The first batch of the file may have been larger than a segment.
-    this.allocatedEnd = Math.max(options.segmentBytes, alignUp(start.chain.offset, options.blockBytes));
+    this.allocatedEnd = Math.max(
+      options.segmentBytes,
+      alignUp(start.chain.offset, options.blockBytes),
+    );
   }
 
   get count(): number {

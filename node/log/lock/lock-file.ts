@@ -14,23 +14,29 @@ import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import { DataDirLockedError, explainDirectoryError, explainDiskError } from '../errors.ts';
 import {
+  heartbeatTimeoutMs,
   initialHeartbeatText,
   LOCK_HEARTBEAT_MS,
   sleep,
   startLockHeartbeat,
   waitForFileChange,
-  heartbeatTimeoutMs,
 } from './heartbeat.ts';
-import { lockOpenFile, detectSharedFileSystem } from './kernel-lock.ts';
+import { detectSharedFileSystem, lockOpenFile } from './kernel-lock.ts';
 import {
+  currentProcessOwner,
   findProcess,
   formatLockOwner,
   hasFileOpen,
   isInRootPidNamespace,
   parseLockOwner,
-  currentProcessOwner,
 } from './lock-owner.ts';
-import { LOCK_NAME, findOldLockOwner, readOldLock, removeOldLock, writeOldLock } from './old-lock.ts';
+import {
+  findOldLockOwner,
+  LOCK_NAME,
+  readOldLock,
+  removeOldLock,
+  writeOldLock,
+} from './old-lock.ts';
 
 export { LOCK_NAME };
 export const KERNEL_LOCK_NAME = 'picket.flock';
@@ -75,7 +81,8 @@ export function lockDirectories(
     for (const lock of locks) lock.release();
   };
   try {
-    for (const directory of uniqueDirectories.values()) locks.push(lockWithRetries(directory, attempt));
+    for (const directory of uniqueDirectories.values())
+      locks.push(lockWithRetries(directory, attempt));
   } catch (error) {
     release();
     throw error;
@@ -129,7 +136,11 @@ function lockWithRetries(directory: string, attempt: Attempt): DirectoryLock {
   }
 }
 
-function acquireLock(directory: string, fd: number, { beatMs, fallbackReasons }: Attempt): DirectoryLock {
+function acquireLock(
+  directory: string,
+  fd: number,
+  { beatMs, fallbackReasons }: Attempt,
+): DirectoryLock {
   const file = path.join(directory, KERNEL_LOCK_NAME);
   const result = lockOpenFile(fd, 'exclusive');
   if ('isLocked' in result && !result.isLocked) {
@@ -206,7 +217,8 @@ function isAlive(directory: string, beatMs: number): boolean {
   // directory that this one was copied from.
   if (typeof lookup === 'number' && hasFileOpen(lookup, file)) return true;
   // Only this board writes to a local disk, so an owner from an earlier boot is gone.
-  const hasExited = lookup === 'gone' || (lookup === 'of another boot' && !detectSharedFileSystem(directory));
+  const hasExited =
+    lookup === 'gone' || (lookup === 'of another boot' && !detectSharedFileSystem(directory));
   if (hasExited && isInRootPidNamespace()) return false;
   // The owner may have released the lock while we were watching.
   return waitForFileChange(file, beatMs) && fs.readFileSync(file, 'utf8') !== '';

@@ -53,7 +53,9 @@ export function findProcess(owner: Owner): ProcessLookup {
   // A container's processes have other pids outside it.
   const hostPid = fs.readdirSync('/proc').find((name) => {
     return (
-      /^\d+$/.test(name) && readStartTime(name) === owner.startTime && readNamespacePid(name) === owner.pid
+      /^\d+$/.test(name) &&
+      readStartTime(name) === owner.startTime &&
+      readNamespacePid(name) === owner.pid
     );
   });
   if (hostPid !== undefined) return Number(hostPid);

@@ -29,5 +29,7 @@ export function isSnapshotDue(
   logBytesMin = LOG_BYTES_MIN,
 ): boolean {
   const thresholdBytes = Math.max(logBytesMin, SNAPSHOT_RATIO * lastSnapshotBytes);
-  return log.writtenBytes >= thresholdBytes || log.allocatedBytes >= ALLOCATION_RATIO * thresholdBytes;
+  return (
+    log.writtenBytes >= thresholdBytes || log.allocatedBytes >= ALLOCATION_RATIO * thresholdBytes
+  );
 }

@@ -141,7 +141,9 @@ export function unpackNodes(
     const cversion = hasVersions ? reader.readInt() : 0;
     const aversion = hasVersions ? reader.readInt() : 0;
     const hasOwner = (flags & Flag.owner) !== 0;
-    const ephemeralOwner = hasOwner ? new SessionId(reader.readInt(), reader.readInt()) : NO_SESSION;
+    const ephemeralOwner = hasOwner
+      ? new SessionId(reader.readInt(), reader.readInt())
+      : NO_SESSION;
     const acl = acls[(flags & Flag.acl) === 0 ? 0 : reader.readInt()];
     if (acl === undefined) throw new CborError('a previously defined ACL list');
     sink.addNode({

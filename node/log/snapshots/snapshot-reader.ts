@@ -21,10 +21,10 @@ import type { Disk, DiskFile } from '../disk.ts';
 import { SnapshotDamagedError } from '../errors.ts';
 import {
   aclFromCbor,
+  decodeNodeV1,
   FRAME_BYTES_MAX,
   FRAME_HEADER_BYTES,
   type JournalEnd,
-  decodeNodeV1,
   readJournalEnd,
   readSnapshotHeader,
   type SnapshotSink,
@@ -126,7 +126,8 @@ class SnapshotReader {
   }
 
   expectEnd(): void {
-    if (this.file.readSync(Buffer.alloc(1), this.offset) !== 0) this.throwDamaged('the end of the file');
+    if (this.file.readSync(Buffer.alloc(1), this.offset) !== 0)
+      this.throwDamaged('the end of the file');
   }
 
   private decodeFrame(payload: Buffer): void {

@@ -20,8 +20,8 @@ export interface ClientConnectionHandlers {
   /** Called for each frame in order, without the length prefix. `frame` is a view, not a copy. */
   onFrame(connection: ClientConnection, frame: Buffer): void;
   /**
-   * The first four bytes were a known four-letter word; respond with `respond`. `argument` holds the
-   * bytes after the word, which only stmk uses.
+   * The first four bytes were a known four-letter word; respond with `respond`. `argument` holds
+   * the bytes after the word, which only stmk uses.
    */
   onFourLetterWord(connection: ClientConnection, word: string, argument: Buffer): void;
   /** Called once per opened connection, asynchronously, whichever side closed it. */
@@ -250,7 +250,10 @@ export class ClientConnection {
     // Exclude the largest frame: a single reply may reach the limit, and watch events may be queued
     // while the client reads it.
     if (backlogBytes - this.largestFrameBytes > outboundBytesMax) {
-      this.closeForViolation(`slow client: more than ${outboundBytesMax} bytes are unread`, 'slowReader');
+      this.closeForViolation(
+        `slow client: more than ${outboundBytesMax} bytes are unread`,
+        'slowReader',
+      );
       return false;
     }
     this.stats.sent += 1;
@@ -283,7 +286,8 @@ export class ClientConnection {
 
   /** The first four bytes are a four-letter word or a frame length. True if frames follow. */
   private open(chunk: Buffer): boolean {
-    this.initialBytes = this.initialBytes.length === 0 ? chunk : Buffer.concat([this.initialBytes, chunk]);
+    this.initialBytes =
+      this.initialBytes.length === 0 ? chunk : Buffer.concat([this.initialBytes, chunk]);
     if (this.initialBytes.length < WORD_BYTES) return false;
     const { words, handlers, portStats } = this.options;
     const word = this.initialBytes.toString('latin1', 0, WORD_BYTES);
@@ -337,7 +341,8 @@ export class ClientConnection {
     const { outboundBytesMax, ledger } = this.options;
     if (this.socket.destroyed) return;
     ledger.update(this, this.outboundBytes);
-    if (!this.isBackpressured || this.outboundBytes > outboundBytesMax * BACKPRESSURE_FRACTION) return;
+    if (!this.isBackpressured || this.outboundBytes > outboundBytesMax * BACKPRESSURE_FRACTION)
+      return;
     this.largestFrameBytes = 0;
     this.isBackpressured = false;
     this.continueReading();

@@ -66,7 +66,9 @@ export function decodeServerMessage(fields: Fields): ServerMessage | null {
       const leaderSid = fields.get('leaderSid');
       const runs = toList(fields.get('runs')).flatMap((item): [number, string][] => {
         const [sid, incarnation] = toList(item);
-        return typeof sid === 'number' && typeof incarnation === 'string' ? [[sid, incarnation]] : [];
+        return typeof sid === 'number' && typeof incarnation === 'string'
+          ? [[sid, incarnation]]
+          : [];
       });
       return {
         type: 'peer',

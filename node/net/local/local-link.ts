@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import type { Socket } from 'node:net';
 import path from 'node:path';
 import { decodeFields, encodeCbor } from '../../formats/cbor.ts';
-import { FrameSplitter, encodeLengthPrefixed } from '../../formats/frames.ts';
+import { encodeLengthPrefixed, FrameSplitter } from '../../formats/frames.ts';
 
 /** The fields of a message, not yet validated. */
 export type Fields = ReadonlyMap<string, unknown>;

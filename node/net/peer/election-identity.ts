@@ -58,7 +58,9 @@ export class ElectionIdentity {
 
   get conflicts(): readonly IdConflict[] {
     const sinceMs = this.options.timers.nowMs() - CONFLICT_TTL_MS;
-    return [...this.recentConflicts.values()].filter(({ atMs }) => atMs >= sinceMs).map((it) => it.conflict);
+    return [...this.recentConflicts.values()]
+      .filter(({ atMs }) => atMs >= sinceMs)
+      .map((it) => it.conflict);
   }
 
   /** Whether `remoteAddress` matches the address of `sid` in zoo.cfg. */

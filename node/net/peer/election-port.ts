@@ -27,12 +27,12 @@ import { Listener, type ListenPolicy } from '../listener.ts';
 import { LogBurst } from '../log-burst.ts';
 import { isLoopback, RESOLVE_INTERVAL_MS } from '../names.ts';
 import type { Network, Socket } from '../network.ts';
-import { formatAddress, type NetAddress, formatRemote, configureSocket } from '../sockets.ts';
+import { configureSocket, formatAddress, formatRemote, type NetAddress } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
 import { systemNetwork } from '../system-network.ts';
 import { type Claimant, ElectionClaims } from './election-claims.ts';
 import { ElectionGate } from './election-gate.ts';
-import { ElectionIdentity, type IdConflict, encodeProbeResponse } from './election-identity.ts';
+import { ElectionIdentity, encodeProbeResponse, type IdConflict } from './election-identity.ts';
 import { ElectionLink, type ElectionLinkHandlers } from './election-link.ts';
 
 export interface ElectionHandlers {
@@ -219,7 +219,8 @@ export class ElectionPort {
         for (const sid of sids) {
           const slot = this.slots.get(sid);
           // The link-down handler may finish the election, which stops the monitoring.
-          if (slot !== undefined && this.cancelMonitor !== null) this.check(slot, limits, intervalMs);
+          if (slot !== undefined && this.cancelMonitor !== null)
+            this.check(slot, limits, intervalMs);
         }
       });
     };
@@ -238,7 +239,8 @@ export class ElectionPort {
   isDuplicate(sid: number, boot: string | undefined, remoteAddress: string): boolean {
     const slot = this.slots.get(sid);
     const knownIncarnation = slot?.cancelRecheck === null ? slot.link?.lastVote?.boot : undefined;
-    if (knownIncarnation === undefined || boot === undefined || boot === knownIncarnation) return false;
+    if (knownIncarnation === undefined || boot === undefined || boot === knownIncarnation)
+      return false;
     const port = this.options.peers.get(sid)?.port;
     if (port === undefined || this.identity.isExpected(sid, remoteAddress)) return false;
     const from = formatAddress(unmapIpv4(remoteAddress), port);
@@ -355,7 +357,8 @@ export class ElectionPort {
       onChecked: (link, vote, verdict) => {
         // An existing connection is replaced only if it predates the probe and its address is now
         // unreachable.
-        const isFree = slot.link === null || (verdict === 'unreachable' && slot.link === previousLink);
+        const isFree =
+          slot.link === null || (verdict === 'unreachable' && slot.link === previousLink);
         // A larger sid would have to dial the claimant, and so could never see or join a quorum
         // that includes it.
         const isUnreachableByOthers = this.voters.has(sid) && sid < Math.max(...this.voters);
@@ -387,7 +390,8 @@ export class ElectionPort {
         slot.cancelRecheck = null;
         // The server that now responds there reconnects, and its vote then counts in full.
         if (verdict === 'genuine' || verdict === 'duplicate') this.dropLink(slot);
-        else this.scheduleRecheck(slot, link, claimant, Math.min(2 * backoffMs, RESOLVE_INTERVAL_MS));
+        else
+          this.scheduleRecheck(slot, link, claimant, Math.min(2 * backoffMs, RESOLVE_INTERVAL_MS));
       });
     });
   }
@@ -496,7 +500,8 @@ export class ElectionPort {
       socket.write(encodeInitialMessage(this.options.sid, this.options.electionAddress));
       if (slot.sid > this.options.sid) {
         // The vote carries our incarnation, in case the peer must verify the source address.
-        if (this.options.boot !== undefined && slot.lastNotification !== null) socket.write(encodeLengthPrefixed(slot.lastNotification));
+        if (this.options.boot !== undefined && slot.lastNotification !== null)
+          socket.write(encodeLengthPrefixed(slot.lastNotification));
         this.halfClose(socket);
         return;
       }
@@ -536,7 +541,10 @@ export class ElectionPort {
     this.options.handlers.onLinkUp?.(slot.sid);
   }
 
-  private createLinkHandlers(slot: PeerSlot, cancelDeadline: Cancel | null = null): ElectionLinkHandlers {
+  private createLinkHandlers(
+    slot: PeerSlot,
+    cancelDeadline: Cancel | null = null,
+  ): ElectionLinkHandlers {
     return {
       onNotification: (_, vote) => {
         cancelDeadline?.();

@@ -16,7 +16,7 @@ import type { SnapStreamSource } from '../../jute/snapshot-stream.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { LogBurst } from '../log-burst.ts';
 import type { Network, Socket } from '../network.ts';
-import { formatAddress, type NetAddress, formatRemote, configureSocket } from '../sockets.ts';
+import { configureSocket, formatAddress, formatRemote, type NetAddress } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
 import { systemNetwork } from '../system-network.ts';
 import type { LinkStats } from './link-stats.ts';

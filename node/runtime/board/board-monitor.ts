@@ -21,7 +21,7 @@ import type { Role } from '../../core/zab/outputs.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
 import type { Store } from '../../replica/store.ts';
 import type { BoardReports } from './board-reports.ts';
-import type { FaultCause, FaultStore } from './fault-memory.ts';
+import type { FaultCause, FaultStore } from './fault-store.ts';
 import {
   consecutiveHalts,
   pendingHalt,
@@ -232,7 +232,11 @@ export class BoardMonitor {
     const { store, log } = this.options;
     if (holdsSnapshots) store.holdSnapshots(SNAPSHOT_HOLD_REASON);
     else store.releaseSnapshots(SNAPSHOT_HOLD_REASON);
-    log.info(holdsSnapshots ? `snapshots are paused while ${SNAPSHOT_HOLD_REASON}` : 'snapshots are resumed');
+    log.info(
+      holdsSnapshots
+        ? `snapshots are paused while ${SNAPSHOT_HOLD_REASON}`
+        : 'snapshots are resumed',
+    );
   }
 
   private maybeTransferLeadership({ signal, reason }: Finding): void {

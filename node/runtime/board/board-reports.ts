@@ -176,7 +176,8 @@ export class BoardReports {
     this.recordHalt(sid, report);
     for (const halt of report.ends) this.adoptHalt(halt);
     this.permissions.handleRequest(sid, link, report.asksToGo, this.onlineVoters());
-    const isChanged = previous?.link !== link || hasChanged(previous.report, report) || report.asksToGo;
+    const isChanged =
+      previous?.link !== link || hasChanged(previous.report, report) || report.asksToGo;
     if (isChanged) this.reportedAtMs = Number.NEGATIVE_INFINITY;
     if (isChanged) this.refresh();
   }
@@ -403,7 +404,11 @@ export class BoardReports {
     return entry === undefined || this.nowMs - entry.atMs > LOOKING_MS ? null : entry.role;
   }
 
-  private buildBoardView(server: ServerSpec, summary: BoardSummary | undefined, atMs: number): BoardView {
+  private buildBoardView(
+    server: ServerSpec,
+    summary: BoardSummary | undefined,
+    atMs: number,
+  ): BoardView {
     const { config, clock } = this.options;
     const { sid, host, role: kind } = server;
     const identity = {
@@ -418,11 +423,21 @@ export class BoardReports {
       const { health, reason, forMs, celsius, card, facts } = this.ownSummary();
       const { rejoinWait } = this;
       const isSpare = summary?.isSpare ?? null;
-      const localView = { ...identity, celsius, card, facts, behind: summary?.behind ?? null, isSpare };
+      const localView = {
+        ...identity,
+        celsius,
+        card,
+        facts,
+        behind: summary?.behind ?? null,
+        isSpare,
+      };
       if (rejoinWait !== null) {
         const sinceMs = toWallClock(this.nowMs - rejoinWait.sinceMs);
         const { reason, rejoinsAtMs: rejoinMonotonicMs } = rejoinWait;
-        const rejoinsAtMs = rejoinMonotonicMs === null ? null : Math.round(clock.wallMs() + rejoinMonotonicMs - this.nowMs);
+        const rejoinsAtMs =
+          rejoinMonotonicMs === null
+            ? null
+            : Math.round(clock.wallMs() + rejoinMonotonicMs - this.nowMs);
         return { ...localView, role: 'waiting', health: 'failed', reason, sinceMs, rejoinsAtMs };
       }
       const sinceMs = health === 'sound' ? null : toWallClock(forMs);
@@ -479,7 +494,12 @@ export class BoardReports {
       return [role, health, reason, isSpare];
     });
     // A quick restart may change nothing but the incarnation, which the host agent must learn.
-    const publishedState = JSON.stringify([leaderSid, tolerated, states, [...this.latestIncarnations]]);
+    const publishedState = JSON.stringify([
+      leaderSid,
+      tolerated,
+      states,
+      [...this.latestIncarnations],
+    ]);
     // The MQTT broker retains this board's metrics, so they must be republished when they change.
     const celsius = Math.round(this.localState.celsius ?? Number.NaN);
     const metrics = `${celsius} ${this.options.card()} ${this.rejoinWait?.rejoinsAtMs}`;

@@ -16,7 +16,7 @@ import {
 } from '../../../firmware-host/signals/signal.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
-import type { Fault, FaultCause, FaultStore } from './fault-memory.ts';
+import type { Fault, FaultCause, FaultStore } from './fault-store.ts';
 
 export interface RejoinTimeouts {
   /** How long the cause must have been absent. Doubles after each relapse. */
@@ -66,10 +66,7 @@ export interface RecordedHalt {
 }
 
 /** The halt from which the server has not rejoined, unless its signal is now overridden. */
-export function pendingHalt(
-  store: FaultStore | undefined,
-  rules: FaultRules,
-): RecordedHalt | null {
+export function pendingHalt(store: FaultStore | undefined, rules: FaultRules): RecordedHalt | null {
   const fault = store?.read() ?? null;
   if (store === undefined || fault === null || fault.returnedAtSeconds !== null) return null;
   const { cause } = fault;
@@ -114,7 +111,8 @@ export class RejoinBackoff {
   constructor(options: RejoinBackoffOptions) {
     this.options = options;
     this.startedAtMs = options.clock.nowMs();
-    if (options.halt !== null) this.setWait(`${WAIT_PREFIX}: ${describePastFault(options.halt.fault)}`, null);
+    if (options.halt !== null)
+      this.setWait(`${WAIT_PREFIX}: ${describePastFault(options.halt.fault)}`, null);
   }
 
   handlePoll(state: BoardState | null): void {
@@ -177,7 +175,8 @@ export class RejoinBackoff {
     this.stableSinceMs = isStable ? (this.stableSinceMs ?? nowMs) : null;
     const ongoing = findings.find((it) => it.endsInMs === undefined);
     const ongoingReason = isLost ? 'mains power is lost' : ongoing?.reason;
-    if (ongoingReason !== undefined) return { reason: `${WAIT_PREFIX}: ${ongoingReason}`, recoveredInMs: Infinity };
+    if (ongoingReason !== undefined)
+      return { reason: `${WAIT_PREFIX}: ${ongoingReason}`, recoveredInMs: Infinity };
     const stableMs = Math.min(times.waitMaxMs, times.stableMs * 2 ** (fault.times - 1));
     const endsInMs = Math.max(0, ...findings.map((it) => it.endsInMs ?? 0));
     const recovered = isMains ? 'mains power is back' : `the signal "${signal}" has recovered`;

@@ -29,7 +29,10 @@ export class SlowFlushMonitor {
     if (flushMs <= this.thresholdMs) return;
     this.count += 1;
     const atMs = this.timers.nowMs();
-    if (atMs - this.lastWarning.atMs < WARNING_INTERVAL_MS && flushMs < 2 * this.lastWarning.flushMs) {
+    if (
+      atMs - this.lastWarning.atMs < WARNING_INTERVAL_MS &&
+      flushMs < 2 * this.lastWarning.flushMs
+    ) {
       this.suppressedCount += 1;
       return;
     }
@@ -42,7 +45,9 @@ export class SlowFlushMonitor {
 
   /** `getPendingMs` returns the duration of the flush in progress. */
   startMonitoring(getPendingMs: () => number): void {
-    this.cancel = this.timers.after(HUNG_THRESHOLD_MS / 2, () => this.startMonitoring(getPendingMs));
+    this.cancel = this.timers.after(HUNG_THRESHOLD_MS / 2, () =>
+      this.startMonitoring(getPendingMs),
+    );
     const elapsedMs = getPendingMs();
     if (this.isHung || elapsedMs < Math.max(HUNG_THRESHOLD_MS, this.thresholdMs)) return;
     this.isHung = true;

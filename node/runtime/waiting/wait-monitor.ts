@@ -7,7 +7,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Cancel } from '../../core/clock.ts';
 import type { Input } from '../../core/zab/inputs.ts';
 import type { PeerRuntimeOptions } from '../peer-options.ts';
-import { type WaitingPeer, explainWait } from './wait-reason.ts';
+import { explainWait, type WaitingPeer } from './wait-reason.ts';
 
 export interface WaitMonitorOptions extends Pick<PeerRuntimeOptions, 'clock' | 'log'> {
   readonly config: Pick<
@@ -49,7 +49,8 @@ export class WaitMonitor {
     const { config, clock, peer, blockedBy } = this.options;
     if (this.sinceMs === null) return null;
     // A TCP connection survives an unplugged cable for minutes; only a recent vote proves liveness.
-    const voteTimeoutMs = config.maxNotificationIntervalMs + config.initLimitTicks * config.tickTimeMs;
+    const voteTimeoutMs =
+      config.maxNotificationIntervalMs + config.initLimitTicks * config.tickTimeMs;
     const cutoffMs = Math.max(this.sinceMs - POLL_MS, clock.nowMs() - voteTimeoutMs);
     const recentVotes = [...this.lastVotes].filter(([, { atMs }]) => atMs >= cutoffMs);
     return blockedBy() ?? explainWait(config, peer, new Map(recentVotes));

@@ -29,7 +29,9 @@ export function explainWait(
 ): string {
   const { sid, servers } = config;
   const { participants } = zab.verifier;
-  const reachableVoters = [...participants].filter((voter) => voter === sid || lastVotes.has(voter));
+  const reachableVoters = [...participants].filter(
+    (voter) => voter === sid || lastVotes.has(voter),
+  );
   const missing = servers
     .filter((server) => participants.has(server.sid) && !reachableVoters.includes(server.sid))
     .map((server) => `server ${server.sid} (${server.host})`);
@@ -38,7 +40,9 @@ export function explainWait(
   return [
     `${reachableVoters.length} of ${participants.size} ${kind} reachable`,
     // A reason that ends in a command comes last, so that the command can be pasted.
-    ...(foreignReason === null ? [zab.refusal ?? explainElectionDelay(sid, zab, lastVotes, reachableVoters)] : []),
+    ...(foreignReason === null
+      ? [zab.refusal ?? explainElectionDelay(sid, zab, lastVotes, reachableVoters)]
+      : []),
     ...(missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`]),
     ...(foreignReason === null ? [] : [foreignReason]),
   ].join('; ');
@@ -68,10 +72,15 @@ function explainElectionDelay(
     voter === sid ? !zab.mayVote : lastVotes.get(voter)?.zxid === AMNESIAC_ZXID;
   if (!verifier.containsQuorum(new Set(reachableVoters.filter((voter) => !lacksVote(voter))))) {
     const voterNames = formatServers(reachableVoters.filter(lacksVote));
-    return `${voterNames} cannot vote with a new or empty dataDir (docs/failures.md, "Replacing a disk")`;
+    return (
+      `${voterNames} cannot vote with a new or empty dataDir (docs/failures.md, ` +
+      '"Replacing a disk")'
+    );
   }
   const reachable = new Set([sid, ...lastVotes.keys()]);
-  const previousVoters = members.remembered.find((list) => !parseVoterList(list)?.containsQuorum(reachable));
+  const previousVoters = members.remembered.find(
+    (list) => !parseVoterList(list)?.containsQuorum(reachable),
+  );
   if (previousVoters !== undefined) {
     return (
       `also needs a majority of the previous voters ${formatVoters(previousVoters)} (see ` +

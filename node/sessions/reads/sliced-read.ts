@@ -21,10 +21,21 @@ import { statOf, type Znode } from '../../core/tree/table/znode.ts';
 import type { NameSink } from '../../core/tree/table/znode-table.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { writeStat } from '../../jute/records.ts';
-import { encodeReplyHeader, writeHeaderReply, writeMultiEnd, writeReadResult } from '../../jute/replies.ts';
+import {
+  encodeReplyHeader,
+  writeHeaderReply,
+  writeMultiEnd,
+  writeReadResult,
+} from '../../jute/replies.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import { WorkUnits } from '../sliced-work.ts';
-import { checkReadable, isAllEphemerals, type Reader, readOne, refuseWatch } from './read-request.ts';
+import {
+  checkReadable,
+  isAllEphemerals,
+  type Reader,
+  readOne,
+  refuseWatch,
+} from './read-request.ts';
 import type { EncodedNames, SharedNames } from './shared-names.ts';
 
 /** The length prefix of a string or a list. */
@@ -62,7 +73,8 @@ export function estimateReadCost(
       let size = request.ops.length * WorkUnits.znode;
       for (const { type, path } of request.ops) {
         if (size > limit) break;
-        if (type === OpCode.getChildren) size += tree.get(normalizeReadPath(path))?.numChildren ?? 0;
+        if (type === OpCode.getChildren)
+          size += tree.get(normalizeReadPath(path))?.numChildren ?? 0;
       }
       return size;
     }

@@ -75,7 +75,10 @@ export async function startRegistries(count: number, options: PicketOptions = {}
   return { ensemble, registryOf };
 }
 
-export async function awaitSelfRegistrations(registry: RegistryCaller, count: number): Promise<void> {
+export async function awaitSelfRegistrations(
+  registry: RegistryCaller,
+  count: number,
+): Promise<void> {
   await until('the registries to list themselves', 60_000, async () => {
     return (await registry.ids(OWN_SERVICE).catch(() => undefined))?.length === count;
   });

@@ -1,14 +1,18 @@
 /**
  * An ensemble of real Apache ZooKeeper servers (Debian's `zookeeper` package) on loopback: the
- * reference that the interop tests compare Picket with. Tests should first call `apacheUnavailableReason()`,
- * and skip with its message.
+ * reference that the interop tests compare Picket with. Tests should first call
+ * `apacheUnavailableReason()`, and skip with its message.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
-import { apacheUnavailableReason, JARS, SMALL_JVM } from '../../../node/lab/boards/local/apache-server.ts';
+import {
+  apacheUnavailableReason,
+  JARS,
+  SMALL_JVM,
+} from '../../../node/lab/boards/local/apache-server.ts';
 import { fourLetter } from '../admin/four-letter.ts';
 import {
   type EnsembleServer,

@@ -5,7 +5,7 @@ import process from 'node:process';
 import type { Ensemble } from '../servers/ensemble.ts';
 import { MAIN } from '../servers/server-home.ts';
 import { claimPorts, Program, SOURCE_MAPS } from '../system/processes.ts';
-import { NO_FAULT_STORE_ENV } from './forgets-faults.ts';
+import { NO_FAULT_STORE_ENV } from './no-fault-store.ts';
 import { assertNoPoweroff } from './no-poweroff.ts';
 
 export function startHost(

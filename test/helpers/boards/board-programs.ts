@@ -43,7 +43,10 @@ export class BoardPrograms {
       `echo 'gpiochip0 [raspberrypi-exp-gpio] (8 lines)'`,
       `echo 'gpiochip4 [pinctrl-rp1] (54 lines)'`,
     ]);
-    this.writeProgram('gpioget', [`[ "$*" = '${GPIOGET_ARGS[gpiod]}' ] || exit 1`, `cat "$here/level"`]);
+    this.writeProgram('gpioget', [
+      `[ "$*" = '${GPIOGET_ARGS[gpiod]}' ] || exit 1`,
+      `cat "$here/level"`,
+    ]);
     this.writeProgram('gpiomon', [
       `[ "$*" = --version ] && echo 'gpiomon (libgpiod) ${VERSIONS[gpiod]}' && exit`,
       `[ "$*" = '${GPIOMON_ARGS[gpiod]}' ] || exit 1`,

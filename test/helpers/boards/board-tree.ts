@@ -38,7 +38,8 @@ export class BoardTree {
     const fullPath = path.join(this.root, file);
     fs.mkdirSync(path.dirname(fullPath), { recursive: true });
     if (target === undefined) fs.writeFileSync(fullPath, text.endsWith('\0') ? text : `${text}\n`);
-    else fs.symlinkSync(path.relative(path.dirname(fullPath), path.join(this.root, target)), fullPath);
+    else
+      fs.symlinkSync(path.relative(path.dirname(fullPath), path.join(this.root, target)), fullPath);
   }
 
   putAll(files: Files): void {

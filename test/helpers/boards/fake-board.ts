@@ -6,7 +6,7 @@ import type {
   SignalName,
 } from '../../../firmware-host/signals/signal.ts';
 import type { BoardSource } from '../../../node/runtime/board/board-monitor.ts';
-import type { Fault, FaultStore } from '../../../node/runtime/board/fault-memory.ts';
+import type { Fault, FaultStore } from '../../../node/runtime/board/fault-store.ts';
 
 export class FakeBoardSource implements BoardSource {
   readonly readings = new Map<SignalName, Reading>();

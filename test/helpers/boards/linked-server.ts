@@ -9,9 +9,9 @@ import {
   decodeServerMessage,
   encodeHostMessage,
   type FactsMessage,
+  type ReadingsMessage,
   SERVER_SOCKET,
   type ServerStateMessage,
-  type ReadingsMessage,
 } from '../../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
 

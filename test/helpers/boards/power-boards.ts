@@ -102,7 +102,9 @@ export class PowerBoards {
 
   async startHost(sid: number, options: HostOptions = {}): Promise<PowerControl> {
     const { config: baseConfig } = loadConfigFile(this.configOf(sid));
-    const config = options.keepsRunning ? { ...baseConfig, host: { ...baseConfig.host, poweroff: ['true'] } } : baseConfig;
+    const config = options.keepsRunning
+      ? { ...baseConfig, host: { ...baseConfig.host, poweroff: ['true'] } }
+      : baseConfig;
     const relays: RelayOpeners = new Map(
       [...(options.relays ?? [])].map(([board, relay]) => [board, async () => relay]),
     );
@@ -146,7 +148,10 @@ export class PowerBoards {
       text += chunk;
     };
     const commandOptions = { config: this.configOf(sid), now: false, json: false, ...options };
-    const code = await runPower(action, board?.toString(), commandOptions, { print, printError: print });
+    const code = await runPower(action, board?.toString(), commandOptions, {
+      print,
+      printError: print,
+    });
     return { code, text };
   }
 

@@ -57,11 +57,16 @@ export class SupervisorBoard extends EventEmitter<Events> {
     super();
     const { firmware = path.join(REPO_DIR, 'hw/firmware/supervisor.hex') } = options;
     const modeArgs = options.isStopped === true ? ['--stopped'] : [];
-    this.chip = spawn(buildProgram('board'), [...modeArgs, ...(firmware === null ? [] : [firmware])]);
+    this.chip = spawn(buildProgram('board'), [
+      ...modeArgs,
+      ...(firmware === null ? [] : [firmware]),
+    ]);
     killOnExit(this.chip);
     this.chip.stderr.pipe(process.stderr);
     this.chip.stdin.on('error', () => undefined);
-    readline.createInterface(this.chip.stdout).on('line', (line) => this.handleLine(line.split(' ')));
+    readline
+      .createInterface(this.chip.stdout)
+      .on('line', (line) => this.handleLine(line.split(' ')));
   }
 
   /**

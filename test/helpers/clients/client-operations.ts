@@ -97,14 +97,22 @@ export async function checkPersistentWatches(server: StandaloneServer): Promise<
     await client.addWatch('/r', 'recursive', recursive.watcher);
     await modifyZnodes(other, 'first');
     await persistent.expect('NodeDataChanged /p', 'NodeChildrenChanged /p');
-    await recursive.expect('NodeDataChanged /r', 'NodeCreated /r/first', 'NodeDataChanged /r/first');
+    await recursive.expect(
+      'NodeDataChanged /r',
+      'NodeCreated /r/first',
+      'NodeDataChanged /r/first',
+    );
     await server.kill(1);
     await server.restart(1);
     // The response confirms that the watches have been restored.
     await client.getData('/p');
     await modifyZnodes(other, 'second');
     await persistent.expect('NodeDataChanged /p', 'NodeChildrenChanged /p');
-    await recursive.expect('NodeDataChanged /r', 'NodeCreated /r/second', 'NodeDataChanged /r/second');
+    await recursive.expect(
+      'NodeDataChanged /r',
+      'NodeCreated /r/second',
+      'NodeDataChanged /r/second',
+    );
     await checkRemovals(client, persistent, recursive);
   } finally {
     await client.close();

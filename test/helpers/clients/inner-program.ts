@@ -2,7 +2,7 @@
  * A test program that checks that in-process clients do not keep a process alive. Two of three
  * servers stop; the third receives requests that cannot complete, and then stops too.
  */
-import { LocalEnsemble } from '../servers/local-peers.ts';
+import { LocalEnsemble } from '../servers/local-ensemble.ts';
 
 const GUEST = { address: '10.0.0.7', auth: [] };
 

@@ -122,7 +122,11 @@ export async function killLeaderUnderLoad(
   await admin.call(2, { type: OpCode.sync, path: parent });
   await ensemble.kill(leader, 'SIGKILL');
   await Promise.all(clients.map((client) => client.awaitProgress()));
-  assert.equal((await admin.call(3, buildCreate(triggerPath)))?.err, 0, 'an idle client still works');
+  assert.equal(
+    (await admin.call(3, buildCreate(triggerPath)))?.err,
+    0,
+    'an idle client still works',
+  );
   await until('the watches to fire', WAIT_MS, () =>
     clients.every(({ events }) => events.length > 0),
   );

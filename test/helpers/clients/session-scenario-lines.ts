@@ -20,7 +20,9 @@ export function linesWithUpgrading(): readonly string[] {
 export function linesWithoutUpgrading(
   inMulti: number = ErrorCode.ephemeralOnLocalSession,
 ): readonly string[] {
-  return buildLines(buildEphemeralLines(['-120', '-120', `0 of 0 ${inMulti} -2`, '-120'], '+1, +0'));
+  return buildLines(
+    buildEphemeralLines(['-120', '-120', `0 of 0 ${inMulti} -2`, '-120'], '+1, +0'),
+  );
 }
 
 /** `ephemerals` is the part that differs. */

@@ -72,7 +72,10 @@ export class SessionScenario {
   private xid = 0;
   private before = { local: 0, global: 0 };
 
-  /** Sessions are created on `homeSid` and try to move to `otherSid`. Use a different `root` per run. */
+  /**
+   * Sessions are created on `homeSid` and try to move to `otherSid`. Use a different `root` per
+   * run.
+   */
   constructor(ensemble: Ensemble, homeSid: number, otherSid: number, root: string) {
     this.ensemble = ensemble;
     this.homeSid = homeSid;
@@ -147,7 +150,10 @@ export class SessionScenario {
     const { ensemble, homeSid, otherSid, root } = this;
     const { connection, credentials } = await newSession(ensemble, homeSid);
     const ephemeralPath = `${root}/mine`;
-    const reply = await connection.call(this.nextXid(), buildCreate(ephemeralPath, CreateMode.ephemeral));
+    const reply = await connection.call(
+      this.nextXid(),
+      buildCreate(ephemeralPath, CreateMode.ephemeral),
+    );
     if (reply?.err !== ErrorCode.ok) {
       await connection.call(this.nextXid(), { type: OpCode.closeSession });
       return;
@@ -227,7 +233,11 @@ function buildSetData(path: string) {
 
 function ephemeralWrites(root: string): ReadonlyArray<readonly [name: string, request: Request]> {
   const path = `${root}/owned`;
-  const ops: MultiOp[] = [buildSetData(root), buildCreate(path, CreateMode.ephemeral), buildSetData(root)];
+  const ops: MultiOp[] = [
+    buildSetData(root),
+    buildCreate(path, CreateMode.ephemeral),
+    buildSetData(root),
+  ];
   return [
     ['create', buildCreate(path, CreateMode.ephemeral)],
     ['create2', { ...buildCreate(path, CreateMode.ephemeral), type: OpCode.create2 }],

@@ -78,7 +78,10 @@ export class Writer {
     assert.equal(this.creates + this.sets, this.acknowledged + this.recovered);
   }
 
-  /** Like `assertAllApplied`, for a writer that was interrupted: its last write may or may not exist. */
+  /**
+   * Like `assertAllApplied`, for a writer that was interrupted: its last write may or may not
+   * exist.
+   */
   assertAcknowledgedApplied(tree: ClientTree): void {
     const root = tree.get(this.root);
     assert.ok(root !== undefined, `${this.root} exists`);

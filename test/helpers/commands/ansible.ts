@@ -38,7 +38,10 @@ export function runPlaybook(
   ...options: string[]
 ): Promise<string> {
   const args = ['-i', 'localhost,', '-e', JSON.stringify(variables), ...options, playbook];
-  return run('ansible-playbook', args, { timeoutMs: PLAYBOOK_TIMEOUT_MS, env: linkCollection(dir) });
+  return run('ansible-playbook', args, {
+    timeoutMs: PLAYBOOK_TIMEOUT_MS,
+    env: linkCollection(dir),
+  });
 }
 
 /** Runs one module locally. The result always includes `failed`. */
@@ -49,7 +52,17 @@ export async function runModule<Result>(
   ...options: string[]
 ): Promise<Result & { readonly failed: boolean }> {
   const python = 'ansible_python_interpreter=/usr/bin/python3';
-  const moduleArgs = ['localhost', '-c', 'local', '-e', python, '-m', name, '-a', JSON.stringify(args)];
+  const moduleArgs = [
+    'localhost',
+    '-c',
+    'local',
+    '-e',
+    python,
+    '-m',
+    name,
+    '-a',
+    JSON.stringify(args),
+  ];
   const program = new Program('ansible', [...moduleArgs, ...options], { env: linkCollection(dir) });
   await program.exited;
   const [, outcome, result] =

@@ -38,7 +38,10 @@ export async function runPrintedCommands(
   await up.waitFor(/Ctrl-C/, WAIT_MS);
   const cliCommand = textAfterLabel(up, 'Try it');
   assert.ok(cliCommand.startsWith(`${command} cli `), cliCommand);
-  assert.match(await runInShell(cwd, `${cliCommand} create /osgi hello`, folders).awaitSuccess(), /Created/);
+  assert.match(
+    await runInShell(cwd, `${cliCommand} create /osgi hello`, folders).awaitSuccess(),
+    /Created/,
+  );
 
   await runInShell(cwd, textAfterLabel(up, 'Kill the leader')).awaitSuccess();
   await up.waitFor(/server \d is now the leader/, WAIT_MS);
@@ -53,6 +56,9 @@ export async function runPrintedCommands(
   const resizedUp = runInShell(cwd, `${line} --peers 5`, folders);
   await resizedUp.waitFor(/grows from 3 to 5 servers/, WAIT_MS);
   await resizedUp.waitFor(/Ctrl-C/, WAIT_MS);
-  assert.match(await runInShell(cwd, `${cliCommand} get /osgi`, folders).awaitSuccess(), /^hello$/m);
+  assert.match(
+    await runInShell(cwd, `${cliCommand} get /osgi`, folders).awaitSuccess(),
+    /^hello$/m,
+  );
   await resizedUp.stop('SIGINT');
 }

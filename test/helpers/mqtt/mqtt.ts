@@ -203,7 +203,10 @@ export async function readRetained(url: string, filter: string): Promise<Map<str
   return new Map([...tracked].filter(([topic]) => isMatch(topic)));
 }
 
-async function readRetainedBySubscribing(url: string, filter: string): Promise<Map<string, string>> {
+async function readRetainedBySubscribing(
+  url: string,
+  filter: string,
+): Promise<Map<string, string>> {
   const client = await mqtt.connectAsync(url, { reconnectPeriod: 0 });
   const topics = new Map<string, string>();
   let isEnded = false;

@@ -67,7 +67,8 @@ export function assertFuzzContained(
 ): { decoded: number; refused: number } {
   const counts = { decoded: 0, refused: 0 };
   for (let run = 0; run < runs; run += 1) {
-    const bytes = samples.length > 0 && prng.oneIn(2) ? mutateSample(prng, samples) : randomBytes(prng);
+    const bytes =
+      samples.length > 0 && prng.oneIn(2) ? mutateSample(prng, samples) : randomBytes(prng);
     try {
       decode(bytes);
       counts.decoded += 1;

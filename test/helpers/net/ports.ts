@@ -21,7 +21,8 @@ export async function eventually(what: string, condition: () => boolean): Promis
 
 /** Runs enough event-loop iterations for loopback traffic to arrive. */
 export async function runIterations(count = 50): Promise<void> {
-  for (let iteration = 0; iteration < count; iteration += 1) await new Promise((next) => setImmediate(next));
+  for (let iteration = 0; iteration < count; iteration += 1)
+    await new Promise((next) => setImmediate(next));
 }
 
 /** Timers that fire only when the test calls `advance`. */

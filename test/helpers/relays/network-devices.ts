@@ -109,7 +109,11 @@ export class Tasmota extends NetworkDevice {
   protected handleMessage(topic: string, payload: string): [string, string][] {
     const response = this.execute(topic.split('/').at(-1) ?? '', payload);
     const unrelated: [string, string] = [`stat/${TOPIC}/RESULT`, '{"Dimmer":7}'];
-    return [unrelated, [`stat/${TOPIC}/RESULT`, JSON.stringify(response)], [`stat/${TOPIC}/POWER`, 'ON']];
+    return [
+      unrelated,
+      [`stat/${TOPIC}/RESULT`, JSON.stringify(response)],
+      [`stat/${TOPIC}/POWER`, 'ON'],
+    ];
   }
 
   protected respond(request: http.IncomingMessage): HttpReply {

@@ -252,12 +252,16 @@ export function awaitLeader(ensemble: Ensemble, except?: number): Promise<number
 /** Waits until all `sids` (default: every server) serve and report the same zxid. */
 export async function awaitEqualZxids(ensemble: Ensemble, sids?: readonly number[]): Promise<void> {
   const targetSids = sids ?? ensemble.servers.map((server) => server.sid);
-  await until(`servers ${targetSids.join(', ')} to reach one zxid`, CATCH_UP_TIMEOUT_MS, async () => {
-    const reports = await Promise.all(
-      targetSids.map((sid) => serverReport(ensemble.server(sid).clientPort)),
-    );
-    return reports.every((report) => report !== undefined && report.zxid === reports[0]?.zxid);
-  });
+  await until(
+    `servers ${targetSids.join(', ')} to reach one zxid`,
+    CATCH_UP_TIMEOUT_MS,
+    async () => {
+      const reports = await Promise.all(
+        targetSids.map((sid) => serverReport(ensemble.server(sid).clientPort)),
+      );
+      return reports.every((report) => report !== undefined && report.zxid === reports[0]?.zxid);
+    },
+  );
 }
 
 /** The tails of all logs, for a failure message. */

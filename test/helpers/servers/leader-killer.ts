@@ -1,8 +1,8 @@
 /**
  * Repeatedly kills an ensemble's leader during a test. Each round waits for a leader, kills it,
  * waits for a new one, restarts the killed server and waits until it has rejoined. Rounds start
- * `intervalMs` apart but never overlap, so a majority is always up. If a round times out, `awaitKills` and
- * `stop` reject.
+ * `intervalMs` apart but never overlap, so a majority is always up. If a round times out,
+ * `awaitKills` and `stop` reject.
  */
 
 import { until, withTimeout } from '../system/processes.ts';

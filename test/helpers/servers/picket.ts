@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { NO_FAULT_STORE_ENV } from '../boards/forgets-faults.ts';
+import { NO_FAULT_STORE_ENV } from '../boards/no-fault-store.ts';
 import { claimPorts, killOnExit, SOURCE_MAPS } from '../system/processes.ts';
 import { type EnsembleServer, ProcessEnsemble, type ProcessEnsembleOptions } from './ensemble.ts';
 

@@ -43,8 +43,14 @@ export class ServerHome {
       .map((name) => path.join(directory, name));
   }
 
-  /** Writes a minimal zoo.cfg plus `extraLines`; without `server.N` lines the server is standalone. */
-  configure(clientPort: number | string, extraLines: readonly string[] = [], dataDir = this.dataDir) {
+  /**
+   * Writes a minimal zoo.cfg plus `extraLines`; without `server.N` lines the server is standalone.
+   */
+  configure(
+    clientPort: number | string,
+    extraLines: readonly string[] = [],
+    dataDir = this.dataDir,
+  ) {
     const lines = ['tickTime=500', `dataDir=${dataDir}`, `clientPort=${clientPort}`];
     lines.push('clientPortAddress=127.0.0.1', ...extraLines);
     fs.writeFileSync(this.configFile, `${lines.join('\n')}\n`);
@@ -83,9 +89,14 @@ export class ServerHome {
 /** Waits for a process to exit by itself. */
 export async function awaitExit(program: Program): Promise<ServerExit> {
   try {
-    const { code } = await withTimeout(EXIT_TIMEOUT_MS, `${program.name} to exit`, program.exited, () => {
-      return program.output;
-    });
+    const { code } = await withTimeout(
+      EXIT_TIMEOUT_MS,
+      `${program.name} to exit`,
+      program.exited,
+      () => {
+        return program.output;
+      },
+    );
     return { code, output: program.output };
   } finally {
     await program.stop();

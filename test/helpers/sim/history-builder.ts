@@ -16,7 +16,7 @@ import {
 import { Agreement } from '../../sim/checkers/agreement.ts';
 import type { CheckerContext } from '../../sim/checkers/checker.ts';
 import { SimEnsemble } from '../../sim/ensemble.ts';
-import { type Plan, generatePlan } from '../../sim/plan.ts';
+import { generatePlan, type Plan } from '../../sim/plan.ts';
 
 export const EPOCH = 1;
 

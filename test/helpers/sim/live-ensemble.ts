@@ -10,7 +10,7 @@ import { Digests } from '../../sim/checkers/digests.ts';
 import { PrimaryOrder } from '../../sim/checkers/primary-order.ts';
 import { Sessions } from '../../sim/checkers/sessions.ts';
 import { addressOf, SimEnsemble } from '../../sim/ensemble.ts';
-import { type Plan, generatePlan } from '../../sim/plan.ts';
+import { generatePlan, type Plan } from '../../sim/plan.ts';
 import { attachCheckers } from '../../sim/run.ts';
 import { SimClient } from '../../sim/world/sim-client.ts';
 

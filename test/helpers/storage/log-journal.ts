@@ -82,7 +82,11 @@ export function summary(recovered: Recovered): unknown {
   return { promisedEpoch, currentEpoch, epochs, committed, snapshotZxid, txns: bytes };
 }
 
-export function node(path: string, zxid: Zxid, overrides: Partial<SnapshotNode> = {}): SnapshotNode {
+export function node(
+  path: string,
+  zxid: Zxid,
+  overrides: Partial<SnapshotNode> = {},
+): SnapshotNode {
   return {
     path,
     data: Buffer.from(`data of ${path} at ${zxid}`),

@@ -12,7 +12,15 @@ import type { Journal } from '../../../node/log/journal/journal.ts';
 import { type Recovered, recoverJournal } from '../../../node/log/journal/recovery.ts';
 import { loadSnapshot } from '../../../node/log/snapshots/snapshot-reader.ts';
 import { writeSnapshot } from '../../../node/log/snapshots/snapshot-writer.ts';
-import { node, options, SID, SNAPSHOTS, createSnapshotSource, summary, txnBytes } from './log-journal.ts';
+import {
+  createSnapshotSource,
+  node,
+  options,
+  SID,
+  SNAPSHOTS,
+  summary,
+  txnBytes,
+} from './log-journal.ts';
 import { SimCrash, type SimDisk } from './sim-disk.ts';
 
 const SMALL = { segmentBytes: 1536, batchBytesMax: 700 };

@@ -163,7 +163,8 @@ export class Inode {
       if (survives()) copySector(this.cache, stored, sector);
       else if (intermediateBytes !== undefined && mode !== 1 && prng.oneIn(2)) {
         const start = sector * SECTOR_BYTES;
-        if (start < stored.length) stored.set(intermediateBytes.subarray(0, stored.length - start), start);
+        if (start < stored.length)
+          stored.set(intermediateBytes.subarray(0, stored.length - start), start);
       }
     }
     this.stored = stored;

@@ -12,11 +12,16 @@ export class SimCorruption {
   private ranges: CorruptRange[] = [];
 
   /**
-   * Overwrites the stored bytes with `corrupted`. A cached file still reads correctly until power is
-   * lost.
+   * Overwrites the stored bytes with `corrupted`. A cached file still reads correctly until power
+   * is lost.
    */
   add(inode: Inode, offset: number, corrupted: Uint8Array, isCached: boolean): void {
-    this.ranges.push({ inode, offset, original: inode.readStored(offset, corrupted.length), corrupted });
+    this.ranges.push({
+      inode,
+      offset,
+      original: inode.readStored(offset, corrupted.length),
+      corrupted,
+    });
     inode.corrupt(offset, corrupted, isCached);
   }
 

@@ -22,7 +22,10 @@ export function fakeDateEnv(directory: string): Readonly<Record<string, string>>
 /** A command prefix that sets that environment. */
 export function withDate(directory: string): readonly string[] {
   if (FAKETIME === undefined) return [];
-  return ['env', ...Object.entries(fakeDateEnv(directory)).map(([name, value]) => `${name}=${value}`)];
+  return [
+    'env',
+    ...Object.entries(fakeDateEnv(directory)).map(([name, value]) => `${name}=${value}`),
+  ];
 }
 
 /** `offset` is relative to the real date, for example `+2h`. */

@@ -81,7 +81,8 @@ export class ZabCluster {
     const state = node.recover();
     this.trace(`${sid} recovers ${describeTree(node.tree)}, logged ${state.entries.length}`);
     const voters = node.voters === null ? {} : { voters: node.voters };
-    const memberOptions = node.highestListedSid === null ? {} : { participants: node.highestListedSid, observers: 0 };
+    const memberOptions =
+      node.highestListedSid === null ? {} : { participants: node.highestListedSid, observers: 0 };
     const isLegacy = this.options.legacy?.has(sid) === true;
     const config = {
       ...zabConfig({ ...this.options, sid, ...voters, ...memberOptions }),

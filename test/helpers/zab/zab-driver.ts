@@ -132,7 +132,10 @@ export class PeerDriver {
   }
 
   /** Elects this peer and connects peer 2, up to the durable promise and LEADERINFO. */
-  runDiscovery(followerAcceptedEpoch = this.peer.history.acceptedEpoch, trailer: Trailer = {}): void {
+  runDiscovery(
+    followerAcceptedEpoch = this.peer.history.acceptedEpoch,
+    trailer: Trailer = {},
+  ): void {
     this.elect();
     this.connectLearner(20, 2, followerAcceptedEpoch, false, trailer);
     this.durable();

@@ -86,7 +86,10 @@ function createLab(args: string): ZabLab {
   if (quorumSize === undefined) return new ZabLab(options);
   const countVoters = (sids: ReadonlySet<number>): number =>
     [...sids].filter((sid) => sid <= options.participants).length;
-  return new ZabLab({ ...options, containsQuorum: (sids) => countVoters(sids) >= Number(quorumSize) });
+  return new ZabLab({
+    ...options,
+    containsQuorum: (sids) => countVoters(sids) >= Number(quorumSize),
+  });
 }
 
 /** `1: promise 1, epoch 1 from 0.0, 1.1-6, snapshot 1.8 of 1.1-8, known 1.4` */

@@ -19,7 +19,8 @@ const EXPECTATIONS: Readonly<Record<string, Expectation>> = {
   lost: (lab, expected) => assert.equal(formatEntries(findLostWrites(lab)), expected),
   tree: (lab, expected) => {
     const [sids = '', tree = ''] = expected.split(' = ');
-    for (const sid of parseSids(sids)) assert.equal(formatEntries(lab.node(sid).tree), tree, `peer ${sid}`);
+    for (const sid of parseSids(sids))
+      assert.equal(formatEntries(lab.node(sid).tree), tree, `peer ${sid}`);
   },
   epoch: (lab, expected) => {
     const [sid = '', epoch = ''] = expected.split(' = ');

@@ -225,7 +225,9 @@ export class ZabLab {
 
   private execute(node: ClusterNode, output: Output): void {
     const { sid } = node;
-    const violation = findViolation(node, output, this.nodes.values(), (sids) => this.isQuorum(sids));
+    const violation = findViolation(node, output, this.nodes.values(), (sids) =>
+      this.isQuorum(sids),
+    );
     if (violation !== null) this.brokenRules.push(`${sid}: ${violation}`);
     switch (output.type) {
       case 'notify':

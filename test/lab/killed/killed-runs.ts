@@ -7,7 +7,7 @@ import { Prng } from '../../../node/core/prng.ts';
 import { PICKET_MAIN } from '../../../node/lab/boards/commands.ts';
 import { WAIT_MS } from '../../helpers/lab/lab-boards.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';
-import { tryCommand, runCommand } from '../../helpers/system/system-commands.ts';
+import { runCommand, tryCommand } from '../../helpers/system/system-commands.ts';
 import { Scratch } from './scratch.ts';
 
 const KILL_AT_STEP = path.join(import.meta.dirname, 'kill-at-step.js');
@@ -36,7 +36,9 @@ export function localSubject(kind: 'processes' | 'virtual'): Subject {
     ],
     lastingFault: 'freeze board 1',
     isFaultActive: (scratch) => {
-      return /^T/m.test(tryCommand('ps', '-o', 'stat=', '-p', [...scratch.processes().keys()].join()));
+      return /^T/m.test(
+        tryCommand('ps', '-o', 'stat=', '-p', [...scratch.processes().keys()].join()),
+      );
     },
   };
 }

@@ -28,7 +28,9 @@ export class Scratch {
 
   /** The command lines, by pid. */
   processes(): Map<number, string> {
-    const ownPids = pids().filter((pid) => readOrEmpty(`/proc/${pid}/environ`).includes(this.runsDir));
+    const ownPids = pids().filter((pid) =>
+      readOrEmpty(`/proc/${pid}/environ`).includes(this.runsDir),
+    );
     return new Map(ownPids.map((pid) => [Number(pid), readOrEmpty(`/proc/${pid}/cmdline`)]));
   }
 

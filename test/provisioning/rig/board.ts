@@ -79,7 +79,8 @@ export class Board {
   async powerOn(): Promise<void> {
     const container = this.container ?? this.boot();
     await until(`ssh on ${this.name}`, TIMEOUT_MS, () => {
-      if (this.container !== container) throw new Error(`${this.name} did not boot:\n${container.output}`);
+      if (this.container !== container)
+        throw new Error(`${this.name} did not boot:\n${container.output}`);
       return this.sh('true').catch(() => undefined);
     });
   }

@@ -48,7 +48,13 @@ export class Rig {
     const dir = fs.mkdtempSync(path.join(labDir, 'rig-'));
     const numbers = Array.from({ length: boards }, (_, index) => index + 1);
     const ssh = await makeSshAccess(dir, numbers);
-    const options = { labPid: Number(pid), dir, image: await buildCardImage(zookeeper), ssh, binds };
+    const options = {
+      labPid: Number(pid),
+      dir,
+      image: await buildCardImage(zookeeper),
+      ssh,
+      binds,
+    };
     const rig = new Rig(
       dir,
       numbers.map((number) => new Board(number, options)),

@@ -39,7 +39,8 @@ test('a successful run is durable, and a second run changes nothing', async () =
   const [key = '', ...others] = await site.runOnAll('cat /etc/picket/cluster-key');
   assert.deepEqual(others, [key, key]);
   assert.match(key, /^\w{44}\n$/);
-  for (const encoding of [key.trim(), btoa(key.slice(0, 42))]) assert.ok(!output.includes(encoding));
+  for (const encoding of [key.trim(), btoa(key.slice(0, 42))])
+    assert.ok(!output.includes(encoding));
 });
 
 test('the inventory names resolve to the boards', async () => {

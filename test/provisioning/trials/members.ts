@@ -55,7 +55,10 @@ test('a lost voter, a running voter and the observer are removed', async (t) => 
   const shrink = async (): Promise<void> => void (await site.play('reconfigure'));
   t.diagnostic(await Load.runWith(site, shrink, boards(1, 2, 3)));
   await assertVoters('1:2:3', 1, 2, 3);
-  await site.runOnAll('test -d /var/lib/picket/set-aside.1; ! systemctl is-enabled picket', boards(4));
+  await site.runOnAll(
+    'test -d /var/lib/picket/set-aside.1; ! systemctl is-enabled picket',
+    boards(4),
+  );
 });
 
 test('a server is replaced by a new SD card, then by another board, without other restarts', async () => {

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { until } from '../../helpers/system/processes.ts';
-import { startZooKeepers } from '../former-servers.ts';
 import { Load } from '../load.ts';
+import { startZooKeepers } from '../manual-installs.ts';
 import { playThroughPowerCut } from '../power-cut.ts';
 import { Site, WAIT_MS } from '../site.ts';
 

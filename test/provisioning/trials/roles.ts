@@ -12,7 +12,7 @@ import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { until } from '../../helpers/system/processes.ts';
 import type { Play, PlayResult } from '../rig/play.ts';
 import { Rig } from '../rig/rig.ts';
-import { createUsbPartition, USB_PARTITION, USB_LINKS_SCRIPT } from '../rig/stick.ts';
+import { createUsbPartition, USB_LINKS_SCRIPT, USB_PARTITION } from '../rig/stick.ts';
 
 const TIMEOUT_MS = 120_000;
 const PASSWORD = "secret-of the 'peers' $ä\"";

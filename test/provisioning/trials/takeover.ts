@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { packageVersion } from '../../../node/cli/package-files.ts';
 import { RELEASES, type Release } from '../../helpers/apache/released.ts';
+import { Load } from '../load.ts';
 import {
   CHECKOUT_CONFIG,
   checkoutBinds,
   checkoutScript,
   startCheckouts,
-} from '../former-servers.ts';
-import { Load } from '../load.ts';
+} from '../manual-installs.ts';
 import { playThroughPowerCut } from '../power-cut.ts';
 import { Site } from '../site.ts';
 
@@ -19,7 +19,10 @@ after(() => site.rig.stop());
 async function assertTakenOver(release: Release): Promise<void> {
   for (const { version } of await site.reports()) assert.ok(version.includes(packageVersion()));
   const [migratedConfig = '', inPlaceConfig = ''] = await site.runOnAll('cat /etc/picket/zoo.cfg');
-  assert.match(migratedConfig, /^# Written by hand.*^maxClientCnxns=77$.*^dataDir=\/var\/lib\/picket$/ms);
+  assert.match(
+    migratedConfig,
+    /^# Written by hand.*^maxClientCnxns=77$.*^dataDir=\/var\/lib\/picket$/ms,
+  );
   assert.match(inPlaceConfig, /^dataDir=\/srv\/znodes$/m);
   // A server that started without its data would log that it has no vote.
   for (const log of await site.runOnAll('journalctl --unit picket')) {

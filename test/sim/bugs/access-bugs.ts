@@ -1,6 +1,6 @@
 /** Bugs in access control and quotas. */
 import type { Bug } from './bug.ts';
-import { busyPlan, faultFreePlan, failoverPlan } from './narrow.ts';
+import { busyPlan, failoverPlan, faultFreePlan } from './narrow.ts';
 
 export const ACCESS_BUGS: readonly Bug[] = [
   {

@@ -1,5 +1,5 @@
 /** Bugs in handling a server that has lost its data: see node/core/zab/amnesia.ts. */
-import { type Plan, generateRelapsePlan } from '../plan.ts';
+import { generateRelapsePlan, type Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
 /** Long enough for one relapse. */

@@ -5,7 +5,8 @@ import { publishingPlan } from './narrow.ts';
 export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'cursor-inside-a-multi',
-    description: 'the cursor advances in the middle of a transaction, so a successor skips the rest',
+    description:
+      'the cursor advances in the middle of a transaction, so a successor skips the rest',
     file: 'mqtt/publish-items',
     from: 'ring.at(this.next)?.zxid !== change.zxid',
     to: 'true',

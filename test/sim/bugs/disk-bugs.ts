@@ -103,7 +103,8 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'damage-taken-for-a-torn-tail',
-    description: 'recovery truncates the journal at the first bad record, even if valid ones follow',
+    description:
+      'recovery truncates the journal at the first bad record, even if valid ones follow',
     file: 'log/journal/segment-reader',
     from: 'if (found.batch !== holeBatch || found.type === RecordType.mark) {',
     to: 'if (false) {',

@@ -4,7 +4,8 @@ import type { Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
 /** Even seeds combine false dying gasps with all other faults. */
-const falseGasps = ({ seed, durationMs }: Plan): Plan => generateDyingGaspPlan(2 * seed, durationMs);
+const falseGasps = ({ seed, durationMs }: Plan): Plan =>
+  generateDyingGaspPlan(2 * seed, durationMs);
 /** Odd seeds have only false dying gasps and fail-stops. */
 const onlyFalseGasps = ({ seed, durationMs }: Plan): Plan =>
   generateDyingGaspPlan(2 * seed + 1, durationMs);

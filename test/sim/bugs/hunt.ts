@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { WorkerPool } from '../campaign/pool.ts';
 import { runToVerdict } from '../campaign/verdict.ts';
-import { type Plan, generatePlan } from '../plan.ts';
+import { generatePlan, type Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 import { makeMutant } from './mutant.ts';
 
@@ -44,7 +44,8 @@ export async function searchForBug(bug: Bug): Promise<BugDetection | null> {
 /** The test must fail with the bug and pass without it. */
 async function findByTest(bug: Bug, test: string): Promise<BugDetection | null> {
   const originalTest = fileURLToPath(new URL(`../../${test}.test.js`, import.meta.url));
-  if (!(await passes(originalTest))) throw new Error(`${test} fails without the bug "${bug.name}", too`);
+  if (!(await passes(originalTest)))
+    throw new Error(`${test} fails without the bug "${bug.name}", too`);
   const mutant = makeMutant(bug);
   try {
     return (await passes(mutant.testFile(test))) ? null : { seeds: 0, text: `${test} fails` };

@@ -72,7 +72,8 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'lost-writes-overwritten',
-    description: 'a snapshot overwrites acknowledged writes that a quorum with a stale card has lost',
+    description:
+      'a snapshot overwrites acknowledged writes that a quorum with a stale card has lost',
     file: 'core/zab/leader/leader',
     from: '!this.refuseLostWrites(handler)',
     to: 'true',

@@ -29,7 +29,8 @@ export const LINK_BUGS: readonly Bug[] = [
   },
   {
     name: 'frozen-follower-holds-its-leader',
-    description: 'an elected leader waits for a frozen follower while another voter looks for a leader',
+    description:
+      'an elected leader waits for a frozen follower while another voter looks for a leader',
     file: 'core/zab/leader/leader-heartbeat',
     from: 'if (this.looking.size === 0)',
     to: 'if (true)',

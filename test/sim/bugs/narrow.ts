@@ -1,5 +1,5 @@
 /** Plans narrowed to a bug's trigger, so that a few short runs find it. */
-import { type Plan, generatePlan, type Target, type TimedFault } from '../plan.ts';
+import { generatePlan, type Plan, type Target, type TimedFault } from '../plan.ts';
 
 /** Resizes the ensemble and drops faults for boards that no longer exist. */
 export function withBoards(plan: Plan, participants: number, observers: number): Plan {

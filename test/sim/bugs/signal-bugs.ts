@@ -8,7 +8,8 @@ const sharedFaultPlan = ({ seed }: Plan): Plan => generateSharedFaultPlan(seed);
 export const SIGNAL_BUGS: readonly Bug[] = [
   {
     name: 'quorum-overrides-a-critical-reading',
-    description: 'a server rejoins with a critical reading because the others have no leader without it',
+    description:
+      'a server rejoins with a critical reading because the others have no leader without it',
     file: 'runtime/board/rejoin-backoff',
     from: 'if (critical !== undefined) {',
     to: 'if (critical !== undefined && othersHaveLeader() !== false) {',

@@ -2,7 +2,7 @@
  * Finds expected events that never occurred in a campaign. That is a coverage gap, so the campaign
  * fails.
  */
-import { COVERAGE_EVENTS, type CoverageEvent, HOST_AGENT_EVENTS } from '../checkers/sightings.ts';
+import { COVERAGE_EVENTS, type CoverageEvent, HOST_AGENT_EVENTS } from '../checkers/coverage.ts';
 
 /** Expected only in long campaigns. */
 const RARE_EVENTS: ReadonlySet<CoverageEvent> = new Set([

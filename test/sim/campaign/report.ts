@@ -1,5 +1,5 @@
 /** A campaign's totals, for the progress line, the summary and `--json`. */
-import { COVERAGE_EVENTS } from '../checkers/sightings.ts';
+import { COVERAGE_EVENTS } from '../checkers/coverage.ts';
 import type { Plan } from '../plan.ts';
 import type { Verdict } from './verdict.ts';
 

@@ -11,7 +11,7 @@ export interface Verdict {
   readonly committed: number;
   /** Number of injected faults, by kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** Coverage counts: see checkers/sightings.ts. */
+  /** Coverage counts: see checkers/coverage.ts. */
   readonly sightings: Readonly<Record<string, number>>;
   /** The last lines of the trace. */
   readonly trace: readonly string[];

@@ -50,7 +50,8 @@ export class Digests implements Checker {
       const { header, txn } = decodeCached(entry);
       tree.apply(header, txn);
       const sample = this.samples.get(header.zxid);
-      if (sample !== undefined) expectEqual(header.zxid, sample, computeFingerprint(tree), 'a replay');
+      if (sample !== undefined)
+        expectEqual(header.zxid, sample, computeFingerprint(tree), 'a replay');
     }
   }
 
@@ -66,7 +67,12 @@ export class Digests implements Checker {
   }
 }
 
-function expectEqual(zxid: Zxid, { sid, fingerprint }: Sample, other: string, source: string): void {
+function expectEqual(
+  zxid: Zxid,
+  { sid, fingerprint }: Sample,
+  other: string,
+  source: string,
+): void {
   if (fingerprint === other) return;
   const text = `board ${sid} has ${fingerprint}, ${source} has ${other}`;
   throw new Violation(RULE, `at ${formatZxid(zxid)} ${text}`);

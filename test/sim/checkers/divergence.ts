@@ -53,7 +53,9 @@ export class Divergence implements Checker {
       digests.set(sid, digest);
     }
     if (new Set(digests.values()).size < 2) return;
-    const digestsText = [...digests].map(([sid, digest]) => `${sid}: ${digest.toString(16)}`).join(', ');
+    const digestsText = [...digests]
+      .map(([sid, digest]) => `${sid}: ${digest.toString(16)}`)
+      .join(', ');
     throw new Violation(RULE, `trees differ: ${digestsText}`);
   }
 }

@@ -33,7 +33,8 @@ export class GaspRecovery implements Checker {
     const { plan, ensemble } = this.scene;
     const { nowMs } = ensemble.time;
     const notServing = ensemble.boards.filter(({ isServing }) => !isServing);
-    const resetsDeadline = notServing.length === 0 || notServing.some(({ isRunning }) => !isRunning);
+    const resetsDeadline =
+      notServing.length === 0 || notServing.some(({ isRunning }) => !isRunning);
     if (resetsDeadline) this.graceStartMs = nowMs;
     const waitedMs = nowMs - Math.max(this.graceStartMs, ensemble.falseGasps.quietFromMs);
     if (waitedMs < TICKS * plan.tickTimeMs) return;

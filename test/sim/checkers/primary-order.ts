@@ -89,7 +89,10 @@ export class PrimaryOrder implements Checker {
     const recordedLeader = this.leaders.get(epoch);
     if (recordedLeader === undefined) this.leaders.set(epoch, { sid: board.sid, leader });
     else if (recordedLeader.leader !== leader) {
-      this.fail(board, `leads in epoch ${epoch}, which had board ${recordedLeader.sid} as its leader`);
+      this.fail(
+        board,
+        `leads in epoch ${epoch}, which had board ${recordedLeader.sid} as its leader`,
+      );
     }
   }
 

@@ -45,7 +45,10 @@ function checkCounts({ sid, peer }: SimBoard): void {
     const { count, bytes } = computeUsage(tree.get(quotaPath));
     const [actual, expected] = [textOf(stats), `count=${count},bytes=${bytes}`];
     if (actual === expected) continue;
-    throw new Violation(RULE, `board ${sid} counts ${actual} at ${quotaPath}, but the tree has ${expected}`);
+    throw new Violation(
+      RULE,
+      `board ${sid} counts ${actual} at ${quotaPath}, but the tree has ${expected}`,
+    );
   }
 }
 

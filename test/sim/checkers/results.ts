@@ -7,7 +7,11 @@ import { statOf } from '../../../node/core/tree/table/znode.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import { isSameData } from '../../../node/lab/checkers/attribution.ts';
 import { checkClientOrder } from '../../../node/lab/checkers/client-order.ts';
-import { describeStatDifference, ResponseChecker, RULE } from '../../../node/lab/checkers/responses.ts';
+import {
+  describeStatDifference,
+  ResponseChecker,
+  RULE,
+} from '../../../node/lab/checkers/responses.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
 import type { SimBoard } from '../world/sim-board.ts';

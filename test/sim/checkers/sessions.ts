@@ -130,7 +130,9 @@ export class Sessions implements Checker {
   /** Checks the fault-free idle phase. */
   private checkIdlePhase(): void {
     const { plan, ensemble, clients } = this.scene;
-    const liveSessions = new Set(clients.map((client) => (client.hasStopped ? '' : `${client.sessionId}`)));
+    const liveSessions = new Set(
+      clients.map((client) => (client.hasStopped ? '' : `${client.sessionId}`)),
+    );
     const isSameLeader = this.leadingSinceMs <= (this.idlePhase?.atMs ?? 0);
     for (const { sid, peer } of isSameLeader ? ensemble.boards : []) {
       for (const [id] of peer?.replica.tree.sessions.entries() ?? []) {

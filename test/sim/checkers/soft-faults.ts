@@ -18,13 +18,20 @@ export class SoftFaults implements Checker {
 
   onHalt(board: SimBoard): void {
     const { plan, ensemble } = this.scene;
-    if (board.lastHalt?.exitCode !== ExitCode.failStop || !SOFT_FAULT_PATTERN.test(board.lastHalt.reason)) return;
+    if (
+      board.lastHalt?.exitCode !== ExitCode.failStop ||
+      !SOFT_FAULT_PATTERN.test(board.lastHalt.reason)
+    )
+      return;
     if (board.sid > plan.participants) return;
     const voters = ensemble.boards.slice(0, plan.participants);
     const servingCount = voters.filter((other) => other !== board && other.isServing).length;
     const majority = Math.floor(plan.participants / 2) + 1;
     if (servingCount > majority) return;
     const remainingText = `${servingCount} of ${voters.length}`;
-    throw new Violation(RULE, `board ${board.sid} halts for a soft fault, leaving ${remainingText}`);
+    throw new Violation(
+      RULE,
+      `board ${board.sid} halts for a soft fault, leaving ${remainingText}`,
+    );
   }
 }

@@ -69,7 +69,9 @@ export class FalseGasps {
     if (faults.has('lost')) return [];
     const randomDelay = (): number => this.prng.below(LATE_MAX_MS);
     const first = faults.has('late') ? randomDelay() : 0;
-    const repeatDelays = faults.has('repeated') ? Array.from({ length: REPETITIONS }, randomDelay) : [];
+    const repeatDelays = faults.has('repeated')
+      ? Array.from({ length: REPETITIONS }, randomDelay)
+      : [];
     const delays = [first, ...repeatDelays];
     this.extendQuietTime(Math.max(...delays));
     return delays;

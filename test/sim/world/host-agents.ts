@@ -124,7 +124,11 @@ export class HostAgents {
     }
   }
 
-  private onPowerChange({ sid, host: { time } }: SimBoard, host: SimHostAgent, isOn: boolean): void {
+  private onPowerChange(
+    { sid, host: { time } }: SimBoard,
+    host: SimHostAgent,
+    isOn: boolean,
+  ): void {
     if (isOn) {
       this.supervisor.powerReturned(sid);
       time.at(time.nowMs + this.options.prng.below(START_MS_MAX), () => host.start());

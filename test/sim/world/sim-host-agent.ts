@@ -225,11 +225,14 @@ export class SimHostAgent {
       agentMachine.run(reader, () => {
         agentMachine.schedule(prng.below(LOCAL_MS_MAX * 16) / 16, () => {
           this.incarnationTracker.record(this.clock.nowMs(), `${monitoredProcess}`, names);
-          if (this.monitoredProcess === monitoredProcess) this.hangDetector.recordMessage(hasLeader);
+          if (this.monitoredProcess === monitoredProcess)
+            this.hangDetector.recordMessage(hasLeader);
         });
       });
     };
     const { time } = host;
-    time.at(time.nowMs + prng.below(LOCAL_MS_MAX * 16) / 16, () => host.run(monitoredProcess, respond));
+    time.at(time.nowMs + prng.below(LOCAL_MS_MAX * 16) / 16, () =>
+      host.run(monitoredProcess, respond),
+    );
   }
 }

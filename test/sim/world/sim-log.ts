@@ -41,7 +41,12 @@ export class SimLog {
       const details = fields === undefined ? '' : ` ${formatFields(fields)}`;
       this.note(sid, `${level}${message}${details}`);
     };
-    return { debug: () => undefined, info: logAtLevel(''), warn: logAtLevel('warning: '), error: logAtLevel('error: ') };
+    return {
+      debug: () => undefined,
+      info: logAtLevel(''),
+      warn: logAtLevel('warning: '),
+      error: logAtLevel('error: '),
+    };
   }
 }
 

@@ -5,7 +5,13 @@
  */
 import { EventEmitter } from 'node:events';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { DatagramPort, ListenEndpoint, Network, Server, Socket } from '../../../node/net/network.ts';
+import type {
+  DatagramPort,
+  ListenEndpoint,
+  Network,
+  Server,
+  Socket,
+} from '../../../node/net/network.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import type { SimMachine } from './sim-machine.ts';
 import { SimSocket, type Wire } from './sim-socket.ts';

@@ -1,5 +1,5 @@
 /** The sensors of a simulated Raspberry Pi 4, evaluated by the real fault policy. */
-import { parseUpsStatus } from '../../../firmware-host/host/senses/ups-readings.ts';
+import { parseUpsStatus } from '../../../firmware-host/host/sensors/ups-readings.ts';
 import { parseBoardModel } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';

@@ -90,7 +90,10 @@ describe('dump', () => {
     const leader: ServerView = {
       ...LEADER,
       sessions: {
-        global: { kind: 'tracked', sets: [{ expiresAtMs: utcTime(13, 23, 45), ids: [S1, S3, S2] }] },
+        global: {
+          kind: 'tracked',
+          sets: [{ expiresAtMs: utcTime(13, 23, 45), ids: [S1, S3, S2] }],
+        },
         local: null,
       },
       ephemerals,
@@ -100,7 +103,10 @@ describe('dump', () => {
     const standalone: ServerView = {
       ...STANDALONE,
       sessions: {
-        global: { kind: 'tracked', sets: [{ expiresAtMs: utcTime(13, 21, 45), ids: [STANDALONE_SESSION] }] },
+        global: {
+          kind: 'tracked',
+          sets: [{ expiresAtMs: utcTime(13, 21, 45), ids: [STANDALONE_SESSION] }],
+        },
         local: null,
       },
       ephemerals: [[STANDALONE_SESSION, ['/app/e1', '/other/e', '/app/e2']]],

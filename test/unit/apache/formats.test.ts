@@ -54,7 +54,10 @@ test('a snappy-java stream decodes with any chunking, and invalid streams are re
   await assert.rejects(decode(Buffer.alloc(40), 100), /does not have a snappy-java header/);
   const oversized = Buffer.concat([stream.subarray(0, 16), Buffer.from('7fffffff', 'hex')]);
   await assert.rejects(decode(oversized, 100), /block length 2147483647/);
-  const badLength = Buffer.concat([stream.subarray(0, 16), Buffer.from('00000005ffffffff7f', 'hex')]);
+  const badLength = Buffer.concat([
+    stream.subarray(0, 16),
+    Buffer.from('00000005ffffffff7f', 'hex'),
+  ]);
   await assert.rejects(decode(badLength, 100), /invalid uncompressed length/);
 });
 
@@ -76,7 +79,10 @@ test('a snapshot may end with a digest, the last zxid, both or neither', async (
     assert.deepEqual(await read(withoutDigest), [false, 0]);
     assert.deepEqual(await read(seal(Buffer.concat([withoutDigest, zxid]))), [false, 3]);
     assert.deepEqual(await read(seal(Buffer.concat([original, zxid]))), [true, 3]);
-    for (const invalid of [Buffer.concat([original, zxid]), Buffer.concat([original, Buffer.alloc(99)])]) {
+    for (const invalid of [
+      Buffer.concat([original, zxid]),
+      Buffer.concat([original, Buffer.alloc(99)]),
+    ]) {
       await assert.rejects(read(invalid), ApacheSnapshotDamagedError);
     }
     // Every byte is covered by a checksum or by the fixed string after it.

@@ -88,14 +88,18 @@ describe('a missing log', () => {
     fixture.write(create('/b'));
     flipByte(fixture.snapshot(), 100);
     fs.rmSync(filePath('log.2'));
-    await assertMissing('log', /log ends at 0x1, but the damaged snapshot .*snapshot\.2 reached 0x2/);
+    await assertMissing(
+      'log',
+      /log ends at 0x1, but the damaged snapshot .*snapshot\.2 reached 0x2/,
+    );
   });
 
   it('is detected when the server reached a later epoch, unless that epoch had no writes', async () => {
     fixture.writeAt(makeZxid(1, 1), create('/a'));
     fs.writeFileSync(filePath('currentEpoch'), '2');
     const log = path.basename(fixture.logFile);
-    const laterEpochMessage = /log ends at 0x100000001, but .*currentEpoch shows .* reached epoch 2/;
+    const laterEpochMessage =
+      /log ends at 0x100000001, but .*currentEpoch shows .* reached epoch 2/;
     await assertMissing('log', laterEpochMessage);
     enterEpochWithoutWrites(2);
     assert.equal((await restore()).currentEpoch, 2);

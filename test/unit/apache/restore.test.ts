@@ -110,7 +110,10 @@ describe('restoring a ZooKeeper data directory', () => {
     fixture.write(create('/a'), create('/b'), create('/c'));
     const bytes = fs.readFileSync(fixture.logFile);
     flipByte(fixture.logFile, bytes.indexOf('/b'));
-    await assert.rejects(restore(), isDamageError(/log\.1 is damaged at byte \d+.*zkTxnLogToolkit/));
+    await assert.rejects(
+      restore(),
+      isDamageError(/log\.1 is damaged at byte \d+.*zkTxnLogToolkit/),
+    );
   });
 
   it('continues in a new log that reuses the zxid of a torn record', async () => {
@@ -210,7 +213,10 @@ describe('restoring a ZooKeeper data directory', () => {
 
   it('warns about ACLs with unsupported schemes or other digest algorithms', async () => {
     const acl = (scheme: string, id: string) => [{ perms: 31, id: { scheme, id } }];
-    const supportedAcl = [...acl('digest', 'ann:4CwTK01Cpcq3wARRnmeuNO3K/U8='), ...acl('ip', '10.0.0.1')];
+    const supportedAcl = [
+      ...acl('digest', 'ann:4CwTK01Cpcq3wARRnmeuNO3K/U8='),
+      ...acl('ip', '10.0.0.1'),
+    ];
     fixture.write(create('/a'), { ...SET_ACL, path: '/a', acl: supportedAcl });
     assert.deepEqual((await restore()).warnings, []);
     const sha256 = acl('digest', 'ann:qD91EIkhWo8Z3m/lZycYPqlrg8F7+yDmBD1zYTjhBXM=');

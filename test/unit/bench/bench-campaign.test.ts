@@ -41,7 +41,10 @@ interface FakeKind {
 }
 
 /** `launchError` makes the launch fail, and `readError` the reads. */
-function createFakeKind(name: string, failing: { launchError?: string; readError?: string } = {}): FakeKind {
+function createFakeKind(
+  name: string,
+  failing: { launchError?: string; readError?: string } = {},
+): FakeKind {
   const workloads: BenchWork[] = [];
   const launch: ServerKind['launch'] = () => {
     if (failing.launchError !== undefined) return Promise.reject(new Error(failing.launchError));
@@ -67,7 +70,11 @@ function createFakeKind(name: string, failing: { launchError?: string; readError
       },
     });
   };
-  const fakeKind: FakeKind = { kind: { name, skipReason: () => undefined, launch }, workloads, running: 0 };
+  const fakeKind: FakeKind = {
+    kind: { name, skipReason: () => undefined, launch },
+    workloads,
+    running: 0,
+  };
   return fakeKind;
 }
 

@@ -7,7 +7,7 @@ import { updatePage } from '../../bench/docs-page.ts';
 import { computeTrend } from '../../bench/memory-trend.ts';
 import { parseCpuSeconds, parseResidentMb } from '../../bench/process-usage.ts';
 import { computeSpeedup, medianOf, parseResults, type Results } from '../../bench/results.ts';
-import { formatMarkdown, formatText, formatNumber } from '../../bench/table.ts';
+import { formatMarkdown, formatNumber, formatText } from '../../bench/table.ts';
 
 const RESULTS: Results = {
   machine: '2 × <board>',

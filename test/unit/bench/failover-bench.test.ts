@@ -1,7 +1,7 @@
 /** The failover benchmark's calculations and table. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type Gap, computeGap } from '../../bench/failover-gap.ts';
+import { computeGap, type Gap } from '../../bench/failover-gap.ts';
 import { formatTable } from '../../bench/failover-table.ts';
 
 describe('the gap of a round', () => {

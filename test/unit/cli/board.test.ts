@@ -158,8 +158,10 @@ describe('picket board', () => {
 });
 
 describe('the fault policy table', () => {
-  const renderPolicy = ({ root, device }: BoardTree, rules = DEFAULT_FAULT_RULES): Promise<string[]> =>
-    formatPolicy({ rules, root, device });
+  const renderPolicy = (
+    { root, device }: BoardTree,
+    rules = DEFAULT_FAULT_RULES,
+  ): Promise<string[]> => formatPolicy({ rules, root, device });
 
   it('lists the signals that the board has', async () => {
     const tree = createBoard('pi4');

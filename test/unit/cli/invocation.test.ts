@@ -35,7 +35,10 @@ function resolveCommand(program: string, folder: string, ...searchPath: string[]
 }
 
 test('uses `picket` if the PATH resolves it to this program', () => {
-  assert.equal(resolveCommand(globalProgram, 'project', 'empty', 'global/bin', 'stranger/bin'), 'picket');
+  assert.equal(
+    resolveCommand(globalProgram, 'project', 'empty', 'global/bin', 'stranger/bin'),
+    'picket',
+  );
   assert.notEqual(resolveCommand(globalProgram, 'project', 'stranger/bin', 'global/bin'), 'picket');
   assert.notEqual(resolveCommand(globalProgram, 'project'), 'picket');
 });

@@ -13,7 +13,10 @@ describe('LatencyHistogram', () => {
     for (const percent of [1, 50, 90, 99, 99.9, 100]) {
       const expected = samples[Math.ceil((percent / 100) * samples.length) - 1] ?? 0;
       const actual = histogram.percentileMs(percent);
-      assert.ok(Math.abs(actual - expected) <= 0.01 * expected + 0.001, `p${percent}: ${actual}, ${expected}`);
+      assert.ok(
+        Math.abs(actual - expected) <= 0.01 * expected + 0.001,
+        `p${percent}: ${actual}, ${expected}`,
+      );
     }
     assert.equal(histogram.count, samples.length);
     assert.equal(histogram.maxMs, Math.round((samples.at(-1) ?? 0) * 1000) / 1000);

@@ -72,7 +72,10 @@ interface Run {
 async function run(
   shape: LoadShape,
   delayMs: (nowMs: number) => number | null,
-  options: { error?: string; onStarted?: (clock: VirtualClock, clients: FakeClient[]) => void } = {},
+  options: {
+    error?: string;
+    onStarted?: (clock: VirtualClock, clients: FakeClient[]) => void;
+  } = {},
 ): Promise<Run> {
   const clock = new VirtualClock();
   const clients: FakeClient[] = [];

@@ -4,11 +4,11 @@ import { after, before, describe, it } from 'node:test';
 import { LoadSession } from '../../../node/cli/bench/load-session.ts';
 import {
   CreateRequests,
-  EncodedRequests,
   createMixedFactory,
-  type Requests,
   createReadFactory,
   createWriteFactory,
+  EncodedRequests,
+  type Requests,
 } from '../../../node/cli/bench/requests.ts';
 import { parseConnectString } from '../../../node/client/connect-string.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -59,11 +59,17 @@ describe('requests of the load generator', () => {
 
   it('are sent in the requested number, across all znodes', async () => {
     for (const count of [1, 16, 1000]) {
-      for (const request of await sendAndReceive(new EncodedRequests(createReadFactory(PATHS)), count)) {
+      for (const request of await sendAndReceive(
+        new EncodedRequests(createReadFactory(PATHS)),
+        count,
+      )) {
         assert.equal(request.type, OpCode.getData);
       }
     }
-    const receivedRequests = await sendAndReceive(new EncodedRequests(createWriteFactory(PATHS, 100)), 1000);
+    const receivedRequests = await sendAndReceive(
+      new EncodedRequests(createWriteFactory(PATHS, 100)),
+      1000,
+    );
     const paths = receivedRequests.map((request) => {
       assert.ok(request.type === OpCode.setData && request.data?.length === 100);
       return request.path;

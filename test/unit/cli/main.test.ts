@@ -38,7 +38,10 @@ test('--version prints the package version', () => {
 test("the package's command runs the program", () => {
   const repo = fileURLToPath(new URL('../../../../', import.meta.url));
   const { bin } = JSON.parse(fs.readFileSync(path.join(repo, 'package.json'), 'utf8'));
-  assert.equal(runNode(path.join(repo, bin.picket), '--version').stdout, runPicket('--version').stdout);
+  assert.equal(
+    runNode(path.join(repo, bin.picket), '--version').stdout,
+    runPicket('--version').stdout,
+  );
   assert.equal(runNode(path.join(repo, bin.picket), 'nosuch').code, 2);
 });
 
@@ -97,7 +100,14 @@ for (const [argv, message] of [
 }
 
 test('cli parses its own single-dash options', () => {
-  const { code, stdout, stderr } = runPicket('cli', '-timeout', '50', '-server', '127.0.0.1:1', 'ls');
+  const { code, stdout, stderr } = runPicket(
+    'cli',
+    '-timeout',
+    '50',
+    '-server',
+    '127.0.0.1:1',
+    'ls',
+  );
   assert.equal(code, 1);
   assert.equal(stdout, 'Connecting to 127.0.0.1:1\n');
   assert.match(stderr, /^ls \[-s\] \[-w\] \[-R\] path$/m);

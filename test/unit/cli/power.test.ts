@@ -7,7 +7,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { createCommand } from '../../../firmware-host/host/power/protocol.ts';
-import { isUnderSudo, formatOverrideCommand } from '../../../node/cli/power/power-command.ts';
+import { formatOverrideCommand, isUnderSudo } from '../../../node/cli/power/power-command.ts';
 
 const CLI = path.join(import.meta.dirname, '../../../node/cli');
 /** The conventional uid and gid of `nobody`. */
@@ -78,9 +78,15 @@ describe('picket power', () => {
 
   it('repeats a refused command as it was typed', () => {
     const powerCommand = { ...createCommand('off', 2), forMs: 600_000, isNow: true };
-    const defaultText = formatOverrideCommand(powerCommand, 6881, { configFile: undefined, isSudo: false });
+    const defaultText = formatOverrideCommand(powerCommand, 6881, {
+      configFile: undefined,
+      isSudo: false,
+    });
     assert.equal(defaultText, 'picket power off 2 --for 600s --now --anyway 6881');
-    const sudoText = formatOverrideCommand(powerCommand, 6881, { configFile: '/my files/a', isSudo: true });
+    const sudoText = formatOverrideCommand(powerCommand, 6881, {
+      configFile: '/my files/a',
+      isSudo: true,
+    });
     assert.equal(
       sudoText,
       "sudo picket power off 2 --for 600s --now --config '/my files/a' --anyway 6881",
@@ -96,7 +102,10 @@ describe('picket check', () => {
 
   it('reports a shutdown program that does not exist', () => {
     configure('picket.host.poweroff=/nowhere/at/all -h');
-    assert.match(runPicket('check', config).text, /poweroff: there is no program \/nowhere\/at\/all;/);
+    assert.match(
+      runPicket('check', config).text,
+      /poweroff: there is no program \/nowhere\/at\/all;/,
+    );
     configure('picket.host.poweroff=true');
     assert.doesNotMatch(runPicket('check', config).text, /there is no program/);
   });

@@ -31,9 +31,14 @@ test('the bundle imports no package, statically or dynamically', () => {
   const shared = fs.readdirSync(new URL('../shared', COMMANDS)).filter((name) => /js$/.test(name));
   for (const file of [...commands, ...shared.map((name) => `../shared/${name}`)]) {
     const text = fs.readFileSync(new URL(file, COMMANDS), 'utf8');
-    const dynamicImports = Array.from(text.matchAll(/\bimport\("([^"]+)"\)/g), ([, from = '']) => from);
+    const dynamicImports = Array.from(
+      text.matchAll(/\bimport\("([^"]+)"\)/g),
+      ([, from = '']) => from,
+    );
     const staticImports = Array.from(text.matchAll(IMPORT), ([, from = '']) => from);
-    const packages = [...dynamicImports, ...staticImports].filter((from) => !from.startsWith('.') && !isBuiltin(from));
+    const packages = [...dynamicImports, ...staticImports].filter(
+      (from) => !from.startsWith('.') && !isBuiltin(from),
+    );
     deepEqual(packages, [], file);
   }
 });

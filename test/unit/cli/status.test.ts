@@ -182,9 +182,7 @@ describe('picket status output', () => {
   }
 
   it('formats durations in readable units', () => {
-    const texts = [999, 59_999, 60_000, 3_599_999, 47 * 3_600_000, 48 * 3_600_000].map(
-      formatAge,
-    );
+    const texts = [999, 59_999, 60_000, 3_599_999, 47 * 3_600_000, 48 * 3_600_000].map(formatAge);
     assert.deepEqual(texts, ['0 s', '59 s', '1 min', '59 min', '47 h', '2 days']);
   });
 });
@@ -198,8 +196,19 @@ describe('decodeBoards', () => {
   });
 
   it('maps unknown values from a later version to null', () => {
-    const futureBoard = { ...board(1), role: 'dreaming', health: 'happy', celsius: 'warm', overrides: [1] };
-    const view = { ...boardsView(ensemble()), boards: [futureBoard], hasGroups: undefined, domains: 5 };
+    const futureBoard = {
+      ...board(1),
+      role: 'dreaming',
+      health: 'happy',
+      celsius: 'warm',
+      overrides: [1],
+    };
+    const view = {
+      ...boardsView(ensemble()),
+      boards: [futureBoard],
+      hasGroups: undefined,
+      domains: 5,
+    };
     const decoded = decodeBoards(encode(view));
     assert.deepEqual(decoded?.boards, [board(1, { role: null, health: null, celsius: null })]);
     assert.equal(decoded?.hasGroups, true);
@@ -208,19 +217,36 @@ describe('decodeBoards', () => {
 
   it('replaces control characters and discards invalid numbers', () => {
     const controlText = 'a\u001b[2J\u009b1m\u202eb\u2028\n';
-    const invalidNumbers: Partial<Record<keyof BoardView, unknown>> = { clientPort: 2181.5, behind: -1 };
-    const texts = { reason: controlText, card: controlText, host: controlText, facts: { model: controlText } };
+    const invalidNumbers: Partial<Record<keyof BoardView, unknown>> = {
+      clientPort: 2181.5,
+      behind: -1,
+    };
+    const texts = {
+      reason: controlText,
+      card: controlText,
+      host: controlText,
+      facts: { model: controlText },
+    };
     const first = { ...board(1, texts), ...invalidNumbers };
-    const domains = { lethal: [{ domain: controlText, sids: [1, 999], remedy: controlText }], shared: [controlText] };
+    const domains = {
+      lethal: [{ domain: controlText, sids: [1, 999], remedy: controlText }],
+      shared: [controlText],
+    };
     const view = { ...boardsView(ensemble()), version: controlText, boards: [first], domains };
     const decoded = decodeBoards(encode(view));
     assert.ok(decoded !== null);
     const sanitized = 'a?[2J?1m?b??';
     const [{ reason, card, host, facts, clientPort, behind } = board(9)] = decoded.boards;
-    assert.deepEqual([reason, card, host, facts], [sanitized, sanitized, sanitized, { model: sanitized }]);
+    assert.deepEqual(
+      [reason, card, host, facts],
+      [sanitized, sanitized, sanitized, { model: sanitized }],
+    );
     assert.deepEqual([clientPort, behind], [null, null]);
     const lethal = [{ domain: sanitized, sids: [1], remedy: sanitized }];
-    assert.deepEqual([decoded.version, decoded.domains], [sanitized, { lethal, shared: [sanitized] }]);
+    assert.deepEqual(
+      [decoded.version, decoded.domains],
+      [sanitized, { lethal, shared: [sanitized] }],
+    );
   });
 
   for (const [description, text] of [

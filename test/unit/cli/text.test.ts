@@ -12,7 +12,11 @@ import { readClientConfiguration } from '../../../node/cli/shell/client-configur
 import { completeLine } from '../../../node/cli/shell/completion.ts';
 import { parseFlags } from '../../../node/cli/shell/flags.ts';
 import { hexDumpLines } from '../../../node/cli/shell/hex-dump.ts';
-import { parseMemoryUsage, explainTreeLimit, explainWatchLimit } from '../../../node/cli/shell/memory-usage.ts';
+import {
+  explainTreeLimit,
+  explainWatchLimit,
+  parseMemoryUsage,
+} from '../../../node/cli/shell/memory-usage.ts';
 import { parseCliOptions } from '../../../node/cli/shell/options.ts';
 import { longListWarning } from '../../../node/cli/shell/read-commands.ts';
 import { statLines } from '../../../node/cli/shell/stat-text.ts';
@@ -260,16 +264,26 @@ test('a child list that is too large for Java clients causes a warning with the 
 });
 
 test('a full tree is explained with the enforcing server, the usage and the key to raise', () => {
-  const response = roomText({ ...LEADER, memory: { ...LEADER.memory, treeBytes: 2 * 1024 * 1024 } });
+  const response = roomText({
+    ...LEADER,
+    memory: { ...LEADER.memory, treeBytes: 2 * 1024 * 1024 },
+  });
   const usage = parseMemoryUsage(response, 'a:1');
   assert.ok(usage !== null);
   const reason = explainTreeLimit(usage);
   assert.match(reason, /full: the leader, server 3 at 127\.0\.0\.1, rejects/);
   assert.match(reason, / uses 2\.0 MiB of 1\.9 MiB; .*picket\.tree\.bytesMax/);
-  assert.match(explainWatchLimit(usage, 'a:1'), /200 bytes of 400 bytes at a:1, and one .* 200 bytes/);
+  assert.match(
+    explainWatchLimit(usage, 'a:1'),
+    /200 bytes of 400 bytes at a:1, and one .* 200 bytes/,
+  );
   const follower = parseMemoryUsage(roomText(FOLLOWER), 'a:1');
   assert.ok(follower !== null);
-  assert.doesNotMatch(explainTreeLimit(follower), / of 1\.9 MiB/, "a follower's limit is not shown");
+  assert.doesNotMatch(
+    explainTreeLimit(follower),
+    / of 1\.9 MiB/,
+    "a follower's limit is not shown",
+  );
   for (const other of ['', 'This ZooKeeper instance is not currently serving requests\n']) {
     assert.equal(parseMemoryUsage(other, 'a:1'), null);
   }

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
 import { EnsembleMonitor } from '../../../node/cli/up/monitor.ts';
-import type { ServerChild } from '../../../node/cli/up/peer-process.ts';
 import type { UpPlan } from '../../../node/cli/up/plan.ts';
+import type { ServerChild } from '../../../node/cli/up/server-child.ts';
 
 test('distinguishes a server without a quorum from an unresponsive one', async (t) => {
   let response = 'This ZooKeeper instance is not currently serving requests\n';
@@ -13,7 +13,11 @@ test('distinguishes a server without a quorum from an unresponsive one', async (
   t.after(() => server.close());
   await once(server, 'listening');
   const peer = { sid: 1, clientPort: (server.address() as net.AddressInfo).port };
-  const child = { server: peer, isRunning: false, ended: new Promise(() => undefined) } as ServerChild;
+  const child = {
+    server: peer,
+    isRunning: false,
+    ended: new Promise(() => undefined),
+  } as ServerChild;
   const lines: string[] = [];
   const abortController = new AbortController();
   await new EnsembleMonitor({ peers: [peer] } as unknown as UpPlan, [child], 1, (line) => {

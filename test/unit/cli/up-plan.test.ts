@@ -5,7 +5,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { loadOrCreateLogin } from '../../../node/cli/up/login.ts';
 import { describeExit } from '../../../node/cli/up/messages.ts';
-import { makePlan, generateZooCfg } from '../../../node/cli/up/plan.ts';
+import { generateZooCfg, makePlan } from '../../../node/cli/up/plan.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 
 const ARGUMENTS = { peers: 3, dir: '.picket', basePort: 2181 };
@@ -44,7 +44,10 @@ test('the server reads the generated configuration without warnings, in any dire
     for (const server of plan.peers) {
       fs.mkdirSync(server.dataDir, { recursive: true });
       fs.writeFileSync(path.join(server.dataDir, 'myid'), `${server.sid}\n`);
-      fs.writeFileSync(server.configFile, generateZooCfg(plan, server, loadOrCreateLogin(dir).digest));
+      fs.writeFileSync(
+        server.configFile,
+        generateZooCfg(plan, server, loadOrCreateLogin(dir).digest),
+      );
       const { config, warnings } = loadConfigFile(server.configFile);
       assert.deepEqual(warnings, []);
       assert.deepEqual(

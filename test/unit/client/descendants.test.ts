@@ -4,7 +4,10 @@ import { Prng } from '../../../node/core/prng.ts';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { create, remove, setData, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
-function countDescendants(tree: DataTree, path: string): { readonly count: number; readonly bytes: number } {
+function countDescendants(
+  tree: DataTree,
+  path: string,
+): { readonly count: number; readonly bytes: number } {
   const prefix = path === '/' ? '/' : `${path}/`;
   const nodes = [...tree.all()].filter(
     (node) => node.path !== path && node.path.startsWith(prefix),
@@ -28,7 +31,11 @@ test('descendant counts and sizes match a full scan of the tree', () => {
     else driver.write(remove(path));
     if (step % 10 !== 0) continue;
     for (const { path: nodePath, descendants, descendantBytes } of tree.all()) {
-      assert.deepEqual({ count: descendants, bytes: descendantBytes }, countDescendants(tree, nodePath), nodePath);
+      assert.deepEqual(
+        { count: descendants, bytes: descendantBytes },
+        countDescendants(tree, nodePath),
+        nodePath,
+      );
     }
   }
 });

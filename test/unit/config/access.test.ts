@@ -112,7 +112,10 @@ describe('digest ids', () => {
         const { config, warnings } = load(lines);
         assert.deepEqual(warnings, []);
         const digest = { scheme: 'digest', id: `super:${hash}` };
-        assert.deepEqual(addAuthenticatedIds([], password, config), [{ scheme: 'super', id: '' }, digest]);
+        assert.deepEqual(addAuthenticatedIds([], password, config), [
+          { scheme: 'super', id: '' },
+          digest,
+        ]);
       }
     }
   });
@@ -157,8 +160,14 @@ describe('unsupported protection', () => {
       );
     }
     const enforceLines = 'enforce.auth.enabled=true\nenforce.auth.schemes=';
-    assertRejected(`${enforceLines}digest, sasl`, /enforce\.auth\.enabled=true: Picket cannot require/);
-    assertRejected('enforce.auth.enabled=true', /enforce\.auth\.enabled=true: Picket cannot require/);
+    assertRejected(
+      `${enforceLines}digest, sasl`,
+      /enforce\.auth\.enabled=true: Picket cannot require/,
+    );
+    assertRejected(
+      'enforce.auth.enabled=true',
+      /enforce\.auth\.enabled=true: Picket cannot require/,
+    );
     assertRejected(
       'sslQuorum=true',
       /sslQuorum=true: Picket does not support TLS yet.*set it to false/,
@@ -200,7 +209,8 @@ describe('unsupported protection', () => {
       'requireClientAuthScheme=sasl\njaasLoginRenew=3600000',
       'ensembleAuthName=prod',
     ];
-    for (const lines of permissiveConfigs) for (const base of [STANDALONE, ENSEMBLE]) load(lines, base);
+    for (const lines of permissiveConfigs)
+      for (const base of [STANDALONE, ENSEMBLE]) load(lines, base);
     // A standalone server has no server-to-server traffic.
     for (const key of ['sslQuorum', 'quorum.auth.learnerRequireSasl']) {
       assert.match(warningsOf(`${key}=true`), /has no effect on a standalone server/);

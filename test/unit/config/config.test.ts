@@ -328,7 +328,8 @@ describe("Picket's own keys", () => {
       username: undefined,
       passwordFile: undefined,
     });
-    const extraLines = 'picket.mqtt.topic=lab/zk\npicket.mqtt.username=u\npicket.mqtt.passwordFile=/pw\n';
+    const extraLines =
+      'picket.mqtt.topic=lab/zk\npicket.mqtt.username=u\npicket.mqtt.passwordFile=/pw\n';
     const { mqtt } = load(`${STANDALONE}${broker}${extraLines}`, { '/pw': 'secret' }).config;
     assert.deepEqual(mqtt, {
       url: 'mqtt://127.0.0.1:1883',
@@ -340,14 +341,20 @@ describe("Picket's own keys", () => {
 
   it('are validated', () => {
     const problemsWith = (line: string): string[] => problems(`${STANDALONE}${broker}${line}`);
-    assert.match(problemsWith('picket.mqtt.url=http://x').join(), /must be a broker URL like mqtt:/);
+    assert.match(
+      problemsWith('picket.mqtt.url=http://x').join(),
+      /must be a broker URL like mqtt:/,
+    );
     const [secret = ''] = problemsWith('picket.mqtt.url=mqtt://u:pw123@h');
     assert.match(secret, /must not contain credentials/);
     assert.doesNotMatch(secret, /pw123/);
     for (const topic of ['a/#', 'a+', '/a', 'a/', 'a//b', 'a'.repeat(257), '$SYS', '']) {
       assert.match(problemsWith(`picket.mqtt.topic=${topic}`).join(), /must be a topic/, topic);
     }
-    assert.match(problemsWith('picket.mqtt.publish=yes').join(), /publish.*must be public .* or all/);
+    assert.match(
+      problemsWith('picket.mqtt.publish=yes').join(),
+      /publish.*must be public .* or all/,
+    );
     assert.match(problemsWith('picket.mqtt.passwordFile=/none').join(), /does not exist/);
     assert.match(warnings(`${STANDALONE}picket.mqtt.topic=x`).join(), /without picket\.mqtt\.url/);
   });

@@ -11,7 +11,10 @@ function loadHostConfig(...lines: readonly string[]): HostConfig {
 
 test('the host agent has a default port, and shuts down its board with systemd', () => {
   assert.deepEqual(loadHostConfig(), { port: 4888, poweroff: ['systemctl', 'poweroff'] });
-  const custom = loadHostConfig('picket.host.port=4999', 'picket.host.poweroff=sudo  /sbin/poweroff');
+  const custom = loadHostConfig(
+    'picket.host.port=4999',
+    'picket.host.poweroff=sudo  /sbin/poweroff',
+  );
   assert.deepEqual(custom, { port: 4999, poweroff: ['sudo', '/sbin/poweroff'] });
 });
 
@@ -39,7 +42,10 @@ test('a port conflict is an error if the port is configured, and a warning for t
   };
   for (const port of [2181, 2888, 3888]) {
     const loadConflicting = () => load('clientPort=2181', `picket.host.port=${port}`);
-    assert.throws(loadConflicting, /picket\.host\.port=\d+: is also the client, quorum or election port/);
+    assert.throws(
+      loadConflicting,
+      /picket\.host\.port=\d+: is also the client, quorum or election port/,
+    );
   }
   assert.ok(
     load('clientPort=4888').some((it) =>

@@ -10,7 +10,11 @@ function loadJournalConfig(lines: string) {
 }
 
 test('by default, packing is off and flushes are not delayed', () => {
-  assert.deepEqual(loadJournalConfig(''), { segmentBytes: 4_194_304, isPacked: false, flushIntervalMs: 0 });
+  assert.deepEqual(loadJournalConfig(''), {
+    segmentBytes: 4_194_304,
+    isPacked: false,
+    flushIntervalMs: 0,
+  });
 });
 
 test('configured values override the defaults', () => {
@@ -21,9 +25,16 @@ test('configured values override the defaults', () => {
 
 test('errors name the key', () => {
   for (const bytes of ['65535', '70000', '2e9', '-4096']) {
-    assert.throws(() => loadJournalConfig(`picket.journal.segmentBytes=${bytes}`), /multiple of 4096/, bytes);
+    assert.throws(
+      () => loadJournalConfig(`picket.journal.segmentBytes=${bytes}`),
+      /multiple of 4096/,
+      bytes,
+    );
   }
-  assert.throws(() => loadJournalConfig('picket.journal.flushIntervalMs=1001'), /flushIntervalMs.*1000/);
+  assert.throws(
+    () => loadJournalConfig('picket.journal.flushIntervalMs=1001'),
+    /flushIntervalMs.*1000/,
+  );
   assert.throws(() => loadJournalConfig('picket.journal.packing=some'), /packing/);
 });
 

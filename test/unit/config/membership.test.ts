@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { configText, buildQuorumVerifier } from '../../../node/config/config-text.ts';
+import { buildQuorumVerifier, configText } from '../../../node/config/config-text.ts';
 import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
 import { parseServerLine } from '../../../node/config/server-line.ts';
 
@@ -111,11 +111,17 @@ describe('an ensemble', () => {
     const { config, warnings } = load(serverLines(3, 'peerType=observer\n'));
     assert.equal(config.isObserver, false);
     assert.match(warnings.join(), /peerType: differs from the role in the server line/);
-    assertRejected(serverLines(3, 'peerType=witness\n'), /peerType=witness: must be participant or observer/);
+    assertRejected(
+      serverLines(3, 'peerType=witness\n'),
+      /peerType=witness: must be participant or observer/,
+    );
   });
 
   it('rejects two servers on one address, and sids out of range', () => {
-    assertRejected(serverLines(2, 'server.3=H1:2888:3889\n'), /H1:2888 is already used by server\.1/);
+    assertRejected(
+      serverLines(2, 'server.3=H1:2888:3889\n'),
+      /H1:2888 is already used by server\.1/,
+    );
     assertRejected(serverLines(2, 'server.300=h3:2888:3888\n'), /server\.300=.*from 0 to 254/);
     assertRejected(serverLines(2, 'server.x=h3:2888:3888\n'), /server\.x=.*from 0 to 254/);
   });
@@ -126,8 +132,14 @@ describe('an ensemble', () => {
     const { config } = load(line('10.0.0.1:2181'));
     assert.deepEqual([config.clientPort, config.clientPortAddress], [2181, '10.0.0.1']);
     assert.equal(load(line('2181')).config.clientPortAddress, undefined);
-    assertRejected(line('2182'), /clientPort=2181: server\.1 specifies 0\.0\.0\.0:2182; they must match/);
-    assertRejected(serverLines(2).replace('2888', '2181'), /is also the quorum or election port of server\.1/);
+    assertRejected(
+      line('2182'),
+      /clientPort=2181: server\.1 specifies 0\.0\.0\.0:2182; they must match/,
+    );
+    assertRejected(
+      serverLines(2).replace('2888', '2181'),
+      /is also the quorum or election port of server\.1/,
+    );
   });
 });
 
@@ -145,11 +157,17 @@ describe('groups', () => {
 
   it('must contain every participant exactly once, and nothing else', () => {
     assertRejected(serverLines(5, 'group.1=1:2:3\n'), /server\.4=.*is not in a group/);
-    assertRejected(serverLines(3, 'group.1=1:2:3\ngroup.2=3\n'), /group\.2=3: server 3 is also in group 1/);
+    assertRejected(
+      serverLines(3, 'group.1=1:2:3\ngroup.2=3\n'),
+      /group\.2=3: server 3 is also in group 1/,
+    );
     assertRejected(serverLines(3, 'group.1=1:2:3\ngroup.2=7\n'), /has no participant/);
     assertRejected(serverLines(3, 'group.1=1:2::3\n'), /an empty id is not a participant/);
     assertRejected(serverLines(3, 'weight.1=2\n'), /weights apply only to groups/);
-    assertRejected(serverLines(3, 'group.1=1:2:3\nweight.1=-2\n'), /weight\.1=-2: must be a whole number/);
+    assertRejected(
+      serverLines(3, 'group.1=1:2:3\nweight.1=-2\n'),
+      /weight\.1=-2: must be a whole number/,
+    );
     const zero = 'weight.1=0\nweight.2=0\nweight.3=0\n';
     assertRejected(serverLines(3, `group.1=1:2:3\n${zero}`), /every weight is 0/);
   });
@@ -189,7 +207,10 @@ describe('a dynamic file', () => {
   const file = '/etc/zoo.cfg.dynamic.10000001f';
 
   it('provides the servers, and its name provides the version', () => {
-    const { config } = load(`dynamicConfigFile=${file}\n`, { [file]: serverLines(3), '/d/myid': '2' });
+    const { config } = load(`dynamicConfigFile=${file}\n`, {
+      [file]: serverLines(3),
+      '/d/myid': '2',
+    });
     assert.equal(config.sid, 2);
     assert.equal(config.configVersion, 0x10000001f);
     assert.match(configText(config), /\nversion=10000001f$/);
@@ -198,13 +219,19 @@ describe('a dynamic file', () => {
   it('is named in its errors', () => {
     const key = `dynamicConfigFile=${file}\n`;
     assertRejected(key, /dynamicConfigFile=.*: does not exist/);
-    assertRejected(`${key}${serverLines(1)}`, /server\.1=.*must be in the dynamic file/, { [file]: '' });
+    assertRejected(`${key}${serverLines(1)}`, /server\.1=.*must be in the dynamic file/, {
+      [file]: '',
+    });
     const files = (text: string) => ({ '/d/myid': '1', [file]: serverLines(3, text) });
     assertRejected(
       key,
       /10000001f:4: tickTime=1: a dynamic file may contain only server/,
       files('tickTime=1'),
     );
-    assertRejected(key, /10000001f:4: version=1: the version belongs in the name/, files('version=1'));
+    assertRejected(
+      key,
+      /10000001f:4: version=1: the version belongs in the name/,
+      files('version=1'),
+    );
   });
 });

@@ -131,7 +131,10 @@ describe('picket.power.N', () => {
   it('rejects one switch for two boards', () => {
     const line = `lcus,${usb},relay=1,contact=nc`;
     const loadBoth = () => load(`picket.power.1=${line}`, `picket.power.2=${line}`);
-    assert.throws(loadBoth, /picket\.power\.2=.*: is the same switch as picket\.power\.1; each board/);
+    assert.throws(
+      loadBoth,
+      /picket\.power\.2=.*: is the same switch as picket\.power\.1; each board/,
+    );
   });
 
   it('warns about a port name that can change after a reboot', () => {

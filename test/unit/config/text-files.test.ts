@@ -41,7 +41,10 @@ test('UTF-8 lines that a shell appended to a UTF-16 file are read', () => {
       const file = write('mixed', Buffer.concat([saved, Buffer.from(added)]));
       assert.equal(readTextFile(file).text, `a=1\n${added}`, encoding);
     }
-    assert.equal(readTextFile(write('pure', encodeInAllForms('a=乂上').get(encoding))).text, 'a=乂上');
+    assert.equal(
+      readTextFile(write('pure', encodeInAllForms('a=乂上').get(encoding))).text,
+      'a=乂上',
+    );
   }
 });
 
@@ -88,7 +91,7 @@ test('accepts a dying gasp signed with the key as version 0.1.0 reads it from th
 
 test('a secret keeps its dashes and quotes, with a warning that does not reveal it', () => {
   for (const secret of ['open–sesame', '"sesame"', 'sesame # broker', '{\\rtf1 sesame']) {
-    const { text, warning: warning = 'sesame' } = readSecret(write('pw', secret), MQTT_PASSWORD);
+    const { text, warning = 'sesame' } = readSecret(write('pw', secret), MQTT_PASSWORD);
     assert.equal(text, secret);
     assert.doesNotMatch(warning, /sesame/);
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { HASHED_LENGTH_MAX, TextMap } from '../../../node/core/text-map.ts';
-import { cpuTimeMs } from '../../helpers/system/processor-time.ts';
+import { cpuTimeMs } from '../../helpers/system/cpu-time.ts';
 
 test('behaves like a Map for keys of any length', () => {
   const prng = new Prng(3);

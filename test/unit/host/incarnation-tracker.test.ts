@@ -5,7 +5,10 @@ import { IncarnationTracker } from '../../../firmware-host/host/incarnation-trac
 
 const HOUR_MS = 3_600_000;
 
-function buildReport(localId: string, remoteId: string): { sid: number; runs: Map<number, string> } {
+function buildReport(
+  localId: string,
+  remoteId: string,
+): { sid: number; runs: Map<number, string> } {
   const runs = new Map([
     [1, localId],
     [2, remoteId],
@@ -16,7 +19,11 @@ function buildReport(localId: string, remoteId: string): { sid: number; runs: Ma
 describe('a dying gasp on behalf of a server', () => {
   it('names the incarnation of the exited process, once', () => {
     const tracker = new IncarnationTracker();
-    assert.equal(tracker.handleProcessExit('p1'), null, 'the server never reported its incarnation');
+    assert.equal(
+      tracker.handleProcessExit('p1'),
+      null,
+      'the server never reported its incarnation',
+    );
     tracker.record(0, 'p1', buildReport('a1', 'b1'));
     assert.equal(tracker.handleProcessExit('p0'), null);
     assert.deepEqual(tracker.handleProcessExit('p1'), { sid: 1, boot: 'a1' });

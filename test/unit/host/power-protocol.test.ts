@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { denialReason } from '../../../firmware-host/host/power/authorization.ts';
 import {
+  createCommand,
   decodePowerCommand,
   decodePowerMessage,
   OFF_MS_MAX,
   outcome,
-  createCommand,
 } from '../../../firmware-host/host/power/protocol.ts';
 
 const OFF = { deed: 'off', sid: 2, forMs: 60_000, isNow: false, anyway: 4711 };

@@ -10,16 +10,16 @@ import { afterEach, beforeEach, describe, it } from 'node:test';
 import type { HostContext, LocalServer } from '../../../firmware-host/host/component.ts';
 import { Confirmations } from '../../../firmware-host/host/power/confirmations.ts';
 import { PowerDispatcher } from '../../../firmware-host/host/power/dispatcher.ts';
-import { RestoreScheduler } from '../../../firmware-host/host/power/off-times.ts';
 import {
+  createCommand,
   outcome,
   type PowerAction,
   type PowerCommand,
   type PowerOutcome,
-  createCommand,
 } from '../../../firmware-host/host/power/protocol.ts';
 import { RelayBank } from '../../../firmware-host/host/power/relay-bank.ts';
 import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
+import { RestoreScheduler } from '../../../firmware-host/host/power/restore-scheduler.ts';
 import type { BoardProbeResult } from '../../../firmware-host/host/power/switch-context.ts';
 import { POWER_TIMEOUTS, pause } from '../../../firmware-host/host/power/switch-context.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
@@ -167,7 +167,11 @@ describe('switching a board', () => {
     return { lines, end };
   }
 
-  async function advance({ clock }: SwitchedBoard, ms: number, isDone = () => false): Promise<void> {
+  async function advance(
+    { clock }: SwitchedBoard,
+    ms: number,
+    isDone = () => false,
+  ): Promise<void> {
     for (let elapsedMs = 0; elapsedMs < ms && !isDone(); elapsedMs += STEP_MS) {
       await runIterations(2);
       clock.time.runFor(STEP_MS);
@@ -213,7 +217,10 @@ describe('switching a board', () => {
     const { end, text } = await runNow('cycle', 5000, board);
     assert.equal(end, 'done', text);
     const [[cutMs = 0] = [], [restoredMs = 0] = []] = board.switches;
-    assert.ok(restoredMs - cutMs >= 5000 && restoredMs - cutMs < 5500, `off for ${restoredMs - cutMs} ms`);
+    assert.ok(
+      restoredMs - cutMs >= 5000 && restoredMs - cutMs < 5500,
+      `off for ${restoredMs - cutMs} ms`,
+    );
   });
 
   it('retries the cut of a halted board', async () => {
@@ -292,7 +299,10 @@ describe('switching a board', () => {
     assert.equal((await start(dispatcher, board, 'on').end()).end, 'done');
     assert.match((await cycle.end()).text, /^Canceled/);
     const [[cutMs = 0] = [], [restoredMs = 0] = []] = board.switches;
-    assert.ok(restoredMs - cutMs >= 5000 && restoredMs - cutMs < 6000, `off for ${restoredMs - cutMs} ms`);
+    assert.ok(
+      restoredMs - cutMs >= 5000 && restoredMs - cutMs < 6000,
+      `off for ${restoredMs - cutMs} ms`,
+    );
   });
 
   it('reports progress while a server does not start, and lets `--now` take over', async () => {

@@ -16,9 +16,9 @@ import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
 import {
   type HttpCall,
   httpRequest,
-  withLogin,
   openRequest,
   SUPER_LOGIN,
+  withLogin,
 } from '../../helpers/admin/admin-port.ts';
 import { eventually, ManualTimers, RawSocket, RecordingLog } from '../../helpers/net/ports.ts';
 import { until } from '../../helpers/system/processes.ts';
@@ -47,7 +47,11 @@ async function start(
   };
   const site = { handle, isApiPath: (path: string) => path === '/probe' };
   const config = { digestAlgorithm: 'sha1', superDigest: computeAuthDigest(SUPER_LOGIN, 'sha1') };
-  const logins = new Logins({ config, timers, isInAnyAcl: (id) => id === computeAuthDigest(ANA, 'sha1') });
+  const logins = new Logins({
+    config,
+    timers,
+    isInAnyAcl: (id) => id === computeAuthDigest(ANA, 'sha1'),
+  });
   const originGuard = new OriginGuard(['board1.home.arpa', 'example.org'], ['Home.test']);
   const load = async () => new HttpService({ site, logins, originGuard, log, limits });
   const http = new HttpPort({ connectionsMax: 64, open: load, log, ...options });
@@ -220,7 +224,10 @@ describe('an HTTP port', () => {
   it('limits one address to half of its connections', async (t) => {
     const { port, status } = await start(t, {}, { connectionsMax: 4 });
     const call = { headers: { connection: 'keep-alive' } };
-    const readers = [await openRequest(port, '/live', call), await openRequest(port, '/live', call)];
+    const readers = [
+      await openRequest(port, '/live', call),
+      await openRequest(port, '/live', call),
+    ];
     const connectionHeaders = readers.map(({ headers }) => headers.connection);
     assert.deepEqual(connectionHeaders, ['keep-alive', 'close']);
     await assert.rejects(status({}));

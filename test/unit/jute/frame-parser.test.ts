@@ -134,7 +134,10 @@ describe('frame parser', () => {
       parsers.push(parser);
     }
     const growthBytes = process.memoryUsage().arrayBuffers - before;
-    assert.ok(growthBytes < 10 * FRAME_BYTES_MAX, `${growthBytes} bytes for ${parsers.length} parsers`);
+    assert.ok(
+      growthBytes < 10 * FRAME_BYTES_MAX,
+      `${growthBytes} bytes for ${parsers.length} parsers`,
+    );
   });
 
   it('copies a big frame in small chunks a bounded number of times', (t) => {

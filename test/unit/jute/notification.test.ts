@@ -42,7 +42,13 @@ test('a later version may append bytes after the config', () => {
 });
 
 test('an observer votes Long.MIN_VALUE in every field', () => {
-  const observerVote = { ...NO_VOTE, state: PeerState.looking, electionEpoch: 1, version: 2, config: '' };
+  const observerVote = {
+    ...NO_VOTE,
+    state: PeerState.looking,
+    electionEpoch: 1,
+    version: 2,
+    config: '',
+  };
   const bytes = encodeNotification(observerVote);
   assert.equal(bytes.toString('hex', 4, 20), '80000000000000008000000000000000');
   assert.deepEqual(decodeNotification(bytes), observerVote);

@@ -11,16 +11,16 @@ import { QuorumStream } from '../../../node/jute/quorum-stream.ts';
 import { snapshotChunks } from '../../../node/jute/snapshot-stream.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import {
+  createSnapshotSource,
   FROM_LEADER,
   FROM_LEARNER,
   READ_ACL,
   RecordingImage,
   SESSIONS,
-  createSnapshotSource,
   TREE,
   znode,
 } from '../../helpers/net/quorum-samples.ts';
-import { cpuTimeMs } from '../../helpers/system/processor-time.ts';
+import { cpuTimeMs } from '../../helpers/system/cpu-time.ts';
 
 const ZXID = makeZxid(2, 5);
 const PACKET_BYTES_MAX = 4096;
@@ -77,7 +77,9 @@ test('a stream parses in one piece, byte by byte, and split in two at any offset
   assertSnapshotStream(parseMessages([SNAPSHOT_STREAM]));
   assertSnapshotStream(parseMessages(singleByteChunks(SNAPSHOT_STREAM)));
   for (let at = 0; at <= SNAPSHOT_STREAM.length; at += 1) {
-    assertSnapshotStream(parseMessages([SNAPSHOT_STREAM.subarray(0, at), SNAPSHOT_STREAM.subarray(at)]));
+    assertSnapshotStream(
+      parseMessages([SNAPSHOT_STREAM.subarray(0, at), SNAPSHOT_STREAM.subarray(at)]),
+    );
   }
 });
 
@@ -158,7 +160,10 @@ test('the tree is passed to the sink while it arrives', () => {
 
 test('an oversized packet is rejected as soon as its length is known', () => {
   const large: ZabMessage = { type: 'proposal', zxid: 1, txn: Buffer.alloc(PACKET_BYTES_MAX) };
-  assert.throws(() => parseMessages([encode([large]).subarray(0, 16)]), /QuorumPacket of 4112 bytes/);
+  assert.throws(
+    () => parseMessages([encode([large]).subarray(0, 16)]),
+    /QuorumPacket of 4112 bytes/,
+  );
   const ids = Buffer.alloc(20 + PACKET_BYTES_MAX);
   ids.writeInt32BE(3, 0);
   ids.writeInt32BE(-1, 12);

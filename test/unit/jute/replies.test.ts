@@ -80,7 +80,10 @@ describe('replies', () => {
     const childrenWithStat = encodeFrame((w) =>
       replies.writeGetChildren2Reply(w, 9, ZXID, childNames(...names), STAT),
     );
-    assert.deepEqual(childrenWithStat, hex(`${HEADER} 00000002 00000001 61 00000001 62 ${STAT_HEX}`));
+    assert.deepEqual(
+      childrenWithStat,
+      hex(`${HEADER} 00000002 00000001 61 00000001 62 ${STAT_HEX}`),
+    );
     assertReply(childrenWithStat, decoder.decodeGetChildren2Reply, { children: names, stat: STAT });
   });
 
@@ -148,7 +151,10 @@ describe('multi replies', () => {
 
   it('rejects a result that is not allowed in a multi', () => {
     const result: TxnResult = { type: 7, err: 0, path: null, stat: STAT, results: null };
-    assert.throws(() => encodeFrame((w) => replies.writeMultiReply(w, 1, 1, [result])), InvariantError);
+    assert.throws(
+      () => encodeFrame((w) => replies.writeMultiReply(w, 1, 1, [result])),
+      InvariantError,
+    );
     const bytes = hex('00000007 00 00000000 ffffffff 01 ffffffff');
     assert.throws(() => decoder.decodeMultiReply(new JuteReader(bytes)), JuteError);
   });
@@ -172,7 +178,9 @@ describe('the reply to a transaction', () => {
       );
     }
     for (const type of [OpCode.setData, OpCode.setAcl]) {
-      assertSameReply({ ...baseResult, type, stat: STAT }, (w) => replies.writeStatReply(w, 9, ZXID, STAT));
+      assertSameReply({ ...baseResult, type, stat: STAT }, (w) =>
+        replies.writeStatReply(w, 9, ZXID, STAT),
+      );
     }
     for (const type of [OpCode.delete, OpCode.closeSession]) {
       assertSameReply({ ...baseResult, type }, (w) => replies.writeHeaderReply(w, 9, ZXID, 0));

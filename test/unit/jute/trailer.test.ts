@@ -61,7 +61,8 @@ test("ZooKeeper's FOLLOWERINFO and LEADERINFO have no trailer, and Picket's roun
   const { boot: _, ...info } = learnerInfo(2, 6);
   const { boot: __, ...leaderMessage } = leaderInfo(7);
   assert.deepEqual(decodeFromLearner(encode(info)), info);
-  const zookeeperBytes = '0000000b 0000000600000000 00000014 0000000000000002 00010000 0000000000000000';
+  const zookeeperBytes =
+    '0000000b 0000000600000000 00000014 0000000000000002 00010000 0000000000000000';
   assert.deepEqual(decodeFromLearner(hex(`${zookeeperBytes} ffffffff`)), info);
   assert.deepEqual(encode(info), hex(`${zookeeperBytes} ffffffff`));
   assert.deepEqual(decodeFromLeader(encode(leaderMessage)), leaderMessage);

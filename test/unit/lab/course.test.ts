@@ -17,10 +17,10 @@ import { checkReplicas } from '../../../node/lab/course/state-machine.ts';
 import { checkMoves } from '../../../node/lab/course/vector.ts';
 import type { Cell } from '../../../node/lab/course/vector-service.ts';
 import {
-  type ElectionRecord,
   checkVoteChanges,
   checkWinner,
   createElectionDiagram,
+  type ElectionRecord,
 } from '../../../node/lab/course/votes.ts';
 
 test('generals always agree if and only if there are more than 3 per traitor', () => {
@@ -52,7 +52,9 @@ test('the replica checker detects reordered, missing and repeated steps', () => 
     return Object.keys(findings).filter((guarantee) => findings[guarantee]?.verdict !== 'held');
   };
   assert.deepEqual(brokenGuarantees([1, 2, 3], [1, 2]), []);
-  assert.deepEqual(brokenGuarantees([1, 2], [2, 1]), ['all replicas take the same steps in the same order']);
+  assert.deepEqual(brokenGuarantees([1, 2], [2, 1]), [
+    'all replicas take the same steps in the same order',
+  ]);
   assert.deepEqual(brokenGuarantees([1, 2], [1]), ['no clock event is lost']);
   assert.deepEqual(brokenGuarantees([1, 2, 2], [1, 2, 2]), ['no clock event is applied twice']);
 });

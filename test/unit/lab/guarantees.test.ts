@@ -107,17 +107,30 @@ test('a write counts only if it is sent and acknowledged during the fault', () =
 test('leader checks use board, time and epoch', () => {
   assert.equal(verdict(Guarantee.newLeader, [leaderEvent(2000, 2, 2)]), 'held');
   assert.equal(
-    verdict(Guarantee.newLeader, [leaderEvent(0, 1, 1), leaderEvent(2000, 3, 2), leaderEvent(6000, 2, 3)]),
+    verdict(Guarantee.newLeader, [
+      leaderEvent(0, 1, 1),
+      leaderEvent(2000, 3, 2),
+      leaderEvent(6000, 2, 3),
+    ]),
     'broken',
   );
-  assert.equal(verdict(Guarantee.oneLeader, [leaderEvent(0, 3, 1), leaderEvent(2000, 2, 2)]), 'held');
-  assert.equal(verdict(Guarantee.oneLeader, [leaderEvent(0, 3, 1), leaderEvent(2000, 2, 1)]), 'broken');
+  assert.equal(
+    verdict(Guarantee.oneLeader, [leaderEvent(0, 3, 1), leaderEvent(2000, 2, 2)]),
+    'held',
+  );
+  assert.equal(
+    verdict(Guarantee.oneLeader, [leaderEvent(0, 3, 1), leaderEvent(2000, 2, 1)]),
+    'broken',
+  );
 });
 
 test('a board that led only between two pulled plugs is not a new leader', () => {
   const off: RunEvent = { type: 'board', state: 'off', atMs: 2500, board: 2 };
   const verdictFor = (...records: RunEvent[]) => {
-    const run = { ...createObservations(Guarantee.newLeader, records), faults: [{ ...CUT, confirmedMs: 3000 }] };
+    const run = {
+      ...createObservations(Guarantee.newLeader, records),
+      faults: [{ ...CUT, confirmedMs: 3000 }],
+    };
     return checkFaultGuarantees(run)[Guarantee.newLeader]?.verdict;
   };
   assert.deepEqual(
@@ -148,7 +161,10 @@ test('a slow machine extends a fault, and its stalls break no guarantee', () => 
   for (const guarantee of [Guarantee.writesContinue, Guarantee.newLeader]) {
     assert.equal(isGuaranteePending(createObservations(guarantee, []), CUT), true);
     assert.equal(
-      isGuaranteePending(createObservations(guarantee, [write(2000, 1), leaderEvent(2000, 2, 2)]), CUT),
+      isGuaranteePending(
+        createObservations(guarantee, [write(2000, 1), leaderEvent(2000, 2, 2)]),
+        CUT,
+      ),
       false,
     );
   }
@@ -167,7 +183,10 @@ test('a slow machine extends a fault, and its stalls break no guarantee', () => 
 test('without a journal, the trees reveal lost, replaced and duplicated writes', () => {
   const builder = new HistoryBuilder();
   builder.addResponse(
-    builder.addRequest(builder.session('c', 1), createRequest(OpCode.create2, `${LEDGER}/n`, 'a', {})),
+    builder.addRequest(
+      builder.session('c', 1),
+      createRequest(OpCode.create2, `${LEDGER}/n`, 'a', {}),
+    ),
     zxidOf(2),
     { path: `${LEDGER}/n0` },
   );

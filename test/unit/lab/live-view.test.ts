@@ -28,7 +28,12 @@ function startView(context: TestContext, screen: Omit<Screen, 'write'>, extra = 
   view.onStart(record, () => ({ atMs: 5000, clients: [client] }));
   for (const event of record.events) if (event.atMs <= 5000) view.onEvent(event);
   context.mock.timers.tick(100);
-  return { view, output, client, screenText: () => renderScreen(output.join('').replaceAll('\n', '\r\n')) };
+  return {
+    view,
+    output,
+    client,
+    screenText: () => renderScreen(output.join('').replaceAll('\n', '\r\n')),
+  };
 }
 
 test('a terminal shows one line per board, then the clients, and a final summary', (context) => {
@@ -82,7 +87,11 @@ test('a pipe gets plain lines for all events, prompts and long waits', (context)
 for (const hasColors of [true, false]) {
   test(`control sequences are escaped ${hasColors ? 'with' : 'without'} color`, (context) => {
     const command = '\x1b]0;title';
-    const { view, output } = startView(context, { ...TERMINAL, hasColors: () => hasColors }, command);
+    const { view, output } = startView(
+      context,
+      { ...TERMINAL, hasColors: () => hasColors },
+      command,
+    );
     view.onPrompt(command);
     view.onEnd(sampleRecord(command));
     const text = output.join('');

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
 import { ClientGuarantee } from '../../../node/lab/guarantees/client-guarantees.ts';
-import { expandSteps, estimatePlanSize } from '../../../node/lab/scenario/plan.ts';
+import { estimatePlanSize, expandSteps } from '../../../node/lab/scenario/plan.ts';
 import {
   findScenario,
   listScenarioNames,
@@ -71,7 +71,11 @@ test('targets resolve by role and rack, and random targets skip faulty boards', 
   };
   for (const [target, sids] of Object.entries(targets)) {
     assert.deepEqual(
-      resolveTarget(faultStep(`kill ${target}`).target, { boards, leader: 2, lastTargets: [] }, new Prng(1)),
+      resolveTarget(
+        faultStep(`kill ${target}`).target,
+        { boards, leader: 2, lastTargets: [] },
+        new Prng(1),
+      ),
       sids,
       target,
     );
@@ -109,7 +113,10 @@ test('all errors in a file are reported together, each with line and remedy', ()
   assert.deepEqual(errors, []);
   assert.match(parseErrors('steps:\n\t- wait 1s').join(), /^f:2: .*indent with spaces/);
   assert.match(parseErrors('steps: kill that board').join(), /no earlier step specifies a board/);
-  assert.match(parseErrors('steps: {999 times: {999 times: wait 0s}}').join(), /more than 1000 steps/);
+  assert.match(
+    parseErrors('steps: {999 times: {999 times: wait 0s}}').join(),
+    /more than 1000 steps/,
+  );
   assert.match(parseErrors('steps: {4 times: wait 8m}').join(), /more than 30 minutes/);
 });
 
@@ -188,7 +195,10 @@ test('a scenario that unplugs a board also checks the power cut guarantee', () =
     parseScenario('f', `steps: ${step}`).guarantees.some(
       ({ promise }) => promise === Guarantee.powerCut,
     );
-  assert.deepEqual([checksPowerCut('unplug board 1'), checksPowerCut('kill board 1')], [true, false]);
+  assert.deepEqual(
+    [checksPowerCut('unplug board 1'), checksPowerCut('kill board 1')],
+    [true, false],
+  );
 });
 
 test('the manual lists every key, step, guarantee and scenario, and its examples are valid', () => {

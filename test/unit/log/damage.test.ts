@@ -70,7 +70,9 @@ function buildJournal(): Journal {
   const lastBatch = scanLast(disk).end;
   append(3);
   const paths = segmentPaths(disk);
-  const records = new Map(paths.map((path, i) => [path, findRecordSpans(disk, path, paths[i + 1])]));
+  const records = new Map(
+    paths.map((path, i) => [path, findRecordSpans(disk, path, paths[i + 1])]),
+  );
   return { disk, paths, records, all: zxidsOf(recover(disk.clone())), proven, lastBatch };
 }
 
@@ -109,7 +111,12 @@ function recoverChanged(path: string, change: (content: Buffer) => Uint8Array): 
 /**
  * Asserts that a change is reported as damage unless it touches only the last batch or no record.
  */
-function assertOutcome(path: string, description: string, { from, to }: Span, recovered: Recovered | null): void {
+function assertOutcome(
+  path: string,
+  description: string,
+  { from, to }: Span,
+  recovered: Recovered | null,
+): void {
   const spans = intact.records.get(path) ?? [];
   const touched = spans.filter((span) => span.from < to && from < span.to);
   const context = `${description} at ${from} of ${path}`;
@@ -170,7 +177,12 @@ for (const runLength of [1, 8, 64, 512]) {
       const isLast = path === intact.paths.at(-1);
       if (isLast && from < intact.lastBatch && to > intact.lastBatch) return;
       const recovered = recoverChanged(path, (content) => content.fill(0, from, to));
-      assertOutcome(path, `${runLength} zeroed bytes`, { from: from + first, to: from + last + 1 }, recovered);
+      assertOutcome(
+        path,
+        `${runLength} zeroed bytes`,
+        { from: from + first, to: from + last + 1 },
+        recovered,
+      );
     });
   });
 }
@@ -308,7 +320,8 @@ test('invalid records are rejected on append', () => {
     /an appended record continues the journal/,
   );
   assert.throws(
-    () => harness.recovered.journal.append([{ type: 'txn', zxid: 5, txn: txn(1, 2).txn }], 0, () => {}),
+    () =>
+      harness.recovered.journal.append([{ type: 'txn', zxid: 5, txn: txn(1, 2).txn }], 0, () => {}),
     /continues the journal|zxid matches its header/,
   );
 });

@@ -63,7 +63,10 @@ function run(
 }
 
 /** Starts a process that holds the lock until it is killed. */
-async function startLockHolder(environment?: Environment, options: LockOptions = NO_RETRY): Promise<Program> {
+async function startLockHolder(
+  environment?: Environment,
+  options: LockOptions = NO_RETRY,
+): Promise<Program> {
   const program = run(
     `lockDirectory(directory, ${JSON.stringify(options)});
     console.log('locked');
@@ -293,7 +296,8 @@ describe('locking without a reliable kernel lock', () => {
     const warn = (message: string): unknown => warnings.push(message);
     const lock = lockDirectory(directory, { ...HEARTBEAT_OPTIONS, warn });
     assert.match(warnings.join(), / is on NFS/);
-    const readHeartbeat = (): string => fs.readFileSync(path.join(directory, KERNEL_LOCK_NAME), 'utf8');
+    const readHeartbeat = (): string =>
+      fs.readFileSync(path.join(directory, KERNEL_LOCK_NAME), 'utf8');
     const first = readHeartbeat();
     await until('a heartbeat', 10_000, () => readHeartbeat() !== first);
     lock.release();

@@ -33,7 +33,10 @@ test('power loss tears an unsynced write at sector boundaries, but a kill loses 
     for (const sector of sectors) assert.equal(new Set(sector).size, 1);
     outcomes.add(sectors.map((sector) => sector[0]).join(''));
   }
-  assert.ok(outcomes.has('1111') && outcomes.has('2222'), 'some seeds keep no sector and some keep all');
+  assert.ok(
+    outcomes.has('1111') && outcomes.has('2222'),
+    'some seeds keep no sector and some keep all',
+  );
   assert.ok(
     outcomes.has('1212') || outcomes.has('2121') || outcomes.has('1221'),
     'sectors survive independently of their order',

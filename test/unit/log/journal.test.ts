@@ -7,8 +7,8 @@ import type { BatchReport } from '../../../node/log/journal/journal.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
 import {
   ALLOCATION_RATIO,
-  LOG_BYTES_MIN,
   isSnapshotDue,
+  LOG_BYTES_MIN,
 } from '../../../node/log/snapshots/retention.ts';
 import {
   appendNow,
@@ -299,7 +299,10 @@ test('the snapshot trigger counts the bytes actually written, also after a resta
   // Includes the batch and the segment that the first startup wrote.
   assert.deepEqual(again, { writtenBytes: 11 * 512, allocatedBytes: 2 * 4096 });
   snapshotNow(harness, makeZxid(1, 5));
-  assert.deepEqual(harness.recovered.journal.sinceSnapshot, { writtenBytes: 512, allocatedBytes: 0 });
+  assert.deepEqual(harness.recovered.journal.sinceSnapshot, {
+    writtenBytes: 512,
+    allocatedBytes: 0,
+  });
   const last = recover(disk.clone(), layout).journal.sinceSnapshot;
   assert.ok(last.writtenBytes <= 512 && last.allocatedBytes === 0);
 });

@@ -61,7 +61,10 @@ test('kill -9 loses nothing acknowledged, across several restarts', async () => 
         recoveredZxids,
         Array.from({ length: recoveredZxids.length }, (_, i) => i + 1),
       );
-      assert.ok(recoveredZxids.length >= acknowledged, `${recoveredZxids.length} of ${acknowledged}`);
+      assert.ok(
+        recoveredZxids.length >= acknowledged,
+        `${recoveredZxids.length} of ${acknowledged}`,
+      );
     }
   } finally {
     fs.rmSync(directory, { recursive: true, force: true });

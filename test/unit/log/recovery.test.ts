@@ -329,7 +329,10 @@ test('temporary files left by a crash are removed', () => {
   const harness = openJournal();
   harness.disk.openSync(`${JOURNAL}/0000000000000002.seg.tmp`, 'create').closeSync();
   recover(harness.disk);
-  assert.deepEqual(harness.disk.listSync(JOURNAL), ['0000000000000001.spare', '0000000000000002.seg']);
+  assert.deepEqual(harness.disk.listSync(JOURNAL), [
+    '0000000000000001.spare',
+    '0000000000000002.seg',
+  ]);
 });
 
 // Small transactions sometimes fill a segment to its last block; large ones make the file grow.

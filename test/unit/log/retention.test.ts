@@ -1,7 +1,7 @@
 /** The write overhead of snapshots relative to the journal. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SNAPSHOT_RATIO, isSnapshotDue } from '../../../node/log/snapshots/retention.ts';
+import { isSnapshotDue, SNAPSHOT_RATIO } from '../../../node/log/snapshots/retention.ts';
 
 const MIB = 1024 * 1024;
 const LOG_MIB = 4000;
@@ -13,7 +13,8 @@ function measureOverhead(snapshotBytesAt: (logBytes: number) => number): number 
   let snapshotBytes = 0;
   for (let logMib = 1; logMib <= LOG_MIB; logMib += 1) {
     bytesSinceSnapshot += MIB;
-    if (!isSnapshotDue({ writtenBytes: bytesSinceSnapshot, allocatedBytes: 0 }, lastSnapshotBytes)) continue;
+    if (!isSnapshotDue({ writtenBytes: bytesSinceSnapshot, allocatedBytes: 0 }, lastSnapshotBytes))
+      continue;
     lastSnapshotBytes = snapshotBytesAt(logMib * MIB);
     snapshotBytes += lastSnapshotBytes;
     bytesSinceSnapshot = 0;

@@ -14,7 +14,13 @@ import { SnapshotDamagedError } from '../../../node/log/errors.ts';
 import type { SnapshotNode, SnapshotSource } from '../../../node/log/snapshots/snapshot-format.ts';
 import { loadSnapshot, verifySnapshot } from '../../../node/log/snapshots/snapshot-reader.ts';
 import { type SnapshotReport, writeSnapshot } from '../../../node/log/snapshots/snapshot-writer.ts';
-import { node, SID, SNAPSHOTS, snapshotPath, createSnapshotSource } from '../../helpers/storage/log-journal.ts';
+import {
+  createSnapshotSource,
+  node,
+  SID,
+  SNAPSHOTS,
+  snapshotPath,
+} from '../../helpers/storage/log-journal.ts';
 import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const ZXID = makeZxid(70_000, 12);
@@ -277,7 +283,10 @@ test('a snapshot abandoned at any point is not published', () => {
       assert.ok(abandonAfter > 2);
       return;
     }
-    assert.ok(!disk.listSync(SNAPSHOTS).some((name) => name.endsWith('.snap')), `at ${abandonAfter}`);
+    assert.ok(
+      !disk.listSync(SNAPSHOTS).some((name) => name.endsWith('.snap')),
+      `at ${abandonAfter}`,
+    );
   }
   assert.fail('the snapshot never completed');
 });

@@ -166,7 +166,10 @@ describe('the metrics', () => {
   });
 
   it('listed as missing are absent, and known to ZooKeeper or a dashboard', async () => {
-    const exported = new Set([...parseKinds(mntrText(view())).keys(), ...parseSampleNames(await scrape())]);
+    const exported = new Set([
+      ...parseKinds(mntrText(view())).keys(),
+      ...parseSampleNames(await scrape()),
+    ]);
     const queried = new Set(Object.values(queries).flat());
     for (const name of missing) {
       assert.equal(exported.has(name), false, `${name} is exported`);

@@ -6,7 +6,7 @@ import { PeerState } from '../../../node/core/zab/election/vote.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { PortStats } from '../../../node/net/client/connection-stats.ts';
 import { Replica } from '../../../node/replica/replica.ts';
-import { nonZeroCounters, message, role, setUp } from '../../helpers/admin/metrics-fixture.ts';
+import { message, nonZeroCounters, role, setUp } from '../../helpers/admin/metrics-fixture.ts';
 import { create, remove, setData, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 describe('peer metrics', () => {
@@ -85,7 +85,8 @@ describe('port metrics', () => {
     stats.sent = 2;
     stats.bytesReceived = 3;
     stats.refused = 4;
-    for (const ending of Object.keys(stats.closeCounts)) Object.assign(stats.closeCounts, { [ending]: 5 });
+    for (const ending of Object.keys(stats.closeCounts))
+      Object.assign(stats.closeCounts, { [ending]: 5 });
     stats.reset();
     assert.deepEqual(stats, new PortStats());
   });

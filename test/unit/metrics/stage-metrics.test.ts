@@ -15,7 +15,13 @@ import { ProposalWindow } from '../../../node/proposals/proposal-window.ts';
 import { monitorPauses } from '../../../node/runtime/pause-monitor.ts';
 import type { Pending } from '../../../node/sessions/pending-request.ts';
 import { SessionQueue } from '../../../node/sessions/session-queue.ts';
-import { nonZeroCounters, message, role, setUp, countAndSum } from '../../helpers/admin/metrics-fixture.ts';
+import {
+  countAndSum,
+  message,
+  nonZeroCounters,
+  role,
+  setUp,
+} from '../../helpers/admin/metrics-fixture.ts';
 import { FakeSocket } from '../../helpers/clients/client-bench.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
@@ -228,7 +234,11 @@ describe('the queue of a session', () => {
     assert.equal(queue.weight, 1, 'a read that does not wait has weight 1');
     queue.shift();
     // The queued write could create the missing znode.
-    for (const item of [{ ...write, body: Buffer.alloc(512) }, readRequest('/big'), readRequest('/new')]) {
+    for (const item of [
+      { ...write, body: Buffer.alloc(512) },
+      readRequest('/big'),
+      readRequest('/new'),
+    ]) {
       queue.push(item);
     }
     assert.equal(queue.weight, 1 + 101 + 2);

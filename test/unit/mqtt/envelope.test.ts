@@ -11,8 +11,8 @@ import {
   encodePeerState,
   encodeResync,
   encodeState,
-  parseStatePath,
   parsePeerState,
+  parseStatePath,
 } from '../../../node/mqtt/envelope.ts';
 
 const DATA_BYTES_MAX = 1000;
@@ -42,7 +42,10 @@ interface DataFields {
 }
 
 function encodeData(bytes: Uint8Array | null): DataFields {
-  const text = encodeState({ path: '/a', data: bytes, stat: stat(bytes?.length ?? 0) }, DATA_BYTES_MAX);
+  const text = encodeState(
+    { path: '/a', data: bytes, stat: stat(bytes?.length ?? 0) },
+    DATA_BYTES_MAX,
+  );
   return JSON.parse(text) as DataFields;
 }
 
@@ -74,9 +77,14 @@ test('encodes null, empty, text, binary and oversized data', () => {
   const control = encodeData(new Uint8Array([0x61, 0x00]));
   assert.deepEqual([control.data, control.encoding], ['YQA=', 'base64']);
   const long = encodeData(new Uint8Array(DATA_BYTES_MAX + 1));
-  assert.deepEqual([long.data, long.dataOmitted, long.dataLength], [null, true, DATA_BYTES_MAX + 1]);
+  assert.deepEqual(
+    [long.data, long.dataOmitted, long.dataLength],
+    [null, true, DATA_BYTES_MAX + 1],
+  );
   // The ring drops oversized data, but the Stat still has its length.
-  const omitted = JSON.parse(encodeState({ path: '/a', data: null, stat: stat(9) }, DATA_BYTES_MAX));
+  const omitted = JSON.parse(
+    encodeState({ path: '/a', data: null, stat: stat(9) }, DATA_BYTES_MAX),
+  );
   assert.equal(omitted.dataLength, 9);
 });
 
@@ -119,7 +127,10 @@ test('encodes create, delete and resync events', () => {
     version: 7,
     data: 'v',
   });
-  const deleted = encodeEvent({ ...change, kind: 'deleted', data: null, stat: null }, DATA_BYTES_MAX);
+  const deleted = encodeEvent(
+    { ...change, kind: 'deleted', data: null, stat: null },
+    DATA_BYTES_MAX,
+  );
   assert.deepEqual(JSON.parse(deleted), {
     event: 'deleted',
     path: '/a',

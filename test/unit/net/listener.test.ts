@@ -6,7 +6,12 @@ import net from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { findListenAddress } from '../../../node/net/listen-address.ts';
 import { Listener, type ListenerOptions } from '../../../node/net/listener.ts';
-import { dial, type NameResolver, RESOLVE_INTERVAL_MS, systemResolver } from '../../../node/net/names.ts';
+import {
+  dial,
+  type NameResolver,
+  RESOLVE_INTERVAL_MS,
+  systemResolver,
+} from '../../../node/net/names.ts';
 import { bindUdp } from '../../../node/net/system-network.ts';
 import {
   eventually,
@@ -34,7 +39,15 @@ function setUp(t: TestContext, overrides: Partial<ListenerOptions> = {}) {
   const [timers, log, failures] = [new ManualTimers(), new RecordingLog(), [] as Error[]];
   const server = net.createServer((socket) => socket.pipe(socket));
   const listener = new Listener(server, {
-    ...{ host: HOST, port: 0, purpose: 'test', setting: 'key', log, timers, names: createResolver(table) },
+    ...{
+      host: HOST,
+      port: 0,
+      purpose: 'test',
+      setting: 'key',
+      log,
+      timers,
+      names: createResolver(table),
+    },
     onFailed: (error) => failures.push(error),
     ...overrides,
   });
@@ -82,7 +95,9 @@ test('an unresponsive name server does not block startup, and a closed port stay
   const slowLookup = new Promise<string[]>((resolve) => {
     resolveLookup = resolve;
   });
-  const { timers, listener, server } = setUp(t, { names: { ...createResolver({}), lookUp: () => slowLookup } });
+  const { timers, listener, server } = setUp(t, {
+    names: { ...createResolver({}), lookUp: () => slowLookup },
+  });
   const startup = listener.start();
   timers.advance(2000);
   await startup;
@@ -131,7 +146,11 @@ test("the listen address depends on the name and on the other servers' hosts", a
     ['many', [], '10.0.0.2', '10.0.0.2'],
   ] as const) {
     const result = await findListenAddress(host, others, names, current);
-    assert.equal(result.isAvailable && result.address, expected, `${host} with the peers ${others}`);
+    assert.equal(
+      result.isAvailable && result.address,
+      expected,
+      `${host} with the peers ${others}`,
+    );
   }
 });
 

@@ -53,7 +53,10 @@ test('an unknown session can write only if local sessions are enabled', () => {
     'a local session cannot move to another server',
   );
   const timeoutMs = 3000;
-  assert.equal(harness.forward(3, UNKNOWN_SESSION, { type: OpCode.createSession, timeoutMs }), 'type -10');
+  assert.equal(
+    harness.forward(3, UNKNOWN_SESSION, { type: OpCode.createSession, timeoutMs }),
+    'type -10',
+  );
   assert.equal(harness.forward(3, UNKNOWN_SESSION, EPHEMERAL), 'type 1');
   assert.equal(
     harness.forward(2, UNKNOWN_SESSION, EPHEMERAL),

@@ -15,7 +15,7 @@ import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import { decodeTxn, encodeTxn } from '../../../node/jute/txns.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { TxnBuilder } from '../../../node/proposals/txn-maker.ts';
+import { TxnBuilder } from '../../../node/proposals/txn-builder.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { CLOSE, create, dump, multi } from '../../helpers/tree/tree-driver.ts';

@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import type { WriteRequest } from '../../../node/core/request/requests.ts';
-import { History, type HistoryEntry, DEFAULT_WINDOW_LIMITS } from '../../../node/core/zab/history.ts';
+import {
+  DEFAULT_WINDOW_LIMITS,
+  History,
+  type HistoryEntry,
+} from '../../../node/core/zab/history.ts';
 import type { JournalRecord, TxnRecord } from '../../../node/core/zab/journal-record.ts';
 import type { Zxid } from '../../../node/core/zxid.ts';
 import { encodeTxn } from '../../../node/jute/txns.ts';

@@ -126,7 +126,10 @@ test('the file is written rarely, and never without containers or TTL znodes', (
   server.start();
   server.createTtlNode('/lease');
   server.serve(100 * HOUR);
-  assert.ok(server.disk.flushes >= 100 && server.disk.flushes <= 110, `${server.disk.flushes} flushes`);
+  assert.ok(
+    server.disk.flushes >= 100 && server.disk.flushes <= 110,
+    `${server.disk.flushes} flushes`,
+  );
 });
 
 test('transactions after the last save count as new', () => {

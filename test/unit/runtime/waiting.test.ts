@@ -20,7 +20,11 @@ const servers = [1, 2, 3].map((sid): ServerSpec => {
 const NO_CONFLICT = { ensembleId: null, foreignServers: [], isOutvoted: false, refusal: null };
 
 /** Server 1 of three, which has just started waiting. */
-function startWaiting(overrides: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle?: string) {
+function startWaiting(
+  overrides: Partial<WaitingPeer> = {},
+  remembered = '1:2:3',
+  obstacle?: string,
+) {
   const [clock, log, counts] = [new VirtualClock(), new RecordingLog(), { redials: 0 }];
   const members = new MembershipMemory(1, verifier, [remembered], () => 0);
   const monitor = new WaitMonitor({

@@ -7,11 +7,7 @@ import type {
   SupervisorStatus,
 } from '../../../firmware-host/serial/messages.ts';
 import { PowerLossDetector } from '../../../firmware-host/serial/power-loss-detector.ts';
-import {
-  addMs,
-  SupervisorClock,
-  diffMs,
-} from '../../../firmware-host/serial/supervisor-clock.ts';
+import { addMs, diffMs, SupervisorClock } from '../../../firmware-host/serial/supervisor-clock.ts';
 
 const BOOT = 7;
 /** The supervisor's clock wraps around during these tests. */
@@ -35,7 +31,9 @@ describe('a power loss', () => {
   });
 
   it('is reported on the first of three copies', () => {
-    const reported = [0, 1, 2].map((count) => detector.handlePowerLoss(powerLoss(600, count), 602 + 2 * count));
+    const reported = [0, 1, 2].map((count) =>
+      detector.handlePowerLoss(powerLoss(600, count), 602 + 2 * count),
+    );
     assert.deepEqual(reported, [true, false, false]);
     assert.deepEqual(detector.handleStatus(status(1000, 'fallen'), 1001), []);
   });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
-import { formatServerStatus } from '../../../node/server/peer-status.ts';
+import { formatServerStatus } from '../../../node/server/server-status.ts';
 import { board, ensemble } from '../../helpers/boards/board-views.ts';
 
 /** The status of server 1, which is the first of `states`. */
@@ -37,6 +37,9 @@ test('no server counts as missing under a leader that does not report on boards'
 test('a waiting server shows the reason, and a pending port takes precedence', () => {
   const states = [{ role: 'looking' }, { role: 'looking' }] as const;
   assert.equal(status(null, [...states], { waitReason: 'why' }), 'Looking for a leader; why');
-  const waits: Parameters<typeof formatServerStatus>[1] = { waitReason: 'why', portWaitReason: 'no name' };
+  const waits: Parameters<typeof formatServerStatus>[1] = {
+    waitReason: 'why',
+    portWaitReason: 'no name',
+  };
   assert.equal(status(null, [...states], waits), 'Waiting to open a port: no name');
 });

@@ -133,7 +133,9 @@ test('an unused client is closed, unless it is busy', async () => {
 
 test('at the limit, a client of the address with the most clients is evicted', async () => {
   const first = pool.clientFor(identityAt('10.0.0.7'));
-  const sameAddressClients = ['a:1', 'a:2', 'a:3'].map((user) => pool.clientFor(identityAt('10.0.0.8', user)));
+  const sameAddressClients = ['a:1', 'a:2', 'a:3'].map((user) =>
+    pool.clientFor(identityAt('10.0.0.8', user)),
+  );
   const [busy, ...others] = sameAddressClients;
   assert.ok(busy !== undefined);
   makeBusy(busy);
@@ -159,7 +161,10 @@ test('if all clients are busy, a new one is refused immediately', () => {
 
 test('a connection that the port would refuse is refused immediately, with the reason', () => {
   port.refusal = 'this address already has 60 connections';
-  assert.throws(() => pool.clientFor(identityAt('10.0.0.7')), isThrottled(/10\.0\.0\.7: .* has 60 conn/));
+  assert.throws(
+    () => pool.clientFor(identityAt('10.0.0.7')),
+    isThrottled(/10\.0\.0\.7: .* has 60 conn/),
+  );
   assert.equal(pool.size, 0);
   port.refusal = null;
   pool.clientFor(identityAt('10.0.0.7'));

@@ -132,7 +132,10 @@ function admit(canUpgrade: boolean, session: SessionId, request: Request) {
   return { sent, result, isLocal: sessions.has(A) };
 }
 
-const PLAIN_OPS: MultiOp[] = [buildCreate('/a', 0), { type: OpCode.delete, path: '/b', version: -1 }];
+const PLAIN_OPS: MultiOp[] = [
+  buildCreate('/a', 0),
+  { type: OpCode.delete, path: '/b', version: -1 },
+];
 const PLAIN: Request[] = [
   buildCreate('/a', CreateMode.persistent),
   buildCreate('/a', CreateMode.persistentSequential),

@@ -110,7 +110,9 @@ test('read-only clients are accepted, and global sessions are not', () => {
   };
   const unknownSession = SessionId.fromBigInt(0x100000000000008n);
   const problem = (overrides: Partial<ConnectRequest>, isReadOnly = true): string => {
-    return findRefusalReason({ ...request, ...overrides }, { tree, epoch: 2, isReadOnly }) ?? 'none';
+    return (
+      findRefusalReason({ ...request, ...overrides }, { tree, epoch: 2, isReadOnly }) ?? 'none'
+    );
   };
   assert.equal(problem({}), 'none');
   assert.equal(problem({ session: unknownSession }), 'none');
@@ -140,7 +142,10 @@ test("read-only mode is off unless an ensemble's configuration enables it", () =
   }
   const standalone = load(`${STANDALONE}readonlymode.enabled=true\n`);
   assert.equal(standalone.config.readOnlyMode, false);
-  assert.match(standalone.warnings.join('\n'), /readonlymode.enabled: has no effect on a standalone/);
+  assert.match(
+    standalone.warnings.join('\n'),
+    /readonlymode.enabled: has no effect on a standalone/,
+  );
   const invalid = load(`${ENSEMBLE}readonlymode.enabled=perhaps\n`);
   assert.equal(invalid.config.readOnlyMode, false);
   assert.match(invalid.warnings.join('\n'), /readonlymode.enabled: is treated as false/);

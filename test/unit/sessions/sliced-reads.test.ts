@@ -13,7 +13,7 @@ import { decodeReplyHeader, type ReplyHeader } from '../../../node/jute/reply-de
 import { encodeRequestFrame } from '../../../node/jute/requests.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Xid } from '../../../node/jute/xids.ts';
-import { type TestClient, ClientServiceHarness, OPEN } from '../../helpers/clients/client-bench.ts';
+import { ClientServiceHarness, OPEN, type TestClient } from '../../helpers/clients/client-bench.ts';
 
 /** More names than two event-loop iterations can write. */
 const MANY = LIMITS.iterationUnitsMax * 2 + 10;
@@ -49,7 +49,11 @@ function encodeDelete(xid: number): Buffer {
 function readFrames(testClient: TestClient): Reply[] {
   testClient.connection.flush();
   const out: Reply[] = [];
-  for (let frame = testClient.socket.parser.next(); frame !== null; frame = testClient.socket.parser.next()) {
+  for (
+    let frame = testClient.socket.parser.next();
+    frame !== null;
+    frame = testClient.socket.parser.next()
+  ) {
     const body = new JuteReader(Buffer.from(frame));
     out.push({ ...decodeReplyHeader(body), body });
   }
@@ -66,7 +70,10 @@ function runIteration({ clock }: ClientServiceHarness): void {
 }
 
 /** Runs iterations until `testClient` has replies, and returns their count and the replies. */
-function awaitReplies(harness: ClientServiceHarness, testClient: TestClient): { iterations: number; replies: Reply[] } {
+function awaitReplies(
+  harness: ClientServiceHarness,
+  testClient: TestClient,
+): { iterations: number; replies: Reply[] } {
   for (let iterations = 0; ; iterations += 1) {
     const replies = readFrames(testClient);
     if (replies.length > 0) return { iterations, replies };
@@ -87,7 +94,10 @@ test('a long list takes several iterations, during which other clients are serve
   assert.equal(readFrames(other).length, 1);
   const { iterations, replies } = awaitReplies(harness, lister);
   assert.ok(iterations >= 3, `the list took ${iterations} iterations`);
-  assert.equal(new Set(readStrings(replies[0]?.body ?? new JuteReader(Buffer.alloc(0)))).size, MANY);
+  assert.equal(
+    new Set(readStrings(replies[0]?.body ?? new JuteReader(Buffer.alloc(0)))).size,
+    MANY,
+  );
 });
 
 test('a long list shows the state at its zxid, and later events follow the reply', () => {

@@ -115,7 +115,12 @@ describe('board readings', () => {
 
   it('include the eMMC wear on a Compute Module', async () => {
     const wear = 'mmcblk0, up to 30 % used';
-    assert.deepEqual(await readingTexts('cm4'), { heat: '50 °C', ...BASE_READINGS, wear, link: 'eth0 up' });
+    assert.deepEqual(await readingTexts('cm4'), {
+      heat: '50 °C',
+      ...BASE_READINGS,
+      wear,
+      link: 'eth0 up',
+    });
   });
 
   it("do not treat a PC's mouse battery as a UPS", async () => {
@@ -334,7 +339,8 @@ describe('a signal that only the host agent can read', () => {
 
   it('is unsupported without an agent, and unknown after 30 s without a report', async () => {
     const { report, advance } = await createHostedBoard();
-    const readAfter = async (seconds: number) => (await advance(seconds)).readings.get('inputVoltage');
+    const readAfter = async (seconds: number) =>
+      (await advance(seconds)).readings.get('inputVoltage');
     assert.deepEqual(await readAfter(40), { state: 'unsupported', why: NO_PROGRAM });
     report(5.1);
     assert.deepEqual(await readAfter(29), { state: 'known', value: 5.1, text: '5.1 V' });

@@ -190,7 +190,9 @@ describe('each policy rule', () => {
       immediate.map(({ signal, limit }) => `${signal} ${limit}`),
       [...['heat 105', 'battery 10']],
     );
-    const holdingSignals = new Set(rows.filter((it) => it.holdsSnapshots).map(({ signal }) => signal));
+    const holdingSignals = new Set(
+      rows.filter((it) => it.holdsSnapshots).map(({ signal }) => signal),
+    );
     assert.deepEqual([...holdingSignals], ['heat', 'voltage', 'inputVoltage']);
   });
 });
@@ -326,7 +328,12 @@ describe('the policy', () => {
       const readings = new Map([['heat', { state: 'known', value: heat, text: '' }]] as const);
       return policy.predictFindings(0, readings)[0]?.action;
     };
-    assert.deepEqual([79, 80, 86, 105].map(predictAction), [undefined, 'degrade', 'degrade', 'halt']);
+    assert.deepEqual([79, 80, 86, 105].map(predictAction), [
+      undefined,
+      'degrade',
+      'degrade',
+      'halt',
+    ]);
     assert.deepEqual(policy.evaluate(0, new Map()), [], 'a prediction is not a finding');
   });
 });

@@ -6,7 +6,11 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { type FlashDevice, readFlashDevice } from '../../../firmware-host/signals/flash-device.ts';
 import { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
-import { formatBytes, formatDays, estimateWear } from '../../../firmware-host/signals/flash-wear.ts';
+import {
+  estimateWear,
+  formatBytes,
+  formatDays,
+} from '../../../firmware-host/signals/flash-wear.ts';
 import { OsDisk, writtenBytes } from '../../../node/log/os-disk.ts';
 import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 

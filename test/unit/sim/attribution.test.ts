@@ -37,7 +37,11 @@ class Fixture {
 
 test('attributes by the response, or by the request if there was none', () => {
   const fixture = new Fixture();
-  const [lost, answered, late] = [fixture.addRequest(setDataRequest('1')), fixture.addRequest(setDataRequest('2')), fixture.addRequest(setDataRequest('3'))];
+  const [lost, answered, late] = [
+    fixture.addRequest(setDataRequest('1')),
+    fixture.addRequest(setDataRequest('2')),
+    fixture.addRequest(setDataRequest('3')),
+  ];
   for (const text of ['3', '2']) fixture.builder.commit(fixture.session, 1, setDataTxn(text));
   fixture.builder.addResponse(answered, zxidOf(2), {});
   const { zxids, writes } = fixture.attribution;

@@ -86,7 +86,12 @@ test('accepts responses that match the zxid order', () => {
 
 test('detects a write whose result contradicts the order', () => {
   const fixture = new Fixture();
-  fixture.builder.addResponse(fixture.first, zxidOf(3), { path: '/a', stat: stat(3, { version: 1 }) }, 2);
+  fixture.builder.addResponse(
+    fixture.first,
+    zxidOf(3),
+    { path: '/a', stat: stat(3, { version: 1 }) },
+    2,
+  );
   assert.throws(() => fixture.check(), /has version 1, not 0/);
 
   const other = new Fixture();
@@ -98,17 +103,29 @@ test('detects a write whose result contradicts the order', () => {
 
 test('detects a read that does not match the tree at its zxid', () => {
   const early = new Fixture();
-  const read = early.builder.addRequest(early.two, { type: OpCode.getData, path: '/a', watch: false }, 3);
+  const read = early.builder.addRequest(
+    early.two,
+    { type: OpCode.getData, path: '/a', watch: false },
+    3,
+  );
   early.builder.addResponse(read, zxidOf(2), { data: DATA, stat: stat(3) }, 4);
   assert.throws(() => early.check(), /found a znode that does not exist/);
 
   const late = new Fixture();
-  const exists = late.builder.addRequest(late.two, { type: OpCode.exists, path: '/a', watch: false }, 3);
+  const exists = late.builder.addRequest(
+    late.two,
+    { type: OpCode.exists, path: '/a', watch: false },
+    3,
+  );
   late.builder.addResponse(exists, zxidOf(3), ErrorCode.noNode, 4);
   assert.throws(() => late.check(), /failed for an existing znode/);
 
   const other = new Fixture();
-  const data = other.builder.addRequest(other.two, { type: OpCode.getData, path: '/a', watch: false }, 3);
+  const data = other.builder.addRequest(
+    other.two,
+    { type: OpCode.getData, path: '/a', watch: false },
+    3,
+  );
   other.builder.addResponse(data, zxidOf(3), { data: Buffer.from('2'), stat: stat(3) }, 4);
   assert.throws(() => other.check(), /has data 2, not 1/);
 
@@ -168,7 +185,11 @@ test('a multi is all or nothing', () => {
 
 test('detects a session that sees an older tree', () => {
   const fixture = new Fixture();
-  const read = fixture.builder.addRequest(fixture.one, { type: OpCode.exists, path: '/a', watch: false }, 3);
+  const read = fixture.builder.addRequest(
+    fixture.one,
+    { type: OpCode.exists, path: '/a', watch: false },
+    3,
+  );
   fixture.builder.addResponse(read, zxidOf(2), ErrorCode.noNode, 4);
   assert.throws(() => fixture.check(), /saw 0x100000002 after 0x100000003/);
 });
@@ -196,7 +217,11 @@ test('detects a write that the ACL forbids', () => {
   const fixture = new Fixture();
   const { builder, one, two } = fixture;
   const list = [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }];
-  const setAcl = builder.addRequest(one, { type: OpCode.setAcl, path: '/a', acl: list, version: -1 }, 3);
+  const setAcl = builder.addRequest(
+    one,
+    { type: OpCode.setAcl, path: '/a', acl: list, version: -1 },
+    3,
+  );
   builder.commit(one, setAcl.xid, { type: OpCode.setAcl, path: '/a', acl: list, aversion: 1 });
   const set = builder.addRequest(two, SET, 3);
   builder.commit(two, set.xid, setDataTxn(1));

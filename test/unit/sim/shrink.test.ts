@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { shrink } from '../../sim/campaign/shrink.ts';
 import type { Verdict } from '../../sim/campaign/verdict.ts';
-import { type Plan, generatePlan } from '../../sim/plan.ts';
+import { generatePlan, type Plan } from '../../sim/plan.ts';
 import { encodePlan, parsePlan } from '../../sim/plan-file.ts';
 
 const PLAN: Plan = {
@@ -69,7 +69,9 @@ describe('shrinking', () => {
   });
 
   it('does not accept a different failure', async () => {
-    const { evaluate } = createEvaluator((plan) => (plan.faults.length < 20 ? 'progress' : 'agreement'));
+    const { evaluate } = createEvaluator((plan) =>
+      plan.faults.length < 20 ? 'progress' : 'agreement',
+    );
     const options = { evaluate, budgetMs: 1000, nowMs: () => 0 };
     const shrunkPlan = await shrink(PLAN, verdict('agreement', 60_000), options);
     assert.equal(shrunkPlan.faults.length, 20);

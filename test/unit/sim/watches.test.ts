@@ -24,7 +24,11 @@ class Fixture {
 
   /** A read with a watch, answered at transaction `counter`. */
   watch(type: 'exists' | 'getData' | 'getChildren2', path: string, counter: number, err = 0): void {
-    const operation = this.builder.addRequest(this.session, { type: OpCode[type], path, watch: true });
+    const operation = this.builder.addRequest(this.session, {
+      type: OpCode[type],
+      path,
+      watch: true,
+    });
     this.builder.addResponse(operation, zxidOf(counter), err === 0 ? {} : err);
   }
 

@@ -105,7 +105,9 @@ export class SessionTracker {
    * deadline, then by id, for deterministic replay.
    */
   takeExpired(nowMs: number): readonly SessionId[] {
-    const dueDeadlines = Array.from(this.buckets.keys()).filter((deadlineMs) => deadlineMs <= nowMs);
+    const dueDeadlines = Array.from(this.buckets.keys()).filter(
+      (deadlineMs) => deadlineMs <= nowMs,
+    );
     const expiredIds: SessionId[] = [];
     for (const deadlineMs of dueDeadlines.sort((a, b) => a - b)) {
       const sessions = Array.from(this.buckets.get(deadlineMs) ?? []);

@@ -50,7 +50,10 @@ export class WatchBudget<W> {
   release(watcher: W, path: string, isLast: boolean): void {
     const pathBytes = bytesOf(path);
     const remainingBytes = (this.charged.get(watcher) ?? 0) - WATCH_BYTES - pathBytes;
-    invariant(remainingBytes >= 0, 'a watch releases only what it was charged', { path, rest: remainingBytes });
+    invariant(remainingBytes >= 0, 'a watch releases only what it was charged', {
+      path,
+      rest: remainingBytes,
+    });
     if (remainingBytes === 0) this.charged.delete(watcher);
     else this.charged.set(watcher, remainingBytes);
     this.total -= WATCH_BYTES + (isLast ? pathBytes : 0);

@@ -135,7 +135,9 @@ export class LeaderHeartbeat {
 
   private intervalMs({ heartbeatMs }: LearnerHandler): number {
     const configuredMs = this.ctx.config.heartbeatMs;
-    return configuredMs === 0 || heartbeatMs === 0 ? this.maxIntervalMs : Math.min(configuredMs, this.maxIntervalMs);
+    return configuredMs === 0 || heartbeatMs === 0
+      ? this.maxIntervalMs
+      : Math.min(configuredMs, this.maxIntervalMs);
   }
 
   private limitMs({ heartbeatMs }: LearnerHandler): number {

@@ -10,10 +10,10 @@
 import { failInvariant, invariant } from '../../invariant.ts';
 import { COUNTER_MAX, counterOf, epochOf, formatZxid, makeZxid, type Zxid } from '../../zxid.ts';
 import { EpochQuorum, recordAcknowledged } from '../amnesia.ts';
-import { isOnlyVoter, buildLeaderInfo, type ZabContext } from '../context.ts';
+import { buildLeaderInfo, isOnlyVoter, type ZabContext } from '../context.ts';
 import { isMoreRecent } from '../election/vote.ts';
 import { toTxnRecord } from '../journal-record.ts';
-import { lastBeforeLoss, formatLostWrites } from '../lost-writes.ts';
+import { formatLostWrites, lastBeforeLoss } from '../lost-writes.ts';
 import type {
   AckEpochMessage,
   LearnerInfoMessage,
@@ -240,7 +240,8 @@ export class Leader {
 
   private checkQuorum(): void {
     if (this.phase !== 'broadcast' && this.heartbeat.blocksElection(this.handlers.values())) {
-      this.abandonReason ??= `followers timed out during ${this.phase} while others look for a leader`;
+      this.abandonReason ??=
+        `followers timed out during ${this.phase} while others look ` + 'for a leader';
     }
     if (this.phase !== 'broadcast' || this.heartbeat.hasQuorum(this.handlers.values())) return;
     this.abandonReason ??= 'lost contact with a quorum of learners';

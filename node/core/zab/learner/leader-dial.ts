@@ -54,7 +54,8 @@ export class LeaderDial {
     this.retryAtMs = Number.POSITIVE_INFINITY;
     const { heartbeats, nowMs } = this.ctx;
     const intervalMs = heartbeats.intervalOf(this.leader);
-    if (intervalMs > 0) this.responseDeadlineMs = nowMs + heartbeats.joinTimeoutMs(this.leader, intervalMs);
+    if (intervalMs > 0)
+      this.responseDeadlineMs = nowMs + heartbeats.joinTimeoutMs(this.leader, intervalMs);
     this.ctx.put({ type: 'dial', sid: this.leader, attempt: this.attempt });
   }
 

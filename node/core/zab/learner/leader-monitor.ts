@@ -93,7 +93,8 @@ export class LeaderMonitor {
 
   private limitMs(isServing: boolean): number {
     const { heartbeatMs, isDue } = this;
-    if (!isServing && !isDue) return this.ctx.heartbeats.joinTimeoutMs(this.leader, this.earlyHeartbeatMs);
+    if (!isServing && !isDue)
+      return this.ctx.heartbeats.joinTimeoutMs(this.leader, this.earlyHeartbeatMs);
     const { config } = this.ctx;
     if (config.heartbeatMs === 0 || (heartbeatMs === 0 && !isDue)) return this.ctx.syncLimitMs;
     return heartbeatTimeoutMs(config, heartbeatMs);

@@ -20,7 +20,10 @@ export interface CleanupReport {
 /** Cleans up the current user's finished runs. */
 export async function cleanUp(): Promise<CleanupReport> {
   const directory = runsDirectory();
-  const names = new Set([...fs.readdirSync(directory), ...listRunProcesses().map(({ run }) => run)]);
+  const names = new Set([
+    ...fs.readdirSync(directory),
+    ...listRunProcesses().map(({ run }) => run),
+  ]);
   const report: CleanupReport = { done: [], left: [] };
   for (const name of [...names].filter(isRunName).filter(isRunFinished)) {
     const dir = path.join(directory, name);
@@ -41,13 +44,16 @@ export async function clearOwnRun(dir: string): Promise<void> {
 async function clearRun(dir: string): Promise<CleanupReport> {
   // On real boards, these are pending power commands, which must not switch off a restored board.
   const survivingPids = await killProcesses(path.basename(dir));
-  const left = survivingPids.map((pid) => `process ${pid} did not exit; run picket lab clean again later`);
+  const left = survivingPids.map(
+    (pid) => `process ${pid} did not exit; run picket lab clean again later`,
+  );
   const distrustReason = untrustedReason(dir);
   if (distrustReason !== undefined) left.push(`skipped ${dir}: ${distrustReason}`);
   if (distrustReason !== undefined || !fs.existsSync(dir)) return { done: [], left };
   const { switchedOn, requests, failures } = await restoreBoards(dir);
   left.push(...failures);
-  if (containsMount(dir)) left.push(`${dir} contains a mount: unmount it, then run picket lab clean`);
+  if (containsMount(dir))
+    left.push(`${dir} contains a mount: unmount it, then run picket lab clean`);
   if (left.length === 0) await fs.promises.rm(dir, { recursive: true, force: true, maxRetries: 5 });
   return { done: switchedOn, left: [...requests, ...left] };
 }

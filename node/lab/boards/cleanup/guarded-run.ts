@@ -9,7 +9,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { BoardsError } from '../boards.ts';
 import { type Command, programFile } from '../commands.ts';
-import { waitForExit } from '../finished.ts';
+import { waitForExit } from '../wait-for-exit.ts';
 import { clearOwnRun } from './clean.ts';
 import { RUN_MARKER_ENV } from './marked-processes.ts';
 import { newRunName } from './run-name.ts';

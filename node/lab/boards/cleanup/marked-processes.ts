@@ -21,7 +21,9 @@ export interface RunProcess {
 /** Lists the current user's lab processes. On Windows, children exit with their parent. */
 export function listRunProcesses(): RunProcess[] {
   if (process.platform === 'win32') return [];
-  return process.platform === 'linux' ? fs.readdirSync('/proc').flatMap(readProcEntry) : listWithPs();
+  return process.platform === 'linux'
+    ? fs.readdirSync('/proc').flatMap(readProcEntry)
+    : listWithPs();
 }
 
 /** Kills the processes of a run, and resolves to the pids that did not exit in time. */
@@ -63,5 +65,7 @@ function listWithPs(): RunProcess[] {
 
 function parseMarker(pid: string, variables: readonly string[]): RunProcess[] {
   const marker = variables.find((variable) => variable.startsWith(`${RUN_MARKER_ENV}=`));
-  return marker === undefined ? [] : [{ pid: Number(pid), run: marker.slice(RUN_MARKER_ENV.length + 1) }];
+  return marker === undefined
+    ? []
+    : [{ pid: Number(pid), run: marker.slice(RUN_MARKER_ENV.length + 1) }];
 }

@@ -5,7 +5,11 @@
  */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import { findProcess, isInRootPidNamespace, currentProcessOwner } from '../../../log/lock/lock-owner.ts';
+import {
+  currentProcessOwner,
+  findProcess,
+  isInRootPidNamespace,
+} from '../../../log/lock/lock-owner.ts';
 
 const RUN_NAME_PATTERN = /^picket-lab-([1-9]\d*)-(\d*)-(\d+)-[0-9a-f]{12}$/;
 

@@ -18,7 +18,9 @@ export function runsDirectory(): string {
   for (let ancestor = directory; ; ancestor = path.dirname(ancestor)) {
     const { uid, mode } = fs.statSync(ancestor);
     if (uid !== 0 || ((mode & OTHERS_WRITE) !== 0 && (mode & STICKY) === 0)) {
-      throw new BoardsError(`another user could replace root's files in ${ancestor}: set TMPDIR=/tmp`);
+      throw new BoardsError(
+        `another user could replace root's files in ${ancestor}: set TMPDIR=/tmp`,
+      );
     }
     if (ancestor === path.dirname(ancestor)) return directory;
   }

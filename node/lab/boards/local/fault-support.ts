@@ -18,7 +18,8 @@ export function checkFaultSupport(
 ): FaultSupport {
   const reason = unsupportedReason(fault, programs, options);
   if (reason !== undefined) return { can: 'not', why: reason };
-  const limitation = options.kind === 'processes' ? PROCESS_BOARD_LIMITATIONS[fault.kind] : undefined;
+  const limitation =
+    options.kind === 'processes' ? PROCESS_BOARD_LIMITATIONS[fault.kind] : undefined;
   return limitation === undefined ? { can: 'fully' } : { can: 'partly', why: limitation };
 }
 

@@ -8,13 +8,13 @@ import type { NetAddress } from '../../../net/sockets.ts';
 import type { Board, BoardPlan, BoardsOptions, Domains } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import { type Command, PICKET_MAIN, programFile } from '../commands.ts';
-import type { ServerChange, Program } from '../faults.ts';
+import type { Program, ServerChange } from '../faults.ts';
 import {
   type BoardCondition,
   type ElectionPorts,
   machineMs,
-  SETUP_ENV,
   type PreloadSetup,
+  SETUP_ENV,
   type VoteMessage,
 } from '../preload/messages.ts';
 import { apacheCommand } from './apache-server.ts';
@@ -52,7 +52,9 @@ export class LocalBoard implements Board {
 
   constructor(sid: number, plan: BoardPlan, localEnv: LocalEnvironment) {
     const { run, hardware, options } = localEnv;
-    const ports = new Map([...hardware.clientPorts(sid)].map(([key, { connectAddress }]) => [key, connectAddress]));
+    const ports = new Map(
+      [...hardware.clientPorts(sid)].map(([key, { connectAddress }]) => [key, connectAddress]),
+    );
     const client = ports.get('clientPort');
     if (client === undefined) throw new Error(`board ${sid} has no client port`);
     ports.delete('clientPort');
@@ -102,7 +104,8 @@ export class LocalBoard implements Board {
   clearRunDir(): void {
     const runtimeDir = this.localEnv.hardware.localPath(this.files.memory);
     if (!fs.existsSync(runtimeDir)) return;
-    for (const name of fs.readdirSync(runtimeDir)) fs.rmSync(path.join(runtimeDir, name), { force: true });
+    for (const name of fs.readdirSync(runtimeDir))
+      fs.rmSync(path.join(runtimeDir, name), { force: true });
   }
 
   private get servers(): readonly number[] {

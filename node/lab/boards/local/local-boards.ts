@@ -11,8 +11,8 @@ import {
   type BoardKind,
   type Boards,
   BoardsError,
-  type FaultTiming,
   type FaultSupport,
+  type FaultTiming,
   type InjectionHandle,
   type Journal,
   type ValueOrReason,
@@ -62,7 +62,8 @@ export class LocalBoards implements Boards {
     const requestedMs = performance.now();
     const atMs = await this.queue.run(() => this.startFault(fault));
     // A graceful stop takes time, and other faults may be injected in the meantime.
-    if (fault.kind === 'stop') await this.forEachBoard(fault, ({ server }) => server.stop('SIGTERM'));
+    if (fault.kind === 'stop')
+      await this.forEachBoard(fault, ({ server }) => server.stop('SIGTERM'));
     let undoResult: Promise<FaultTiming> | undefined;
     return { requestedMs, atMs, undo: () => (undoResult ??= this.undo(fault)) };
   }
@@ -177,7 +178,8 @@ export class LocalBoards implements Boards {
       if (fault.kind === 'clock') clockAheadMs += fault.byMs;
       if (fault.kind === 'slowCard') flushDelayMs += fault.delayMs;
     }
-    const isReadOnly = this.localEnv.hardware.cards === undefined && this.hasFault(board, 'readOnlyCard');
+    const isReadOnly =
+      this.localEnv.hardware.cards === undefined && this.hasFault(board, 'readOnlyCard');
     board.setCondition({ clockAheadMs, flushDelayMs, isReadOnly });
   }
 
@@ -206,7 +208,10 @@ export class LocalBoards implements Boards {
     return [...new Set(sidsOf(fault))].map((sid) => this.board(sid));
   }
 
-  private async forEachBoard(fault: Fault, action: (board: LocalBoard) => Promise<void>): Promise<void> {
+  private async forEachBoard(
+    fault: Fault,
+    action: (board: LocalBoard) => Promise<void>,
+  ): Promise<void> {
     await Promise.all(this.boardsOf(fault).map(action));
   }
 }
@@ -223,7 +228,10 @@ async function replaceDirectory(target: string, source: string, triesLeft = 3): 
   }
 }
 
-function readBoardLog({ files, name }: LocalBoard, lines: number): ValueOrReason<readonly string[]> {
+function readBoardLog(
+  { files, name }: LocalBoard,
+  lines: number,
+): ValueOrReason<readonly string[]> {
   if (!fs.existsSync(files.log)) return { reason: `the log of ${name} was removed with its run` };
   const all = fs.readFileSync(files.log, 'utf8').split('\n').filter(Boolean);
   return { value: all.slice(Math.max(0, all.length - lines)) };

@@ -16,7 +16,9 @@ import { checkLayout } from './zoo-cfg.ts';
 
 export async function openLocal(requestedOptions: BoardsOptions): Promise<LocalBoards> {
   // Unpacking takes seconds, and most scenarios do not need the other version.
-  const options = usesOtherVersion(requestedOptions.layout) ? requestedOptions : { ...requestedOptions, other: undefined };
+  const options = usesOtherVersion(requestedOptions.layout)
+    ? requestedOptions
+    : { ...requestedOptions, other: undefined };
   checkPreconditions(options);
   const { kind, layout, other } = options;
   const sids = layout.boards.map((_, index) => index + 1);

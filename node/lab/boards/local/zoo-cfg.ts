@@ -44,7 +44,9 @@ export function checkLayout({ boards, config, portKeys = [] }: Layout): void {
 }
 
 /** The scenario settings that a server would reject, with the error for each key. */
-export function findInvalidSettings(settings: Readonly<Record<string, string>>): Map<string, string> {
+export function findInvalidSettings(
+  settings: Readonly<Record<string, string>>,
+): Map<string, string> {
   const requiredKeys = { dataDir: '/d', clientPort: '1', 'server.1': 'a:2:3', 'server.2': 'b:2:3' };
   const text = formatProperties({ ...DEFAULTS, ...settings, ...requiredKeys });
   const { problems } = readConfig(text, { file: '', readText: () => '1', hostNames: [] }).findings;

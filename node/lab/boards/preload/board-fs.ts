@@ -13,14 +13,20 @@ const SENSOR_FILES = /^\/(sys\/(class|firmware)|proc\/(device-tree|pressure))\//
 /** Redirects reads of the local machine's sensor files to the files under `root`. */
 export function redirectSensors(root: string): void {
   const redirect = (original: Call, [file, ...rest]: unknown[]): unknown => {
-    return original(typeof file === 'string' && SENSOR_FILES.test(file) ? root + file : file, ...rest);
+    return original(
+      typeof file === 'string' && SENSOR_FILES.test(file) ? root + file : file,
+      ...rest,
+    );
   };
   wrap(fs, 'openSync', redirect);
   wrap(fs.promises, 'readdir', redirect);
 }
 
 /** Delays or fails writes and flushes under `dataDir`, according to the current `condition`. */
-export function impairCard({ dataDir, slowMark }: PreloadSetup, condition: () => BoardCondition): void {
+export function impairCard(
+  { dataDir, slowMark }: PreloadSetup,
+  condition: () => BoardCondition,
+): void {
   const files = trackOpenFiles(dataDir);
   for (const name of ['write', 'writev', 'fsync', 'fdatasync']) {
     const impairmentOf = (fd: unknown): Error | number => {
@@ -77,7 +83,15 @@ function trackOpenFiles(dataDir: string): ReadonlyMap<unknown, OpenFile> {
   return files;
 }
 
-function wrap(owner: object, name: string, around: (original: Call, args: unknown[]) => unknown): void {
+function wrap(
+  owner: object,
+  name: string,
+  around: (original: Call, args: unknown[]) => unknown,
+): void {
   const original: Call = Reflect.get(owner, name);
-  Reflect.set(owner, name, new Proxy(original, { apply: (_real, _this, args) => around(original, args) }));
+  Reflect.set(
+    owner,
+    name,
+    new Proxy(original, { apply: (_real, _this, args) => around(original, args) }),
+  );
 }

@@ -46,7 +46,9 @@ export function listenWithDatagrams(): Promise<Listener & { readonly udp: dgram.
  */
 export function reservePort(): Promise<Listener> {
   return retryUntilPortFree(async () => {
-    const { server, port } = await listen(2 * randomInt(RESERVED_PORTS.first / 2, RESERVED_PORTS.end / 2));
+    const { server, port } = await listen(
+      2 * randomInt(RESERVED_PORTS.first / 2, RESERVED_PORTS.end / 2),
+    );
     server.on('connection', (socket) => socket.destroy());
     try {
       (await listen(port + 1)).server.close();

@@ -6,7 +6,7 @@ import { JuteError } from '../../../jute/errors.ts';
 import { encodeInitialMessage, readInitialMessage } from '../../../jute/initial-message.ts';
 import type { Command } from '../commands.ts';
 import type { ClientPort, Hardware, PeerAddress } from '../local/hardware.ts';
-import { CLIENTS, isLinkUp, type Wiring, computeWiring } from '../local/wiring.ts';
+import { CLIENTS, computeWiring, isLinkUp, type Wiring } from '../local/wiring.ts';
 import { type Listener, LOOPBACK, listen, listenWithDatagrams, reservePort } from './loopback.ts';
 import { RelayedConnection, type Route } from './relayed-connection.ts';
 
@@ -24,7 +24,8 @@ export class RelayedHardware implements Hardware {
       const [quorumPort, electionPort] = [await this.reserve(), await this.reserve()];
       const listenAddresses = { host: LOOPBACK, quorumPort, electionPort };
       for (const from of sids) {
-        const address = from === to ? listenAddresses : await this.relayPeer([from, to], listenAddresses);
+        const address =
+          from === to ? listenAddresses : await this.relayPeer([from, to], listenAddresses);
         this.peerAddresses.set(`${from} ${to}`, address);
       }
       const ports = new Map<string, ClientPort>();
@@ -90,7 +91,12 @@ export class RelayedHardware implements Hardware {
   }
 
   /** Returns the port of the relay. */
-  private relay(listener: Listener, ends: LinkEnds, port: number, rewrite?: Route['rewrite']): number {
+  private relay(
+    listener: Listener,
+    ends: LinkEnds,
+    port: number,
+    rewrite?: Route['rewrite'],
+  ): number {
     const [from, to] = ends;
     const route: Route = {
       target: { host: LOOPBACK, port },

@@ -7,7 +7,7 @@ import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 import { impairCard, redirectSensors } from '../preload/board-fs.ts';
 import { captureVotes } from '../preload/capture-votes.ts';
-import { type BoardCondition, SETUP_ENV, type PreloadSetup } from '../preload/messages.ts';
+import { type BoardCondition, type PreloadSetup, SETUP_ENV } from '../preload/messages.ts';
 
 if (isMainThread) install(JSON.parse(process.env[SETUP_ENV] ?? ''));
 

@@ -10,7 +10,7 @@ import { ZooKeeperClient } from '../../../client/zookeeper-client.ts';
 import { childPath } from '../../../core/tree/path.ts';
 import { isWithin, REGISTRY_SERVICE } from '../../../isos/paths.ts';
 import { BoardsError } from '../boards.ts';
-import { getJsonValue, getJsonList, tryParseJson, getJsonText } from './json.ts';
+import { getJsonList, getJsonText, getJsonValue, tryParseJson } from './json.ts';
 import type { ListedBoard } from './listed-boards.ts';
 
 const RESPONSE_TIMEOUT_MS = 5000;
@@ -66,10 +66,15 @@ function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]):
   const { name, sid, members } = board;
   const duplicate = boards.find((other) => other !== board && other.sid === sid);
   if (duplicate !== undefined) {
-    throw new BoardsError(`${name} and ${duplicate.name} are both server ${sid}: list each board once`);
+    throw new BoardsError(
+      `${name} and ${duplicate.name} are both server ${sid}: list each board once`,
+    );
   }
   const formatSids = (sids: Iterable<number>): string => [...sids].sort((a, b) => a - b).join(', ');
-  const [memberSids, listedSids] = [formatSids(members.keys()), formatSids(boards.map((each) => each.sid))];
+  const [memberSids, listedSids] = [
+    formatSids(members.keys()),
+    formatSids(boards.map((each) => each.sid)),
+  ];
   if (members.size === 0 || memberSids === listedSids) return;
   const problem = `the ensemble of ${name} has servers ${memberSids}, but you listed ${listedSids}`;
   throw new BoardsError(`${problem}: list all boards of one ensemble`);
@@ -83,8 +88,11 @@ async function checkTree(board: ListedBoard, labZnode: string): Promise<void> {
   const foreignPaths = paths.filter((path) => !['/zookeeper', labZnode].includes(path)).sort();
   if (foreignPaths.length === 0) return;
   const examples = getJsonText(foreignPaths.slice(0, NAMES_SHOWN).join(', '));
-  const suffix = foreignPaths.length > NAMES_SHOWN ? ` and ${foreignPaths.length - NAMES_SHOWN} more` : '';
-  throw new BoardsError(`${board.name} contains application data (${examples}${suffix}): ${remedy}`);
+  const suffix =
+    foreignPaths.length > NAMES_SHOWN ? ` and ${foreignPaths.length - NAMES_SHOWN} more` : '';
+  throw new BoardsError(
+    `${board.name} contains application data (${examples}${suffix}): ${remedy}`,
+  );
 }
 
 /** The topmost znodes other than the servers' registry entries, plus the root if it has data. */

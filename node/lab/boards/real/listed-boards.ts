@@ -5,7 +5,7 @@ import { readTextFile, TextFileError } from '../../../config/text-file.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import type { NetAddress } from '../../../net/sockets.ts';
 import { BoardsError, type Domains, type RealOptions } from '../boards.ts';
-import { getJsonValue, getJsonList, tryParseJson, getJsonText } from './json.ts';
+import { getJsonList, getJsonText, getJsonValue, tryParseJson } from './json.ts';
 
 const GROUP = 'picket';
 const CLIENT_PORT = '2181';
@@ -33,7 +33,8 @@ export function loadBoardList(from: RealOptions['from']): ListedBoard[] {
 }
 
 function parseAddresses(getText: string): readonly NetAddress[] {
-  if (getText.includes('/')) throw new BoardsError(`${getText} has a path: write host:port,host:port`);
+  if (getText.includes('/'))
+    throw new BoardsError(`${getText} has a path: write host:port,host:port`);
   try {
     return parseConnectString(getText).hosts;
   } catch (error) {
@@ -73,14 +74,20 @@ function parseBoard(name: string, variables: unknown): ListedBoard {
     const value = getJsonText(variables, ...keys);
     if (value?.includes('{{') !== true) return value;
     const problem = `${keys.join('.')} of ${name} is a template`;
-    throw new BoardsError(`${problem}, which ansible-inventory does not expand: use a literal value`);
+    throw new BoardsError(
+      `${problem}, which ansible-inventory does not expand: use a literal value`,
+    );
   };
   const parseNumber = (key: string, value: string, max: number): number => {
     if (/^\d+$/.test(value) && Number(value) >= 1 && Number(value) <= max) return Number(value);
     throw new BoardsError(`${key} of ${name} is ${value}: use a number from 1 to ${max}`);
   };
   const host = getText('picket_address') || getText('ansible_host') || name;
-  const port = parseNumber('clientPort', getText('picket_settings', 'clientPort') ?? CLIENT_PORT, 65_535);
+  const port = parseNumber(
+    'clientPort',
+    getText('picket_settings', 'clientPort') ?? CLIENT_PORT,
+    65_535,
+  );
   const domains = Object.entries(DOMAINS).map(([domain, key]) => [domain, getText(key)]);
   const isosPort = getJsonText(variables, 'picket_isos_port');
   const registry = isosPort ? { 'picket.isos.port': isosPort } : {};

@@ -10,7 +10,7 @@ import {
   type SwitchTimes,
 } from '../boards.ts';
 import { removeMarker, writeMarker } from './off-markers.ts';
-import { isReachable, type Reachability, pollReachability } from './reachability.ts';
+import { isReachable, pollReachability, type Reachability } from './reachability.ts';
 import type { Outage, Switcher } from './switcher.ts';
 
 const TRIES_MAX = 5;
@@ -18,8 +18,13 @@ const BOOT_MS_MAX = 120_000;
 
 type PromptTemplate = (boards: string) => string;
 
-const PROMPTS: Readonly<Record<Outage, { readonly away: PromptTemplate; readonly back: PromptTemplate }>> = {
-  power: { away: (boardNames) => `Unplug ${boardNames}`, back: (boardNames) => `Plug ${boardNames} back in` },
+const PROMPTS: Readonly<
+  Record<Outage, { readonly away: PromptTemplate; readonly back: PromptTemplate }>
+> = {
+  power: {
+    away: (boardNames) => `Unplug ${boardNames}`,
+    back: (boardNames) => `Plug ${boardNames} back in`,
+  },
   cable: {
     away: (boardNames) => `Pull the network cable of ${boardNames}`,
     back: (boardNames) => `Reconnect the network cable of ${boardNames}`,
@@ -60,16 +65,22 @@ export class ManualSwitcher implements Switcher {
     const probedBoards = all.filter(({ sid }) => !down.has(sid));
     let hint = '';
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-      const { enterMs, probes } = await this.ask(hint + prompt.away(formatBoardNames(boards)), probedBoards);
+      const { enterMs, probes } = await this.ask(
+        hint + prompt.away(formatBoardNames(boards)),
+        probedBoards,
+      );
       const targetProbes = probes.filter(({ board }) => boards.includes(board));
       const reachable = targetProbes.filter(({ isUp }) => isUp).map(({ board }) => board);
       const wrongBoards = unreachableBoards(probes).filter((board) => !boards.includes(board));
       this.writeReminders(kind, wrongBoards);
-      if (reachable.length === 0 && wrongBoards.length === 0) return computeSwitchTimes(boards, targetProbes, enterMs);
+      if (reachable.length === 0 && wrongBoards.length === 0)
+        return computeSwitchTimes(boards, targetProbes, enterMs);
       if (reachable.length === 0) {
         // The scenario's guarantees do not cover this fault, and clients have already seen it.
         const remedy = 'restore it if it was the wrong board, and run the scenario again';
-        throw new BoardsError(`no response from ${formatBoardNames(wrongBoards)} either: ${remedy}`);
+        throw new BoardsError(
+          `no response from ${formatBoardNames(wrongBoards)} either: ${remedy}`,
+        );
       }
       hint = `The lab can still reach ${formatBoardNames(reachable)}. `;
       if (wrongBoards.length === 0) continue;
@@ -77,7 +88,9 @@ export class ManualSwitcher implements Switcher {
       await this.promptRestore(kind, wrongBoards, down, `${hint}That was the wrong board. `);
       hint = '';
     }
-    throw new BoardsError(`the lab can still reach ${formatBoardNames(boards)}: check which board is which`);
+    throw new BoardsError(
+      `the lab can still reach ${formatBoardNames(boards)}: check which board is which`,
+    );
   }
 
   async restore(
@@ -91,7 +104,9 @@ export class ManualSwitcher implements Switcher {
     // The end time of this fault is unknown, so the run cannot be evaluated.
     if (earlyBoards.length > 0) {
       const remedy = 'run the scenario again and wait for the prompt';
-      throw new BoardsError(`${formatBoardNames(earlyBoards)} came back online too early: ${remedy}`);
+      throw new BoardsError(
+        `${formatBoardNames(earlyBoards)} came back online too early: ${remedy}`,
+      );
     }
     return await this.promptRestore(kind, boards, down);
   }

@@ -4,8 +4,8 @@ import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { POWER_TIMEOUTS } from '../../../../firmware-host/host/power/switch-context.ts';
 import { type Command, PICKET_MAIN } from '../commands.ts';
-import { waitForExit } from '../finished.ts';
-import { getJsonValue, tryParseJson, getJsonText } from './json.ts';
+import { waitForExit } from '../wait-for-exit.ts';
+import { getJsonText, getJsonValue, tryParseJson } from './json.ts';
 
 const RETRY_MS = 1000;
 /** A relay can fail transiently, for example on a noisy line. Its board must not stay off. */

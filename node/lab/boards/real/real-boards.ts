@@ -3,8 +3,8 @@ import {
   type Board,
   type Boards,
   BoardsError,
-  type FaultTiming,
   type FaultSupport,
+  type FaultTiming,
   type InjectionHandle,
   type Journal,
   type ValueOrReason,
@@ -94,7 +94,10 @@ export class RealBoards implements Boards {
   }
 
   /** Skips boards that have another active fault of the same kind. */
-  private async switch(action: 'takeDown' | 'restore', { kind, sids }: OutageFault): Promise<FaultTiming> {
+  private async switch(
+    action: 'takeDown' | 'restore',
+    { kind, sids }: OutageFault,
+  ): Promise<FaultTiming> {
     this.abortController.signal.throwIfAborted();
     const requestedMs = performance.now();
     const stillFaulted = this.faults.flatMap((other) => (other.kind === kind ? other.sids : []));

@@ -10,7 +10,7 @@ import type { PeerConfig } from '../../../config/peer-config.ts';
 import { type Board, BoardsError, type FaultSupport, type SwitchTimes } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import type { InspectedBoard } from './inspection.ts';
-import { getJsonValue, getJsonList } from './json.ts';
+import { getJsonList, getJsonValue } from './json.ts';
 import { removeMarker, writeMarker } from './off-markers.ts';
 import { type Launch, type PowerResult, runPicketPower } from './picket-power.ts';
 import type { Outage, Switcher } from './switcher.ts';
@@ -41,7 +41,8 @@ export class RelaySwitcher implements Switcher {
   }
 
   support(kind: Outage, sids: readonly number[], down: ReadonlySet<number>): FaultSupport {
-    if (kind !== 'power') return { can: 'not', why: `a relay can only cut the power: ${MANUAL_REMEDY}` };
+    if (kind !== 'power')
+      return { can: 'not', why: `a relay can only cut the power: ${MANUAL_REMEDY}` };
     const reason = this.unsupportedReason(sids, down);
     if (reason !== undefined) return { can: 'not', why: reason };
     if (sids.length <= 1) return { can: 'fully' };
@@ -71,11 +72,14 @@ export class RelaySwitcher implements Switcher {
     down: ReadonlySet<number>,
   ): string | undefined {
     const { sid: localBoard, servers } = this.config;
-    const remainingSids = servers.map(({ sid }) => sid).filter((it) => !sids.includes(it) && !down.has(it));
+    const remainingSids = servers
+      .map(({ sid }) => sid)
+      .filter((it) => !sids.includes(it) && !down.has(it));
     if (!buildQuorumVerifier(this.config).containsQuorum(new Set(remainingSids))) {
       return `picket power refuses to break the quorum: ${MANUAL_REMEDY}`;
     }
-    if (sids.includes(localBoard)) return `the lab itself runs on board ${localBoard}: start it on another board`;
+    if (sids.includes(localBoard))
+      return `the lab itself runs on board ${localBoard}: start it on another board`;
     const unwiredSid = sids.find((sid) => !this.wiredSids.has(sid));
     if (unwiredSid === undefined) return undefined;
     return `no host agent can reach a relay for board ${unwiredSid}: see picket power status`;

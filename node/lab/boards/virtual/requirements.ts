@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { runsDirectory } from '../cleanup/trust.ts';
 import { isInstalled, shellCommand } from '../commands.ts';
-import { wrapInNewNetwork, setCuts } from './network.ts';
+import { setCuts, wrapInNewNetwork } from './network.ts';
 
 /** The Debian package for each required program. */
 const PACKAGES = {
@@ -33,7 +33,10 @@ export function virtualUnavailableReason(): string | undefined {
     const packages = [...new Set(missing.map(([, name]) => name))].join(' ');
     return `virtual boards need ${programs}: apt-get install ${packages}`;
   }
-  const [program, ...args] = wrapInNewNetwork(0, shellCommand(['losetup --find', '"$@"'], ...setCuts([])));
+  const [program, ...args] = wrapInNewNetwork(
+    0,
+    shellCommand(['losetup --find', '"$@"'], ...setCuts([])),
+  );
   const { status, stderr } = spawnSync(program, args, { encoding: 'utf8' });
   if (status === 0) return undefined;
   return `this machine does not support virtual boards (${stderr.trim()}): ${FALLBACK_REMEDY}`;

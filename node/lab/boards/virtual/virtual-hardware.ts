@@ -12,17 +12,24 @@ import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import { type Command, programFile, shellCommand } from '../commands.ts';
 import { type BoardFiles, boardFiles } from '../local/board-files.ts';
 import type { Cards, ClientPort, Hardware, PeerAddress } from '../local/hardware.ts';
-import { type Wiring, computeWiring } from '../local/wiring.ts';
+import { computeWiring, type Wiring } from '../local/wiring.ts';
 import { LOOPBACK, listen } from '../processes/loopback.ts';
 import {
   cutCardPower,
   flushCard,
   makeCard,
+  makeCardReadOnly,
   remountCard,
   repairCard,
-  makeCardReadOnly,
 } from './card.ts';
-import { addressOf, wrapInNetwork, wrapInNewNetwork, wrapInBoardNamespace, setCable, setCuts } from './network.ts';
+import {
+  addressOf,
+  setCable,
+  setCuts,
+  wrapInBoardNamespace,
+  wrapInNetwork,
+  wrapInNewNetwork,
+} from './network.ts';
 
 const FIRST_CLIENT_PORT = 2181;
 
@@ -98,7 +105,9 @@ export class VirtualHardware implements Hardware {
   }
 
   /** Resolves to a function that exposes a board's port on the local loopback address. */
-  private async startGateway(boards: number): Promise<(listenAddress: NetAddress) => Promise<NetAddress>> {
+  private async startGateway(
+    boards: number,
+  ): Promise<(listenAddress: NetAddress) => Promise<NetAddress>> {
     const command = wrapInNewNetwork(boards, [process.execPath, programFile('gateway')]);
     const gateway = this.run.spawn(command, ['ignore', 'ignore', 'pipe', 'ipc']);
     this.gateway = gateway;
@@ -109,7 +118,8 @@ export class VirtualHardware implements Hardware {
     const exitFailure = once(gateway, 'close').then(() => {
       throw new BoardsError(`cannot create the network of the boards: ${stderr.trim()}`);
     });
-    const waitForReady = (): Promise<unknown> => Promise.race([once(gateway, 'message'), exitFailure]);
+    const waitForReady = (): Promise<unknown> =>
+      Promise.race([once(gateway, 'message'), exitFailure]);
     await waitForReady();
     return async (listenAddress) => {
       const { server, port } = await listen();
@@ -126,8 +136,15 @@ export class VirtualHardware implements Hardware {
     await this.execute(`mount /run for board ${sid}`, mount);
   }
 
-  private runCardCommand(verb: string, sid: number, buildCommand: (files: BoardFiles) => Command): Promise<void> {
-    return this.execute(`${verb} the card of board ${sid}`, buildCommand(boardFiles(this.run.dir, sid)));
+  private runCardCommand(
+    verb: string,
+    sid: number,
+    buildCommand: (files: BoardFiles) => Command,
+  ): Promise<void> {
+    return this.execute(
+      `${verb} the card of board ${sid}`,
+      buildCommand(boardFiles(this.run.dir, sid)),
+    );
   }
 
   private async execute(description: string, command: Command): Promise<void> {

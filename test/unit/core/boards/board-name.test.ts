@@ -29,5 +29,6 @@ for (const [name, problem] of [
   ['', /^unknown board/],
   ['pi4', /^pi4 is the host of servers 4 and 5; specify the server id/],
 ] as const) {
-  test(`'${name}' is rejected`, () => assert.match(String(resolveBoardName(name, BOARDS)), problem));
+  test(`'${name}' is rejected`, () =>
+    assert.match(String(resolveBoardName(name, BOARDS)), problem));
 }

@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
   analyzeDomains,
-  formatCriticalDomain,
   type DomainFindings,
   type Domains,
+  formatCriticalDomain,
 } from '../../../../node/core/boards/domains.ts';
 import { findMoves } from '../../../../node/core/boards/placement.ts';
 import { toleratedFailures } from '../../../../node/core/boards/spare.ts';
@@ -49,7 +49,13 @@ function analyze(verifier: QuorumVerifier, layout: string): DomainFindings {
 
 describe('failure domains', () => {
   for (const [label, verifier, layout, domains, remedy] of [
-    ['two supplies for three', majorityQuorum(3), 'a a b', ['a'], 'add another power=… for server 2'],
+    [
+      'two supplies for three',
+      majorityQuorum(3),
+      'a a b',
+      ['a'],
+      'add another power=… for server 2',
+    ],
     [
       'three supplies, one of them crowded',
       majorityQuorum(5),
@@ -57,7 +63,13 @@ describe('failure domains', () => {
       ['a'],
       'move server 3 to power=b',
     ],
-    ['seven, badly spread', majorityQuorum(7), 'a a a a a b c', ['a'], 'move servers 4 and 5 to power=b'],
+    [
+      'seven, badly spread',
+      majorityQuorum(7),
+      'a a a a a b c',
+      ['a'],
+      'move servers 4 and 5 to power=b',
+    ],
     [
       'an even number',
       majorityQuorum(4),
@@ -65,7 +77,13 @@ describe('failure domains', () => {
       ['a', 'b'],
       'add another power=… for server 2, and add another power=… for server 4',
     ],
-    ['a server without a domain', majorityQuorum(3), 'a a -', ['a'], 'add another power=… for server 2'],
+    [
+      'a server without a domain',
+      majorityQuorum(3),
+      'a a -',
+      ['a'],
+      'add another power=… for server 2',
+    ],
     [
       'two servers',
       majorityQuorum(2),
@@ -154,7 +172,10 @@ describe('failure domains', () => {
       counts.moved += 1;
     }
     // Only unrealistic ensembles, with many groups and weights, may exhaust the search budget.
-    assert.ok(counts.lethal > 100 && counts.moved > 50 && counts.abandoned < 5, JSON.stringify(counts));
+    assert.ok(
+      counts.lethal > 100 && counts.moved > 50 && counts.abandoned < 5,
+      JSON.stringify(counts),
+    );
   });
 
   it('are evaluated quickly for 20 voters in groups', () => {

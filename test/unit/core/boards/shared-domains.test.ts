@@ -16,6 +16,9 @@ it('counts the domains that two boards share, except those that contain all boar
     [4, location('ups2', 'b')],
   ]);
   const countShared = (a: number, b: number) => sharedDomainCount(domains, [1, 2, 3, 4], a, b);
-  assert.deepEqual([countShared(1, 2), countShared(1, 3), countShared(1, 4), countShared(3, 4)], [2, 1, 0, 1]);
+  assert.deepEqual(
+    [countShared(1, 2), countShared(1, 3), countShared(1, 4), countShared(3, 4)],
+    [2, 1, 0, 1],
+  );
   assert.equal(sharedDomainCount(new Map(), [1, 2], 1, 2), 0);
 });

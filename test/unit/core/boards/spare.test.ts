@@ -10,7 +10,7 @@ import {
   createQuorumVerifier,
   type QuorumVerifier,
 } from '../../../../node/core/zab/quorum-verifier.ts';
-import { randomQuorum, allSubsets } from '../../../helpers/zab/random-quorum.ts';
+import { allSubsets, randomQuorum } from '../../../helpers/zab/random-quorum.ts';
 
 const SEED = 13;
 const ROUNDS = 1500;
@@ -46,7 +46,11 @@ describe('the number of tolerated failures', () => {
       const present = new Set(all.filter(() => !random.oneIn(4)));
       const expected = bruteForceTolerance(verifier, present);
       results.add(expected);
-      assert.equal(toleratedFailures(verifier, present), expected, describeCase(round, verifier, present));
+      assert.equal(
+        toleratedFailures(verifier, present),
+        expected,
+        describeCase(round, verifier, present),
+      );
       for (const sid of verifier.participants) {
         const others = new Set([...present].filter((other) => other !== sid));
         const isSpare = bruteForceTolerance(verifier, others) >= 1;

@@ -57,7 +57,8 @@ for (let seed = 1; seed <= 40; seed += 1) {
       const expected = sequential.propose(request, { session });
       if (sequential.commit().err !== 0) failures += 1;
       assert.deepEqual(pipelined.propose(request, { session }), expected, `step ${step}`);
-      while (pipelined.inFlight > 0 && (pipelined.inFlight > 20 || prng.oneIn(3))) pipelined.commit();
+      while (pipelined.inFlight > 0 && (pipelined.inFlight > 20 || prng.oneIn(3)))
+        pipelined.commit();
     }
     while (pipelined.inFlight > 0) pipelined.commit();
     assert.deepEqual(dump(pipelined.tree), dump(sequential.tree));

@@ -8,7 +8,7 @@ import { NO_SESSION } from '../../../../node/core/session-id.ts';
 import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../../node/core/tree/data-tree.ts';
 import { parseQuota } from '../../../../node/core/tree/quota.ts';
-import { cpuTimeMs } from '../../../helpers/system/processor-time.ts';
+import { cpuTimeMs } from '../../../helpers/system/cpu-time.ts';
 import { cloneTree } from '../../../helpers/tree/tree-driver.ts';
 
 class Server {

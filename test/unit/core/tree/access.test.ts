@@ -4,7 +4,7 @@ import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { checkAcl, fixupAcl, maskDigest } from '../../../../node/core/tree/acl/access.ts';
 import { type Acl, ANYONE, Perms } from '../../../../node/core/tree/acl/acl.ts';
 import { rangeBits } from '../../../../node/core/tree/acl/ip-match.ts';
-import { cpuTimeMs } from '../../../helpers/system/processor-time.ts';
+import { cpuTimeMs } from '../../../helpers/system/cpu-time.ts';
 
 function entry(scheme: string, id: string, perms: number = Perms.all): Acl {
   return { perms, id: { scheme, id } };

@@ -140,7 +140,12 @@ test('ACLs that differ only in a string boundary are distinct', () => {
 test('containers and TTL znodes do not show their markers', () => {
   const tree = new DataTree();
   const body = { data: null, acl: OPEN_ACL_UNSAFE };
-  const container = { type: OpCode.createContainer, path: '/box', parentCversion: 1, ...body } as const;
+  const container = {
+    type: OpCode.createContainer,
+    path: '/box',
+    parentCversion: 1,
+    ...body,
+  } as const;
   const ttl = {
     type: OpCode.createTtl,
     path: '/ttl',
@@ -197,7 +202,12 @@ test('a multi applies all its operations with one zxid', () => {
   });
   assert.equal(result.err, 0);
   assert.deepEqual(
-    result.results?.map((opResult) => [opResult.type, opResult.err, opResult.path, opResult.stat?.numChildren]),
+    result.results?.map((opResult) => [
+      opResult.type,
+      opResult.err,
+      opResult.path,
+      opResult.stat?.numChildren,
+    ]),
     [
       [OpCode.create2, 0, '/a', 0],
       [OpCode.create2, 0, '/a/b', 0],

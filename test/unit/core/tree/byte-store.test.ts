@@ -74,7 +74,10 @@ test('memory is proportional to the bytes in use', () => {
   assert.ok(fixture.arrays < liveBytes * 1.35 + 300_000, `${fixture.arrays} for ${liveBytes}`);
   for (let owner = 0; owner < 20_000; owner += 1) if (owner % 10 !== 0) fixture.remove(owner);
   fixture.verify();
-  assert.ok(fixture.arrays < (liveBytes / 10) * 1.35 + 400_000, `${fixture.arrays} for ${liveBytes / 10}`);
+  assert.ok(
+    fixture.arrays < (liveBytes / 10) * 1.35 + 400_000,
+    `${fixture.arrays} for ${liveBytes / 10}`,
+  );
 });
 
 test('an entry in a dedicated chunk is always returned as the same array', () => {

@@ -34,8 +34,22 @@ const INVALID_PATHS = [
   '/a/.',
   '/./a',
 ];
-const FORBIDDEN_CHARS = ['\0', '\u0001', '\u001f', '\u007f', '\u009f', '\ud800', '\udfff', '\uf8ff'];
-for (const path of [...INVALID_PATHS, ...FORBIDDEN_CHARS.map((unit) => `/a${unit}`), '/\ufff0', '/\uffff']) {
+const FORBIDDEN_CHARS = [
+  '\0',
+  '\u0001',
+  '\u001f',
+  '\u007f',
+  '\u009f',
+  '\ud800',
+  '\udfff',
+  '\uf8ff',
+];
+for (const path of [
+  ...INVALID_PATHS,
+  ...FORBIDDEN_CHARS.map((unit) => `/a${unit}`),
+  '/\ufff0',
+  '/\uffff',
+]) {
   test(`${JSON.stringify(path)} is not a valid path`, () => {
     assert.notEqual(validatePath(path, false), null);
   });

@@ -89,7 +89,12 @@ test('sessions expire by deadline, then by id', () => {
   tracker.track(B, 1000, 0);
   tracker.track(A, 1000, 0);
   tracker.track(new SessionId(9, 9), 0, 0);
-  assert.deepEqual(ids(tracker.takeExpired(60000)), [`${new SessionId(9, 9)}`, `${A}`, `${B}`, `${C}`]);
+  assert.deepEqual(ids(tracker.takeExpired(60000)), [
+    `${new SessionId(9, 9)}`,
+    `${A}`,
+    `${B}`,
+    `${C}`,
+  ]);
 });
 
 test('postpone extends the deadlines without rounding them up each time', () => {
@@ -140,5 +145,8 @@ test('clear removes all sessions', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 1000, 0);
   tracker.clear();
-  assert.deepEqual([tracker.size, tracker.nextDeadlineMs(), tracker.takeExpired(9999)], [0, null, []]);
+  assert.deepEqual(
+    [tracker.size, tracker.nextDeadlineMs(), tracker.takeExpired(9999)],
+    [0, null, []],
+  );
 });

@@ -15,7 +15,10 @@ const WATCH_COST = WATCH_BYTES + WATCHED_PATH_BYTES + 2;
 const createWatcher = () => ({ deliver: () => undefined });
 
 function createTable(perConnection: number, total: number): WatchTable {
-  const limits = { connectionWatchBytesMax: perConnection * WATCH_COST, watchBytesMax: total * WATCH_COST };
+  const limits = {
+    connectionWatchBytesMax: perConnection * WATCH_COST,
+    watchBytesMax: total * WATCH_COST,
+  };
   return new WatchTable(() => undefined, limits);
 }
 
@@ -108,7 +111,10 @@ test('setWatches reports when it cannot set all watches', () => {
   const request = { ...lists, relativeZxid: 0, persistentWatches: none };
   const watches = createTable(2, 4);
   const existWatches = ['/a', '/b'];
-  assert.equal(watches.setWatches({ ...request, existWatches }, driver.tree, createWatcher()), true);
+  assert.equal(
+    watches.setWatches({ ...request, existWatches }, driver.tree, createWatcher()),
+    true,
+  );
   for (const kind of ['existWatches', 'persistentWatches', 'recursiveWatches']) {
     const paths = { existWatches: none, [kind]: ['/a', '/b', '/c'] };
     assert.equal(watches.setWatches({ ...request, ...paths }, driver.tree, createWatcher()), false);

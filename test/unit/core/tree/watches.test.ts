@@ -6,7 +6,7 @@ import type { AclList } from '../../../../node/core/tree/acl/acl.ts';
 import { WatchBudget } from '../../../../node/core/tree/watches/watch-budget.ts';
 import { WatchIndex, WatchMode } from '../../../../node/core/tree/watches/watch-index.ts';
 import { WatchTable } from '../../../../node/core/tree/watches/watches.ts';
-import { cpuTimeMs } from '../../../helpers/system/processor-time.ts';
+import { cpuTimeMs } from '../../../helpers/system/cpu-time.ts';
 import {
   CLOSE,
   create,

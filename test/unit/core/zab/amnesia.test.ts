@@ -159,7 +159,9 @@ describe('a leader', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.elect();
     assert.deepEqual(driver.connectLearner(20, 2, 0, false, AMNESIAC), []);
-    assert.deepEqual(driver.connectLearner(30, 3, 1), ['append #1: promise 2 (known committed: 0.0)']);
+    assert.deepEqual(driver.connectLearner(30, 3, 1), [
+      'append #1: promise 2 (known committed: 0.0)',
+    ]);
   });
 
   it("does not count an amnesiac peer's ACK of NEWLEADER", () => {

@@ -67,9 +67,12 @@ describe('without a quorum', () => {
 
   it('a comparison waits for the remaining voters, and is reported when it is evicted', () => {
     const quorum = digestQuorum(3);
-    for (const [sid, digest] of conflictingReports) assert.deepEqual(quorum.report(sid, 128, digest), []);
+    for (const [sid, digest] of conflictingReports)
+      assert.deepEqual(quorum.report(sid, 128, digest), []);
     const verdicts = [];
     for (let n = 2; n <= 65; n += 1) verdicts.push(...quorum.report(1, 128 * n, 'a'));
-    assert.deepEqual(verdicts, [{ type: 'undecided', zxid: 128, digests: new Map(conflictingReports) }]);
+    assert.deepEqual(verdicts, [
+      { type: 'undecided', zxid: 128, digests: new Map(conflictingReports) },
+    ]);
   });
 });

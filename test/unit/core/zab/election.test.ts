@@ -54,7 +54,11 @@ describe('the order of votes', () => {
 describe('a peer that enters LOOKING', () => {
   it('votes for itself and notifies every other participant', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
-    assert.deepEqual(driver.start(), ['role: looking', `notify 2: ${OWN_VOTE}`, `notify 3: ${OWN_VOTE}`]);
+    assert.deepEqual(driver.start(), [
+      'role: looking',
+      `notify 2: ${OWN_VOTE}`,
+      `notify 3: ${OWN_VOTE}`,
+    ]);
   });
 
   it('votes with currentEpoch, regardless of the epoch of its last transaction', () => {
@@ -116,7 +120,10 @@ describe('a vote from another LOOKING peer', () => {
   });
 
   it('is ignored if its zxid is -1, which marks a peer without a vote', () => {
-    assert.deepEqual(startLooking().receiveVote(3, { ...betterVote, zxid: -1, electionEpoch: 9 }), []);
+    assert.deepEqual(
+      startLooking().receiveVote(3, { ...betterVote, zxid: -1, electionEpoch: 9 }),
+      [],
+    );
   });
 
   it('is answered but not counted if it is from an earlier round', () => {
@@ -329,7 +336,10 @@ describe('a peer that has a leader', () => {
   });
 
   it('does not answer another peer that has a leader', () => {
-    assert.deepEqual(startFollower().receiveVote(2, { ...betterVote, state: PeerState.following }), []);
+    assert.deepEqual(
+      startFollower().receiveVote(2, { ...betterVote, state: PeerState.following }),
+      [],
+    );
   });
 
   it('gets no answer from a LOOKING peer if it is an observer', () => {

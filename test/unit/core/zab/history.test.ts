@@ -12,7 +12,7 @@ import {
   type WindowLimits,
 } from '../../../../node/core/zab/history.ts';
 import type { Zxid } from '../../../../node/core/zxid.ts';
-import { type DriverOptions, buildHistoryState } from '../../../helpers/zab/zab-driver.ts';
+import { buildHistoryState, type DriverOptions } from '../../../helpers/zab/zab-driver.ts';
 import { entriesText, entry, parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
 function createHistory(options: DriverOptions, limits?: WindowLimits): History {
@@ -76,7 +76,9 @@ describe('history', () => {
       assert.equal(history.contains(z(text)), contained.includes(text), text);
     }
     assert.equal(history.contains(-1), false);
-    const floors = [z('1.1'), z('1.2'), z('1.9'), z('2.5'), z('9.9')].map((at) => history.floor(at));
+    const floors = [z('1.1'), z('1.2'), z('1.9'), z('2.5'), z('9.9')].map((at) =>
+      history.floor(at),
+    );
     assert.deepEqual(
       floors.map((at) => (at === null ? null : zxidText(at))),
       [null, '1.2', '1.4', '1.4', '3.1'],
@@ -99,7 +101,10 @@ describe('history', () => {
     assert.equal(entriesText(history.commitTo(z('1.3'))), '1.2-3');
     assert.deepEqual(history.commitTo(z('1.3')), []);
     assert.deepEqual(history.commitTo(z('1.1')), []);
-    assert.deepEqual([history.committed, history.confirmed, history.outstanding], [z('1.3'), z('1.3'), 1]);
+    assert.deepEqual(
+      [history.committed, history.confirmed, history.outstanding],
+      [z('1.3'), z('1.3'), 1],
+    );
     assert.equal(entriesText(history.commitTo(z('9.9'))), '1.4');
     assert.equal(zxidText(history.committed), '1.4', 'the commit stops at the last entry');
     assert.equal(history.nextUncommitted, undefined);
@@ -110,7 +115,11 @@ describe('history', () => {
       const history = createHistory({ log: '1.1-4 2.1-2', committed: '1.2' });
       history.truncateTo(z(to));
       const kept = ['1.1', '1.2', '1.3', '1.4', '2.1', '2.2'].filter((it) => z(it) <= z(to));
-      assert.equal(entriesText(history.entriesAfter(0)), entriesText(kept.map((it) => entry(it))), to);
+      assert.equal(
+        entriesText(history.entriesAfter(0)),
+        entriesText(kept.map((it) => entry(it))),
+        to,
+      );
       history.append(entry('7.1'));
       assert.equal(zxidText(history.last), '7.1');
     }
@@ -129,19 +138,20 @@ describe('history', () => {
     history.truncateTo(z('1.3'));
     assert.deepEqual([history.baseOfEpoch(3), history.baseOfEpoch(4)], [undefined, undefined]);
     assert.equal(history.currentEpoch, 4, 'currentEpoch is kept');
-    assert.throws(() => history.joinEpoch(4, z('1.3')), violatesInvariant('currentEpoch never decreases'));
+    assert.throws(
+      () => history.joinEpoch(4, z('1.3')),
+      violatesInvariant('currentEpoch never decreases'),
+    );
   });
 
   it('is replaced as a whole by a snapshot, which is committed but not confirmed', () => {
     const history = createHistory({ log: '1.1-3', committed: '1.2', currentEpoch: 1 });
     history.joinEpoch(2, z('1.3'));
     history.reset(z('2.5'));
-    assert.deepEqual([history.last, history.windowBase, history.committed, history.confirmed].map(zxidText), [
-      '2.5',
-      '2.5',
-      '2.5',
-      '1.2',
-    ]);
+    assert.deepEqual(
+      [history.last, history.windowBase, history.committed, history.confirmed].map(zxidText),
+      ['2.5', '2.5', '2.5', '1.2'],
+    );
     assert.equal(history.baseOfEpoch(2), undefined);
     assert.equal(history.outstanding, 0);
     history.append(entry('2.6'));
@@ -171,7 +181,10 @@ describe('history', () => {
   });
 
   it('limits its window by bytes', () => {
-    const history = createHistory({ log: '1.1-9', committed: '1.9' }, { entriesMax: 100, bytesMax: 7 });
+    const history = createHistory(
+      { log: '1.1-9', committed: '1.9' },
+      { entriesMax: 100, bytesMax: 7 },
+    );
     assert.equal(entriesText(history.entriesAfter(history.windowBase)), '1.8-9');
   });
 });
@@ -202,7 +215,9 @@ it('history matches a plain list of transactions for any window size', () => {
         model.list.push(added);
       } else if (kind < 9 && model.list.length > 0) {
         const to = prng.pick(model.list).zxid;
-        const newlyCommitted = model.list.filter((it) => it.zxid > model.committed && it.zxid <= to);
+        const newlyCommitted = model.list.filter(
+          (it) => it.zxid > model.committed && it.zxid <= to,
+        );
         assert.deepEqual(history.commitTo(to), newlyCommitted);
         model.committed = Math.max(model.committed, to);
       } else {

@@ -4,7 +4,7 @@ import { it } from 'node:test';
 import { History } from '../../../../node/core/zab/history.ts';
 import { lastBeforeLoss } from '../../../../node/core/zab/lost-writes.ts';
 import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
-import { type DriverOptions, buildHistoryState } from '../../../helpers/zab/zab-driver.ts';
+import { buildHistoryState, type DriverOptions } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
 const { PICKET_ID_SEEDS: SEEDS = '120' } = process.env;

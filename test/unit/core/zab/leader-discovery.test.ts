@@ -21,25 +21,35 @@ describe('the epoch', () => {
   it('is chosen once a quorum, including the leader, has reported its accepted epochs', () => {
     const driver = electLeader({ participants: 5 });
     assert.deepEqual(driver.connectLearner(20, 2, 1), []);
-    assert.deepEqual(driver.connectLearner(30, 3, 1), ['append #1: promise 2 (known committed: 0.0)']);
+    assert.deepEqual(driver.connectLearner(30, 3, 1), [
+      'append #1: promise 2 (known committed: 0.0)',
+    ]);
   });
 
   it("is above every voter's accepted epoch", () => {
-    assert.deepEqual(electLeader().connectLearner(20, 2, 8), ['append #1: promise 9 (known committed: 0.0)']);
+    assert.deepEqual(electLeader().connectLearner(20, 2, 8), [
+      'append #1: promise 9 (known committed: 0.0)',
+    ]);
     const driver = electLeader({ acceptedEpoch: 11 });
-    assert.deepEqual(driver.connectLearner(20, 2, 8), ['append #1: promise 12 (known committed: 0.0)']);
+    assert.deepEqual(driver.connectLearner(20, 2, 8), [
+      'append #1: promise 12 (known committed: 0.0)',
+    ]);
   });
 
   it('is not raised by an observer, which does not count either (ZOOKEEPER-2959)', () => {
     const driver = electLeader({ observers: 1 });
     assert.deepEqual(driver.connectLearner(40, 4, 99, true), []);
-    assert.deepEqual(driver.connectLearner(20, 2, 1), ['append #1: promise 2 (known committed: 0.0)']);
+    assert.deepEqual(driver.connectLearner(20, 2, 1), [
+      'append #1: promise 2 (known committed: 0.0)',
+    ]);
   });
 
   it('is not raised by a configured observer that connects as a follower', () => {
     const driver = electLeader({ observers: 1 });
     assert.deepEqual(driver.connectLearner(40, 4, 99), []);
-    assert.deepEqual(driver.connectLearner(20, 2, 1), ['append #1: promise 2 (known committed: 0.0)']);
+    assert.deepEqual(driver.connectLearner(20, 2, 1), [
+      'append #1: promise 2 (known committed: 0.0)',
+    ]);
   });
 
   it('counts a voter once, however often it connects', () => {
@@ -73,7 +83,9 @@ describe('a learner is rejected', () => {
       driver.connectLearner(72, 256, 1, true),
       closeOutputs(72, 'its server id is not in the range 0 to 255'),
     );
-    assert.deepEqual(driver.connectLearner(20, 2, 1), ['append #1: promise 2 (known committed: 0.0)']);
+    assert.deepEqual(driver.connectLearner(20, 2, 1), [
+      'append #1: promise 2 (known committed: 0.0)',
+    ]);
   });
 
   it("if it claims the leader's sid", () => {
@@ -99,7 +111,10 @@ describe('a learner is rejected', () => {
   it('if it sends FOLLOWERINFO twice', () => {
     const driver = electLeader();
     driver.connectLearner(20, 2, 1);
-    assert.deepEqual(driver.message(20, learnerInfo(2, 1)), closeOutputs(20, 'duplicate FOLLOWERINFO'));
+    assert.deepEqual(
+      driver.message(20, learnerInfo(2, 1)),
+      closeOutputs(20, 'duplicate FOLLOWERINFO'),
+    );
   });
 
   it('if it sends ACKEPOCH or ACK too early, or a message that only a leader sends', () => {
@@ -266,7 +281,9 @@ describe('discovery is abandoned', () => {
     const votes = { leader: 1, zxid: driver.peer.history.last, peerEpoch: 1, electionEpoch: 2 };
     driver.receiveVote(2, votes);
     driver.receiveVote(3, votes);
-    assert.deepEqual(driver.connectLearner(21, 2, 1), ['append #2: promise 3 (known committed: 0.0)']);
+    assert.deepEqual(driver.connectLearner(21, 2, 1), [
+      'append #2: promise 3 (known committed: 0.0)',
+    ]);
   });
 
   it('on request', () => {

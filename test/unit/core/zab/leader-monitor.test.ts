@@ -7,7 +7,10 @@ import { type DriverOptions, LearnerDriver } from '../../../helpers/zab/zab-driv
 const HEARTBEAT = { heartbeatMs: 20, heartbeatLimitMs: 100 };
 
 /** Peer 1 follows peer 2 in epoch 2. The leader announces `heartbeatMs`. */
-function startFollower(heartbeatMs?: number, config: DriverOptions['config'] = HEARTBEAT): LearnerDriver {
+function startFollower(
+  heartbeatMs?: number,
+  config: DriverOptions['config'] = HEARTBEAT,
+): LearnerDriver {
   const driver = new LearnerDriver({ log: '1.1-2', config });
   driver.startServing(2, heartbeatMs === undefined ? {} : { heartbeatMs });
   return driver;

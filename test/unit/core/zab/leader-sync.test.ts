@@ -51,7 +51,11 @@ describe('the difference', () => {
 });
 
 describe('the history is established', () => {
-  const establishedOutputs = ['apply 1.5-6', 'role: leading, leader 1, epoch 2', 'send 20: UPTODATE'];
+  const establishedOutputs = [
+    'apply 1.5-6',
+    'role: leading, leader 1, epoch 2',
+    'send 20: UPTODATE',
+  ];
 
   it("by a quorum's ACKs of NEWLEADER, and only then is UPTODATE sent", () => {
     const driver = startSynchronizingLeader();

@@ -121,7 +121,11 @@ describe('a leadership transfer to a successor', () => {
     const driver = announceSuccessor();
     assert.deepEqual(driver.ack(20, '3.0'), []);
     assert.deepEqual(driver.durable(3), ['dial 2, attempt 1']);
-    assert.deepEqual(completeDial(driver).slice(1), [LAST_PROPOSAL, 'send 20: SUCCEED 1.6', 'role: looking']);
+    assert.deepEqual(completeDial(driver).slice(1), [
+      LAST_PROPOSAL,
+      'send 20: SUCCEED 1.6',
+      'role: looking',
+    ]);
     // The link lets this peer detect a hung successor quickly.
     for (let i = 0; i < 21; i += 1) driver.advance(50);
     assert.equal(driver.peer.state, PeerState.looking);
@@ -236,7 +240,10 @@ describe('a peer that has transferred leadership', () => {
     const { last } = driver.peer.history;
     driver.receiveVote(2, { leader: 2, zxid: last, peerEpoch: 2, electionEpoch: 2 });
     const declinedVote = { ...NO_VOTE, electionEpoch: 2 };
-    assert.deepEqual([driver.receiveVote(3, declinedVote), driver.receiveVote(3, declinedVote)], [[], []]);
+    assert.deepEqual(
+      [driver.receiveVote(3, declinedVote), driver.receiveVote(3, declinedVote)],
+      [[], []],
+    );
   });
 
   it('becomes a candidate again exactly at untilMs', () => {

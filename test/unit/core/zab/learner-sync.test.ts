@@ -109,7 +109,11 @@ describe('TRUNC', () => {
       'append #2: truncate to 1.5, 2.1, epoch 2 from 2.1 (known committed: 1.4)',
     ]);
     assert.deepEqual(driver.durable(), newLeaderAck);
-    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5 2.1', followingOutput]);
+    assert.deepEqual(driver.receive(upToDate), [
+      'send 5: ACK 2.0',
+      'apply 1.5 2.1',
+      followingOutput,
+    ]);
   });
 
   it('changes nothing before NEWLEADER', () => {
@@ -272,7 +276,9 @@ describe('SNAP', () => {
 
   it('is written with the commits that follow it, logged with the epoch, then acknowledged', () => {
     const driver = startSynchronizing();
-    assert.deepEqual(receiveSnapshot(driver), ['install #2: 2.3 [tree 2.3] + [2.4] as snapshot 2.4']);
+    assert.deepEqual(receiveSnapshot(driver), [
+      'install #2: 2.3 [tree 2.3] + [2.4] as snapshot 2.4',
+    ]);
     const outputs = driver.step({ type: 'snapshotInstalled', token: 2 });
     assert.deepEqual(outputs, [
       'adopt #2: snapshot 2.4',
@@ -373,7 +379,11 @@ describe('between NEWLEADER and UPTODATE', () => {
     assert.deepEqual(driver.receive(leaderMessage('COMMIT 2.1')), []);
     driver.durable(2);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 2.1']);
-    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-6 2.1', followingOutput]);
+    assert.deepEqual(driver.receive(upToDate), [
+      'send 5: ACK 2.0',
+      'apply 1.5-6 2.1',
+      followingOutput,
+    ]);
   });
 
   it('no clients are served', () => {

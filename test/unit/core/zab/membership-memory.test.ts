@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { MembershipMemory } from '../../../../node/core/zab/membership-memory.ts';
 import { createQuorumVerifier } from '../../../../node/core/zab/quorum-verifier.ts';
-import { parseVoterList, voterListFromConfig, voterListOf } from '../../../../node/core/zab/voter-list.ts';
+import {
+  parseVoterList,
+  voterListFromConfig,
+  voterListOf,
+} from '../../../../node/core/zab/voter-list.ts';
 
 function createMemory(own: string, remembered: readonly string[], sid = 1) {
   const verifier = parseVoterList(own);
@@ -37,7 +41,10 @@ describe('a list of voters as text', () => {
   it('is extracted from a configuration, without observers and addresses', () => {
     const text = 'server.2=b:2888:3888:participant;0.0.0.0:2181\nserver.1=a:1:2:participant\n';
     assert.equal(voterListFromConfig(`${text}server.3=c:1:2:observer;2181\nversion=0`), '1:2');
-    assert.equal(voterListFromConfig(`${text}group.1=1\ngroup.2=2\nweight.2=3\nversion=0`), '1|2*3');
+    assert.equal(
+      voterListFromConfig(`${text}group.1=1\ngroup.2=2\nweight.2=3\nversion=0`),
+      '1|2*3',
+    );
     assert.equal(voterListFromConfig('version=0'), null);
   });
 

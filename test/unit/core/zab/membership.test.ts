@@ -57,7 +57,10 @@ class Ensemble extends ZabCluster {
   }
 
   /** Runs until a write is committed and every board in `expectedSids` has it. */
-  runUntilCommitted(expectedSids: readonly number[] = [...this.nodes.keys()], limitMs = 60_000): void {
+  runUntilCommitted(
+    expectedSids: readonly number[] = [...this.nodes.keys()],
+    limitMs = 60_000,
+  ): void {
     const before = this.agreed.length;
     const isCommitted = (): boolean => {
       if (this.agreed.length === before) this.write();
@@ -135,7 +138,8 @@ function runScenario(ensemble: Ensemble): void {
     const voters = randomAdjacentList(ensemble, ensemble.list);
     const commonVoters = ensemble.list.filter((sid) => voters.includes(sid));
     // An earlier version only joins the others if all of them are online.
-    const canTakeOneOffline = ensemble.list.length > 3 && voters.length > 3 && ensemble.legacy === -1;
+    const canTakeOneOffline =
+      ensemble.list.length > 3 && voters.length > 3 && ensemble.legacy === -1;
     const offline = canTakeOneOffline && prng.oneIn(2) ? [prng.pick(commonVoters)] : [];
     for (const sid of offline) ensemble.crash(sid);
     ensemble.change(voters, offline);

@@ -39,7 +39,8 @@ function subsets(sids: readonly number[]): Set<number>[] {
 
 /** Follows the definition literally, with fractions instead of doubled integers. */
 function oracle(groups: number[][], weights: Record<number, number>, set: Set<number>): boolean {
-  const totalWeight = (sids: number[]): number => sids.reduce((sum, sid) => sum + (weights[sid] ?? 1), 0);
+  const totalWeight = (sids: number[]): number =>
+    sids.reduce((sum, sid) => sum + (weights[sid] ?? 1), 0);
   const weightedGroups = groups.filter((group) => totalWeight(group) > 0);
   const majorityGroups = weightedGroups.filter((group) => {
     return totalWeight(group.filter((sid) => set.has(sid))) / totalWeight(group) > 0.5;

@@ -142,7 +142,9 @@ describe('during a leadership transfer, a follower', () => {
     const successorVote = { state: PeerState.leading, leader: 3, zxid: driver.peer.history.last };
     driver.receiveVote(3, { ...successorVote, peerEpoch: 2 });
     assert.equal(driver.peer.state, PeerState.looking, 'the successor leads another epoch');
-    assert.deepEqual(driver.receiveVote(3, { ...successorVote, peerEpoch: 3 }), ['dial 3, attempt 3']);
+    assert.deepEqual(driver.receiveVote(3, { ...successorVote, peerEpoch: 3 }), [
+      'dial 3, attempt 3',
+    ]);
     assert.equal(driver.peer.leaderSid, 3);
   });
 
@@ -175,6 +177,8 @@ describe('during a leadership transfer, a follower', () => {
     driver.receive(succeed('1.6'));
     const successorVote = { leader: 3, zxid: driver.peer.history.last, peerEpoch: 2 };
     assert.deepEqual(driver.receiveVote(3, { ...successorVote, electionEpoch: 1 }).length, 1);
-    assert.ok(driver.receiveVote(3, { ...successorVote, electionEpoch: 2 }).includes('role: looking'));
+    assert.ok(
+      driver.receiveVote(3, { ...successorVote, electionEpoch: 2 }).includes('role: looking'),
+    );
   });
 });

@@ -35,7 +35,11 @@ function generateHistories(prng: Prng): PeerHistory[] {
 }
 
 /** The leader's history, with a window that starts after `evictedCount` transactions. */
-function buildHistory({ list, ancestry }: PeerHistory, evictedCount: number, usesEpochZxid: boolean): History {
+function buildHistory(
+  { list, ancestry }: PeerHistory,
+  evictedCount: number,
+  usesEpochZxid: boolean,
+): History {
   let base = list[evictedCount - 1] ?? 0;
   // A snapshot that a ZooKeeper leader sends before its first transaction has zxid (epoch, 0).
   const matchingEpoch = ancestry.findLast((joined) => joined.base === base);
@@ -69,7 +73,12 @@ function lastZxidOf({ list, ancestry }: PeerHistory, usesEpochZxid: boolean): Zx
   return last;
 }
 
-function checkPair(prng: Prng, leader: PeerHistory, learner: PeerHistory, counts: Map<string, number>): void {
+function checkPair(
+  prng: Prng,
+  leader: PeerHistory,
+  learner: PeerHistory,
+  counts: Map<string, number>,
+): void {
   const evictedCount = prng.below(leader.list.length + 1);
   const history = buildHistory(leader, evictedCount, prng.oneIn(3));
   const syncIndex = evictedCount + prng.below(leader.list.length - evictedCount + 1);

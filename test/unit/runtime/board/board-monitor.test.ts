@@ -7,7 +7,11 @@ import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rul
 import type { Finding } from '../../../../firmware-host/signals/signal.ts';
 import { BoardMonitor } from '../../../../node/runtime/board/board-monitor.ts';
 import { REJOIN_TIMEOUTS } from '../../../../node/runtime/board/rejoin-backoff.ts';
-import { FakeBoardSource, FakeFaultStore, createFinding } from '../../../helpers/boards/fake-board.ts';
+import {
+  createFinding,
+  FakeBoardSource,
+  FakeFaultStore,
+} from '../../../helpers/boards/fake-board.ts';
 import { RecordingLog } from '../../../helpers/net/ports.ts';
 import { VirtualClock } from '../../../helpers/sim/virtual-time.ts';
 
@@ -57,7 +61,8 @@ class Fixture {
           return isLeading() ? 'leading' : 'following';
         },
         peer: { othersHaveLeader: true },
-        step: (input) => input.type === 'boardDegraded' && this.degradedChanges.push(input.isDegraded),
+        step: (input) =>
+          input.type === 'boardDegraded' && this.degradedChanges.push(input.isDegraded),
         transferLeadership: (reason) => {
           this.isLeading = false;
           this.transfers.push(reason);
@@ -94,7 +99,10 @@ describe('the board monitor', () => {
     const pastFinding = { action: 'halt', isBadNow: false, endsInMs: 50_000 } as const;
     await fixture.poll(pastFinding);
     assert.equal(fixture.reported.asksToGo, false);
-    fixture.board.findings = [createFinding(pastFinding), createFinding({ signal: 'battery', action: 'halt' })];
+    fixture.board.findings = [
+      createFinding(pastFinding),
+      createFinding({ signal: 'battery', action: 'halt' }),
+    ];
     fixture.clock.time.runFor(1000);
     await setImmediate();
     assert.equal(fixture.halts[0], 'battery');

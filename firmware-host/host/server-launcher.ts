@@ -1,0 +1,189 @@
+/**
+ * Starts the local server and restarts it after a failure. A server that is already running is left
+ * alone, however it was started. The server outlives this process and logs directly to the same
+ * destination.
+ */
+import { spawn } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import type { Cancel, Timers } from '../../node/core/clock.ts';
+import type { Log } from '../../node/core/log-sink.ts';
+import { KERNEL_LOCK_NAME, lockOwner } from '../../node/log/lock/lock-file.ts';
+import { WatchedProcess } from './watched-process.ts';
+
+export interface ServerLauncherOptions {
+  /** The server's dataDir. */
+  readonly directory: string;
+  /** Command that runs the server in the foreground. */
+  readonly command: readonly string[];
+  /** Exit codes after which a restart is useless or unwanted. */
+  readonly noRestartExitCodes: ReadonlySet<number>;
+  readonly timers: Timers;
+  readonly log: Log;
+  /** Called with a process that is, or is about to become, the server. */
+  readonly onServerProcess: (process: WatchedProcess) => void;
+}
+
+interface LockHolder {
+  readonly name: string;
+  /** An earlier incarnation of the host agent started it. */
+  readonly isManaged: boolean;
+  /** False for a tool that works on the data, such as `picket import`. */
+  readonly isServer: boolean;
+}
+
+/** A server that was started externally. */
+const EXTERNAL: Omit<LockHolder, 'name'> = { isManaged: false, isServer: true };
+
+/** Marks the server's environment, so that a restarted host agent recognizes its own server. */
+const ENV_MARKER = 'PICKET_STARTED_BY=host';
+/** These belong to the host agent's systemd unit; the server must not send notifications for it. */
+const UNIT_VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
+/** These signals mean that the server was stopped on purpose. */
+const STOP_SIGNALS: ReadonlySet<string> = new Set(['SIGTERM', 'SIGINT', 'SIGHUP']);
+const BACKOFF_MS_MIN = 1000;
+const BACKOFF_MS_MAX = 60_000;
+/** After this much uptime, a failure counts as unrelated to the last one and resets the backoff. */
+const STABLE_MS = 60_000;
+
+export class ServerLauncher {
+  private readonly options: ServerLauncherOptions;
+  private backoffMs = BACKOFF_MS_MIN;
+  private startedMs = 0;
+  private childPid: number | undefined;
+  /** Process name of the last server that this host agent started. */
+  private childName = '';
+  /** The process that held the directory lock when the server was about to be started. */
+  private lockHolder: LockHolder | null = null;
+  private cancelRestart: Cancel = () => undefined;
+  /** The server has exited, and a restart is scheduled. */
+  private isRestartScheduled = false;
+  private isStopped = false;
+  /** This host agent was responsible for starting the server when `stop` was called. */
+  private mayResume = false;
+  private hasLoggedForeignHolder = false;
+
+  constructor(options: ServerLauncherOptions) {
+    this.options = options;
+  }
+
+  /** Whether a host agent started the running server. */
+  get hasStarted(): boolean {
+    return this.childPid !== undefined || this.lockHolder?.isManaged === true;
+  }
+
+  /** Starts the server unless the directory is in use. The lock check blocks briefly. */
+  start(): void {
+    const { directory, log, onServerProcess } = this.options;
+    if (this.isStopped || this.childPid !== undefined) return;
+    this.isRestartScheduled = false;
+    const pid = lockOwner(directory);
+    if (pid === undefined) return this.spawn();
+    const owner = pid === null ? null : WatchedProcess.of(pid);
+    if (owner === null) {
+      const problem = `${directory} is in use by a process that is not visible to the host agent`;
+      if (!this.hasLoggedForeignHolder)
+        log.warn(`${problem}; the server will start when that process exits`);
+      this.hasLoggedForeignHolder = true;
+      return this.scheduleRestart();
+    }
+    this.lockHolder = {
+      name: owner.name,
+      isManaged: owner.readProcList('environ').includes(ENV_MARKER),
+      isServer: owner.readProcList('cmdline').includes('server'),
+    };
+    const description = this.lockHolder.isServer
+      ? 'the local server is running'
+      : `${directory} is in use`;
+    log.info(`${description} already`, { pid: owner.pid });
+    onServerProcess(owner);
+  }
+
+  /** Handles the exit of a process that held, or was about to take, the directory lock. */
+  handleExit({ name, pid }: WatchedProcess): void {
+    if (name === this.childName) return;
+    const { isManaged, isServer } = this.lockHolder?.name === name ? this.lockHolder : EXTERNAL;
+    this.lockHolder = null;
+    if (!isServer || (isManaged && !this.hasExitedCleanly())) return this.scheduleRestart();
+    this.options.log.info('the server has exited; the host agent will not restart it', { pid });
+  }
+
+  /** Disables restarts until `resume` is called. */
+  stop(): void {
+    this.mayResume = this.hasStarted || this.isRestartScheduled;
+    this.isStopped = true;
+    this.cancelRestart();
+  }
+
+  /** Undoes `stop`. Returns false if the server must be restarted externally. */
+  resume(): boolean {
+    if (!this.mayResume) return false;
+    this.isRestartScheduled = true;
+    // Delayed, because the exit of the previous process may not have been noticed yet.
+    this.cancelRestart = this.options.timers.after(BACKOFF_MS_MIN, () => {
+      this.isStopped = false;
+      this.start();
+    });
+    return true;
+  }
+
+  private spawn(): void {
+    const { command, timers, log, onServerProcess } = this.options;
+    const [program = '', ...args] = command;
+    const env: NodeJS.ProcessEnv = { ...process.env };
+    for (const name of UNIT_VARIABLES) delete env[name];
+    const [name = '', value] = ENV_MARKER.split('=');
+    env[name] = value;
+    this.startedMs = timers.nowMs();
+    this.hasLoggedForeignHolder = false;
+    // Detached, so that Ctrl-C reaches only the host agent, which stops the server gracefully.
+    const stdio = ['ignore', 'inherit', 'inherit'] as const;
+    const child = spawn(program, args, { env, detached: true, stdio: [...stdio] });
+    this.childPid = child.pid;
+    child.once('error', (error) => {
+      log.error(`cannot start the server: ${error.message}`);
+      if (child.pid === undefined) this.scheduleRestart();
+    });
+    child.once('exit', (code, signal) => this.handleChildExit(code, signal));
+    const childProcess = child.pid === undefined ? null : WatchedProcess.of(child.pid);
+    if (childProcess === null) return;
+    this.childName = childProcess.name;
+    log.info('started the server', { pid: childProcess.pid });
+    onServerProcess(childProcess);
+  }
+
+  private handleChildExit(code: number | null, signal: string | null): void {
+    const { noRestartExitCodes, log } = this.options;
+    this.childPid = undefined;
+    if (this.isStopped) return;
+    const isPermanent =
+      code === null ? STOP_SIGNALS.has(signal ?? '') : noRestartExitCodes.has(code);
+    const exitCause = code === null ? `on ${signal}` : `with code ${code}`;
+    if (isPermanent) {
+      log.warn(`the server exited ${exitCause} and will not be restarted: see docs/exit-codes.md`);
+      return;
+    }
+    this.scheduleRestart();
+    log.warn(`the server exited ${exitCause}; restarting it`);
+  }
+
+  private scheduleRestart(): void {
+    const { timers } = this.options;
+    if (this.isStopped) return;
+    if (timers.nowMs() - this.startedMs > STABLE_MS) this.backoffMs = BACKOFF_MS_MIN;
+    this.cancelRestart();
+    this.isRestartScheduled = true;
+    this.cancelRestart = timers.after(this.backoffMs, () => this.start());
+    this.backoffMs = Math.min(BACKOFF_MS_MAX, 2 * this.backoffMs);
+  }
+
+  /** A server that was killed or had to halt leaves the lock file non-empty. */
+  private hasExitedCleanly(): boolean {
+    try {
+      return fs.statSync(path.join(this.options.directory, KERNEL_LOCK_NAME)).size === 0;
+    } catch {
+      return false;
+    }
+  }
+}

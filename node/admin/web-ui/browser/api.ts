@@ -1,0 +1,101 @@
+/**
+ * API client for the server that served the web UI, using relative URLs. Credentials are kept in
+ * `sessionStorage`, because a cookie would also be sent to every other port on the board.
+ */
+import { batch, signal } from '@preact/signals';
+import type { CurrentUser } from '../api-types.ts';
+import { encodeBase64, encodeUtf8 } from './data/bytes.ts';
+
+export type Query = Readonly<Record<string, string | number>>;
+
+export class ApiError extends Error {
+  /** The HTTP status, or 0 if there was no response. */
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** Behind a proxy, the web UIs of several ensembles can share one origin. */
+const LOGIN_KEY = `picket login ${location.pathname}`;
+
+const LOGIN_REVOKED = 'Your user and password no longer match any ACL.';
+
+export const authorization = signal(storage()?.getItem(LOGIN_KEY) ?? null);
+export const currentUser = signal<CurrentUser>({ user: null, isWritable: false });
+/** Set if the server, rather than the user, ended the login. */
+export const logoutReason = signal<string | null>(null);
+/** Incremented to reload everything on screen. */
+export const revision = signal(0);
+
+export function refresh(): void {
+  revision.value += 1;
+}
+
+export async function get<T>(
+  endpoint: string,
+  query: Query = {},
+  signal?: AbortSignal,
+): Promise<T> {
+  return await (await request(endpoint, query, { signal: signal ?? null })).json();
+}
+
+export async function put<T>(endpoint: string, query: Query, body: unknown = {}): Promise<T> {
+  return await (
+    await request(endpoint, query, { method: 'PUT', body: JSON.stringify(body) })
+  ).json();
+}
+
+export async function remove(endpoint: string, query: Query): Promise<void> {
+  await request(endpoint, query, { method: 'DELETE' });
+}
+
+export async function logIn(user: string, password: string): Promise<void> {
+  const login = `Basic ${encodeBase64(encodeUtf8(`${user}:${password}`))}`;
+  currentUser.value = await (await request('me', {}, {}, login)).json();
+  storage()?.setItem(LOGIN_KEY, login);
+  authorization.value = login;
+  logoutReason.value = null;
+}
+
+export function logOut(): void {
+  storage()?.removeItem(LOGIN_KEY);
+  batch(() => {
+    authorization.value = null;
+    currentUser.value = { ...currentUser.value, user: null };
+  });
+}
+
+/** Throws ApiError with the server's error message. */
+export async function request(
+  endpoint: string,
+  query: Query,
+  init: RequestInit,
+  login = authorization.peek(),
+): Promise<Response> {
+  const search = new URLSearchParams(Object.entries(query).map(([key, it]) => [key, String(it)]));
+  const headers = login === null ? {} : { Authorization: login };
+  const response = await fetch(`api/${endpoint}?${search}`, { ...init, headers }).catch(() => {
+    const suffix = init.method === undefined ? '' : '; the change may or may not have been applied';
+    throw new ApiError(0, `The server is not responding${suffix}`);
+  });
+  if (response.ok) return response;
+  const { error } = await response.json().catch(() => ({}));
+  // Rejected credentials would fail every request, even those for the boards view.
+  if ([401, 429].includes(response.status) && login !== null && login === authorization.peek()) {
+    logOut();
+    logoutReason.value = response.status === 401 ? LOGIN_REVOKED : (error ?? '');
+  }
+  throw new ApiError(response.status, error ?? `The server returned status ${response.status}`);
+}
+
+/** Null if the browser blocks storage. The login then lasts until the next reload. */
+function storage(): Storage | null {
+  try {
+    return sessionStorage;
+  } catch {
+    return null;
+  }
+}

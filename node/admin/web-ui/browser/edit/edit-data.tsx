@@ -1,0 +1,129 @@
+/**
+ * The data editor dialog: edit, review the diff, then save conditionally on the version that was
+ * read. On a conflict it shows the other change and keeps the user's input.
+ */
+import type { VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { jsonSyntaxError } from '../../../../http/json-syntax-error.ts';
+import type { Content, ZnodeResponse } from '../../api-types.ts';
+import { decodeText } from '../../content.ts';
+import { WEB_UI_LIMITS } from '../../limits.ts';
+import { ApiError, get, put } from '../api.ts';
+import { type Bytes, encodeBase64, encodeUtf8, gzip, readAll } from '../data/bytes.ts';
+import { formatHex, indentJson, parseHex } from '../data/data-format.ts';
+import { type Decompressed, useDecompressed } from '../data/decompress.ts';
+import { Diff } from '../data/diff.tsx';
+import { Form, finishDialog } from '../parts/dialog.tsx';
+import { Loaded, useFetch } from '../parts/fetch.tsx';
+import { FileField, TextField } from '../parts/fields.tsx';
+import { sizeText } from '../parts/format.ts';
+
+export function EditData({ path }: { readonly path: string }): VNode {
+  const result = useFetch<ZnodeResponse>('znode', { path });
+  const data = useDecompressed(result.value ?? {});
+  return <Loaded result={result}>{(read) => data && <Editor read={read} {...data} />}</Loaded>;
+}
+
+function Editor({ read, stored, bytes }: Decompressed & { readonly read: ZnodeResponse }): VNode {
+  const notation = useMemo(() => chooseNotation(bytes), [bytes]);
+  const [text, setText] = useState(notation.text);
+  const [file, setFile] = useState<File>();
+  const [draft, setDraft] = useState<Content | null>(null);
+  const [latest, setLatest] = useState(read);
+  const { path, version, czxid } = latest;
+
+  const review = async (): Promise<void> => {
+    if (file === undefined) {
+      const input = notation.parse(text);
+      return setDraft({ base64: encodeBase64(bytes === stored ? input : await gzip(input)) });
+    }
+    if (file.size > WEB_UI_LIMITS.subtreeBytesMax) {
+      throw new Error(`A file of ${sizeText(file.size)} is too large for a znode`);
+    }
+    setDraft({ base64: encodeBase64(await readAll(file)) });
+  };
+  const save = async (): Promise<void> => {
+    try {
+      await put('data', { path, version, czxid }, draft);
+      finishDialog(`Saved ${path}`);
+    } catch (error) {
+      if (!(error instanceof ApiError && error.status === 409)) throw error;
+      setLatest(await get<ZnodeResponse>('znode', { path }));
+    }
+  };
+  const goBack = (): void => {
+    setDraft(null);
+    setFile(undefined);
+  };
+
+  const indented = indentJson(text);
+  if (draft === null) {
+    return (
+      <Form key="type" action="Review" onSubmit={review}>
+        <TextField label={notation.label} value={text} onInput={setText} />
+        {indentJson(notation.text) !== null && (
+          <div class="buttons">
+            <button
+              type="button"
+              disabled={indented === null}
+              onClick={() => setText(indented ?? text)}
+            >
+              Indent JSON
+            </button>
+          </div>
+        )}
+        <FileField label="Or upload a file" onChoose={setFile} />
+      </Form>
+    );
+  }
+  const isConflict = latest.mzxid !== read.mzxid;
+  const breaksJson = !file && indentJson(notation.text) !== null && indented === null;
+  return (
+    <Form
+      key={latest.mzxid}
+      action={isConflict ? 'Overwrite' : 'Save'}
+      isDangerous={isConflict}
+      onSubmit={save}
+      onBack={goBack}
+    >
+      {isConflict && (
+        <>
+          <p class="note warn" role="alert">
+            Not saved: someone else has changed this znode since you opened it.
+          </p>
+          <h3>Their change</h3>
+          <Diff before={dataOf(read)} after={dataOf(latest)} />
+        </>
+      )}
+      <h3>Your change</h3>
+      <Diff before={dataOf(latest)} after={draft} />
+      {breaksJson && (
+        <p class="note warn">
+          The new data is no longer valid JSON: {jsonSyntaxError(text) ?? 'not an object or array'}.
+        </p>
+      )}
+    </Form>
+  );
+}
+
+function dataOf({ acl: _, ...content }: ZnodeResponse): Content {
+  return content;
+}
+
+interface Notation {
+  readonly label: string;
+  readonly text: string;
+  readonly parse: (text: string) => Bytes;
+}
+
+/** A textarea normalizes line endings to LF, so text with mixed endings is edited as hex. */
+function chooseNotation(bytes: Bytes): Notation {
+  const text = decodeText(bytes);
+  const lineEnds = new Set(text?.match(/\r\n|\r|\n/g));
+  if (text === null || lineEnds.size > 1) {
+    return { label: 'Data (hex)', text: formatHex(bytes), parse: parseHex };
+  }
+  const [lineEnd = '\n'] = lineEnds;
+  const parse = (input: string): Bytes => encodeUtf8(input.replaceAll('\n', lineEnd));
+  return { label: 'Data', text: text.replaceAll(lineEnd, '\n'), parse };
+}

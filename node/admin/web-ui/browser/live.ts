@@ -1,0 +1,69 @@
+/** Exposes the server's live stream as signals: board state and changes in the viewed subtree. */
+import { batch, signal } from '@preact/signals';
+import { useLayoutEffect } from 'preact/hooks';
+import type { BoardsResponse, CurrentUser, LiveMessage, LiveZnode } from '../api-types.ts';
+import { currentUser, get, revision } from './api.ts';
+import { subscribe } from './stream.ts';
+
+/** The server sends board state every five seconds. */
+const IDLE_TIMEOUT_MS = 12_000;
+const CHANGED_PATHS_MAX = 1000;
+
+export const boards = signal<BoardsResponse | null>(null);
+/** Why the server is unreachable; null while connected. */
+export const outage = signal<string | null>(null);
+export const eventSerial = signal(0);
+/** The state of the znode passed to `useLive`; null until the server reports it. */
+export const liveZnode = signal<LiveZnode | null>(null);
+/** Paths in that subtree that changed since the view was loaded. */
+export const changedPaths = signal<readonly string[]>([]);
+
+/** The id of the newest change in that subtree, even if the tab was hidden at the time. */
+export const newestChange = signal<string | null>(null);
+
+const livePath = signal<string | null>(null);
+
+/** Subscribes to changes in the subtree at `path` while the component is mounted. */
+export function useLive(path: string): void {
+  useLayoutEffect(() => {
+    livePath.value = path;
+    return () => {
+      livePath.value = null;
+    };
+  }, [path]);
+}
+
+export function startLive(): void {
+  subscribe(() => {
+    // The stream restarts whenever the view reloads, so it reports only newer changes.
+    const [path] = [livePath.value, revision.value];
+    liveZnode.value = null;
+    newestChange.value = null;
+    changedPaths.value = [];
+    return {
+      call: 'live',
+      query: path === null ? {} : { path },
+      idleTimeoutMs: IDLE_TIMEOUT_MS,
+      onConnect: async (signal) => {
+        currentUser.value = await get<CurrentUser>('me', {}, signal);
+      },
+      onEvent: (_name, json) => applyMessage(JSON.parse(json)),
+      onLost: (reason) => {
+        outage.value = reason;
+      },
+    };
+  });
+}
+
+function applyMessage(message: LiveMessage): void {
+  batch(() => {
+    outage.value = null;
+    if (message.boards !== undefined) boards.value = message.boards;
+    if (message.events !== undefined) eventSerial.value = message.events;
+    if (message.znode !== undefined) liveZnode.value = message.znode;
+    if (message.newest !== undefined) newestChange.value = message.newest;
+    if (message.paths === undefined) return;
+    const paths = new Set([...message.paths, ...changedPaths.value]);
+    changedPaths.value = [...paths].slice(0, CHANGED_PATHS_MAX);
+  });
+}

@@ -1,0 +1,75 @@
+/** Login, logout, and buttons that require a login. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { printable } from '../../../../core/printable.ts';
+import { currentUser, logIn, logOut } from '../api.ts';
+import { boards } from '../live.ts';
+import { closeDialog, Form, openDialog } from './dialog.tsx';
+import { Field } from './fields.tsx';
+
+export function Account(): VNode {
+  const { user } = currentUser.value;
+  return (
+    <div class="account">
+      {user !== null && <span>{printable(user)}</span>}
+      <button type="button" onClick={user === null ? () => promptLogin() : logOut}>
+        {user === null ? 'Log in' : 'Log out'}
+      </button>
+    </div>
+  );
+}
+
+export function promptLogin(onDone?: () => void): void {
+  openDialog('Log in', <Login onDone={onDone} />);
+}
+
+interface ChangeButtonProps {
+  readonly label: string;
+  /** Whether the ACL allows the action. Applies only after login. */
+  readonly isAllowed: boolean;
+  readonly title: string;
+  readonly dialog: VNode;
+}
+
+export function ChangeButton({ label, isAllowed, title, dialog }: ChangeButtonProps): VNode | null {
+  const { user, isWritable } = currentUser.value;
+  if (!isWritable) return null;
+  const open = (): void => openDialog(title, dialog);
+  return (
+    <button
+      type="button"
+      disabled={boards.value?.tree !== 'current' || (user !== null && !isAllowed)}
+      onClick={user === null ? () => promptLogin(open) : open}
+    >
+      {label}
+    </button>
+  );
+}
+
+function Login({ onDone }: { readonly onDone: (() => void) | undefined }): VNode {
+  const [user, setUser] = useState('');
+  const [password, setPassword] = useState('');
+  const submit = async (): Promise<void> => {
+    await logIn(user, password);
+    closeDialog();
+    onDone?.();
+  };
+  return (
+    <Form action="Log in" onSubmit={submit}>
+      <p>Log in as a digest user that appears in an ACL.</p>
+      <Field label="User" autocomplete="username" value={user} onInput={setUser} />
+      <Field
+        label="Password"
+        autocomplete="current-password"
+        value={password}
+        onInput={setPassword}
+      />
+      {!isSecureContext && (
+        <p class="quiet">
+          The password is sent unencrypted, as on the client port. Others on this network can read
+          it.
+        </p>
+      )}
+    </Form>
+  );
+}

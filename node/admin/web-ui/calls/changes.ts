@@ -1,0 +1,186 @@
+/** API handlers for the change history: list changes, show one, and undo one. */
+import { createRequest } from '../../../client/create-request.ts';
+import { OpCode } from '../../../core/request/op-code.ts';
+import { CreateMode, type CreateRequest } from '../../../core/request/requests.ts';
+import { maskDigest } from '../../../core/tree/acl/access.ts';
+import { Perms } from '../../../core/tree/acl/acl.ts';
+import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
+import { parentOf } from '../../../core/tree/path.ts';
+import type { Znode } from '../../../core/tree/table/znode.ts';
+import { formatZxid } from '../../../core/zxid.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import type { Change, ChangeDetail, Changes, Values } from '../api-types.ts';
+import type { RecordedChange } from '../history/change-log.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
+import { ChangeHistory, idOf, withoutSelfRegistrations } from '../queries/history.ts';
+import { writeAll } from './batches.ts';
+import type { ApiCall } from './call.ts';
+import { encodeAcl, encodeContent } from './values.ts';
+import { checkNoLockout } from './write.ts';
+
+/** Deletes by one session at most this far apart count as one recursive delete. */
+const RECURSIVE_DELETE_GAP_MS = 2000;
+
+/** A change with its context. Valid until the next `await`. */
+interface ChangeContext {
+  readonly change: RecordedChange;
+  readonly history: ChangeHistory;
+  /** Later changes to the same path, oldest first. */
+  readonly later: readonly RecordedChange[];
+  /** The current znode at that path. */
+  readonly node: Znode | undefined;
+}
+
+export function getChanges({ tree, ui, access, path }: ApiCall): Changes {
+  const changes: Change[] = [];
+  const visible = new ChangeHistory(tree, ui.changes).filterVisible(access, path);
+  for (const change of withoutSelfRegistrations(visible, path)) {
+    if (changes.length === WEB_UI_LIMITS.rowsMax) return { changes, hasMore: true };
+    changes.push(summarize(change));
+  }
+  return { changes, hasMore: false };
+}
+
+export function getChange(call: ApiCall): ChangeDetail {
+  const context = findChange(call);
+  const { change, later: laterChanges, node } = context;
+  const { kind } = change;
+  const supersedingKind = kind === 'acl' ? 'acl' : 'data';
+  const next = laterChanges.find(
+    (each) => each.kind === supersedingKind || each.kind === 'deleted',
+  );
+  const acls = [change.oldAcl, next?.oldAcl, node?.acl];
+  const isAdmin = acls.every((acl) => !acl || call.access.allows(acl, Perms.admin));
+  /** The values before the given change, or the current values if none is given. */
+  const valuesBefore = (before?: RecordedChange): Values => {
+    if (kind !== 'acl') {
+      return encodeContent(before ? call.ui.changes.oldData(before) : (node?.dataView ?? null));
+    }
+    const acl = before?.oldAcl ?? node?.acl ?? [];
+    return { acl: encodeAcl(isAdmin ? acl : maskDigest(acl)) };
+  };
+  const below = kind === 'deleted' ? findDeletedDescendants(call, context) : [];
+  return {
+    ...summarize(change),
+    before: kind === 'created' ? null : valuesBefore(change),
+    after: kind === 'deleted' ? null : valuesBefore(next),
+    now: node === undefined ? null : valuesBefore(),
+    isSuperseded: kind !== 'deleted' && next !== undefined,
+    version: (kind === 'acl' ? node?.aversion : node?.version) ?? 0,
+    below: below.length,
+    isPartial: kind === 'deleted' && isNearEvicted(call, context.history, below.at(-1) ?? change),
+    obstacle: undoBlocker(call, context),
+  };
+}
+
+export async function undo(call: ApiCall): Promise<void> {
+  const { version } = call;
+  const context = findChange(call);
+  const obstacle = undoBlocker(call, context);
+  if (obstacle !== null) throw new HttpError(409, obstacle);
+  const { change } = context;
+  const { path, kind, oldAcl } = change;
+  if (kind === 'acl') {
+    checkNoLockout(call, oldAcl ?? []);
+    await call.client.setAcl(path, oldAcl ?? [], version);
+  } else if (kind === 'created') await writeAll(call, [{ type: OpCode.delete, path, version }]);
+  else if (kind === 'data') {
+    const data = call.ui.changes.oldData(change);
+    await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
+  } else {
+    const below = findDeletedDescendants(call, context);
+    // On a busy tree, changes can be evicted between the preview and the undo.
+    if (below.length < Number(call.query.get('below'))) {
+      const detail = `now has only ${below.length} of the deleted descendants`;
+      throw new HttpError(409, `Nothing was undone: the history ${detail}.`);
+    }
+    const creates = [change, ...below].map((each) => buildCreateRequest(call, each));
+    await writeAll(call, creates);
+  }
+}
+
+function summarize(change: RecordedChange): Change {
+  const { kind, path, timeMs, zxid, session } = change;
+  return { id: idOf(change), kind, path, timeMs, zxid: formatZxid(zxid), session: String(session) };
+}
+
+/** A change that the caller may not see gets the same response as an evicted one. */
+function findChange(call: ApiCall): ChangeContext {
+  const { tree, access, path } = call;
+  const id = call.requireParam('id');
+  const history = new ChangeHistory(tree, call.ui.changes);
+  const matches = history.changes.filter((each) => each.path === path && idOf(each) === id);
+  const [change] = history.filterVisible(access, path, matches);
+  if (change === undefined) {
+    throw new HttpError(404, 'That change is no longer in the history, or you may not see it.');
+  }
+  const laterChanges = history.changes.filter(
+    (each) => each.serial > change.serial && each.path === path,
+  );
+  return { change, history, later: laterChanges.reverse(), node: tree.get(path) };
+}
+
+function undoBlocker(
+  { tree }: ApiCall,
+  { change, later: laterChanges, node }: ChangeContext,
+): string | null {
+  const { kind, path } = change;
+  if (kind === 'deleted') {
+    if (isEphemeral(change)) return 'The znode was ephemeral: only its client can recreate it.';
+    if (node !== undefined) return 'The znode has already been recreated.';
+    const parent = parentOf(path);
+    return tree.get(parent)
+      ? null
+      : `Its parent was also deleted: undo the delete of ${parent} first.`;
+  }
+  if (node === undefined || laterChanges.some((each) => each.kind === 'deleted')) {
+    return 'The znode has since been deleted.';
+  }
+  if (kind !== 'created') return null;
+  if (isEphemeral(change)) return 'The znode is ephemeral and is deleted when its session ends.';
+  return node.numChildren > 0 ? 'The znode now has children: open it to delete the subtree.' : null;
+}
+
+/** The descendants that were deleted together with a znode, parents first. */
+function findDeletedDescendants(
+  { access }: ApiCall,
+  { change, history }: ChangeContext,
+): RecordedChange[] {
+  const below: RecordedChange[] = [];
+  const paths = new Set([change.path]);
+  let lastMs = change.timeMs;
+  for (const each of history.filterVisible(access, change.path)) {
+    if (each.serial >= change.serial || !each.session.equals(change.session)) continue;
+    if (each.kind !== 'deleted' || lastMs - each.timeMs > RECURSIVE_DELETE_GAP_MS) break;
+    lastMs = each.timeMs;
+    if (isEphemeral(each) || paths.has(each.path) || !paths.has(parentOf(each.path))) continue;
+    paths.add(each.path);
+    below.push(each);
+  }
+  return below;
+}
+
+/** Whether changes from shortly before this one may have been evicted. */
+function isNearEvicted(
+  { ui }: ApiCall,
+  history: ChangeHistory,
+  { timeMs }: RecordedChange,
+): boolean {
+  const oldestMs = history.changes.at(-1)?.timeMs ?? timeMs;
+  return ui.changes.hasEvicted && timeMs - oldestMs <= RECURSIVE_DELETE_GAP_MS;
+}
+
+function buildCreateRequest({ ui }: ApiCall, change: RecordedChange): CreateRequest {
+  const { path, owner, oldAcl } = change;
+  const kind = ownerKind(owner);
+  const mode =
+    kind === 'ttl'
+      ? { flags: CreateMode.persistentWithTtl, ttlMs: ttlOf(owner) }
+      : { flags: kind === 'container' ? CreateMode.container : CreateMode.persistent };
+  const data = ui.changes.oldData(change);
+  return createRequest(OpCode.create, path, data, { ...mode, acl: oldAcl ?? [] });
+}
+
+function isEphemeral({ owner }: RecordedChange): boolean {
+  return ownerKind(owner) === 'session';
+}

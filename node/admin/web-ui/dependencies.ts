@@ -1,0 +1,14 @@
+/** The web UI's dependencies. */
+import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
+import type { InProcessClients } from '../../sessions/in-process-clients.ts';
+import type { ServerView } from '../view/view-types.ts';
+import type { ChangeLog } from './history/change-log.ts';
+import type { EventLog } from './history/event-log.ts';
+
+export interface WebUiDependencies {
+  readonly runtime: PeerRuntime;
+  readonly inProcessClients: InProcessClients;
+  readonly view: () => ServerView;
+  readonly events: EventLog;
+  readonly changes: ChangeLog;
+}

@@ -1,0 +1,135 @@
+/**
+ * Live updates for all open web UI tabs. While there are subscribers, it polls the change history
+ * once a second, so the cost of a write does not depend on the number of tabs. It must never send
+ * znode data, or a path that the current ACLs hide from the subscriber.
+ */
+import type { DataTree } from '../../core/tree/data-tree.ts';
+import { formatZxid } from '../../core/zxid.ts';
+import type { EventStream } from '../../http/event-stream.ts';
+import type { BoardsResponse, LiveMessage, LiveZnode } from './api-types.ts';
+import type { WebUiDependencies } from './dependencies.ts';
+import type { RecordedChange } from './history/change-log.ts';
+import { WEB_UI_LIMITS } from './limits.ts';
+import type { AccessChecker } from './queries/access-checker.ts';
+import { buildBoardsResponse } from './queries/boards.ts';
+import { ChangeHistory, idOf, withoutSelfRegistrations } from './queries/history.ts';
+
+/** Interval for readings such as temperature. Role and health changes go out on the next tick. */
+const READINGS_INTERVAL_MS = 5000;
+const CHANGED_PATHS_CHARS_MAX = 8192;
+
+type Message = { -readonly [Name in keyof LiveMessage]: LiveMessage[Name] };
+
+interface Subscriber {
+  readonly stream: EventStream;
+  readonly access: AccessChecker;
+  /** Null to receive only board state and events. */
+  readonly path: string | null;
+  /** Serial number of the first change after the subscription. */
+  readonly since: number;
+  sentBoards: string;
+  sentEvents: number;
+  sentZnode: string;
+}
+
+export class LiveStreams {
+  private readonly deps: WebUiDependencies;
+  private readonly subscribers = new Set<Subscriber>();
+  private timer: NodeJS.Timeout | undefined;
+  private sinceSerial = 0;
+
+  constructor(deps: WebUiDependencies) {
+    this.deps = deps;
+  }
+
+  add(stream: EventStream, access: AccessChecker, path: string | null): void {
+    const sinceSerial = this.deps.changes.end;
+    const subscriber = {
+      stream,
+      access,
+      path,
+      since: sinceSerial,
+      sentBoards: '',
+      sentEvents: -1,
+      sentZnode: '',
+    };
+    if (this.subscribers.size === 0) {
+      this.sinceSerial = sinceSerial;
+      this.timer = setInterval(() => this.tick(), WEB_UI_LIMITS.liveIntervalMs).unref();
+    }
+    this.subscribers.add(subscriber);
+    stream.onClose(() => {
+      this.subscribers.delete(subscriber);
+      if (this.subscribers.size === 0) clearInterval(this.timer);
+    });
+    this.sendUpdates([subscriber], 0);
+  }
+
+  private tick(): void {
+    this.sendUpdates(this.subscribers, this.sinceSerial);
+    this.sinceSerial = this.deps.changes.end;
+  }
+
+  private sendUpdates(subscribers: Iterable<Subscriber>, sinceSerial: number): void {
+    const { runtime, view, changes, events } = this.deps;
+    const { tree } = runtime.replica;
+    const boards = buildBoardsResponse(runtime, view());
+    const fingerprint = fingerprintBoards(boards);
+    const history = new ChangeHistory(tree, changes, sinceSerial);
+    const latest = latestOfEachPath(history.changes);
+    for (const subscriber of subscribers) {
+      const { access, path } = subscriber;
+      const message: Message = {};
+      if (subscriber.sentBoards !== fingerprint) message.boards = boards;
+      if (subscriber.sentEvents !== events.serial) message.events = events.serial;
+      subscriber.sentBoards = fingerprint;
+      subscriber.sentEvents = events.serial;
+      if (path !== null && boards.tree !== 'closed') {
+        const znode = readLiveZnode(tree, access, path);
+        const json = JSON.stringify(znode);
+        if (subscriber.sentZnode !== json) message.znode = znode;
+        subscriber.sentZnode = json;
+        const visible = withoutSelfRegistrations(history.filterVisible(access, path, latest), path);
+        addChangedPaths(message, visible, subscriber.since);
+      }
+      if (Object.keys(message).length > 0) subscriber.stream.send('news', message);
+    }
+  }
+}
+
+/** A fingerprint that changes whenever the board state must be resent. */
+function fingerprintBoards({ timeMs, leaderSid, mayFail, tree, boards }: BoardsResponse): string {
+  const states = boards.map(({ role, health, reason }) => [role, health, reason]);
+  const interval = Math.floor(timeMs / READINGS_INTERVAL_MS);
+  return JSON.stringify([interval, leaderSid, mayFail, tree, states]);
+}
+
+function latestOfEachPath(changes: readonly RecordedChange[]): RecordedChange[] {
+  const latest = new Map<string, RecordedChange>();
+  for (const change of changes) if (!latest.has(change.path)) latest.set(change.path, change);
+  return [...latest.values()];
+}
+
+function readLiveZnode(tree: DataTree, access: AccessChecker, path: string): LiveZnode {
+  const node = tree.get(path);
+  if (node === undefined) return 'missing';
+  if (!access.canRead(node.acl)) return 'forbidden';
+  return { mzxid: formatZxid(node.mzxid), pzxid: formatZxid(node.pzxid), aversion: node.aversion };
+}
+
+function addChangedPaths(
+  message: Message,
+  changes: Iterable<RecordedChange>,
+  sinceSerial: number,
+): void {
+  const paths: string[] = [];
+  let chars = 0;
+  for (const change of changes) {
+    message.newest ??= idOf(change);
+    if (change.serial < sinceSerial) break;
+    chars += change.path.length;
+    paths.push(change.path);
+    if (paths.length === WEB_UI_LIMITS.changedPathsMax || chars > CHANGED_PATHS_CHARS_MAX) break;
+  }
+  if (paths.length > 0) message.paths = paths;
+}

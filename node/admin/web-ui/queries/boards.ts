@@ -1,0 +1,20 @@
+/** Builds the web UI's board state from this server's local knowledge. */
+import { formatCriticalDomain, formatSharedDomain } from '../../../core/boards/domains.ts';
+import type { PeerRuntime } from '../../../runtime/peer-runtime.ts';
+import type { ServerView } from '../../view/view-types.ts';
+import type { BoardsResponse } from '../api-types.ts';
+
+export function buildBoardsResponse(runtime: PeerRuntime, view: ServerView): BoardsResponse {
+  const { timeMs, askedSid, leaderSid, mayFail, boards, domains, waitsFor = null } = view.boards;
+  const risks = [
+    ...domains.lethal.map(formatCriticalDomain),
+    ...domains.shared.map(formatSharedDomain),
+  ];
+  const tree = treeStateOf(runtime);
+  return { timeMs, askedSid, leaderSid, mayFail, waitsFor, boards, risks, tree };
+}
+
+export function treeStateOf({ peer, clients }: PeerRuntime): BoardsResponse['tree'] {
+  if (peer.isServing) return 'current';
+  return clients.isReadOnly ? 'old' : 'closed';
+}

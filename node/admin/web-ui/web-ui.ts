@@ -1,0 +1,71 @@
+/**
+ * Server side of the web UI: serves the static files built from `browser/` and the API in `calls/`.
+ * It must enforce the caller's ACLs, modify the tree only through the caller's in-process client,
+ * and cause no writes for a read request.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { gunzipSync } from 'node:zlib';
+import type { Exchange } from '../../http/exchange.ts';
+import { HttpError } from '../../http/http-error.ts';
+import type { Site } from '../../http/http-service.ts';
+import { Registry } from '../../isos/registry.ts';
+import { BROWSER_FILES } from './browser-files.js';
+import { ApiCall, type WebUiState } from './calls/call.ts';
+import { API_ROUTES } from './calls/routes.ts';
+import type { WebUiDependencies } from './dependencies.ts';
+import { LiveStreams } from './live.ts';
+
+const API_PREFIX = '/api/';
+/** Being leaderless for longer than this is treated as an outage, not an election. */
+const ELECTION_MS = 1000;
+const POLL_MS = 25;
+
+export class WebUi implements Site {
+  private readonly state: WebUiState;
+  private readonly routes = new Map(Object.entries(API_ROUTES));
+
+  constructor(deps: WebUiDependencies) {
+    this.state = {
+      ...deps,
+      live: new LiveStreams(deps),
+      registry: new Registry(deps.runtime, deps.inProcessClients),
+      running: { scans: 0, subtrees: 0 },
+    };
+  }
+
+  async handle(exchange: Exchange): Promise<void> {
+    const { path, method } = exchange;
+    const methods = path.startsWith(API_PREFIX)
+      ? this.routes.get(path.slice(API_PREFIX.length))
+      : undefined;
+    if (methods === undefined) return sendFile(exchange);
+    exchange.allow(...Object.keys(methods));
+    const call = new ApiCall(exchange, this.state);
+    if (method !== 'GET' && call.caller.user === null) {
+      throw new HttpError(401, 'Log in to change the tree.');
+    }
+    await waitForElection(this.state);
+    const result = await methods[method]?.(call);
+    if (!exchange.response.headersSent) exchange.json(200, result ?? {});
+  }
+}
+
+/** Like a client request, an API request waits out an election instead of failing. */
+async function waitForElection({ runtime }: WebUiDependencies): Promise<void> {
+  for (let ms = runtime.roleMs; ms < ELECTION_MS && !runtime.peer.isServing; ms += POLL_MS) {
+    await delay(POLL_MS, null, { ref: false });
+  }
+}
+
+function sendFile(exchange: Exchange): void {
+  const file = BROWSER_FILES.find(({ name }) => exchange.path === `/${name}`);
+  if (file === undefined) throw new HttpError(404, 'Not found; the web UI is at /.');
+  exchange.allow('GET');
+  const compressed = Buffer.from(file.gzip, 'base64');
+  const acceptsGzip = /\bgzip\b/.test(String(exchange.request.headers['accept-encoding']));
+  exchange.send(200, file.type, acceptsGzip ? compressed : gunzipSync(compressed), {
+    Vary: 'Accept-Encoding',
+    ...(acceptsGzip ? { 'Content-Encoding': 'gzip' } : {}),
+    ...(file.name === '' ? {} : { 'Cache-Control': 'max-age=31536000, immutable' }),
+  });
+}

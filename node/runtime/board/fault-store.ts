@@ -1,0 +1,158 @@
+/**
+ * Records why the server halted, for its next start: a service manager restarts it immediately,
+ * while the board may still be hot or about to lose power. The record is kept in a RAM file system
+ * (`/run`), never on disk, because a write during a power failure can destroy flash and a failing
+ * disk cannot be trusted with it. A reboot clears the record.
+ */
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import { SIGNALS, type SignalName } from '../../../firmware-host/signals/signal.ts';
+
+/** `power` is a SIGPWR, and `card` is a failed write or flush. */
+export type FaultCause = SignalName | 'power' | 'card';
+
+export interface Fault {
+  readonly cause: FaultCause;
+  readonly reason: string;
+  /** The cause was a critical reading, which stays current for a while after the stop. */
+  readonly isCritical?: boolean;
+  /** When the server halted, in seconds since boot. */
+  readonly atSeconds: number;
+  /** The number of consecutive halts, starting at 1. The name is part of the file format. */
+  readonly times: number;
+  /** When the server rejoined, in seconds since boot; null if it has not. */
+  readonly returnedAtSeconds: number | null;
+}
+
+/** Stores the last fault between two incarnations of a server. */
+export interface FaultStore {
+  read(): Fault | null;
+  write(fault: Fault): void;
+  clear(): void;
+  /** Seconds since boot. */
+  upSeconds(): number;
+}
+
+const TMPFS_MAGIC = 0x01021994;
+const RAMFS_MAGIC = 0x858458f6;
+
+const RECORD_NAME_PATTERN = /^fault-[0-9a-f]+\.json$/;
+
+/** Returns the last fault of each server on this board, as far as this user can read them. */
+export function readBoardFaults(): Fault[] {
+  return runtimeDirectories().flatMap((directory) => {
+    try {
+      return listRecordFiles(directory).flatMap((file) => readRecord(file) ?? []);
+    } catch {
+      return [];
+    }
+  });
+}
+
+/** Deletes and returns the faults, so that their servers rejoin. Throws without permission. */
+export function clearBoardFaults(): Fault[] {
+  const files = runtimeDirectories().flatMap(listRecordFiles);
+  const faults = files.flatMap((file) => readRecord(file) ?? []);
+  for (const file of files) fs.rmSync(file, { force: true });
+  return faults;
+}
+
+/** `dataDir` identifies the server, because several may run on one board. */
+export class RunDirectoryFaultStore implements FaultStore {
+  private readonly name: string;
+
+  constructor(dataDir: string) {
+    const hash = createHash('sha256').update(path.resolve(dataDir)).digest('hex');
+    this.name = `fault-${hash.slice(0, 16)}.json`;
+  }
+
+  read(): Fault | null {
+    for (const directory of runtimeDirectories()) {
+      const fault = readRecord(path.join(directory, this.name));
+      if (fault !== null) return fault;
+    }
+    return null;
+  }
+
+  /** Does nothing if there is no writable RAM file system. */
+  write(fault: Fault): void {
+    for (const directory of runtimeDirectories()) {
+      try {
+        fs.mkdirSync(directory, { recursive: true, mode: 0o755 });
+        if (!isInMemory(directory)) continue;
+        const file = path.join(directory, this.name);
+        fs.writeFileSync(`${file}.tmp`, JSON.stringify(fault));
+        fs.renameSync(`${file}.tmp`, file);
+        return;
+      } catch {
+        // Try the next directory.
+      }
+    }
+  }
+
+  clear(): void {
+    for (const directory of runtimeDirectories())
+      fs.rmSync(path.join(directory, this.name), { force: true });
+  }
+
+  upSeconds(): number {
+    return os.uptime();
+  }
+}
+
+/** If systemd provides a runtime directory for the unit, only that one is used. */
+function runtimeDirectories(): string[] {
+  const { RUNTIME_DIRECTORY } = process.env;
+  const unitDirectory = RUNTIME_DIRECTORY?.split(':')[0];
+  const uid = process.getuid?.() ?? 0;
+  const shared = ['/run/picket', `/run/user/${uid}/picket`];
+  return unitDirectory === undefined || unitDirectory === '' ? shared : [unitDirectory];
+}
+
+function listRecordFiles(directory: string): string[] {
+  const names = fs.existsSync(directory) ? fs.readdirSync(directory) : [];
+  return names
+    .filter((name) => RECORD_NAME_PATTERN.test(name))
+    .map((name) => path.join(directory, name));
+}
+
+/** Returns null if there is no valid record. */
+function readRecord(file: string): Fault | null {
+  try {
+    const fault = parseFault(fs.readFileSync(file, 'utf8'));
+    // A container may keep its /run across a reboot.
+    return fault !== null && fault.atSeconds <= os.uptime() ? fault : null;
+  } catch {
+    return null;
+  }
+}
+
+function isInMemory(directory: string): boolean {
+  const { type } = fs.statfsSync(directory);
+  return type === TMPFS_MAGIC || type === RAMFS_MAGIC;
+}
+
+/** Returns null if the file is not a fault record. */
+function parseFault(text: string): Fault | null {
+  const item: unknown = JSON.parse(text);
+  if (typeof item !== 'object' || item === null) return null;
+  const fields: Partial<Record<keyof Fault, unknown>> = item;
+  const { cause, reason, isCritical, atSeconds, times, returnedAtSeconds } = fields;
+  if (typeof cause !== 'string' || !isCause(cause) || typeof reason !== 'string') return null;
+  if (typeof atSeconds !== 'number' || typeof times !== 'number') return null;
+  return {
+    cause,
+    reason,
+    ...(isCritical === true ? { isCritical: true } : {}),
+    atSeconds,
+    times,
+    returnedAtSeconds: typeof returnedAtSeconds === 'number' ? returnedAtSeconds : null,
+  };
+}
+
+function isCause(text: string): text is FaultCause {
+  return text === 'power' || text === 'card' || SIGNALS.some((signal) => signal === text);
+}

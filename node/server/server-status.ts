@@ -1,0 +1,41 @@
+/** The one-line server status shown by `systemctl status picket`. */
+import type { BoardView, EnsembleView } from '../core/boards/board-report.ts';
+import type { PeerRuntime } from '../runtime/peer-runtime.ts';
+
+type WaitReasons = Pick<PeerRuntime, 'waitReason' | 'portWaitReason'>;
+
+export function formatServerStatus(
+  view: EnsembleView,
+  { waitReason: waitsFor, portWaitReason }: WaitReasons,
+): string {
+  if (portWaitReason !== null) return `Waiting to open a port: ${portWaitReason}`;
+  const ownBoard = view.boards.find(({ sid }) => sid === view.askedSid);
+  if (ownBoard?.role === 'waiting') return `Not voting; ${ownBoard.reason}`;
+  const parts = [describeRole(view, ownBoard)];
+  const missing = view.boards.filter(isMissing);
+  if (waitsFor !== null) parts.push(waitsFor);
+  else if (missing.length > 0) parts.push(`missing: ${missing.map(formatServer).join(', ')}`);
+  if (ownBoard !== undefined && ownBoard.reason !== '')
+    parts.push(`board health: ${ownBoard.reason}`);
+  return parts.join('; ');
+}
+
+function describeRole(
+  { boards, leaderSid }: EnsembleView,
+  ownBoard: BoardView | undefined,
+): string {
+  if (leaderSid === null) return 'Looking for a leader';
+  if (ownBoard?.role === 'leading') return boards.length === 1 ? 'Serving standalone' : 'Leading';
+  const leader = boards.find(({ sid }) => sid === leaderSid);
+  const verb = ownBoard?.role === 'observing' ? 'Observing' : 'Following';
+  return `${verb} ${leader === undefined ? `server ${leaderSid}` : formatServer(leader)}`;
+}
+
+function isMissing({ role }: BoardView): boolean {
+  // No role means that the leader has not reported on this board; ZooKeeper leaders never do.
+  return role === 'offline' || role === 'waiting' || role === 'looking';
+}
+
+function formatServer({ sid, host }: BoardView): string {
+  return `server ${sid} (${host})`;
+}
