@@ -260,7 +260,8 @@ function filterSuggestions(text: string): string {
     SUGGESTION_PATTERN,
     (_all, error: string, input: string, suggestions: string) => {
       const bestMatch = suggestSpelling(input.split('=')[0] ?? '', suggestions.split(', '));
-      return `${error}\n(${bestMatch === undefined ? 'See --help.' : 'Did you mean ' + `${bestMatch}?`})`;
+      const hint = bestMatch === undefined ? 'See --help.' : `Did you mean ${bestMatch}?`;
+      return `${error}\n(${hint})`;
     },
   );
   return printableLines(filtered);

@@ -127,8 +127,7 @@ function expectAccess(directory: string): void {
 /**
  * Snapshots and start markers are written only after the journal exists. Finding one without a
  * journal means that the journal is lost, along with the server's acknowledgments and promises. The
- * exception is an interrupted import, which publishes the journal last. Throws
- * JournalMissingError.
+ * exception is an interrupted import, which publishes the journal last. Throws JournalMissingError.
  */
 export function expectJournal(journalDirectory: string, snapshotDirectory: string): void {
   if (holdsJournal(journalDirectory)) return;

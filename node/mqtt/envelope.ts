@@ -2,9 +2,8 @@
  * MQTT payloads. Each is one JSON object, readable with `mosquitto_sub -v -t '#'` and easy to
  * parse. Text data (UTF-8 without control characters) is sent as text, and other data as base64
  * with `"encoding":"base64"`. An envelope is never empty, because an empty retained payload deletes
- * the retained message.
- * Zxids and session ids are hex strings, as ZooKeeper prints them, because they can exceed the
- * precision of a JSON number. Times are Unix milliseconds.
+ * the retained message. Zxids and session ids are hex strings, as ZooKeeper prints them, because
+ * they can exceed the precision of a JSON number. Times are Unix milliseconds.
  */
 import { isUtf8 } from 'node:buffer';
 import type { BoardView } from '../core/boards/board-report.ts';

@@ -111,7 +111,8 @@ export function opName(op: number): string {
 export function requestText({ op, fields, xid, cutAt }: Request): string {
   const xidSuffix = xid === undefined ? '' : ` xid ${xid}`;
   const truncation = cutAt === undefined ? '' : ` cut at ${cutAt}`;
-  return `${opName(op)}(${fields.map((field) => valueText(field[1])).join(', ')})${xidSuffix}${truncation}`;
+  const args = fields.map((field) => valueText(field[1])).join(', ');
+  return `${opName(op)}(${args})${xidSuffix}${truncation}`;
 }
 
 function valueText(value: unknown): string {

@@ -64,7 +64,8 @@ test(`${writes} writes by ${CLIENTS} clients survive ${KILLS} leader kills`, asy
   const gapMs = Math.max(...writers.map((writer) => writer.longestGapMs));
   context.diagnostic(
     `${acknowledged()} acknowledged in ${seconds.toFixed(1)} s ` +
-      `(${Math.round(acknowledged() / seconds)}/s), ${recovered} found committed after a lost reply, ` +
+      `(${Math.round(acknowledged() / seconds)}/s), ` +
+      `${recovered} found committed after a lost reply, ` +
       `longest pause of a client ${Math.round(gapMs)} ms, ${tree.size} znodes, ` +
       `digest ${computeTreeDigest(tree).toString(16)} on every server`,
   );

@@ -278,7 +278,7 @@ describe('picket power', () => {
     const key = Buffer.from('a key that nobody else has');
     await boards.startHost(entrySid, { relays: new Map([[targetSid, relay]]), key });
     await boards.startHost(targetSid, { relays: new Map([[thirdSid, remoteRelay]]) });
-    const refusal = `The host agent of board ${targetSid} rejects commands from this board: .*keyFile`;
+    const refusal = `host agent of board ${targetSid} rejects commands from this board: .*keyFile`;
     const forwardedResult = await boards.power(entrySid, 'off', thirdSid, NOW);
     assert.equal(forwardedResult.code, 36);
     assert.match(forwardedResult.text, new RegExp(refusal));

@@ -112,7 +112,8 @@ function formatHandshake(response: ConnectResponse | null, requestedId: SessionI
     password !== null && Buffer.from(password).equals(Buffer.from(sessionPassword(session)))
       ? 'the session password'
       : `${password?.length} other bytes`;
-  return `timeout ${timeoutMs}, ${id}, ${passwordText}, readOnly ${hasReadOnly ? readOnly : 'absent'}`;
+  const flag = hasReadOnly ? readOnly : 'absent';
+  return `timeout ${timeoutMs}, ${id}, ${passwordText}, readOnly ${flag}`;
 }
 
 async function recordRequests(port: number, prepared: PreparedState): Promise<string[]> {

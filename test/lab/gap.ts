@@ -36,7 +36,8 @@ export async function measureGaps(run: LabRun, rounds: number): Promise<string> 
   gapsMs.sort((a, b) => a - b);
   const median = gapsMs[Math.floor(gapsMs.length / 2)] ?? 0;
   const gapsText = gapsMs.map((ms) => ms.toFixed(0)).join(' ');
-  return `waits after the leader's cable was pulled, median ${median.toFixed(0)} ms, all: ${gapsText}`;
+  const medianMs = median.toFixed(0);
+  return `waits after the leader's cable was pulled, median ${medianMs} ms, all: ${gapsText}`;
 }
 
 async function awaitWrites(writers: readonly GapWriter[]): Promise<void> {

@@ -49,7 +49,8 @@ export class Site {
     const lines = numbers.map((number) => {
       const { name, address } = this.rig.board(number);
       const domainVariables = `picket_rack=r${number} picket_supply=s${number}`;
-      return `${name} ansible_host=${address} picket_id=${number} ${domainVariables} ${hostVariables[number] ?? ''}`;
+      const variables = `${domainVariables} ${hostVariables[number] ?? ''}`;
+      return `${name} ansible_host=${address} picket_id=${number} ${variables}`;
     });
     const variables = ['[all:vars]', 'picket_name=kitchen', 'picket_timeout=90', extraLines];
     fs.writeFileSync(this.inventory, ['[picket]', ...lines, ...variables].join('\n'));

@@ -58,7 +58,7 @@ export function renderHtmlReport(record: RunRecord): string {
     <style>${STYLE}</style></head><body><main>
     ${renderHeader(record)}
     <div class="answers">${buildSummaryAnswers(record).map(renderAnswer)}</div>
-    ${hasBoards && section('Timeline', 'Seconds since the start ' + 'of the run.', renderTimeline(record))}
+    ${hasBoards && section('Timeline', 'Seconds since the start.', renderTimeline(record))}
     ${guaranteesSection(record)}
     ${exhibits}
     ${eventsSection(record)}
@@ -85,7 +85,8 @@ function renderHeader(record: RunRecord): Html {
 
 function renderAnswer({ question, headline, details, tone }: SummaryAnswer): Html {
   return html`<section class="card ${tone}" aria-label="${question}">
-    <h2>${question}</h2><p class="headline">${addNoBreakSpaces(headline)}</p>${renderLines(details)}</section>`;
+    <h2>${question}</h2>
+    <p class="headline">${addNoBreakSpaces(headline)}</p>${renderLines(details)}</section>`;
 }
 
 function guaranteesSection({ promises }: RunRecord): Content {
@@ -98,7 +99,8 @@ function guaranteesSection({ promises }: RunRecord): Content {
       const when = atMs !== undefined && html`<small>at ${formatRunTime(atMs)}</small>`;
       return html`<article class="promise ${VERDICT_TONES[verdict]}">
         <div><b class="verdict">${verdict}</b>${when}</div>
-        <div><h3>${guaranteeText(guarantee)}</h3>${renderLines(evidence.map(toSentence))}</div></article>`;
+      <div><h3>${guaranteeText(guarantee)}</h3>${renderLines(evidence.map(toSentence))}</div>
+      </article>`;
     });
   const caption = 'The guarantees that the scenario tests, with the evidence for each verdict.';
   return items.length > 0 && section('Guarantees', caption, card(items));

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { run } from '../../helpers/system/processes.ts';
 
 /** The device path on the boards. */
-export const USB_PARTITION = '/dev/sda1';
+export const PARTITION = '/dev/sda1';
 
 /**
  * For `board.sh`. Virtual boards do not run udev, so the device gets no by-uuid link and systemd's
@@ -18,7 +18,7 @@ DefaultDependencies=no
 Type=oneshot
 RemainAfterExit=yes
 ExecStart=mkdir -p /dev/disk/by-uuid
-ExecStart=sh -c 'ln -sf ${USB_PARTITION} /dev/disk/by-uuid/$$(blkid -p -o value -s UUID ${USB_PARTITION})'
+ExecStart=sh -c 'ln -sf ${PARTITION} /dev/disk/by-uuid/$$(blkid -p -o value -s UUID ${PARTITION})'
 ExecStart=e2fsck -p %f
 SuccessExitStatus=1
 END`;
@@ -33,5 +33,5 @@ export async function createUsbPartition(): Promise<string> {
   // An open device is detached only when this process exits, for whatever reason.
   fs.openSync(device, 'r');
   await run('losetup', ['--detach', device]);
-  return `${device}:${USB_PARTITION}`;
+  return `${device}:${PARTITION}`;
 }

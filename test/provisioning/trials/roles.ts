@@ -12,7 +12,7 @@ import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { until } from '../../helpers/system/processes.ts';
 import type { Play, PlayResult } from '../rig/play.ts';
 import { Rig } from '../rig/rig.ts';
-import { createUsbPartition, USB_LINKS_SCRIPT, USB_PARTITION } from '../rig/stick.ts';
+import { createUsbPartition, PARTITION, USB_LINKS_SCRIPT } from '../rig/stick.ts';
 
 const TIMEOUT_MS = 120_000;
 const PASSWORD = "secret-of the 'peers' $ä\"";
@@ -28,7 +28,7 @@ fs.writeFileSync(
   `all:
   hosts:
     board1:
-      picket_base_partition: ${USB_PARTITION}
+      picket_base_partition: ${PARTITION}
       picket_power: supervisor,board=1
       picket_supervisor_port: /dev/serial0
       picket_settings: {picket.mainsLost: gpio6}
@@ -97,15 +97,15 @@ test('--check on fresh boards lists the changes and makes none', async () => {
   assert.equal(changed, 4);
   assert.match(output, /mkfs\.ext4.*install mosquitto.*start picket-host/s);
   assert.deepEqual(await states(), before);
-  await pi.sh(`test ! -e /run/reboot-required; test -z "$(wipefs ${USB_PARTITION})"`);
+  await pi.sh(`test ! -e /run/reboot-required; test -z "$(wipefs ${PARTITION})"`);
 });
 
 test('base neither formats nor hides existing data', async () => {
-  await pi.sh(`mkfs.ext2 -q ${USB_PARTITION}`);
+  await pi.sh(`mkfs.ext2 -q ${PARTITION}`);
   await assertRefused('-l board1', /picket_base_partition .* holds ext2/);
-  await pi.sh(`mkfs.ext4 -qF -d /etc/apt ${USB_PARTITION}`);
+  await pi.sh(`mkfs.ext4 -qF -d /etc/apt ${PARTITION}`);
   await assertRefused('-l board1', /files that do not belong to Picket/);
-  await pi.sh(`wipefs --all ${USB_PARTITION}; mkdir /var/lib/picket; touch /var/lib/picket/myid`);
+  await pi.sh(`wipefs --all ${PARTITION}; mkdir /var/lib/picket; touch /var/lib/picket/myid`);
   await assertRefused('-l board1', /would hide the files/);
   await pi.sh('rm -r /var/lib/picket');
 });
@@ -200,7 +200,7 @@ test('mosquitto refuses to run without a password, or on a broker that it does n
 
 test('without its partition, the board boots but the server does not start', async () => {
   await pi.cutPower();
-  await debianBoard.sh(`wipefs --all ${USB_PARTITION}`);
+  await debianBoard.sh(`wipefs --all ${PARTITION}`);
   await pi.powerOn();
   await assert.rejects(pi.sh('systemctl start picket'), /dependency/);
   assert.equal(await pi.sh('ls -A /var/lib/picket'), '');

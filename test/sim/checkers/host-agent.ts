@@ -28,11 +28,11 @@ export class HostAgentChecker implements Checker {
 
   onDyingGasp(sender: SimBoard, { sid, boot: bootId }: Incarnation): void {
     const incarnation = this.incarnations.get(bootId);
-    const description = `the host agent of board ${sender.sid} sends a dying gasp for server ${sid}`;
+    const action = `the host agent of board ${sender.sid} sends a dying gasp for server ${sid}`;
     if (incarnation?.board.sid !== sid)
-      throw new Violation(RULE, `${description}, which had no incarnation ${bootId}`);
+      throw new Violation(RULE, `${action}, which had no incarnation ${bootId}`);
     if (incarnation.board.host.stateOf(incarnation.process) === null) return;
-    throw new Violation(RULE, `${description}, whose process ${incarnation.process} is alive`);
+    throw new Violation(RULE, `${action}, whose process ${incarnation.process} is alive`);
   }
 
   onAgentKill({ sid, host }: SimBoard, reason: string): void {

@@ -92,12 +92,12 @@ export class MqttChecker implements Checker {
       }
       const groupIndex = indexByZxid.get(zxid);
       const group = groups[next];
-      const description = `${event} ${path} of ${formatZxid(zxid)}`;
-      if (groupIndex === undefined) throw new Violation(RULE, `${description} was never committed`);
+      const action = `${event} ${path} of ${formatZxid(zxid)}`;
+      if (groupIndex === undefined) throw new Violation(RULE, `${action} was never committed`);
       if (groupIndex < next || group === undefined) continue;
       if (groupIndex > next) {
         const missing = `${group.left[0]} of ${formatZxid(group.zxid)}`;
-        throw new Violation(RULE, `board ${senderSid} publishes ${description} before ${missing}`);
+        throw new Violation(RULE, `board ${senderSid} publishes ${action} before ${missing}`);
       }
       if (previousSender !== senderSid && group.isStarted) this.interrupted += 1;
       previousSender = senderSid;
@@ -120,14 +120,14 @@ export class MqttChecker implements Checker {
     }
     for (const { path, zxid, isEvent, by: senderSid, lastZxid, acl } of this.dataMessages) {
       const changes = changesByPath.get(path) ?? [];
-      const description = `board ${senderSid} publishes the data of ${path} from ${formatZxid(zxid)}`;
+      const action = `board ${senderSid} publishes the data of ${path} from ${formatZxid(zxid)}`;
       // Only events are checked: state is also published when an ACL is opened.
       if (isEvent && !changes.some((it) => it.zxid === zxid && isPublic(it.acl))) {
-        throw new Violation(RULE, `${description}, which was private at the commit`);
+        throw new Violation(RULE, `${action}, which was private at the commit`);
       }
       const deletion = changes.find((it) => it.type === 'deleted' && it.zxid > zxid);
       if (!isPublic(deletion !== undefined && deletion.zxid <= lastZxid ? deletion.acl : acl)) {
-        throw new Violation(RULE, `${description}, which is private by ${formatZxid(lastZxid)}`);
+        throw new Violation(RULE, `${action}, which is private by ${formatZxid(lastZxid)}`);
       }
     }
   }

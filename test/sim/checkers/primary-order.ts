@@ -104,7 +104,7 @@ export class PrimaryOrder implements Checker {
     const last = committed[count - 1]?.zxid ?? 0;
     const treeZxid = board.peer?.replica.tree.lastZxid ?? 0;
     if (treeZxid >= last) return;
-    const text = `starts its epoch at ${formatZxid(treeZxid)}; ${formatZxid(last)} was applied before`;
+    const text = `starts its epoch at ${formatZxid(treeZxid)}, but ${formatZxid(last)} is applied`;
     this.fail(board, text);
   }
 
