@@ -51,7 +51,7 @@ export class ClientCalls {
     this.defaultWatcher = defaultWatcher;
   }
 
-  /** `path` is the client path, if the request has one. It is validated here and used in errors. */
+  /** `path` is the client path, if any. It is validated here and used in errors. */
   call<T>(
     request: Request,
     path: string | undefined,

@@ -3,9 +3,7 @@ import { ErrorCode } from '../core/request/error-code.ts';
 import type { MultiOp } from '../core/request/requests.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
 
-/**
- * Names that differ from the capitalized `ErrorCode` key, and messages that differ from the name.
- */
+/** Overrides. By default, the name is the capitalized `ErrorCode` key and is also the message. */
 const NAMES = new Map<number, string>([
   [ErrorCode.invalidAcl, 'InvalidACL'],
   [ErrorCode.apiError, 'APIError'],
@@ -27,7 +25,7 @@ for (const [key, code] of Object.entries(ErrorCode)) {
 }
 
 export class ZooKeeperError extends Error {
-  /** One of `ErrorCode`, or a code that this version does not know. */
+  /** One of `ErrorCode`, or a code unknown to this version. */
   readonly code: number;
   /** The path of the request, as the caller gave it. */
   readonly path: string | undefined;

@@ -14,7 +14,6 @@ export interface ZooKeeperClientOptions {
    * the client switches to a read-write server as soon as it finds one.
    */
   readonly canBeReadOnly?: boolean;
-  /** Called whenever the session state changes. */
   readonly onState?: (event: SessionEvent) => void;
   /** Called when a connection attempt fails, before the client tries the next server. */
   readonly onConnectFailure?: (server: string, reason: Error) => void;

@@ -21,7 +21,6 @@ export interface ConnectString {
 const PORT_DEFAULT = 2181;
 const PORT_MAX = 65_535;
 
-/** Throws an Error that identifies the invalid part and shows the correct syntax. */
 export function parseConnectString(text: string): ConnectString {
   const slash = text.indexOf('/');
   const list = slash === -1 ? text : text.slice(0, slash);

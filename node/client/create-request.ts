@@ -34,7 +34,6 @@ export function isSequentialMode(flags: number): boolean {
   );
 }
 
-/** Encodes strings as UTF-8. */
 export function toData(data: Data | string): Data {
   return typeof data === 'string' ? Buffer.from(data) : data;
 }

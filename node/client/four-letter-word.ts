@@ -13,9 +13,7 @@ export interface FourLetterWordOptions {
   readonly dial?: Dial;
 }
 
-/**
- * Resolves to the response, which may be truncated or empty after a timeout or connection error.
- */
+/** Resolves to the response, which may be partial or empty after a timeout or socket error. */
 export function sendFourLetterWord(
   word: string,
   { dial = dialTcp, timeoutMs, signal, ...address }: FourLetterWordOptions,

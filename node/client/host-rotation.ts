@@ -49,10 +49,7 @@ export class HostRotation {
   }
 
   private computeBackoffMs(failedRounds: number): number {
-    const backoffMs = Math.min(
-      BACKOFF_MS_MAX,
-      BACKOFF_MS_MIN * 2 ** Math.min(failedRounds - 1, 10),
-    );
-    return Math.ceil(backoffMs / 2 + (backoffMs / 2) * this.random());
+    const maxMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** Math.min(failedRounds - 1, 10));
+    return Math.ceil(maxMs / 2 + (maxMs / 2) * this.random());
   }
 }

@@ -85,7 +85,7 @@ export class WatchRegistry {
     recursive: new Map(),
   };
 
-  /** Adds a watcher. Duplicates for the same path and kind are ignored. */
+  /** Duplicates for the same path and kind are ignored. */
   add(kind: WatchKind, path: string, watcher: Watcher): void {
     const set = this.watchers[kind].get(path);
     if (set === undefined) this.watchers[kind].set(path, new Set([watcher]));
@@ -102,8 +102,7 @@ export class WatchRegistry {
     collect(this.watchers.persistent, path, fired);
     // A recursive watch gets an event for each descendant, so NodeChildrenChanged is redundant.
     if (type !== 'NodeChildrenChanged' && this.watchers.recursive.size > 0) {
-      for (const current of pathAndAncestors(path))
-        collect(this.watchers.recursive, current, fired);
+      for (const each of pathAndAncestors(path)) collect(this.watchers.recursive, each, fired);
     }
     return [...fired];
   }

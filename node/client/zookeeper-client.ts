@@ -80,9 +80,7 @@ export class ZooKeeperClient {
   private readonly onState: (event: SessionEvent) => void;
   private readonly connectWaiters = new Set<() => void>();
 
-  /**
-   * Throws an Error if the connect string is invalid. Does not connect until `connect` is called.
-   */
+  /** Throws if the connect string is invalid. Does not connect until `connect` is called. */
   constructor(options: ZooKeeperClientOptions) {
     const { hosts, chroot } = parseConnectString(options.connectString);
     this.onState = options.onState ?? (() => undefined);
@@ -244,7 +242,7 @@ export class ZooKeeperClient {
     );
   }
 
-  /** The number of descendants of the path. */
+  /** The number of descendants of the znode. */
   getAllChildrenNumber(path: string): Promise<number> {
     const request = { type: OpCode.getAllChildrenNumber, path: this.calls.prepend(path) } as const;
     return this.calls.call(request, path, decodeIntReply);

@@ -76,7 +76,7 @@ interface Authentication {
   readonly onFailure: (error: ZooKeeperError) => void;
 }
 
-/** Limit on requests that are queued or in flight. */
+/** Limit on queued and in-flight requests. */
 const CALLS_MAX = 10_000;
 const XID_MAX = 0x7fffffff;
 /** Minimum attempts per session timeout, because a starting server may accept and not respond. */
@@ -103,7 +103,6 @@ export class ZooKeeperSession {
   private currentState: ClientState = 'NOT_CONNECTED';
   /** Requests that were sent, in order of their xids. */
   private readonly inFlight: Call[] = [];
-  /** Requests that wait for a connection. */
   private queuedCalls: Call[] = [];
   private readonly auths: Authentication[] = [];
   /** Authentications sent on this connection and not answered yet. */
@@ -231,7 +230,6 @@ export class ZooKeeperSession {
     return calls >= CALLS_MAX ? ErrorCode.throttledOp : undefined;
   }
 
-  /** Switches from a read-only server to a read-write one. */
   private switchServer(host: HostPort): void {
     this.rotation.prefer(host);
     this.connection?.end(new Error('found a read-write server'));
@@ -298,8 +296,7 @@ export class ZooKeeperSession {
     if (call === undefined || call.xid !== xid) {
       throw new JuteError(`received reply ${xid}, expected ${call?.xid ?? 'none'}`);
     }
-    // Remove the call only afterwards, so that it fails with the connection if its reply cannot be
-    // decoded.
+    // Remove the call last, so that it fails with the connection if its reply is malformed.
     call.onReply(err, body);
     this.inFlight.shift();
   }

@@ -15,7 +15,6 @@ const BUFFER_SHARE = 0.5;
 /** Watches, replies, requests, proposals, one learner's backlog and HTTP, at their full limits. */
 const BUFFER_BYTES = (128 + 64 + (8 + 128) + 16 + 64 + 64) * MIB;
 
-/** Memory available for the tree and the buffers. */
 export function usableBytes(memoryBytes: number): number {
   return Math.max(USABLE_BYTES_MIN, memoryBytes - RUNTIME_BYTES);
 }

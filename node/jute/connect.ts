@@ -8,7 +8,6 @@ import type { Zxid } from '../core/zxid.ts';
 import { JuteReader } from './reader.ts';
 import { JuteWriter } from './writer.ts';
 
-/** Bytes of a session password. */
 export const PASSWORD_BYTES = 16;
 
 export interface ConnectRequest {
@@ -36,10 +35,7 @@ export interface ConnectResponse {
   readonly hasReadOnly: boolean;
 }
 
-/**
- * Decodes a frame without its length prefix. Trailing bytes are ignored, as in ZooKeeper. The
- * password is a view. Throws JuteError.
- */
+/** Like `decodeConnectResponse`, but ignores trailing bytes, as ZooKeeper does. */
 export function decodeConnectRequest(frame: Buffer): ConnectRequest {
   const reader = new JuteReader(frame);
   const protocolVersion = reader.int();

@@ -1,7 +1,4 @@
-/**
- * A record does not match its layout: it is too short, a length is out of range, or it has trailing
- * bytes. The remote side is at fault, so this closes only that connection.
- */
+/** A malformed record: too short, a bad length or trailing bytes. Closes only its connection. */
 export class JuteError extends Error {
   constructor(message: string) {
     super(message);
@@ -9,7 +6,6 @@ export class JuteError extends Error {
   }
 }
 
-/** The record exceeds the writer's size limit. */
 export class WriterFullError extends Error {
   constructor(limit: number) {
     super(`it exceeds ${limit} bytes`);
@@ -17,10 +13,7 @@ export class WriterFullError extends Error {
   }
 }
 
-/**
- * An unsupported op code. The client may be newer than this server, so it receives
- * ErrorCode.unimplemented before its connection is closed.
- */
+/** The client may be newer, so it gets ErrorCode.unimplemented before its connection is closed. */
 export class UnknownOpCodeError extends JuteError {
   readonly opCode: number;
 

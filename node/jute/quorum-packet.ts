@@ -123,10 +123,7 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
   }
 }
 
-/**
- * A ZooKeeper leader reads a learner's PING data without a null check, so a PING without sessions
- * must have an empty buffer, not a null one.
- */
+/** No sessions means empty data, not null: a ZooKeeper leader reads it without a null check. */
 function encodePing(writer: JuteWriter, zxid: Zxid, sessions: readonly SessionTouch[]): JuteWriter {
   writeHeader(writer, PacketType.ping, zxid).int(12 * sessions.length);
   for (const touch of sessions) writer.session(touch.session).int(touch.timeoutMs);

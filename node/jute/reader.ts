@@ -42,10 +42,7 @@ export class JuteReader {
     return value;
   }
 
-  /**
-   * A 64-bit integer as a number: exact within 2^53, which covers zxids (epoch < 2^21) and times.
-   * Session ids must be read with `session`.
-   */
+  /** Exact up to 2^53, enough for zxids (epoch < 2^21) and times. Use `session` for ids. */
   long(): number {
     const at = this.take(8);
     return int32At(this.bytes, at) * WORD + uint32At(this.bytes, at + 4);

@@ -7,9 +7,7 @@ import { JuteError } from './errors.ts';
 /** A fixed size in bytes, or 'bytes' for a field with an int32 length prefix (-1 for null). */
 export type LayoutField = number | 'bytes';
 
-/**
- * A record consists of the `head` fields and, unless `items` is null, a counted vector of those.
- */
+/** A record is its `head` fields, then a vector of `items` fields unless `items` is null. */
 export interface RecordLayout {
   readonly name: string;
   readonly head: readonly LayoutField[];

@@ -18,10 +18,7 @@ const STRING_BYTES_MIN = 4;
 const ID_BYTES_MIN = 8;
 const ACL_BYTES_MIN = 4 + ID_BYTES_MIN;
 
-/**
- * Nearly every znode has this ACL. Matching its bytes avoids parsing and lets all those znodes
- * share one list in memory.
- */
+/** Nearly every znode has this ACL. Matching its bytes skips parsing and shares one list. */
 const OPEN_ACL_BYTES = new JuteWriter(32).vector(OPEN_ACL_UNSAFE, writeAcl).take();
 
 export function readId(reader: JuteReader): Id {

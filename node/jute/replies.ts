@@ -111,7 +111,6 @@ export function encodeReplyHeader(xid: number, zxid: Zxid, recordBytes: number):
   return writer.patchInt(start, writer.length - start - 4 + recordBytes).take();
 }
 
-/** Writes the reply to getEphemerals. */
 export function writePathsReply(
   writer: JuteWriter,
   xid: number,
@@ -205,10 +204,7 @@ export function writeMultiReply(
   finishFrame(writer, start);
 }
 
-/**
- * The reply to a write, built from the result of its transaction. Not for createSession, which is
- * answered with a ConnectResponse.
- */
+/** Writes the reply to a write. Not for createSession, whose reply is a ConnectResponse. */
 export function writeTxnReply(
   writer: JuteWriter,
   xid: number,

@@ -89,7 +89,6 @@ export function decodeGetChildren2Reply(reader: JuteReader): NodeChildren {
   return finish(reader, 'GetChildren2Response', { children, stat: readStat(reader) });
 }
 
-/** Decodes the reply to getEphemerals. */
 export function decodePathsReply(reader: JuteReader): string[] {
   return finish(reader, 'GetEphemeralsResponse', readStrings(reader));
 }

@@ -93,10 +93,7 @@ export function decodeRequest(opCode: number, reader: JuteReader): Request {
   return decode(reader);
 }
 
-/**
- * Whether a client may send this op code. createSession is for servers only: from a client it would
- * create a session without an owner.
- */
+/** Excludes createSession, which from a client would create a session without an owner. */
 export function isClientOpCode(opCode: number): boolean {
   return opCode !== OpCode.createSession && REQUESTS.has(opCode);
 }

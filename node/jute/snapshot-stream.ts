@@ -13,10 +13,7 @@ import { writeAclList } from './records.ts';
 import { SIGNATURE } from './snapshot-body.ts';
 import { JuteWriter } from './writer.ts';
 
-/**
- * A TreeWalk plus the tree's ACLs at the start of the walk, because the format puts all ACLs before
- * the first znode.
- */
+/** A TreeWalk plus the ACLs in use at its start: the format puts all ACLs before the znodes. */
 export interface SnapStreamSource {
   readonly zxid: Zxid;
   readonly sessions: Iterable<{ readonly id: SessionId; readonly timeoutMs: number }>;
@@ -32,10 +29,7 @@ const CHUNK_BYTES = 64 * 1024;
 const NODES_PER_SLICE = 256;
 const OPEN_ACL_ID = -1;
 
-/**
- * The bytes after a SNAP packet, in chunks of about `chunkBytes`. A snapshot file has the same
- * bytes without the signature.
- */
+/** The bytes after a SNAP packet, in chunks. A snapshot file omits only the signature. */
 export function* snapshotChunks(
   source: SnapStreamSource,
   chunkBytes = CHUNK_BYTES,

@@ -13,7 +13,6 @@ import { JuteReader } from './reader.ts';
 import { readAclList, readStrings, writeAclList, writeStrings } from './records.ts';
 import type { JuteWriter } from './writer.ts';
 
-/** Bytes of a TxnHeader; its last four are the type. */
 export const TXN_HEADER_BYTES = 32;
 const TYPE_OFFSET = 28;
 const TIME_OFFSET = 20;

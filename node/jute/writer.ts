@@ -49,10 +49,7 @@ export class JuteWriter {
     return this;
   }
 
-  /**
-   * Writes a 64-bit integer. A double rounds Long.MAX_VALUE up to 2^63, so that value is written as
-   * Long.MAX_VALUE.
-   */
+  /** Writes a 64-bit integer. 2^63 becomes Long.MAX_VALUE, which a double rounds up to it. */
   long(value: number): this {
     const at = this.reserve(8);
     const isMax = value >= LONG_MAX;

@@ -30,9 +30,7 @@ export function analyzeDomains(verifier: QuorumVerifier, domains: Domains): Doma
   for (const [kind, domainOf] of groupByKind(verifier, domains)) {
     const critical: Omit<CriticalDomain, 'remedy'>[] = [];
     for (const name of new Set(domainOf.values())) {
-      const sids = [...domainOf]
-        .filter(([, domainName]) => domainName === name)
-        .map(([sid]) => sid);
+      const sids = [...domainOf].filter(([, other]) => other === name).map(([sid]) => sid);
       const domain = `${kind}=${name}`;
       if (sids.length === verifier.participants.size) shared.push(domain);
       else if (!survivesLossOf(verifier, new Set(sids))) critical.push({ domain, sids });
@@ -61,7 +59,7 @@ export function formatSharedDomain(domain: string): string {
   return `all voters are in ${domain}: if it fails, so does the ensemble`;
 }
 
-/** For each kind of domain, maps each voter's sid to its domain. */
+/** Maps each kind of domain to the domain of each voter, by sid. */
 function groupByKind(verifier: QuorumVerifier, domains: Domains): Map<string, Map<number, string>> {
   const kinds = new Map<string, Map<number, string>>();
   for (const sid of [...verifier.participants].sort((a, b) => a - b)) {

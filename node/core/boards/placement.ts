@@ -16,7 +16,6 @@ const STEPS_MAX = 5000;
 /** With fewer domains, the loss of one of them is always fatal. */
 const DOMAINS_MIN = 3;
 
-/** Whether the remaining voters form a quorum. */
 export function survivesLossOf(verifier: QuorumVerifier, lost: ReadonlySet<number>): boolean {
   const rest = [...verifier.participants].filter((sid) => !lost.has(sid));
   return verifier.containsQuorum(new Set(rest));
@@ -84,10 +83,9 @@ class MoveSearch {
       for (const [index, target] of this.members.entries()) {
         if (target === from || this.budget.steps <= 0) continue;
         this.move(sid, from, target);
-        const remainingMoves = this.searchToDepth(count - 1);
+        const nextMoves = this.searchToDepth(count - 1);
         this.move(sid, target, from);
-        if (remainingMoves !== null)
-          return [{ sid, to: this.domains[index] ?? '' }, ...remainingMoves];
+        if (nextMoves !== null) return [{ sid, to: this.domains[index] ?? '' }, ...nextMoves];
       }
     }
     return null;

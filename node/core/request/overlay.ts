@@ -23,7 +23,6 @@ export interface NodeView {
   readonly dataLength: number;
 }
 
-/** Copies only the `NodeView` fields of a znode. */
 export function viewOf(
   node: NodeView,
   version = node.version,
@@ -180,7 +179,6 @@ export class Overlay {
   }
 }
 
-/** The session that owns the znode, or null. */
 function ownerOf(change: Change | undefined): SessionId | null {
   const owner = change?.view?.ephemeralOwner;
   return owner !== undefined && ownerKind(owner) === 'session' ? owner : null;

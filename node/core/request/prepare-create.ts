@@ -56,10 +56,7 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
   return buildCreateTxn(request, path, acl, parentCversion);
 }
 
-/**
- * The suffix of a sequential znode. Matches Java's `%010d`: ten characters, including the sign if
- * the counter has wrapped.
- */
+/** The sequence suffix, as Java's `%010d`: ten characters, with the sign after a wraparound. */
 export function formatSequence(cversion: number): string {
   return cversion < 0
     ? `-${String(-cversion).padStart(9, '0')}`

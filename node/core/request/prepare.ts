@@ -62,7 +62,6 @@ export class Preparer {
     return this.overlay.mark();
   }
 
-  /** Discards everything prepared since `mark`. */
   rollback(mark: number): void {
     this.overlay.rollback(mark);
   }

@@ -194,7 +194,6 @@ export function isTtlMode(flags: number): boolean {
 
 export const AddWatchMode = { persistent: 0, persistentRecursive: 1 } as const;
 
-/** The kind of watch to remove or check. */
 export const WatcherType = {
   children: 1,
   data: 2,

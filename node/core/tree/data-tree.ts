@@ -28,10 +28,7 @@ import type { Data, MultiTxn, SingleTxn, Txn, TxnHeader } from './txn.ts';
 import { errorResult, successResult, type TxnResult } from './txn-result.ts';
 import { encodeUtf8 } from './utf8.ts';
 
-/**
- * Called right after each change, in the order of the transactions and their operations. A listener
- * must not apply transactions.
- */
+/** Called right after each change, in transaction and operation order. Must not call `apply`. */
 export interface TreeListener {
   created(path: string, node: Znode, header: TxnHeader, parent: Znode): void;
   deleted(path: string, node: Znode, header: TxnHeader, parent: Znode): void;

@@ -50,7 +50,6 @@ export class OwnedZnodes {
     this.count -= 1;
   }
 
-  /** Unregisters and returns all ephemerals of a closing session. */
   takeEphemerals(session: SessionId): ReadonlySet<number> {
     const owned = this.ephemeralsOf(session);
     this.ephemerals.delete(session);

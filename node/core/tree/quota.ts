@@ -43,7 +43,6 @@ export interface QuotaExcess {
 
 export class Quotas {
   private readonly tree: QuotaTree;
-  /** Paths that have a limits znode. */
   private readonly quotaPaths = new PathTrie();
 
   constructor(tree: QuotaTree) {

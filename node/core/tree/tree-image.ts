@@ -25,7 +25,6 @@ export class TreeImage {
   private lastParent: Znode | null = null;
   private isFinished = false;
 
-  /** See `DataTree` for the hash key. */
   constructor(key: HashKey = PUBLIC_KEY) {
     this.tree = new DataTree(key, true);
   }

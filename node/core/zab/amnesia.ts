@@ -95,10 +95,7 @@ export function recordAcknowledged(
   acknowledged.set(sid, Math.max(previous, Math.min(ackedZxid, history.committed)));
 }
 
-/**
- * Whether this voter lacks something that it acknowledged to its leader, because its disk lost
- * flushed data or was restored from an older copy.
- */
+/** Whether this voter lacks data that it acknowledged, after a disk fault or an old restore. */
 export function hasLostData(ctx: ZabContext, acknowledged: Zxid): boolean {
   const { history } = ctx;
   if (!history.hasVote) return false;

@@ -1,7 +1,4 @@
-/**
- * State shared by all roles of a peer: configuration, history, the current time, and the outputs of
- * the step in progress.
- */
+/** State shared by a peer's roles: configuration, history, time and the current step's outputs. */
 import type { Facts } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
 import { Affiliations } from './election/affiliations.ts';
@@ -83,17 +80,10 @@ export function buildLeaderInfo(
   acknowledged: Zxid | undefined,
 ): LeaderInfoMessage {
   const protocolVersion = PROTOCOL_VERSION;
-  const acknowledgedField = acknowledged === undefined ? {} : { acknowledged };
-  return {
-    type: 'leaderInfo',
-    epoch,
-    protocolVersion,
-    ...buildTrailer(config),
-    ...acknowledgedField,
-  };
+  const extra = acknowledged === undefined ? {} : { acknowledged };
+  return { type: 'leaderInfo', epoch, protocolVersion, ...buildTrailer(config), ...extra };
 }
 
-/** Whether this peer is the only participant, so no other peer can lead. */
 export function isOnlyVoter({ config }: ZabContext): boolean {
   return config.verifier.participants.size === 1;
 }
@@ -230,7 +220,6 @@ export class ZabContext {
     this.affiliations.served();
   }
 
-  /** Cancels the current role's pending callbacks. */
   leaveRole(): void {
     this.durableCallbacks.length = 0;
     this.members.leaveRole();

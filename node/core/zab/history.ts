@@ -91,7 +91,7 @@ export class History {
     return this.confirmedZxid;
   }
 
-  /** Call when an established leader has confirmed that the contents of the tree are committed. */
+  /** Call when an established leader confirms that the tree's contents are committed. */
   confirm(): void {
     this.confirmedZxid = Math.max(this.confirmedZxid, this.committedZxid);
   }
@@ -106,7 +106,6 @@ export class History {
     return this.base;
   }
 
-  /** Bytes of transactions held in memory. */
   get heldBytes(): number {
     return this.window.bytes + this.pendingBytes;
   }

@@ -1,7 +1,4 @@
-/**
- * Tracks the current incarnation of each peer that has had a link to this one. A dying gasp from an
- * earlier incarnation is ignored, because it could be a replay.
- */
+/** Tracks each peer's current incarnation. A dying gasp from an earlier one may be a replay. */
 import type { ZabConfig } from './context.ts';
 import type { ZabMessage } from './messages.ts';
 

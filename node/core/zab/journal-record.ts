@@ -10,7 +10,6 @@ export interface TxnRecord {
   /** The bytes of the PROPOSAL. */
   readonly txn: Uint8Array;
 }
-/** The record for the transaction in a PROPOSAL or INFORM. */
 export function toTxnRecord({ zxid, txn }: Omit<TxnRecord, 'type'>): TxnRecord {
   return { type: 'txn', zxid, txn };
 }

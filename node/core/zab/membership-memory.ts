@@ -147,10 +147,7 @@ export class MembershipMemory {
     return unsatisfiedList === undefined;
   }
 
-  /**
-   * Returns and clears the remembered list that last blocked a majority of this peer's own list
-   * from forming a quorum, or null if there was none.
-   */
+  /** Returns and clears the remembered list that last blocked a majority of this peer's list. */
   takeBlockingList(): VoterList | null {
     const { blockingList } = this;
     this.blockingList = null;
@@ -183,7 +180,6 @@ export class MembershipMemory {
     onStored?.();
   }
 
-  /** Cancels the current role's pending callback. */
   leaveRole(): void {
     this.onStored = null;
   }

@@ -116,10 +116,7 @@ export interface TruncMessage {
   readonly type: 'trunc';
   readonly zxid: Zxid;
 }
-/**
- * SNAP and the tree that follows it on the stream. The image is opaque to the core, which only
- * passes it on for installation.
- */
+/** SNAP and the tree that follows it. The core passes the image on without inspecting it. */
 export interface SnapMessage {
   readonly type: 'snap';
   readonly zxid: Zxid;
@@ -212,7 +209,6 @@ export interface DivergedMessage {
   readonly digest: string;
 }
 
-/** The next leader and its epoch. */
 export interface Successor {
   readonly sid: number;
   readonly epoch: number;
@@ -228,14 +224,11 @@ export interface SucceedMessage {
   readonly zxid: Zxid;
 }
 
-/** A learner's report on the health of its board. */
 export interface BoardMessage {
   readonly type: 'board';
   readonly report: BoardReport;
 }
-/**
- * The leader's view of all boards. The field names are wire format keys; `news` has the summaries.
- */
+/** The leader's view of all boards. Field names are wire format keys; `news` has the summaries. */
 export interface BoardsMessage {
   readonly type: 'boards';
   readonly news: readonly BoardSummary[];

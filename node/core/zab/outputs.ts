@@ -26,10 +26,7 @@ export type Output =
   /** Send SNAP with the tree exactly as of the `apply` outputs so far. */
   | { readonly type: 'sendSnapshot'; readonly link: number }
   | { readonly type: 'close'; readonly link: number; readonly reason: string }
-  /**
-   * Answered by `durable` with `token`. `committed` is the last zxid known to be committed, and
-   * must be stored with the records.
-   */
+  /** Answered by `durable`. Store `committed`, the last known commit, with the records. */
   | {
       readonly type: 'append';
       readonly records: readonly JournalRecord[];

@@ -141,7 +141,6 @@ export class ZabPeer {
     return this.leader;
   }
 
-  /** This peer is the leader, and there is another participant to transfer leadership to. */
   get canTransferLeadership(): boolean {
     return this.leader?.isServing === true && !isOnlyVoter(this.ctx);
   }
@@ -508,7 +507,6 @@ export class ZabPeer {
     this.probe.tick(this.ctx.nowMs);
   }
 
-  /** Leaves the current role and starts an election. */
   private startElection(reason: string): void {
     this.ctx.log('info', `looking for a leader: ${reason}`);
     this.leaveRole(reason);
@@ -545,8 +543,7 @@ export class ZabPeer {
       // The elected peer failed to lead, perhaps because it lacks transactions that this peer has.
       // This peer therefore becomes a candidate again, even right after a leadership transfer.
       if (!isServing) this.candidacy.markNeeded();
-      // If the leader gave up during the backoff, a longer backoff would make it give up every
-      // time.
+      // If the leader gave up during the backoff, a longer one would make it give up every time.
       this.dialBackoff.left(leader, !isServing && hasTried);
     }
     this.ctx.leaveRole();

@@ -27,7 +27,6 @@ export class SuccessorLink {
 
   private readonly onDialFinished: () => void;
 
-  /** `onDialFinished` is called when the dial succeeds or fails. */
   constructor(ctx: LinkContext, leader: number, onDialFinished: () => void) {
     this.onDialFinished = onDialFinished;
     this.ctx = ctx;

@@ -1,7 +1,4 @@
-/**
- * ACL enforcement: checks an ACL against a connection's authenticated ids, and validates the ACLs
- * that clients submit.
- */
+/** Checks ACLs against a connection's authenticated ids, and validates submitted ACLs. */
 import { ErrorCode } from '../../request/error-code.ts';
 import type { Ids } from '../../request/requests.ts';
 import type { Acl, AclList, Id } from './acl.ts';

@@ -67,7 +67,6 @@ export class AclTable {
     return number === OPEN ? OPEN_ACL_UNSAFE : this.entryOf(number).acl;
   }
 
-  /** Decrements the reference count. */
   release(number: number): void {
     if (number === OPEN) return;
     const entry = this.entryOf(number);

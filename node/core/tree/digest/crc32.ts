@@ -1,7 +1,4 @@
-/**
- * CRC-32 (IEEE 802.3, reflected) for the core, which cannot import node:zlib. Uses slicing-by-8,
- * because it runs on every znode write.
- */
+/** CRC-32 (IEEE 802.3, reflected), using slicing-by-8 for speed. The core cannot import zlib. */
 
 /** Updates the CRC state with `bytes`. Start with -1 and complement the final state with `~`. */
 export function crc32(start: number, bytes: Uint8Array): number {

@@ -18,9 +18,7 @@ export function treeDigest(tree: { all(): Iterable<ZnodeRecord> }): bigint {
   return BigInt.asUintN(64, total);
 }
 
-/**
- * The unsigned digest of one znode. Znodes below /zookeeper are local to a server and count as 0.
- */
+/** A znode's unsigned digest. Znodes below /zookeeper are local to a server and count as 0. */
 export function znodeDigest(node: ZnodeRecord): number {
   return isDigested(node) ? statDigest(contentDigest(node.path, node.data), node) >>> 0 : 0;
 }

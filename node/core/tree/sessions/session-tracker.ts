@@ -12,7 +12,7 @@ interface TrackedSession {
   readonly timeoutMs: number;
   /** The key of the session's bucket. */
   deadlineMs: number;
-  /** An expired session may still write until its closeSession is proposed. */
+  /** `touch` cannot revive it, but it may still write until its closeSession is proposed. */
   isExpired: boolean;
   isClosing: boolean;
   owner: number | null;
@@ -100,16 +100,11 @@ export class SessionTracker {
     this.tracked.delete(id);
   }
 
-  /**
-   * Returns each newly expired session once; `touch` cannot revive it afterwards. Sorted by
-   * deadline, then by id, for deterministic replay.
-   */
+  /** Returns each newly expired session once, by deadline and then id for deterministic replay. */
   takeExpired(nowMs: number): readonly SessionId[] {
-    const dueDeadlines = Array.from(this.buckets.keys()).filter(
-      (deadlineMs) => deadlineMs <= nowMs,
-    );
+    const due = Array.from(this.buckets.keys()).filter((deadlineMs) => deadlineMs <= nowMs);
     const expiredIds: SessionId[] = [];
-    for (const deadlineMs of dueDeadlines.sort((a, b) => a - b)) {
+    for (const deadlineMs of due.sort((a, b) => a - b)) {
       const sessions = Array.from(this.buckets.get(deadlineMs) ?? []);
       for (const session of sessions.sort((a, b) => compareIds(a.id, b.id))) {
         session.isExpired = true;
@@ -137,10 +132,7 @@ export class SessionTracker {
     return next;
   }
 
-  /**
-   * Whether the session may write through the server with sid `owner`. A session without an owner
-   * is assigned to the first server that is checked.
-   */
+  /** Whether the session may write through server `owner`. Assigns `owner` if it has none. */
   check(id: SessionId, owner: number): SessionCheck {
     const session = this.tracked.get(id);
     if (session === undefined || session.isClosing) return ErrorCode.sessionExpired;

@@ -32,7 +32,6 @@ interface Chunk {
   stableTail: Uint8Array | null;
 }
 
-/** Called with the new position of a moved entry. */
 export type OnMoved = (owner: number, at: number) => void;
 
 export class ByteStore {

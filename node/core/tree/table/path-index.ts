@@ -136,17 +136,17 @@ export class PathIndex {
     if ((newBucket & PAGE_MASK) === 0) this.pages.push(newPage());
     const page = this.pageOf(from);
     const base = baseOf(from);
-    const { scratch: before } = this;
+    const { scratch } = this;
     for (let i = 0; i < BUCKET_WORDS; i += 1) {
-      before[i] = page[base + i] ?? 0;
+      scratch[i] = page[base + i] ?? 0;
       page[base + i] = 0;
     }
     this.buckets += 1;
     for (let slot = 0; slot < SLOTS; slot += 1) {
-      const row = before[slot] ?? 0;
-      if (row !== 0) this.put(row, before[slot + HASHES] ?? 0);
+      const row = scratch[slot] ?? 0;
+      if (row !== 0) this.put(row, scratch[slot + HASHES] ?? 0);
     }
-    for (let row = before[CHAIN] ?? 0; row !== 0; ) {
+    for (let row = scratch[CHAIN] ?? 0; row !== 0; ) {
       const next = this.rows.get(row, Field.chain);
       this.put(row, this.rows.get(row, Field.hash));
       row = next;

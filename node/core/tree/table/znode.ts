@@ -140,12 +140,10 @@ export class Znode implements ZnodeRecord, ChildNames {
     return this.int(Field.numChildren);
   }
 
-  /** The number of znodes below this one, at any depth. */
   get descendants(): number {
     return this.int(Field.descendants);
   }
 
-  /** The size of the data of all znodes below this one. */
   get descendantBytes(): number {
     return this.wide(Wide.descendantBytes);
   }
@@ -236,10 +234,7 @@ export function recordOf(node: Znode): ZnodeRecord {
   };
 }
 
-/**
- * The values of a new znode. Uses a single literal, because in V8 spreading a few objects takes
- * longer than the rest of a create.
- */
+/** The values of a new znode. Avoids object spread, which would dominate the cost of a create. */
 export function newRecord(
   { zxid, timeMs }: TxnHeader,
   { path, data, acl }: Pick<ZnodeRecord, 'path' | 'data' | 'acl'>,

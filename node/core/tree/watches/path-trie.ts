@@ -7,10 +7,7 @@
 interface Branch {
   readonly path: string;
   isMember: boolean;
-  /**
-   * Keyed by the segment after `path`, including its slash. Except for the root, a branch with
-   * fewer than two children is a member.
-   */
+  /** By next segment, with its slash. Only the root and members have fewer than two children. */
   readonly children: Map<string, Branch>;
 }
 

@@ -49,13 +49,10 @@ export class WatchBudget<W> {
   /** Releases one watch. `isLast` means that the path has no watchers left. */
   release(watcher: W, path: string, isLast: boolean): void {
     const pathBytes = bytesOf(path);
-    const remainingBytes = (this.charged.get(watcher) ?? 0) - WATCH_BYTES - pathBytes;
-    invariant(remainingBytes >= 0, 'a watch releases only what it was charged', {
-      path,
-      rest: remainingBytes,
-    });
-    if (remainingBytes === 0) this.charged.delete(watcher);
-    else this.charged.set(watcher, remainingBytes);
+    const rest = (this.charged.get(watcher) ?? 0) - WATCH_BYTES - pathBytes;
+    invariant(rest >= 0, 'a watch releases only what it was charged', { path, rest });
+    if (rest === 0) this.charged.delete(watcher);
+    else this.charged.set(watcher, rest);
     this.total -= WATCH_BYTES + (isLast ? pathBytes : 0);
   }
 }

@@ -16,7 +16,6 @@ export type WatchMode = (typeof WatchMode)[keyof typeof WatchMode];
 
 /** The watchers of a path. Not used for a single watcher in standard mode. */
 class Watchers<W> {
-  /** The path string, shared by all of its watchers. */
   readonly path: string;
   readonly modes = new Map<W, number>();
 

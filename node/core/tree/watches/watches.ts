@@ -23,7 +23,6 @@ export const WatchEventType = {
 } as const;
 export type WatchEventType = (typeof WatchEventType)[keyof typeof WatchEventType];
 
-/** A client connection that receives watch events. */
 export interface Watcher {
   /**
    * `zxid` is the transaction that fired the watch, or -1 for an event that setWatches synthesizes.

@@ -123,10 +123,8 @@ export class Affiliations {
   get dueMs(): number {
     const { identity, nowMs } = this.ctx;
     const lastVotes = [...this.lastVotes.values()];
-    const doAllShareId = lastVotes.every(({ notification }) =>
-      identity.isSharedBy(notification.ensemble),
-    );
-    if (doAllShareId || identity.current?.isSettled !== true) return Number.POSITIVE_INFINITY;
+    const isShared = lastVotes.every((vote) => identity.isSharedBy(vote.notification.ensemble));
+    if (isShared || identity.current?.isSettled !== true) return Number.POSITIVE_INFINITY;
     const expiriesMs = [this.startedAtMs, ...lastVotes.map(({ atMs }) => atMs)].map(
       (ms) => ms + PRESENT_MS,
     );
@@ -148,9 +146,7 @@ export class Affiliations {
   }
 }
 
-/**
- * A server that waits for its board to recover probes in round 0 without voting (leader-probe.ts).
- */
+/** A server waiting for its board to recover probes in round 0 and does not vote. */
 function isProbe({ state, electionEpoch }: Notification): boolean {
   return state === PeerState.looking && electionEpoch === 0;
 }

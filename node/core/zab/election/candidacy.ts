@@ -45,7 +45,6 @@ export class Candidacy {
     this.isNeeded = true;
   }
 
-  /** Call when a leader has been found. */
   onLeaderFound(): void {
     this.isNeeded = false;
   }
@@ -55,10 +54,7 @@ export class Candidacy {
     return this.isDeclining && this.mayLead;
   }
 
-  /**
-   * When `hasBecomeEligible` becomes true without new input. A stalled journal recovers with an
-   * input.
-   */
+  /** When `hasBecomeEligible` turns true without input. Journal recovery is itself an input. */
   get dueMs(): number {
     const isWaiting = this.isDeclining && this.declinesUntilMs > this.ctx.nowMs;
     return isWaiting ? this.declinesUntilMs : Number.POSITIVE_INFINITY;

@@ -59,10 +59,7 @@ export class Election {
   /** When the current quorum's vote becomes final; Infinity while there is no quorum. */
   private finalAtMs = Number.POSITIVE_INFINITY;
 
-  /**
-   * `round` is the initial logical clock (one more than in the last election). `own` is this peer's
-   * vote for itself, or NO_VOTE if it is not a participant.
-   */
+  /** `round` is one more than the last. `own` is this peer's vote, or NO_VOTE for an observer. */
   constructor(
     config: ElectionConfig,
     round: number,

@@ -39,7 +39,6 @@ export class IdAgreement {
     return voters.some((voter) => areForeign(voter.ensemble, ensemble));
   }
 
-  /** The learner has promised this epoch. */
   promisedBy(handler: LearnerHandler): void {
     const isVoter = !handler.isObserver || handler.wasVoter;
     if (isVoter && handler.ensemble !== undefined) this.promised.set(handler.sid, handler);

@@ -52,7 +52,6 @@ export class Leader {
   private readonly ids: IdAgreement;
   /** A quorum with this peer's ensemble id elected it, so other histories are irrelevant. */
   private readonly isElectedByMembers: boolean;
-  /** The reason why this peer must give up its role, or null. */
   abandonReason: string | null = null;
 
   constructor(ctx: ZabContext) {
@@ -472,18 +471,14 @@ export class Leader {
   }
 
   private drop(handler: LearnerHandler, reason: string): void {
-    // Any host can connect repeatedly without a sid, so the quorum port logs that with a rate
-    // limit.
+    // Any host can connect repeatedly without a sid, so the port logs that with a rate limit.
     const { sid } = handler;
     if (sid !== -1) this.ctx.log('warn', `closing the link to learner ${sid}: ${reason}`);
     this.ctx.close(handler.link, reason);
     this.remove(handler);
   }
 
-  /**
-   * Commits may depend on this learner's ACKs, so record them: it must still have those
-   * transactions when it reconnects.
-   */
+  /** Records the learner's ACKs: commits may depend on them, so it must not lose that data. */
   private remove(handler: LearnerHandler): void {
     this.handlers.delete(handler.link);
     if (handler.isCounted) recordAcknowledged(this.ctx, handler, this.epoch);

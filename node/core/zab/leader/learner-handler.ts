@@ -56,7 +56,6 @@ export class LearnerHandler {
   followsSuccessor = false;
   /** The voters in the learner's configuration, or null if it did not send them. */
   voters: VoterList | null = null;
-  /** The voter lists that the learner remembers. */
   remembers: readonly VoterList[] = [];
   /** The learner's ensemble id when it connected; undefined if it does not support ids. */
   ensemble: EnsembleId | null | undefined;
@@ -129,10 +128,7 @@ export class LearnerHandler {
     return this.phase === 'syncing' || this.phase === 'synced';
   }
 
-  /**
-   * Call on the ACK of NEWLEADER. Restarts the ACK timeout of proposals forwarded during a long
-   * synchronization, because the learner only acknowledges them afterwards.
-   */
+  /** Call on the ACK of NEWLEADER. Restarts the ACK timeout: proposals are acknowledged later. */
   synchronized(nowMs: number): void {
     this.phase = 'synced';
     if (this.waitingSinceMs !== Number.POSITIVE_INFINITY) this.waitingSinceMs = nowMs;

@@ -16,10 +16,7 @@ export type SyncPlan =
   | { readonly type: 'trunc'; readonly zxid: Zxid; readonly from: Zxid }
   | { readonly type: 'snap' };
 
-/**
- * @param lastZxid the last zxid that the learner reported
- * @param syncPoint the zxid up to which the learner receives committed transactions
- */
+/** `lastZxid` is the learner's. It receives the transactions up to `syncPoint` as committed. */
 export function planSync(history: History, lastZxid: Zxid, syncPoint: Zxid): SyncPlan {
   const common = findCommonPrefix(history, lastZxid);
   if (common === null) return { type: 'snap' };
@@ -79,8 +76,7 @@ export function sendDifference(
       handler.proposed(zxid, ctx.nowMs);
     }
   }
-  // A ZooKeeper learner with a higher version of the same configuration would store this one as
-  // stale.
+  // A ZooKeeper learner with a higher version of this configuration would store it as stale.
   const version = Math.max(ctx.config.verifier.version, handler.configVersion);
   const config = withVersion(ctx.config.configText, version);
   ctx.send(handler.link, { type: 'newLeader', epoch, config });

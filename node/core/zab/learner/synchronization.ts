@@ -44,8 +44,7 @@ export class Synchronization {
 
   /** False when the entry does not follow the last one. */
   take(entry: TxnRecord): boolean {
-    // A leader that sends a fuzzy snapshot may also send transactions that the snapshot already
-    // has.
+    // The transactions after a fuzzy snapshot may include some that it already contains.
     if (this.mode === 'snap' && entry.zxid <= this.zxid) return true;
     if (!isNext(this.lastZxid, entry.zxid)) return false;
     this.lastZxid = entry.zxid;
