@@ -51,7 +51,7 @@ export class Announcer {
     this.port = await network.bindDatagrams({ host: '', port: 0 }, addresses, () => undefined);
   }
 
-  /** Records the incarnations reported by the local server, whose process name is `process`. */
+  /** `process` is the name of the local server's process. */
   recordIncarnations(process: string, report: IncarnationReport): void {
     this.incarnations.record(this.options.timers.nowMs(), process, report);
   }
@@ -96,9 +96,8 @@ export class Announcer {
     }
     // Log after the datagrams are sent, because a slow log reader can block the process.
     timers.afterIteration(() => {
-      log.warn(`sent a dying gasp for server ${incarnation.sid}: ${reason}`, {
-        run: incarnation.boot,
-      });
+      const { sid, boot } = incarnation;
+      log.warn(`sent a dying gasp for server ${sid}: ${reason}`, { run: boot });
     });
   }
 }

@@ -1,9 +1,7 @@
 /**
- * Decides whether the local server hangs and must be killed. The caller supplies all observations
- * with their timestamps.
- *
- * It must never condemn a working server. A server that is starting, recovering, electing a leader
- * or waiting for its board to recover is exempt, and a busy one gets a generous timeout.
+ * Decides from timestamped observations whether the local server hangs and must be killed. It must
+ * never condemn a working server: one that is starting, recovering, electing a leader or waiting
+ * for its board to recover is exempt, and a busy one gets a generous timeout.
  */
 
 /** The required polling interval. */
@@ -30,7 +28,6 @@ export class HangDetector {
     if (this.hasJoined) this.unansweredSinceMs ??= nowMs;
   }
 
-  /** Records a message from the server, and whether the server has a leader. */
   recordMessage(hasLeader: boolean): void {
     this.hasJoined = hasLeader;
     this.unansweredSinceMs = null;
@@ -41,9 +38,7 @@ export class HangDetector {
     this.recordMessage(false);
   }
 
-  /**
-   * Call every HANG_POLL_MS with the process state. Returns the reason to kill the server, or null.
-   */
+  /** Call every HANG_POLL_MS. Returns the reason to kill the server, or null. */
   poll(nowMs: number, state: string): string | null {
     const wasStalled = nowMs - this.polledAtMs > STALL_MS;
     this.polledAtMs = nowMs;

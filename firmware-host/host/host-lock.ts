@@ -1,7 +1,4 @@
-/**
- * Ensures that only one host agent manages a server. The lock is an abstract Unix socket, so the
- * kernel releases it however the host agent exits.
- */
+/** One host agent per server. The lock is an abstract Unix socket, so any exit releases it. */
 import fs from 'node:fs';
 import net from 'node:net';
 import { errorCode } from '../../node/core/system-error.ts';

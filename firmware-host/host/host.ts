@@ -103,7 +103,6 @@ export class HostAgent {
     this.releaseLock();
   }
 
-  /** Notifies the server that this board is about to lose power. */
   notifyPowerFailure(reason: string): void {
     this.server.notifyPowerFailure(reason);
   }

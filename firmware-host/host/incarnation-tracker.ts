@@ -47,10 +47,7 @@ export class IncarnationTracker {
     if (boot !== undefined) this.local = { process, run: { sid, boot } };
   }
 
-  /**
-   * The local server's process has definitely exited. Returns the incarnation to announce, or null
-   * if it is unknown or was already announced.
-   */
+  /** Call only after a definite exit. Null if the incarnation is unknown or already announced. */
   handleProcessExit(process: string): Incarnation | null {
     return this.local?.process === process ? this.claimAnnouncement(this.local.run) : null;
   }

@@ -110,11 +110,11 @@ export class ManagedServer implements LocalServer {
     this.hangDetector.suspend();
     const exited = new Promise<void>((resolve) => this.exitWaiters.add(resolve));
     this.signal('SIGTERM');
-    const cancelPoll = this.options.clock.after(STOP_MS_MAX, () => {
+    const cancelKill = this.options.clock.after(STOP_MS_MAX, () => {
       this.kill(`it did not stop within ${STOP_MS_MAX / 1000} s`);
     });
     await exited;
-    cancelPoll();
+    cancelKill();
   }
 
   restart(): boolean {

@@ -74,7 +74,7 @@ export class ServerLink {
     });
   }
 
-  /** Sends a ping. Returns false if the link is down. */
+  /** Returns false if the link is down. */
   ping(): boolean {
     this.pingCount += 1;
     this.link?.send(encodeHostMessage({ type: 'ping', count: this.pingCount }));

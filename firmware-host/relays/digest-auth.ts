@@ -1,10 +1,7 @@
 /** HTTP Digest authentication (RFC 7616). Shelly devices request it with SHA-256. */
 import { createHash, randomBytes } from 'node:crypto';
 
-/**
- * Reuses a nonce until the device rejects it. Shelly firmware 2.0 keeps 32 nonces, and responds
- * with 429 when none is free.
- */
+/** Reuses a nonce until it is rejected: Shelly firmware 2.0 keeps 32, then responds with 429. */
 export class DigestAuth {
   private fields: ReadonlyMap<string, string> | null = null;
   private nonceCount = 0;
@@ -18,12 +15,7 @@ export class DigestAuth {
   }
 
   /** Returns the `Authorization` header for one request; undefined without a challenge. */
-  buildHeader(
-    method: string,
-    path: string,
-    username: string,
-    password: string,
-  ): string | undefined {
+  buildHeader(method: string, path: string, user: string, password: string): string | undefined {
     const { fields } = this;
     if (fields === null) return undefined;
     const algorithm = fields.get('algorithm') ?? 'MD5';
@@ -36,9 +28,9 @@ export class DigestAuth {
     this.nonceCount += 1;
     const count = this.nonceCount.toString(16).padStart(8, '0');
     const cnonce = randomBytes(8).toString('hex');
-    const secret = hash(username, realm, password);
+    const secret = hash(user, realm, password);
     const response = hash(secret, nonce, count, cnonce, 'auth', hash(method, path));
-    const quoted = { username, realm, nonce, uri: path, response, cnonce };
+    const quoted = { username: user, realm, nonce, uri: path, response, cnonce };
     const pairs = Object.entries(quoted).map(([name, value]) => `${name}="${value}"`);
     return `Digest ${pairs.join(', ')}, algorithm=${algorithm}, qop=auth, nc=${count}`;
   }

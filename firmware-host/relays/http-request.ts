@@ -23,7 +23,7 @@ export interface RelayHttpRequest {
   readonly isSwitch: boolean;
 }
 
-interface RelayHttpResponse {
+interface HttpResponse {
   readonly status: number;
   /** The `WWW-Authenticate` header. */
   readonly challenge: string | undefined;
@@ -64,7 +64,7 @@ export async function requestOverHttp(
 async function sendWithAuth(
   device: NetworkDevice,
   request: RelayHttpRequest,
-): Promise<RelayHttpResponse> {
+): Promise<HttpResponse> {
   const { username = 'admin', password, digest } = device;
   if (password === undefined) return await send(device, request, undefined);
   const method = request.body === undefined ? 'GET' : 'POST';
@@ -73,21 +73,17 @@ async function sendWithAuth(
   const response = await send(device, request, header());
   if (response.status !== 401) return response;
   const basic = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
-  const retryResponse = await send(
-    device,
-    request,
-    digest.accept(response.challenge) ? header() : basic,
-  );
+  const retry = await send(device, request, digest.accept(response.challenge) ? header() : basic);
   // Devices lock out clients after repeated failed logins, so do not resend this one unasked.
-  if (retryResponse.status === 401) digest.accept(undefined);
-  return retryResponse;
+  if (retry.status === 401) digest.accept(undefined);
+  return retry;
 }
 
 async function send(
   device: NetworkDevice,
   request: RelayHttpRequest,
   authorization: string | undefined,
-): Promise<RelayHttpResponse> {
+): Promise<HttpResponse> {
   try {
     return await exchange(device, request, authorization);
   } catch (error) {
@@ -100,7 +96,7 @@ function exchange(
   { url, timers }: NetworkDevice,
   { path, body }: RelayHttpRequest,
   authorization: string | undefined,
-): Promise<RelayHttpResponse> {
+): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const options = {
       method: body === undefined ? 'GET' : 'POST',

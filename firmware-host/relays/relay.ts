@@ -1,9 +1,6 @@
 /**
- * The interface of the relay drivers, which switch the power of server N as configured in
- * `picket.power.N`. There is one driver file per kind of device.
- *
- * A driver must never switch unless asked to: it never toggles, and never queues a command for an
- * unreachable device.
+ * The interface of the relay drivers for `picket.power.N`. A driver must never switch unless asked
+ * to: it never toggles, and never queues a command for an unreachable device.
  */
 
 export { RelayError } from '../serial/relay-error.ts';

@@ -20,10 +20,7 @@ export interface SerialExchange {
   /** Resolves when the bytes have been transmitted. */
   send(bytes: Uint8Array): Promise<void>;
   /** Sends a request. `read` parses the bytes so far, and returns undefined if it needs more. */
-  request<Answer>(
-    bytes: Uint8Array,
-    read: (response: Buffer) => Answer | undefined,
-  ): Promise<Answer>;
+  request<Answer>(bytes: Uint8Array, read: (data: Buffer) => Answer | undefined): Promise<Answer>;
 }
 
 /** Rejects with a RelayError. */

@@ -1,7 +1,4 @@
-/**
- * Driver for Shelly relays and plugs of generation 2 and later, using RPC over HTTP or MQTT. With
- * `toggle_after`, the device reverts by itself.
- */
+/** Driver for Shelly generation 2 and later: RPC over HTTP or MQTT. `toggle_after` is its timer. */
 import { randomBytes } from 'node:crypto';
 import { withDeviceLock } from '../serial/device-queue.ts';
 import { fieldOf, sanitize, tryParseJson } from './device-response.ts';
@@ -16,7 +13,8 @@ const TIMER_REMEDY =
   'will switch back by itself; disable its Auto-ON and Auto-OFF timers, then try again';
 
 export function createShellyOutput(device: NetworkDevice, relay: number): RelayOutput {
-  const name = `relay ${relay} of the Shelly ${deviceAddress(device)}`;
+  const address = deviceAddress(device);
+  const name = `relay ${relay} of the Shelly ${address}`;
   const readStatus = async (): Promise<{ isOn: boolean; hasTimer: boolean }> => {
     const response = await callRpc(device, 'Switch.GetStatus', { id: relay });
     const isOn = fieldOf(response, 'output');
@@ -35,10 +33,8 @@ export function createShellyOutput(device: NetworkDevice, relay: number): RelayO
   return {
     name,
     hasTimer: true,
-    read: () =>
-      withDeviceLock(deviceAddress(device), device.timers, async () => (await readStatus()).isOn),
-    set: (isOn, forMs) =>
-      withDeviceLock(deviceAddress(device), device.timers, () => set(isOn, forMs)),
+    read: () => withDeviceLock(address, device.timers, async () => (await readStatus()).isOn),
+    set: (isOn, forMs) => withDeviceLock(address, device.timers, () => set(isOn, forMs)),
   };
 }
 

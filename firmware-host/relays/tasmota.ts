@@ -14,12 +14,10 @@ import { RelayError } from './relay.ts';
 const ALWAYS_ON = 4;
 
 export function createTasmotaOutput(device: NetworkDevice, relay: number): RelayOutput {
-  const name = `relay ${relay} of the Tasmota ${deviceAddress(device)}`;
-  const unsupportedError = (command: string): RelayError => {
-    return new RelayError(
-      `${name} does not support ${command}; update it to Tasmota 13.4 or later`,
-    );
-  };
+  const address = deviceAddress(device);
+  const name = `relay ${relay} of the Tasmota ${address}`;
+  const unsupportedError = (command: string): RelayError =>
+    new RelayError(`${name} does not support ${command}; update it to Tasmota 13.4 or later`);
   const sendCommand = async (
     command: string,
     argument: string,
@@ -59,11 +57,9 @@ export function createTasmotaOutput(device: NetworkDevice, relay: number): Relay
   return {
     name,
     hasTimer: true,
-    read: () =>
-      withDeviceLock(deviceAddress(device), device.timers, () => sendCommand('Power', '')),
-    checkOff: () => withDeviceLock(deviceAddress(device), device.timers, checkOff),
-    set: (isOn, forMs) =>
-      withDeviceLock(deviceAddress(device), device.timers, () => set(isOn, forMs)),
+    read: () => withDeviceLock(address, device.timers, () => sendCommand('Power', '')),
+    checkOff: () => withDeviceLock(address, device.timers, checkOff),
+    set: (isOn, forMs) => withDeviceLock(address, device.timers, () => set(isOn, forMs)),
   };
 }
 
@@ -74,9 +70,8 @@ async function sendRequest<Answer>(
   argument: string,
   read: (json: unknown) => Answer | undefined,
 ): Promise<Answer | null> {
-  const parseResponse = (json: unknown): Answer | null | undefined => {
-    return fieldOf(json, 'Command') === 'Unknown' ? null : read(json);
-  };
+  const parseResponse = (json: unknown): Answer | null | undefined =>
+    fieldOf(json, 'Command') === 'Unknown' ? null : read(json);
   const { topic, username = 'admin', password } = device;
   const isSwitch = argument !== '';
   if (topic !== undefined) {

@@ -1,7 +1,4 @@
-/**
- * Serializes the commands for each device. A command that has waited too long is rejected, because
- * its sender no longer expects it to run.
- */
+/** Serializes each device's commands. Rejects stale ones, whose senders have given up. */
 import type { Timers } from '../../node/core/clock.ts';
 import { RelayError } from './relay-error.ts';
 

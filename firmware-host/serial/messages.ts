@@ -76,8 +76,8 @@ export function encodeHello(from: number, seq: number): Uint8Array {
 }
 
 export function encodeCommand(command: SupervisorCommand): Uint8Array {
-  const { from, seq, boot, until, board, isOff, back: restoreAt } = command;
-  const fields = [from, seq, boot, until, board, isOff ? 1 : 0, restoreAt];
+  const { from, seq, boot, until, board, isOff, back } = command;
+  const fields = [from, seq, boot, until, board, isOff ? 1 : 0, back];
   return encodeItems([VERSION, KINDS.command, ...fields]);
 }
 

@@ -1,9 +1,7 @@
 /**
- * The serial link to the power supervisor. It reports the power state of the boards, immediately in
- * case of a power loss, and sends relay commands.
- *
- * It must never switch or announce a board by mistake: a command is valid only briefly and for one
- * incarnation of the supervisor, and a late report counts only once a fresh status confirms it.
+ * The serial link to the power supervisor: reports the boards' power state (a loss immediately) and
+ * sends relay commands. It must never switch or announce a board by mistake, so a command is valid
+ * only briefly and for one supervisor incarnation, and a fresh status must confirm a late report.
  */
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
@@ -176,11 +174,9 @@ export class SupervisorLink {
         back: offMs === null ? 0 : addMs(now, Math.ceil(offMs)),
       }),
     );
+    const [minMs, maxMs] = BACKOFF_RANGE_MS;
     for (let attempt = 0; attempt <= RETRIES_MAX && !this.isStopped; attempt++) {
-      if (attempt > 0)
-        await this.sleep(
-          BACKOFF_RANGE_MS[0] + this.random() * (BACKOFF_RANGE_MS[1] - BACKOFF_RANGE_MS[0]),
-        );
+      if (attempt > 0) await this.sleep(minMs + this.random() * (maxMs - minMs));
       const response = this.line.send(frame) ? await this.awaitResponse(seq) : null;
       if (response?.kind === 'status') return;
       if (response !== null) {

@@ -22,6 +22,7 @@ export const HOT_CELSIUS = 80;
 const NO_DETECTOR = 'this model has no undervoltage detector';
 const NO_INPUT_VOLTAGE = 'only a Raspberry Pi 5 measures its input voltage';
 const INPUT_VOLTAGE = ['inputVoltage', NO_INPUT_VOLTAGE] as const;
+const NO_VOLTAGES = [['voltage', NO_DETECTOR], INPUT_VOLTAGE] as const;
 
 /** Prefixes of the kernel's model strings, which continue with the memory size and revision. */
 const MODELS: ReadonlyArray<readonly [start: RegExp, model: BoardModel]> = [
@@ -29,18 +30,9 @@ const MODELS: ReadonlyArray<readonly [start: RegExp, model: BoardModel]> = [
   [/^Raspberry Pi 3\b/, model('Raspberry Pi 3', INPUT_VOLTAGE)],
   [/^Raspberry Pi (?:4|400)\b/, model('Raspberry Pi 4', INPUT_VOLTAGE)],
   [/^Raspberry Pi (?:5|500)\b/, model('Raspberry Pi 5')],
-  [
-    /^Raspberry Pi Zero 2 W\b/,
-    model('Raspberry Pi Zero 2 W', ['voltage', NO_DETECTOR], INPUT_VOLTAGE),
-  ],
-  [
-    /^Raspberry Pi Compute Module 3 Plus\b/,
-    model('Compute Module 3+', ['voltage', NO_DETECTOR], INPUT_VOLTAGE),
-  ],
-  [
-    /^Raspberry Pi Compute Module 3\b/,
-    model('Compute Module 3', ['voltage', NO_DETECTOR], INPUT_VOLTAGE),
-  ],
+  [/^Raspberry Pi Zero 2 W\b/, model('Raspberry Pi Zero 2 W', ...NO_VOLTAGES)],
+  [/^Raspberry Pi Compute Module 3 Plus\b/, model('Compute Module 3+', ...NO_VOLTAGES)],
+  [/^Raspberry Pi Compute Module 3\b/, model('Compute Module 3', ...NO_VOLTAGES)],
   [/^Raspberry Pi Compute Module 4S?\b/, model('Compute Module 4', INPUT_VOLTAGE)],
   [/^Raspberry Pi Compute Module 5\b/, model('Compute Module 5')],
 ];

@@ -1,9 +1,6 @@
 /**
- * Reads a board's health signals from kernel files and applies the fault policy to them. Sensors
- * are discovered once; each poll then reads those that are due.
- *
- * It must never stall the server: a hung sensor is skipped, so that the journal keeps its I/O
- * threads.
+ * Discovers a board's sensors once, polls their kernel files and applies the fault policy. It must
+ * never stall the server: a hung sensor is skipped, so that the journal keeps its I/O threads.
  */
 import type { Timers } from '../../node/core/clock.ts';
 import { type BoardModel, readBoardModel } from './board-model.ts';

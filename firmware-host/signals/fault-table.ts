@@ -1,7 +1,4 @@
-/**
- * The fault policy as data: each signal's limit, and the action for a sustained violation.
- * `fault-policy.ts` applies these tables over time.
- */
+/** Each signal's limit and the action for a sustained violation. `fault-policy.ts` applies them. */
 import { type BoardModel, HOT_CELSIUS } from './board-model.ts';
 import { ACTIONS, type FaultRules, milderAction } from './fault-rules.ts';
 import type { FaultAction, SignalName } from './signal.ts';
@@ -14,9 +11,11 @@ export interface Limit {
   readonly hysteresis: number;
   /** The unit of the limit or, for a binary signal, the name of the bad state. */
   readonly unit: string;
-  /** The allowed range for a configured limit; null for a binary signal. */
-  readonly range: readonly [min: number, max: number] | null;
+  readonly range: Range;
 }
+
+/** The allowed range for a configured limit; null for a binary signal. */
+type Range = readonly [min: number, max: number] | null;
 
 /** The board model overrides the limit for `heat`. */
 export const LIMITS: Readonly<Record<SignalName, Limit>> = {
@@ -224,9 +223,7 @@ export function buildFaultTable({ model, rules, criticalCelsius }: PolicyOptions
     if (configuredAction === 'off' || (usesCriticalTrip && criticalCelsius === null)) continue;
     const action = milderAction(rule.action, milderAction(configuredAction, maxAction));
     // A severe rule that is capped to the action of a milder one is redundant.
-    if (
-      rows.some((row) => row.signal === signal && row.action === action && action !== rule.action)
-    )
+    if (rows.some((it) => it.signal === signal && it.action === action && action !== rule.action))
       continue;
     const { bad, hysteresis, unit, range, limit: defaultLimit } = LIMITS[signal];
     const baseLimit =
@@ -258,20 +255,10 @@ export function maxActionOf(signal: SignalName): FaultAction {
   return ACTIONS.findLast((action) => actions.includes(action)) ?? 'observe';
 }
 
-function above(
-  limit: number,
-  hysteresis: number,
-  unit: string,
-  range: Limit['range'] = null,
-): Limit {
+function above(limit: number, hysteresis: number, unit: string, range: Range = null): Limit {
   return { bad: 'above', limit, hysteresis, unit, range };
 }
 
-function below(
-  limit: number,
-  hysteresis: number,
-  unit: string,
-  range: Limit['range'] = null,
-): Limit {
+function below(limit: number, hysteresis: number, unit: string, range: Range = null): Limit {
   return { bad: 'below', limit, hysteresis, unit, range };
 }

@@ -62,10 +62,7 @@ export interface BlockDevice {
   readonly partition: string;
 }
 
-/**
- * Finds the block device for a device number. Returns null for in-memory, network and container
- * file systems, which have nothing to wear out.
- */
+/** Null for in-memory, network and container file systems, which have nothing to wear out. */
 export function findBlockDevice(root: string, device: number): BlockDevice | null {
   const major = (device >>> 8) & 0xfff;
   const minor = (device & 0xff) | ((device >>> 12) & 0xfff00);

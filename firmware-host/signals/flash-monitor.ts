@@ -1,8 +1,6 @@
 /**
- * Monitors wear of the journal's disk. It logs the card's assumed endurance at startup, and warns
- * once a day if writes exceed the budget.
- *
- * It must never write to the disk, or fail or stop a server because a board lacks a sensor.
+ * Monitors wear of the journal's disk: logs the assumed endurance at startup, and warns daily if
+ * writes exceed the budget. It must never write to the disk, or stop a server for lack of a sensor.
  */
 
 import os from 'node:os';

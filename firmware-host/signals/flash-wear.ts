@@ -54,14 +54,11 @@ export function estimateWear(
       ratedBytes === null || bytesPerDay === null
         ? null
         : Math.max(0, ratedBytes - writtenBytes) / Math.max(1, bytesPerDay),
-    dailyBudgetBytes: computeDailyBudget(config, ratedBytes),
+    dailyBudgetBytes: dailyBudget(config, ratedBytes),
   };
 }
 
-function computeDailyBudget(
-  { dailyBudgetMb }: FlashConfig,
-  ratedBytes: number | null,
-): number | null {
+function dailyBudget({ dailyBudgetMb }: FlashConfig, ratedBytes: number | null): number | null {
   if (dailyBudgetMb === 0) return null;
   if (dailyBudgetMb !== undefined) return dailyBudgetMb * MEGABYTE;
   return ratedBytes === null ? null : ratedBytes / (BUDGET_YEARS * DAYS_PER_YEAR);

@@ -1,7 +1,4 @@
-/**
- * Reads device attributes from sysfs and procfs. Device numbers vary between boards and boots, so
- * devices are found by their type or name.
- */
+/** Reads sysfs and procfs. Devices are found by type or name, because their numbers vary. */
 import fs from 'node:fs';
 import path from 'node:path';
 

@@ -5,13 +5,9 @@ import type { BoardState, Finding, SignalName } from './signal.ts';
 
 /** Returns the table cells of a rule: its signal, limit, required duration and action. */
 export function formatPolicyRow(row: FaultRow): string[] {
-  const { signal, limitText, badMs, windowMs: withinMs } = row;
-  return [
-    signal,
-    limitText,
-    `${formatInterval(badMs)} in ${formatInterval(withinMs)}`,
-    formatAction(row),
-  ];
+  const { signal, limitText, badMs, windowMs } = row;
+  const duration = `${formatInterval(badMs)} in ${formatInterval(windowMs)}`;
+  return [signal, limitText, duration, formatAction(row)];
 }
 
 /** Describes the action as a verb phrase whose subject is the server: `transfers leadership`. */

@@ -1,11 +1,7 @@
-/**
- * One error that lists every problem in a configuration file, so that the user does not have to
- * restart the server once per problem.
- */
+/** Lists all problems of a configuration file in one error, to avoid one restart per problem. */
 
 import { printable } from '../core/printable.ts';
 
-/** Maximum number of characters of a line to quote in a message. */
 const QUOTE_CHARS_MAX = 200;
 
 /** Identifies a finding in `picket check --json`. Scripts rely on these values. */

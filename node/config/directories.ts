@@ -14,7 +14,7 @@ export interface Directories {
 }
 
 /** Directories that are cleaned at boot or held in memory. */
-const VOLATILE_DIRECTORIES = ['/tmp', '/run', '/var/run', '/dev/shm'];
+const VOLATILE_PATHS = ['/tmp', '/run', '/var/run', '/dev/shm'];
 
 /** An unescaped backslash that forms a control character, such as \t. */
 const CONTROL_ESCAPE = /(?<!\\)(?:\\\\)*\\[tnrf]/;
@@ -47,10 +47,8 @@ function readDirectory(settings: Settings, key: string, isTrial: boolean): strin
     return undefined;
   }
   if (CONTROL_ESCAPE.test(rawValue)) {
-    settings.problem(
-      key,
-      `${rawValue} has a backslash escape (\\t is a TAB); ${slashHint(rawValue)}`,
-    );
+    const remedy = slashHint(rawValue);
+    settings.problem(key, `${rawValue} has a backslash escape (\\t is a TAB); ${remedy}`);
     return undefined;
   }
   const absolute = path.resolve(value);
@@ -67,9 +65,7 @@ function readDirectory(settings: Settings, key: string, isTrial: boolean): strin
     settings.warn(key, `${value} is relative to the server's working directory; ${resolution}`);
   }
   if (isTrial) return absolute;
-  if (
-    VOLATILE_DIRECTORIES.some((prefix) => absolute === prefix || absolute.startsWith(`${prefix}/`))
-  ) {
+  if (VOLATILE_PATHS.some((prefix) => absolute === prefix || absolute.startsWith(`${prefix}/`))) {
     settings.warn(key, `${absolute} is lost on reboot; use a directory like /var/lib/picket`);
   }
   return absolute;

@@ -1,10 +1,7 @@
 /**
- * Loads a zoo.cfg, and the files that it references, into a PeerConfig with all defaults resolved.
- * The sample files in ZooKeeper's documentation work unchanged. A missing value that has a sensible
- * default causes only a warning.
- *
- * The loader never ignores a key silently and never stops at the first problem: one error lists
- * them all.
+ * Loads a zoo.cfg and the files that it references into a PeerConfig. ZooKeeper's documented
+ * samples work unchanged, and a missing value with a sensible default causes only a warning. No key
+ * is ignored silently, and one error lists all problems.
  */
 
 import path from 'node:path';
@@ -178,7 +175,7 @@ function mayHoldOwnSettings({ servers, isComplete, isReplicated }: ParsedMembers
   return !isComplete || (isReplicated && servers.some(hasOwnSettings));
 }
 
-/** Reads a required file. Throws TextFileError. */
+/** Throws TextFileError. */
 function readRequiredText(file: string, readText: ReadText | undefined): string {
   const text = readText === undefined ? readTextFile(file).text : readText(file);
   if (text === undefined) throw new TextFileError(file, 'does not exist', 'ENOENT');

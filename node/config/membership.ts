@@ -84,11 +84,9 @@ function readServers(settings: Settings): ServerSpec[] {
       settings.problem(key, `another line also has the id ${sid}; give each server a unique id`);
       continue;
     }
-    if (parsed.addresses > 1) {
-      settings.warn(
-        key,
-        `has ${parsed.addresses} addresses; only the first is used in this version`,
-      );
+    const { addresses } = parsed;
+    if (addresses > 1) {
+      settings.warn(key, `has ${addresses} addresses; only the first is used in this version`);
     }
     servers.push(parsed.server);
   }
@@ -197,14 +195,11 @@ function checkSize(
   if (participants <= 2) {
     const message =
       'the ensemble tolerates no server failure; fault tolerance needs at least 3 servers';
-    settings.warn(
-      firstKey,
-      `${participants} participant${participants === 1 ? '' : 's'}: ${message}`,
-    );
+    const noun = participants === 1 ? 'participant' : 'participants';
+    settings.warn(firstKey, `${participants} ${noun}: ${message}`);
   } else if (participants % 2 === 0 && !isHierarchical) {
-    const advice =
-      `no more failures are tolerated than with ${participants - 1}; use an ` + 'odd number';
-    settings.warn(firstKey, `${participants} participants: ${advice}`);
+    const hint = `no more failures are tolerated than with ${participants - 1}; use an odd number`;
+    settings.warn(firstKey, `${participants} participants: ${hint}`);
   }
   return true;
 }

@@ -105,10 +105,7 @@ export class Settings {
     return fallback;
   }
 
-  /**
-   * For keys that ZooKeeper reads with Integer.getInteger. ZooKeeper starts regardless of their
-   * value, so an invalid value is only a warning.
-   */
+  /** For `Integer.getInteger` keys: ZooKeeper starts with any value, so a bad one only warns. */
   lenientInteger(
     key: string,
     { fallback, min, max }: IntegerRange,

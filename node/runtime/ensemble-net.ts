@@ -159,8 +159,7 @@ export class EnsembleNet {
   }
 
   /**
-   * Resolves when the ports are open or a bind is being retried. Throws HaltError with the exit
-   * code of a port that cannot be bound.
+   * Resolves once the ports are open or being retried. Throws HaltError if a bind fails for good.
    */
   async start(): Promise<void> {
     await startPort(ExitCode.electionPort, this.election.start());

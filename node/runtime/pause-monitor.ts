@@ -1,7 +1,4 @@
-/**
- * Detects event-loop pauses, as ZooKeeper's JvmPauseMonitor does for the JVM, by measuring how late
- * a timer fires.
- */
+/** Detects event-loop pauses from how late a timer fires, like ZooKeeper's JvmPauseMonitor. */
 import type { Cancel, Timers } from '../core/clock.ts';
 
 /** Same as in ZooKeeper. A shorter interval would wake the CPU more often. */

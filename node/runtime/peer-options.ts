@@ -18,10 +18,7 @@ import type { RejoinTimeouts } from './board/rejoin-backoff.ts';
 import type { ExitCode } from './exit-codes.ts';
 
 export interface PeerHooks {
-  /**
-   * The client port received a four-letter word. Respond with `connection.answer`, which also
-   * closes the connection.
-   */
+  /** Handles a four-letter word. Respond with `connection.answer`, which closes the connection. */
   readonly onFourLetterWord: (connection: ClientConnection, word: string, argument: Buffer) => void;
   readonly onRole?: (role: Role, leader: number, epoch: number) => void;
   readonly onChange?: ChangeListener;

@@ -329,10 +329,7 @@ export class PeerRuntime {
     this.monitor.recordFault(cause, reason);
   }
 
-  /**
-   * Leaves the ensemble and closes everything; all acknowledged writes are on disk. A leader
-   * transfers leadership first.
-   */
+  /** Transfers any leadership and closes everything. All acknowledged writes are on disk. */
   async stop(): Promise<void> {
     // Close these first, while a leader can still close their sessions.
     if (this.inProcessClients !== null) await this.inProcessClients.close();

@@ -1,7 +1,4 @@
-/**
- * Opens a server's HTTP ports and logs their URLs. The handlers in `http-services.ts` are loaded on
- * the first connection.
- */
+/** Opens the HTTP ports and logs their URLs. `http-services.ts` loads on the first connection. */
 import { isIPv6 } from 'node:net';
 import os from 'node:os';
 import { ChangeLog } from '../admin/web-ui/history/change-log.ts';

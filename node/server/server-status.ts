@@ -9,25 +9,21 @@ export function formatServerStatus(
   { waitReason: waitsFor, portWaitReason }: WaitReasons,
 ): string {
   if (portWaitReason !== null) return `Waiting to open a port: ${portWaitReason}`;
-  const ownBoard = view.boards.find(({ sid }) => sid === view.askedSid);
-  if (ownBoard?.role === 'waiting') return `Not voting; ${ownBoard.reason}`;
-  const parts = [describeRole(view, ownBoard)];
+  const own = view.boards.find(({ sid }) => sid === view.askedSid);
+  if (own?.role === 'waiting') return `Not voting; ${own.reason}`;
+  const parts = [describeRole(view, own)];
   const missing = view.boards.filter(isMissing);
   if (waitsFor !== null) parts.push(waitsFor);
   else if (missing.length > 0) parts.push(`missing: ${missing.map(formatServer).join(', ')}`);
-  if (ownBoard !== undefined && ownBoard.reason !== '')
-    parts.push(`board health: ${ownBoard.reason}`);
+  if (own !== undefined && own.reason !== '') parts.push(`board health: ${own.reason}`);
   return parts.join('; ');
 }
 
-function describeRole(
-  { boards, leaderSid }: EnsembleView,
-  ownBoard: BoardView | undefined,
-): string {
+function describeRole({ boards, leaderSid }: EnsembleView, own: BoardView | undefined): string {
   if (leaderSid === null) return 'Looking for a leader';
-  if (ownBoard?.role === 'leading') return boards.length === 1 ? 'Serving standalone' : 'Leading';
+  if (own?.role === 'leading') return boards.length === 1 ? 'Serving standalone' : 'Leading';
   const leader = boards.find(({ sid }) => sid === leaderSid);
-  const verb = ownBoard?.role === 'observing' ? 'Observing' : 'Following';
+  const verb = own?.role === 'observing' ? 'Observing' : 'Following';
   return `${verb} ${leader === undefined ? `server ${leaderSid}` : formatServer(leader)}`;
 }
 

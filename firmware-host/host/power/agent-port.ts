@@ -40,7 +40,6 @@ export interface AgentPortOptions {
 
 const AUTH_TIMEOUT_MS = 2000;
 const UNAUTHENTICATED_MAX = 16;
-/** Maximum number of concurrent commands. */
 const COMMANDS_MAX = 8;
 /** Number of recent commands whose outcome is kept for a sender that reconnects. */
 const RESUMABLE_MAX = 64;

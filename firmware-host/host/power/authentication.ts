@@ -1,11 +1,8 @@
 /**
  * Authenticated messages between host agents. The receiver first sends a challenge of 32 random
- * bytes. The command carries an HMAC-SHA256, under the cluster key, of the challenge and the
- * command. Each response carries an HMAC of the command's HMAC, a sequence number and the response.
- * Neither a command nor a response can therefore be replayed.
- *
- * A frame is a 4-byte length, the 32-byte HMAC, and CBOR. Nothing is decoded until the HMAC is
- * verified.
+ * bytes. The command carries an HMAC-SHA256, under the cluster key, of the challenge and itself.
+ * Each response carries an HMAC of the command's HMAC, a sequence number and itself, so neither can
+ * be replayed. A frame is a 4-byte length, the HMAC, and CBOR, decoded only once verified.
  */
 
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
@@ -83,10 +80,8 @@ export function signResponse(
   key: Uint8Array,
 ): Buffer {
   const body = encodeCbor(message);
-  return encodeLengthPrefixed(
-    computeMac(key, RESPONSE_LABEL, commandMac, encodeSequence(sequence), body),
-    body,
-  );
+  const mac = computeMac(key, RESPONSE_LABEL, commandMac, encodeSequence(sequence), body);
+  return encodeLengthPrefixed(mac, body);
 }
 
 /** Returns null unless this is response number `sequence` to this command. */

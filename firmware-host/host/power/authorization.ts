@@ -35,13 +35,8 @@ export interface AuthorizationRequest {
 }
 
 /** Returns null if the command is allowed, or else a user-facing reason. */
-export function denialReason({
-  requester,
-  deed,
-  sid,
-  ownSid,
-  hasKey,
-}: AuthorizationRequest): string | null {
+export function denialReason(request: AuthorizationRequest): string | null {
+  const { requester, deed, sid, ownSid, hasKey } = request;
   const scope =
     PERMISSIONS[deed][requester === 'person' && !hasKey ? 'personWithoutKey' : requester];
   if (scope === 'every' || (scope === 'own' && sid === ownSid)) return null;

@@ -72,10 +72,6 @@ export class CommandPort {
     const { execute, timers } = this.options;
     const report: ReportProgress = (text, isProgress) =>
       link.send(progressMessage(text, isProgress));
-    return respondWithHeartbeats(
-      timers,
-      (message) => link.send(message),
-      () => execute(command, report),
-    );
+    return respondWithHeartbeats(timers, link.send.bind(link), () => execute(command, report));
   }
 }

@@ -24,10 +24,8 @@ export class Confirmations {
   /** Issues a new number for board `sid`, which invalidates the previous one. */
   issue(sid: number): number {
     const number = randomInt(1000, 10_000);
-    this.confirmations.set(sid, {
-      number,
-      expiresAtMs: this.timers.nowMs() + CONFIRMATION_MINUTES * 60_000,
-    });
+    const expiresAtMs = this.timers.nowMs() + CONFIRMATION_MINUTES * 60_000;
+    this.confirmations.set(sid, { number, expiresAtMs });
     return number;
   }
 

@@ -78,7 +78,7 @@ export class PowerDispatcher {
     // A board cannot cut its own power once it is down.
     const otherSids = this.power.agents.sids.filter((sid) => sid !== command.sid);
     const busySid = requester === 'host' ? undefined : await this.findBusyAgent(command, otherSids);
-    const localOutcome = busySid === undefined ? await this.executeLocally(command, report) : null;
+    const localOutcome = busySid === undefined ? await this.executeHere(command, report) : null;
     if (localOutcome !== null && (localOutcome.end !== 'notHere' || requester === 'host'))
       return localOutcome;
     const problems = localOutcome === null ? [] : [localOutcome.text];
@@ -107,10 +107,7 @@ export class PowerDispatcher {
     return sids[boards.indexOf(command.sid)];
   }
 
-  private async executeLocally(
-    command: PowerCommand,
-    report: ReportProgress,
-  ): Promise<PowerOutcome> {
+  private async executeHere(command: PowerCommand, report: ReportProgress): Promise<PowerOutcome> {
     const current = this.running;
     if (current !== null && !current.job.isPreemptedBy(command)) {
       const { sid, deed } = current.job.command;
@@ -123,7 +120,7 @@ export class PowerDispatcher {
       const earlyOutcome =
         current === null ? null : await this.preempt(current.job, current.result, job);
       if (earlyOutcome !== null) return earlyOutcome;
-      const blocker = await this.checkCanExecuteLocally(command);
+      const blocker = await this.checkCanExecuteHere(command);
       return blocker === null ? await this.switch(job) : outcome('notHere', blocker);
     };
     const running = { job, result: run() };
@@ -144,13 +141,12 @@ export class PowerDispatcher {
     const { sid, deed } = job.command;
     job.report(`Canceling \`picket power ${previous.command.deed} ${sid}\`.`);
     previous.cancel();
-    const previousOutcome = await job.withProgress('waiting for it to finish.', () =>
+    const earlier = await job.withProgress('waiting for it to finish.', () =>
       result.catch(() => null),
     );
     if (deed !== 'on') return null;
     // The board has power and its server will not restart, so there is nothing to wait for.
-    if (previous.isLeftRunning && previousOutcome !== null)
-      return outcome('done', previousOutcome.text);
+    if (previous.isLeftRunning && earlier !== null) return outcome('done', earlier.text);
     // After a shorter cut, a halted board might not start.
     const offForMs = this.power.scheduler.remainingTime(sid)?.offForMs ?? OFF_MS_MIN;
     await pause(this.power.clock, Math.max(0, OFF_MS_MIN - offForMs));
@@ -158,7 +154,7 @@ export class PowerDispatcher {
   }
 
   /** Returns why another host agent must execute the command, or null if this one can. */
-  private async checkCanExecuteLocally({ sid, deed, isNow }: PowerCommand): Promise<string | null> {
+  private async checkCanExecuteHere({ sid, deed, isNow }: PowerCommand): Promise<string | null> {
     const { agents, ownSid, relays } = this.power;
     try {
       const { relay } = await relays.query(sid);
@@ -256,15 +252,11 @@ async function switchOn(sid: number, power: SwitchContext, job: PowerJob): Promi
     `Switched board ${sid} on with ${relay.name}. Its server may take up to ${timeout} to start.`,
   );
   return await job.withProgress(`waiting for server ${sid} to start.`, () =>
-    awaitServerStart(sid, power, job),
+    awaitStart(sid, power, job),
   );
 }
 
-async function awaitServerStart(
-  sid: number,
-  power: SwitchContext,
-  job: PowerJob,
-): Promise<PowerOutcome> {
+async function awaitStart(sid: number, power: SwitchContext, job: PowerJob): Promise<PowerOutcome> {
   const { clock, ensemble, timeouts } = power;
   const deadlineMs = clock.nowMs() + timeouts.startMsMax;
   for (;;) {

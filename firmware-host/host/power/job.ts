@@ -44,11 +44,8 @@ export class PowerJob {
     });
   }
 
-  /** Runs `operation` and periodically reports its progress, at growing intervals. */
-  async withProgress<Result>(
-    description: string,
-    operation: () => Promise<Result>,
-  ): Promise<Result> {
+  /** Runs `step` and periodically reports its progress, at growing intervals. */
+  async withProgress<Result>(description: string, step: () => Promise<Result>): Promise<Result> {
     const { clock, timeouts } = this.context;
     const startMs = clock.nowMs();
     const intervalMs = POLLS_PER_PROGRESS_REPORT * timeouts.pollMs;
@@ -59,7 +56,7 @@ export class PowerJob {
     };
     let cancel: Cancel = clock.after(intervalMs, report);
     try {
-      return await operation();
+      return await step();
     } finally {
       cancel();
     }

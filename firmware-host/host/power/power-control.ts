@@ -1,8 +1,6 @@
 /**
- * The host agent's power control. It accepts commands from the local `picket power` and from other
- * host agents, and switches the relays that this board can reach.
- *
- * It must never leave a board off for longer than requested, or execute an unauthorized command.
+ * Accepts commands from `picket power` and other host agents, and switches the reachable relays. It
+ * must never leave a board off for longer than requested, or execute an unauthorized command.
  */
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
 import { isLoopback, type NameResolver, systemResolver } from '../../../node/net/names.ts';

@@ -6,10 +6,7 @@ import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 import type { Fields } from '../../../node/net/local/local-link.ts';
 
-/**
- * Only host agents send the last two: `busy` queries which board is being switched, and `shutDown`
- * shuts a board down before its power is cut.
- */
+/** Agents only: `busy` asks which board is being switched, and `shutDown` precedes a cut. */
 export const POWER_ACTIONS = ['status', 'on', 'off', 'cycle', 'busy', 'shutDown'] as const;
 export type PowerAction = (typeof POWER_ACTIONS)[number];
 
@@ -22,13 +19,13 @@ export const OFF_MS_MAX = 24 * 3_600_000;
 export const OFF_MS_MIN = 5000;
 
 export interface PowerCommand {
-  /** The action (`action` on the wire). */
+  /** The action. The field name is part of the wire format. */
   readonly deed: PowerAction;
   /** The id of the board's server. Ignored by `status` and `busy`. */
   readonly sid: number;
   /** How long the power stays off. */
   readonly forMs: number;
-  /** `--now`: cuts the power without a shutdown (`isNow` on the wire). */
+  /** `--now`: cuts the power without a shutdown. */
   readonly isNow: boolean;
   /** `--anyway`: the confirmation number that overrides an earlier refusal. */
   readonly anyway: number | null;
@@ -52,15 +49,11 @@ export interface PowerState {
   readonly problem: string;
 }
 
-/**
- * - `needed`: the board is not safe to take down.
- * - `notHere`: this host agent cannot reach the relay, but another one might.
- */
+/** `needed`: not safe to take down. `notHere`: another host agent might reach the relay. */
 export const POWER_RESULTS = ['done', 'needed', 'failed', 'notHere'] as const;
 export type PowerResult = (typeof POWER_RESULTS)[number];
 
 export interface PowerOutcome {
-  /** The result (`end` on the wire and in the JSON output). */
   readonly end: PowerResult;
   /** User-facing sentences. */
   readonly text: string;
@@ -94,7 +87,6 @@ export const HEARTBEAT_TIMEOUT_MS = 5000;
 
 const TEXT_MAX = 600;
 
-/** Builds a command without options. */
 export function createCommand(action: PowerAction, sid = 0): PowerCommand {
   return { deed: action, sid, forMs: 0, isNow: false, anyway: null };
 }
@@ -128,7 +120,6 @@ export async function respondWithHeartbeats(
   send({ type: 'outcome', outcome: result });
 }
 
-/** Forwards the text of a step or progress report. */
 export function forwardProgress(message: PowerMessage, report: ReportProgress): void {
   if (message.type !== 'outcome' && message.text !== undefined)
     report(message.text, message.type === 'beat');

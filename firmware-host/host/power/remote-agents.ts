@@ -33,7 +33,7 @@ export interface RemoteAgentsOptions {
 /** Timeout for read-only queries, so that a board that is off does not delay the others. */
 const QUERY_TIMEOUT_MS = 2000;
 
-/** Maximum number of reconnections for one command. */
+/** Per command. */
 const RECONNECTS_MAX = 3;
 
 const KEY_MISMATCH =
@@ -94,23 +94,18 @@ export class RemoteAgents {
       for (let attempt = 0; attempt < RECONNECTS_MAX; attempt += 1) {
         report(`${error.message} Reconnecting.`, true);
         await new Promise<void>((resolve) => this.options.timers.after(HEARTBEAT_MS, resolve));
-        const resumedOutcome = await this.request(
-          sid,
-          { ...createCommand('busy'), id },
-          report,
-        ).catch(() => null);
+        const resumed = await this.request(sid, { ...createCommand('busy'), id }, report).catch(
+          () => null,
+        );
         // An empty text means that it restarted, never received the command, or runs version 0.2.0.
-        if (resumedOutcome?.text === '') break;
-        if (resumedOutcome !== null) return resumedOutcome;
+        if (resumed?.text === '') break;
+        if (resumed !== null) return resumed;
       }
       throw error;
     }
   }
 
-  /**
-   * Rejects with an AgentUnreachableError if the host agent does not respond within `timeoutMs`, or
-   * later stops sending its heartbeat.
-   */
+  /** Rejects with an AgentUnreachableError after `timeoutMs`, or if the heartbeat later stops. */
   request(
     sid: number,
     command: PowerCommand,
@@ -120,9 +115,8 @@ export class RemoteAgents {
     const { sid: ownSid, key, addresses, timers } = this.options;
     const address = addresses.get(sid);
     if (key === undefined || address === undefined) {
-      return Promise.reject(
-        new AgentUnreachableError(`The host agent of board ${sid} is unknown.`),
-      );
+      const message = `The host agent of board ${sid} is unknown.`;
+      return Promise.reject(new AgentUnreachableError(message));
     }
     return new Promise((resolve, reject) => {
       const socket = dial(address);
@@ -154,9 +148,8 @@ export class RemoteAgents {
         const isRefused = exchange.isSent && !hasStarted && !isAborted;
         // A command that was sent may have arrived even if no response did.
         hasStarted ||= exchange.isSent && !isRefused;
-        const problem = isRefused
-          ? KEY_MISMATCH
-          : `${hasStarted ? 'has stopped responding' : 'does not respond'}`;
+        const silence = hasStarted ? 'has stopped responding' : 'does not respond';
+        const problem = isRefused ? KEY_MISMATCH : silence;
         const message = `The host agent of board ${sid} ${problem}.`;
         reject(new AgentUnreachableError(message, { hasStarted, isRefused }));
       });

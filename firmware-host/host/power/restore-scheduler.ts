@@ -30,7 +30,7 @@ interface OffPeriod {
 }
 
 interface PendingRestore {
-  readonly time: OffPeriod;
+  readonly period: OffPeriod;
   /** When the power is restored, on the monotonic clock. */
   readonly restoreAtMs: number;
   cancel: Cancel;
@@ -85,22 +85,19 @@ export class RestoreScheduler {
     const pending = this.pending.get(sid);
     if (pending === undefined) return null;
     const returnsInMs = Math.max(0, pending.restoreAtMs - this.options.clock.nowMs());
-    const { forMs } = pending.time;
-    return {
-      offForMs: Math.round(Math.max(0, forMs - returnsInMs)),
-      returnsInMs: Math.round(returnsInMs),
-    };
+    const offForMs = Math.max(0, pending.period.forMs - returnsInMs);
+    return { offForMs: Math.round(offForMs), returnsInMs: Math.round(returnsInMs) };
   }
 
   private periods(): OffPeriod[] {
-    return Array.from(this.pending.values(), ({ time: period }) => period);
+    return Array.from(this.pending.values(), ({ period }) => period);
   }
 
   private schedule(period: OffPeriod, delayMs: number): void {
     const { clock } = this.options;
     this.pending.get(period.sid)?.cancel();
     const cancel = clock.after(delayMs, () => void this.restorePower(period.sid));
-    this.pending.set(period.sid, { time: period, restoreAtMs: clock.nowMs() + delayMs, cancel });
+    this.pending.set(period.sid, { period, restoreAtMs: clock.nowMs() + delayMs, cancel });
   }
 
   private async restorePower(sid: number): Promise<void> {
@@ -108,7 +105,7 @@ export class RestoreScheduler {
     if (pending === undefined) return;
     const { clock, log, restore } = this.options;
     try {
-      if (!pending.time.hasTimer) await restore(sid);
+      if (!pending.period.hasTimer) await restore(sid);
       if (this.pending.get(sid) !== pending) return;
       this.remove(sid);
       log.info(`restored power to board ${sid}: its off time has elapsed`);

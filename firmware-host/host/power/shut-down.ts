@@ -6,7 +6,7 @@ import { errorMessage } from '../../../node/core/system-error.ts';
 import type { HostContext } from '../component.ts';
 import { outcome, type PowerOutcome } from './protocol.ts';
 
-const POWEROFF_TIMEOUT_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 /** The service name is the one in docs/host-agent.md. */
 const START_HINT = 'start it on that board, for example with `sudo systemctl start picket`';
 
@@ -15,20 +15,15 @@ export async function shutDown({ config, log, server }: HostContext): Promise<Po
   const [program, ...args] = host.poweroff;
   if (program === undefined) {
     const remedy = 'set picket.host.poweroff to a shutdown command';
-    return outcome(
-      'failed',
-      `With picket.trial=true, board ${sid} has no shutdown command: ${remedy}.`,
-    );
+    const text = `With picket.trial=true, board ${sid} has no shutdown command: ${remedy}.`;
+    return outcome('failed', text);
   }
   // A leader transfers leadership before it exits.
   await server.stop();
   const command = host.poweroff.join(' ');
   log.warn(`the server has stopped; shutting down the board: ${command}`);
   try {
-    await promisify(execFile)(program, args, {
-      timeout: POWEROFF_TIMEOUT_MS,
-      killSignal: 'SIGKILL',
-    });
+    await promisify(execFile)(program, args, { timeout: TIMEOUT_MS, killSignal: 'SIGKILL' });
     return outcome('done', `Board ${sid} is shutting down.`);
   } catch (error) {
     const [reason = ''] = errorMessage(error).split('\n').slice(-2);

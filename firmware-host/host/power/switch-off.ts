@@ -1,4 +1,4 @@
-/** Executes an `steps` command, from the safety checks to verifying its effect. */
+/** Executes an `off` command, from the safety checks to verifying its effect. */
 import { errorMessage } from '../../../node/core/system-error.ts';
 import type { Relay } from '../../relays/relay.ts';
 import { cancelHint, type PowerJob } from './job.ts';
@@ -46,7 +46,7 @@ class SwitchOffSteps {
   private readonly job: PowerJob;
   private readonly relay: Relay;
   private readonly initialProbe: BoardProbeResult;
-  private readonly initialIncarnation: string | null;
+  private readonly initialBoot: string | null;
   private isShutDown = false;
 
   constructor(
@@ -61,21 +61,18 @@ class SwitchOffSteps {
     this.job = job;
     this.relay = relay;
     this.initialProbe = initialProbe;
-    this.initialIncarnation = context.incarnationOf(command.sid);
+    this.initialBoot = context.incarnationOf(command.sid);
   }
 
   /** Two boards may each be safe to take down, but not both at once. */
   async checkNoOtherSwitch(): Promise<PowerOutcome | null> {
     // Include the target board's host agent: it may be switching the board that this one runs on.
-    const { sids } = this.context.agents;
-    const switchingBoards = await Promise.all(
-      sids.map((sid) => this.context.agents.querySwitchingBoard(sid)),
-    );
-    const busyIndex = switchingBoards.findIndex((each) => each !== null);
-    if (busyIndex === -1) return null;
-    const message =
-      `The host agent of board ${sids[busyIndex]} is switching board ` +
-      `${switchingBoards[busyIndex]}`;
+    const { agents } = this.context;
+    const { sids } = agents;
+    const boards = await Promise.all(sids.map((sid) => agents.querySwitchingBoard(sid)));
+    const index = boards.findIndex((each) => each !== null);
+    if (index === -1) return null;
+    const message = `The host agent of board ${sids[index]} is switching board ${boards[index]}`;
     return outcome('failed', `${message}. Try again when that is done.`, { isBusy: true });
   }
 
@@ -99,10 +96,8 @@ class SwitchOffSteps {
     if (broker !== null) {
       const reason = `its relay is switched through the broker ${broker}, which runs on that board`;
       const remedy = `Use url=… or another broker in picket.power.${sid}.`;
-      return outcome(
-        'failed',
-        `Board ${sid} was not shut down: ${reason}. ${remedy} ${NOT_CUT_HINT}`,
-      );
+      const text = `Board ${sid} was not shut down: ${reason}. ${remedy} ${NOT_CUT_HINT}`;
+      return outcome('failed', text);
     }
     try {
       await this.relay.checkOff?.();
@@ -189,9 +184,10 @@ class SwitchOffSteps {
       const probe = await ensemble.probe(sid);
       const returnsInMs = scheduler.remainingTime(sid)?.returnsInMs ?? 0;
       if (returnsInMs === 0) {
+        const duration = formatDuration(forMs);
         return outcome(
           'done',
-          `Board ${sid} was off for ${formatDuration(forMs)}. Its power is being restored.`,
+          `Board ${sid} was off for ${duration}. Its power is being restored.`,
         );
       }
       if (!probe.isResponding && probe.isOnline !== true)
@@ -216,12 +212,8 @@ class SwitchOffSteps {
   }
 
   private hasRestarted(): boolean {
-    const incarnation = this.context.incarnationOf(this.command.sid);
-    return (
-      this.initialIncarnation !== null &&
-      incarnation !== null &&
-      incarnation !== this.initialIncarnation
-    );
+    const boot = this.context.incarnationOf(this.command.sid);
+    return this.initialBoot !== null && boot !== null && boot !== this.initialBoot;
   }
 
   private async handleNoEffect({ offline }: BoardProbeResult): Promise<PowerOutcome> {
@@ -247,11 +239,8 @@ class SwitchOffSteps {
     const { sid } = this.command;
     const liveness = await createLivenessProbe(sid);
     try {
-      const { end, text } = await agents.request(
-        sid,
-        createCommand('shutDown', sid),
-        this.job.report,
-      );
+      const command = createCommand('shutDown', sid);
+      const { end, text } = await agents.request(sid, command, this.job.report);
       if (end !== 'done') return `${text} ${NOT_CUT_HINT}`;
     } catch (error) {
       if (!(error instanceof AgentUnreachableError)) throw error;
@@ -268,14 +257,13 @@ class SwitchOffSteps {
       if (unreachableSinceMs !== null && nowMs - unreachableSinceMs >= timeouts.haltMs) return null;
       // A board that stopped responding is halting, and needs the cut regardless of cancellation.
       if (!isUp) continue;
-      const message =
-        `Board ${sid} was asked to shut down and is still running, without ` + 'its server.';
+      const text = `Board ${sid} was asked to shut down and is still running, without its server.`;
       const restart = `To restart it, even if it halts later, ${restartHint(sid)}.`;
       if (this.job.isCanceled) {
         this.job.isLeftRunning = true;
-        return `Canceled: the power was not cut. ${message} ${restart}`;
+        return `Canceled: the power was not cut. ${text} ${restart}`;
       }
-      if (nowMs > deadlineMs) return `${message} ${NOT_CUT_HINT} ${restart}`;
+      if (nowMs > deadlineMs) return `${text} ${NOT_CUT_HINT} ${restart}`;
     }
   }
 }
@@ -295,7 +283,6 @@ export function checkWiring(
   return outcome('failed', `${message}. ${invertedWiringText(sid)} Nothing was switched.`);
 }
 
-/** The likely cause and the remedy, in one sentence. */
 function invertedWiringText(sid: number): string {
   const remedy = `correct contact= in picket.power.${sid}`;
   return `The relay contact is inverted, or it powers something else: ${remedy}.`;

@@ -105,13 +105,10 @@ export async function findFirmwareSensor(
   run: RunProgram,
 ): Promise<() => Promise<AgentReading[]>> {
   const model = await readBoardModel(root);
-  const inputVoltage = findInputVoltage(model, run);
+  const voltage = findInputVoltage(model, run);
   const throttling = findThrottling(model, run);
   return async () => [
-    toAgentReading(
-      'inputVoltage',
-      'read' in inputVoltage ? await inputVoltage.read() : inputVoltage,
-    ),
+    toAgentReading('inputVoltage', 'read' in voltage ? await voltage.read() : voltage),
     toAgentReading('throttling', 'read' in throttling ? await throttling.read() : throttling),
   ];
 }

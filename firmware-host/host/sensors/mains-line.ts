@@ -63,18 +63,16 @@ export class MainsLine {
    */
   private async open(): Promise<{ level: boolean; child: ChildProcess }> {
     const { run, line } = this.options;
-    const isLibgpiod1 = /\bv1\./.test(await run('gpiomon', ['--version']));
+    const isVersion1 = /\bv1\./.test(await run('gpiomon', ['--version']));
     const [, chip] = HEADER_CHIP_PATTERN.exec(await run('gpiodetect', [])) ?? [];
     if (chip === undefined) throw new Error('gpiodetect found no Raspberry Pi GPIO header');
     const offset = String(line.offset);
-    const lineArgs = isLibgpiod1 ? [chip, offset] : ['--chip', chip, offset];
-    const level = (
-      await run('gpioget', [...(isLibgpiod1 ? [] : ['--numeric']), ...lineArgs])
-    ).trim();
+    const target = isVersion1 ? [chip, offset] : ['--chip', chip, offset];
+    const level = (await run('gpioget', [...(isVersion1 ? [] : ['--numeric']), ...target])).trim();
     if (level !== '0' && level !== '1') throw new Error('gpioget did not print a level');
-    const flags = [...(isLibgpiod1 ? ['--line-buffered'] : []), '--format=%e'];
+    const flags = [...(isVersion1 ? ['--line-buffered'] : []), '--format=%e'];
     // gpiomon must die with its parent, or it would keep the line from the next host agent.
-    const command = ['--pdeathsig', 'KILL', 'gpiomon', ...flags, ...lineArgs];
+    const command = ['--pdeathsig', 'KILL', 'gpiomon', ...flags, ...target];
     const child = spawn('setpriv', command, { stdio: ['ignore', 'pipe', 'ignore'] });
     return { level: level === '1', child };
   }

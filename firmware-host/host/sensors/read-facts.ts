@@ -4,7 +4,7 @@
  */
 import { type BoardFacts, parseBoardFacts } from '../../../node/core/boards/board-facts.ts';
 
-/** Maximum number of disks and of network interfaces to list. */
+/** Applies to disks and to network interfaces separately. */
 const ITEMS_MAX = 3;
 
 export async function readFacts(): Promise<BoardFacts> {

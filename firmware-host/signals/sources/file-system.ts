@@ -38,11 +38,8 @@ export async function findFileSystem(
 }
 
 /** Resolves to null if the file system is not ext4. */
-export async function isReadOnly(
-  root: string,
-  { partition }: BlockDevice,
-): Promise<boolean | null> {
-  const options = await readText(path.join(root, 'proc/fs/ext4', partition, 'options'));
+export async function isReadOnly(root: string, disk: BlockDevice): Promise<boolean | null> {
+  const options = await readText(path.join(root, 'proc/fs/ext4', disk.partition, 'options'));
   // After an error, newer kernels keep `rw` and add `emergency_ro`.
   return options === null ? null : /^(?:ro|emergency_ro)$/m.test(options);
 }

@@ -69,7 +69,6 @@ export function alarmToAgentReading({ reason, count }: UpsAlarm): AgentReading {
   return { signal: ALARM, state: 'known', value: count, text: reason };
 }
 
-/** Converts a reading for sending from the host agent to the server. */
 export function toAgentReading(signal: HostSignal, reading: Reading): AgentReading {
   const { state } = reading;
   if (state === 'known') return { signal, state, value: reading.value, text: reading.text };

@@ -1,10 +1,7 @@
 /** Signals that only a running server measures: its longest event-loop pause and journal flush. */
 import { known, type SourceLookup, unsupported } from './source.ts';
 
-/**
- * Returns the longest duration since the previous call. An operation in progress counts too, or a
- * disk that never responds would look healthy.
- */
+/** The longest duration since the last call. A pending operation counts, to reveal a hung disk. */
 export type LongestMs = () => number;
 
 export function findLatencySource(longestMs: LongestMs | undefined): SourceLookup {

@@ -1,7 +1,4 @@
-/**
- * Whether a PoE+ HAT powers the board (1) or not (0). Its `health` file is not read, because
- * reading it clears the HAT's flags for all readers.
- */
+/** Whether a PoE+ HAT powers the board (1) or not (0). Avoids `health`: a read clears its flags. */
 import path from 'node:path';
 import { readNumber, readText } from '../kernel-files.ts';
 import { powerSupplyDirectory } from './power-supplies.ts';

@@ -57,9 +57,7 @@ function warnAboutMissingDomains(
     const missing = [...names].filter((name) => domains.get(sid)?.has(name) !== true);
     if (missing.length === 0) continue;
     const message = `does not set ${missing.join(', ')}, unlike other servers`;
-    settings.warn(
-      `${PREFIX}${sid}`,
-      `${message}; server ${sid} is assumed not to share those domains`,
-    );
+    const key = `${PREFIX}${sid}`;
+    settings.warn(key, `${message}; server ${sid} is assumed not to share those domains`);
   }
 }

@@ -36,10 +36,8 @@ function readMaxAction(settings: Settings, signal: SignalName): FaultAction | 'o
   const isTooStrong = ACTIONS.some((it) => it === text);
   const choices = ['off', ...allowed];
   const message = `must be ${choices.slice(0, -1).join(', ')} or ${choices.at(-1)}`;
-  settings.problem(
-    key,
-    isTooStrong ? `${message}: this signal cannot trigger a stronger action` : message,
-  );
+  const reason = isTooStrong ? ': this signal cannot trigger a stronger action' : '';
+  settings.problem(key, `${message}${reason}`);
   return undefined;
 }
 

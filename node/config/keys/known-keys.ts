@@ -156,8 +156,8 @@ export const KNOWN_KEYS: readonly KnownKey[] = [
     note: '',
     equivalentValues: [],
   })),
-  ...expandKeyGroups('notYet', NOT_YET),
-  ...expandKeyGroups('notApplicable', NOT_APPLICABLE),
+  ...expandKeys('notYet', NOT_YET),
+  ...expandKeys('notApplicable', NOT_APPLICABLE),
 ];
 
 const KEY_LENGTH_MAX = 100;
@@ -182,10 +182,8 @@ export function canonicalKey(key: string): string {
 export function nearestKnownKey(key: string): string | undefined {
   if (key.length > KEY_LENGTH_MAX) return undefined;
   const [, stem = '', number] = /^(\D+?)[._-]?(\d+)$/.exec(key.toLowerCase()) ?? [];
-  const family = suggestSpelling(
-    stem,
-    FAMILIES.map(({ name }) => name),
-  );
+  const familyNames = FAMILIES.map(({ name }) => name);
+  const family = suggestSpelling(stem, familyNames);
   return family === undefined ? suggestSpelling(key, [...EXACT.keys()]) : `${family}${number}`;
 }
 
@@ -197,10 +195,7 @@ function splitWords(text: string): string[] {
   return text.trim().split(/\s+/);
 }
 
-function expandKeyGroups(
-  status: KeyStatus,
-  rows: ReadonlyArray<readonly [string, string]>,
-): KnownKey[] {
+function expandKeys(status: KeyStatus, rows: ReadonlyArray<readonly [string, string]>): KnownKey[] {
   return rows.flatMap(([note, keys]) =>
     splitWords(keys).map((word) => {
       const [name = '', equivalent] = word.split('=');

@@ -11,6 +11,7 @@ const PORTLESS_PROVIDERS = [
   'org.apache.zookeeper.metrics.impl.NullMetricsProvider',
 ];
 
+const PORTS = { fallback: 7000, min: 1, max: 65_535 };
 const KEYS = ['httpHost', 'httpPort', 'exportJvmInfo'].map((name) => `metricsProvider.${name}`);
 
 /** Undefined when there is no endpoint. */
@@ -31,11 +32,7 @@ export function readMetrics(settings: Settings): MetricsConfig | undefined {
   const host = settings.text(hostKey) === '' ? undefined : readListenHost(settings, hostKey);
   return {
     host: host ?? '0.0.0.0',
-    port: settings.integer(
-      'metricsProvider.httpPort',
-      { fallback: 7000, min: 1, max: 65_535 },
-      'a port',
-    ),
+    port: settings.integer('metricsProvider.httpPort', PORTS, 'a port'),
     hasProcessMetrics: settings.flag('metricsProvider.exportJvmInfo', true),
   };
 }

@@ -22,11 +22,8 @@ export function readJournalConfig(settings: Settings): JournalConfig {
   const isPacked = settings.boolean('picket.journal.packing', false);
   const interval = { fallback: 0, min: 0, max: 1000 };
   const key = 'picket.journal.flushIntervalMs';
-  return {
-    segmentBytes,
-    isPacked,
-    flushIntervalMs: settings.integer(key, interval, 'milliseconds'),
-  };
+  const flushIntervalMs = settings.integer(key, interval, 'milliseconds');
+  return { segmentBytes, isPacked, flushIntervalMs };
 }
 
 function readSegmentBytes(settings: Settings): number {
@@ -63,11 +60,8 @@ export function readMemoryLimits(
 export function readHeartbeats(settings: Settings): HeartbeatConfig {
   const ms = { min: 0, max: 60_000 };
   const key = 'picket.heartbeat.intervalMs';
-  const intervalMs = settings.integer(
-    key,
-    { ...ms, fallback: 100 },
-    'milliseconds, or 0 for none,',
-  );
+  const interval = { ...ms, fallback: 100 };
+  const intervalMs = settings.integer(key, interval, 'milliseconds, or 0 for none,');
   const limitKey = 'picket.heartbeat.limitMs';
   const limitMs = settings.integer(limitKey, { ...ms, min: 1, fallback: 600 }, 'milliseconds');
   if (intervalMs > 0 && limitMs < 3 * intervalMs) {

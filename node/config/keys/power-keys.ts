@@ -7,7 +7,6 @@ import { type ParsedMembership, parseSidOfKey } from '../membership.ts';
 import type { MqttConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 import type { Contact, NetworkAccess, PowerLine } from './power-line.ts';
-import { PowerLineOptions } from './power-options.ts';
 
 const PREFIX = 'picket.power.';
 const PORT_KEY = 'picket.supervisor.port';
@@ -75,7 +74,7 @@ function readLine(settings: Settings, text: string, context: PowerContext): Powe
   if (driver === undefined) {
     return `must start with a supported device: ${DRIVERS.join(', ')}`;
   }
-  const options = new PowerLineOptions(parts);
+  const options = new LineOptions(parts);
   const [unknown] = options.unknown(OPTIONS[driver]);
   if (unknown !== undefined) {
     options.fail(
@@ -91,7 +90,7 @@ function readLine(settings: Settings, text: string, context: PowerContext): Powe
 
 function readOptions(
   driver: PowerLine['driver'],
-  options: PowerLineOptions,
+  options: LineOptions,
   context: PowerContext,
 ): PowerLine {
   switch (driver) {
@@ -128,14 +127,14 @@ function readOptions(
   }
 }
 
-function readPort(options: PowerLineOptions): string {
+function readPort(options: LineOptions): string {
   const example = '/dev/serial/by-id/NAME';
   const port = options.required('port', example);
   if (!port.startsWith('/')) options.fail(`port must be a path like ${example}`);
   return port;
 }
 
-function readContact(options: PowerLineOptions, fallback?: Contact): Contact {
+function readContact(options: LineOptions, fallback?: Contact): Contact {
   const text = options.text('contact') ?? fallback;
   if (text === 'nc' || text === 'no') return text;
   options.fail(
@@ -146,7 +145,7 @@ function readContact(options: PowerLineOptions, fallback?: Contact): Contact {
 }
 
 /** A device is reached either through an MQTT topic or directly through its URL. */
-function readAccess(options: PowerLineOptions, { mqtt }: PowerContext): NetworkAccess {
+function readAccess(options: LineOptions, { mqtt }: PowerContext): NetworkAccess {
   const topic = options.text('topic');
   const address = options.text('url');
   if ((topic === undefined) === (address === undefined)) {
@@ -177,7 +176,7 @@ function readAccess(options: PowerLineOptions, { mqtt }: PowerContext): NetworkA
 }
 
 function readUrl(
-  options: PowerLineOptions,
+  options: LineOptions,
   name: string,
   text: string,
   protocols: readonly string[],
@@ -188,7 +187,7 @@ function readUrl(
   return text.replace(/\/+$/, '');
 }
 
-function checkTopic(options: PowerLineOptions, topic: string): void {
+function checkTopic(options: LineOptions, topic: string): void {
   if (/[+#\p{C}]|^[/$]|\/$/u.test(topic)) {
     options.fail('topic must not contain + or #, start with / or $, or end in /');
   }
@@ -207,4 +206,48 @@ function warnAboutUnstablePort(settings: Settings, key: string, line: PowerLine)
   if (!('port' in line) || !/^\/dev\/tty(?:USB|ACM)\d+$/.test(line.port)) return;
   const remedy = `use its name in /dev/serial/${line.driver === 'lcus' ? 'by-path' : 'by-id'}`;
   settings.warn(key, `${line.port} may refer to a different device after a reboot; ${remedy}`);
+}
+
+/** The `name=value` parts of a line. After an error, placeholders let parsing continue. */
+class LineOptions {
+  private readonly values = new Map<string, string>();
+  /** The first error, if any. */
+  problem: string | undefined;
+
+  constructor(parts: readonly string[]) {
+    for (const part of parts) {
+      const at = part.indexOf('=');
+      const [name, value] = [part.slice(0, at).trim(), part.slice(at + 1).trim()];
+      if (at < 1 || value === '') this.fail(`"${part.trim()}" is not name=value`);
+      else if (this.values.has(name)) this.fail(`sets ${name} twice; keep only one`);
+      else this.values.set(name, value);
+    }
+  }
+
+  fail(message: string): void {
+    this.problem ??= message;
+  }
+
+  unknown(known: readonly string[]): string[] {
+    return [...this.values.keys()].filter((name) => !known.includes(name));
+  }
+
+  text(name: string): string | undefined {
+    return this.values.get(name);
+  }
+
+  required(name: string, example: string): string {
+    const value = this.values.get(name);
+    if (value === undefined) this.fail(`must set ${name}=…, like ${name}=${example}`);
+    return value ?? example;
+  }
+
+  /** An integer option. It is required unless `fallback` is given. */
+  integer(name: string, [min, max]: readonly [number, number], fallback?: number): number {
+    const text = this.values.get(name) ?? fallback?.toString();
+    const value = text !== undefined && /^\d{1,4}$/.test(text) ? Number(text) : -1;
+    if (value >= min && value <= max) return value;
+    this.fail(`must set ${name}=… to a number from ${min} to ${max}`);
+    return min;
+  }
 }

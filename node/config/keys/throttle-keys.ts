@@ -13,13 +13,10 @@ type Throttles = Pick<
 >;
 
 export function readThrottles(settings: Settings): Throttles {
+  const key = 'nio.sessionlessCnxnTimeout';
   const sessionless = { fallback: 10_000, min: 1, max: INT_MAX };
   return {
-    sessionlessTimeoutMs: settings.lenientInteger(
-      'nio.sessionlessCnxnTimeout',
-      sessionless,
-      'milliseconds',
-    ),
+    sessionlessTimeoutMs: settings.lenientInteger(key, sessionless, 'milliseconds'),
     connectionThrottle: readConnectionThrottle(settings),
     throttle: readRequestThrottle(settings),
     largeRequests: readLargeRequests(settings),

@@ -24,11 +24,8 @@ type Timeouts = Pick<
 >;
 
 export function readTimeouts(settings: Settings, isReplicated: boolean): Timeouts {
-  const tickTimeMs = settings.integer(
-    'tickTime',
-    { fallback: 3000, min: 1, max: Math.floor(INT_MAX / 20) },
-    'milliseconds',
-  );
+  const tickRange = { fallback: 3000, min: 1, max: Math.floor(INT_MAX / 20) };
+  const tickTimeMs = settings.integer('tickTime', tickRange, 'milliseconds');
   const timeout = { fallback: -1, min: -1, max: INT_MAX };
   const min = settings.integer('minSessionTimeout', timeout, 'milliseconds, or -1 for 2 ticks,');
   const max = settings.integer('maxSessionTimeout', timeout, 'milliseconds, or -1 for 20 ticks,');
@@ -173,19 +170,13 @@ type ClientLimits = Pick<
 >;
 
 export function readClientLimits(settings: Settings): ClientLimits {
-  const maxClientCnxns = Math.max(
-    0,
-    settings.integer('maxClientCnxns', { ...ANY_INT, fallback: 60 }),
-  );
+  const perClient = { ...ANY_INT, fallback: 60 };
+  const maxClientCnxns = Math.max(0, settings.integer('maxClientCnxns', perClient));
   const maxCnxns = Math.max(0, settings.lenientInteger('maxCnxns', { ...ANY_INT, fallback: 0 }));
   const words = (settings.text('4lw.commands.whitelist') ?? '').split(',').map((it) => it.trim());
   const fourLetterWhitelist = [...new Set(['srvr', ...words.filter((word) => word !== '')])];
-  const isLeaderDedicated = settings.isExactly(
-    'leaderServes',
-    'no',
-    ['yes', 'true'],
-    'the leader serves clients',
-  );
+  const effect = 'the leader serves clients';
+  const leaderServes = !settings.isExactly('leaderServes', 'no', ['yes', 'true'], effect);
   const requests = { fallback: 1000, min: 1, max: INT_MAX };
   const globalOutstandingLimit = settings.lenientInteger('globalOutstandingLimit', requests);
   const buffer = { fallback: 0xfffff, min: 1024, max: 2 ** 28 };
@@ -194,7 +185,7 @@ export function readClientLimits(settings: Settings): ClientLimits {
     maxClientCnxns,
     maxCnxns,
     fourLetterWhitelist,
-    leaderServes: !isLeaderDedicated,
+    leaderServes,
     globalOutstandingLimit,
     juteMaxBufferBytes,
   };
@@ -244,12 +235,8 @@ export function readDataRules(settings: Settings): DataRules {
   }
   const extendedTypesEnabled = settings.flag('extendedTypesEnabled', true);
   const enforceQuota = settings.flag('enforceQuota', true);
-  const warningRange = { fallback: 1000, min: 0, max: INT_MAX };
-  const fsyncWarningMs = settings.lenientInteger(
-    'fsync.warningthresholdms',
-    warningRange,
-    'milliseconds',
-  );
+  const range = { fallback: 1000, min: 0, max: INT_MAX };
+  const fsyncWarningMs = settings.lenientInteger('fsync.warningthresholdms', range, 'milliseconds');
   return { extendedTypesEnabled, enforceQuota, fsyncWarningMs };
 }
 
