@@ -1,7 +1,4 @@
-/**
- * Generates bash completion from the command definitions. The script embeds all words because
- * starting Node.js on every TAB would be slow on a small board.
- */
+/** Generates bash completion. It embeds all words: starting Node.js on every TAB would be slow. */
 import type { Command } from 'commander';
 import { flattenCommands, type NamedCommand } from './command-tree.ts';
 

@@ -25,14 +25,10 @@ export function addDocumentation(staging: Staging, target: PackageTarget): void 
   staging.write(`${DOC}/copyright`, formatCopyright(target));
   staging.writeCompressed(`${DOC}/copyright.npm`, readCheckoutFile('dist/node/LICENSES.txt'));
   if (target.node === null) return;
-  staging.writeCompressed(
-    `${DOC}/copyright.node`,
-    fs.readFileSync(target.node.licenseFile, 'utf8'),
-  );
-  staging.copy(
-    'usr/share/lintian/overrides/picket',
-    checkoutPath('deploy/debian/files/lintian-overrides'),
-  );
+  const nodeLicense = fs.readFileSync(target.node.licenseFile, 'utf8');
+  staging.writeCompressed(`${DOC}/copyright.node`, nodeLicense);
+  const overrides = checkoutPath('deploy/debian/files/lintian-overrides');
+  staging.copy('usr/share/lintian/overrides/picket', overrides);
 }
 
 function formatChangelog({ version, date }: PackageTarget): string {

@@ -25,12 +25,8 @@ export interface BuiltPackage {
   readonly sizes: string;
 }
 
-export async function makePackage({
-  out,
-  version,
-  arch,
-  isQuick,
-}: PackageRequest): Promise<BuiltPackage> {
+export async function makePackage(request: PackageRequest): Promise<BuiltPackage> {
+  const { out, version, arch, isQuick } = request;
   if (!/^\d[\dA-Za-z.+~]*$/.test(version)) {
     throw new PackagingError(
       `--version is "${version}": start with a digit and use only letters, digits and . + ~, ` +

@@ -17,9 +17,7 @@ const FILES = {
 };
 
 export function generateManPage(picket: Command, { version, date }: PackageTarget): string {
-  const leafCommands = flattenCommands(picket).filter(
-    ({ command }) => command.commands.length === 0,
-  );
+  const leaves = flattenCommands(picket).filter(({ command }) => command.commands.length === 0);
   return [
     `.TH PICKET 1 ${date.toISOString().slice(0, 10)} "Picket ${version}" "User Commands"`,
     // Disable hyphenation and justification: both garble paths and options.
@@ -30,7 +28,7 @@ export function generateManPage(picket: Command, { version, date }: PackageTarge
     escapeRoff(`${picket.description()}. Every command takes --help.`),
     escapeRoff('"picket --version" prints the version.'),
     '.SH COMMANDS',
-    ...leafCommands.flatMap(formatCommandSection),
+    ...leaves.flatMap(formatCommandSection),
     '.SH SERVICES',
     ...Object.entries(SERVICES).map(([name, text]) => formatItem(name, text)),
     '.SH EXIT STATUS',

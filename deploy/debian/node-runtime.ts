@@ -22,16 +22,12 @@ export async function fetchNodeRuntime(architecture: Architecture): Promise<Node
   // The hash is part of the cache key, so changing the pin invalidates the cache.
   const pin = createHash('sha256').update(nodeIntegrity).digest('hex').slice(0, 12);
   const folder = checkoutPath(`node_modules/.cache/picket/${spec}-${pin}`);
-  if (!fs.existsSync(folder)) await downloadRuntime(folder, spec, architecture);
+  if (!fs.existsSync(folder)) await download(folder, spec, architecture);
   return { binary: path.join(folder, 'bin/node'), licenseFile: path.join(folder, 'LICENSE') };
 }
 
 /** Creates `folder` atomically. */
-async function downloadRuntime(
-  folder: string,
-  spec: string,
-  architecture: Architecture,
-): Promise<void> {
+async function download(folder: string, spec: string, architecture: Architecture): Promise<void> {
   fs.mkdirSync(path.dirname(folder), { recursive: true });
   const scratch = fs.mkdtempSync(`${folder}.`);
   try {

@@ -16,10 +16,8 @@ export function runTool(
   return new Promise((resolve, reject) => {
     execFile(program, args, { env: { ...process.env, ...env } }, (error, stdout) => {
       if (error === null) return resolve(stdout);
-      const notInstalledMessage = `${program} is missing: sudo apt-get install ${debianPackage}`;
-      reject(
-        new PackagingError(error.code === 'ENOENT' ? notInstalledMessage : error.message.trim()),
-      );
+      const installHint = `${program} is missing: sudo apt-get install ${debianPackage}`;
+      reject(new PackagingError(error.code === 'ENOENT' ? installHint : error.message.trim()));
     });
   });
 }

@@ -67,13 +67,12 @@ export async function restoreBackup(
   }
   const tree = image.finish(writtenUntil);
   const { high, low } = tree.digest;
-  const hasDifference = digest !== null && (digest.high !== high || digest.low !== low);
-  const mismatchMessage =
-    `the tree in ${file} differs from its digest: it changed during ` + 'the backup';
-  if (hasDifference && mustMatchDigests) {
+  const hasDigestMismatch = digest !== null && (digest.high !== high || digest.low !== low);
+  const mismatch = `the tree in ${file} differs from its digest: it changed during the backup`;
+  if (hasDigestMismatch && mustMatchDigests) {
     const remedy =
       'Take a backup while no client is writing, or accept this one with --ignore-digests';
-    throw new ApacheDataDamagedError(mismatchMessage, remedy);
+    throw new ApacheDataDamagedError(mismatch, remedy);
   }
   const epoch = Math.max(exportEpoch ?? 0, epochOf(writtenUntil));
   return {
@@ -85,14 +84,12 @@ export async function restoreBackup(
     transactions: 0,
     digestsMatched: 0,
     lastComparedZxid: digest?.zxid ?? 0,
-    hasDigestMismatch: hasDifference,
-    warnings: [...(hasDifference ? [mismatchMessage] : []), ...prepareToServe(tree)],
+    hasDigestMismatch,
+    warnings: [...(hasDigestMismatch ? [mismatch] : []), ...prepareToServe(tree)],
   };
 }
 
 function isInDataDirectory(file: string): boolean {
-  const directory = path.dirname(path.resolve(file));
-  return (
-    path.basename(directory) === VERSION_DIRECTORY || fs.readdirSync(directory).some(isApacheLog)
-  );
+  const parent = path.dirname(path.resolve(file));
+  return path.basename(parent) === VERSION_DIRECTORY || fs.readdirSync(parent).some(isApacheLog);
 }

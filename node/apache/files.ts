@@ -40,8 +40,8 @@ const LOG = /^log\.([0-9a-f]{1,16})$/;
 
 /** `dataLogDir` defaults to `dataDir`. Either path may end in `version-2`. */
 export function findApacheFiles(dataDir: string, dataLogDir = dataDir): ApacheFiles {
-  const baseDirectory = stripVersionDirectory(dataDir);
-  const snapshotDirectory = findVersionDirectory(baseDirectory);
+  const base = stripVersionDirectory(dataDir);
+  const snapshotDirectory = findVersionDirectory(base);
   const snapshots = listMatchingFiles(snapshotDirectory, SNAPSHOT).reverse();
   const logDirectory = findVersionDirectory(stripVersionDirectory(dataLogDir));
   const logs = listMatchingFiles(logDirectory, LOG);
@@ -58,7 +58,7 @@ export function findApacheFiles(dataDir: string, dataLogDir = dataDir): ApacheFi
     logs,
     acceptedEpoch: readEpoch(snapshotDirectory, 'acceptedEpoch'),
     currentEpoch: readEpoch(snapshotDirectory, 'currentEpoch'),
-    sid: readSid(baseDirectory),
+    sid: readSid(base),
   };
 }
 
@@ -71,25 +71,20 @@ export function isApacheLog(name: string): boolean {
 }
 
 export function stripVersionDirectory(directory: string): string {
-  const absolutePath = path.resolve(directory);
-  return path.basename(absolutePath) === VERSION_DIRECTORY
-    ? path.dirname(absolutePath)
-    : absolutePath;
+  const absolute = path.resolve(directory);
+  return path.basename(absolute) === VERSION_DIRECTORY ? path.dirname(absolute) : absolute;
 }
 
-function findVersionDirectory(baseDirectory: string): string {
-  const directory = path.join(baseDirectory, VERSION_DIRECTORY);
+function findVersionDirectory(base: string): string {
+  const directory = path.join(base, VERSION_DIRECTORY);
   if (exists(directory)) return directory;
   // A backup may contain the files without the `version-2` directory.
-  if (
-    exists(baseDirectory) &&
-    listFiles(baseDirectory).some((it) => isApacheSnapshot(it) || isApacheLog(it))
-  ) {
-    return baseDirectory;
+  if (exists(base) && listFiles(base).some((it) => isApacheSnapshot(it) || isApacheLog(it))) {
+    return base;
   }
-  const problem = exists(baseDirectory)
-    ? `${baseDirectory} is not a ZooKeeper data directory: it has no ${VERSION_DIRECTORY}`
-    : `${baseDirectory} does not exist`;
+  const problem = exists(base)
+    ? `${base} is not a ZooKeeper data directory: it has no ${VERSION_DIRECTORY}`
+    : `${base} does not exist`;
   throw new NotApacheDataError(problem, SOURCE_REMEDY);
 }
 
@@ -149,8 +144,8 @@ function readEpoch(directory: string, name: string): number | null {
   throw new ApacheDataDamagedError(`${file} does not contain an epoch from 0 to ${EPOCH_MAX}`);
 }
 
-function readSid(baseDirectory: string): number | null {
-  const text = readText(path.join(baseDirectory, 'myid'))?.trim() ?? '';
+function readSid(base: string): number | null {
+  const text = readText(path.join(base, 'myid'))?.trim() ?? '';
   return /^\d{1,3}$/.test(text) ? Number(text) : null;
 }
 

@@ -127,7 +127,7 @@ export class ApacheLogReader {
   }
 }
 
-/** Whether the bytes from `start` to `classifyTail` are one record with a valid checksum. */
+/** Whether the bytes from `start` to `end` are one record with a valid checksum. */
 function isRecord(bytes: Buffer, start: number, end: number): boolean {
   if (bytes[end - 1] !== END_OF_RECORD || bytes.readUInt32BE(start) !== 0) return false;
   const payload = bytes.subarray(start + RECORD_HEAD_BYTES, end - 1);
@@ -136,15 +136,11 @@ function isRecord(bytes: Buffer, start: number, end: number): boolean {
 
 /** The offset of a valid record after the first record in `tail`, or null. */
 function findRecord(tail: Buffer): number | null {
-  for (
-    let position = 1;
-    position + RECORD_HEAD_BYTES + TXN_HEADER_BYTES < tail.length;
-    position += 1
-  ) {
-    const length = tail.readInt32BE(position + 8);
-    const end = position + RECORD_HEAD_BYTES + length + 1;
-    if (length >= TXN_HEADER_BYTES && end <= tail.length && isRecord(tail, position, end))
-      return position;
+  for (let start = 1; start + RECORD_HEAD_BYTES + TXN_HEADER_BYTES < tail.length; start += 1) {
+    const length = tail.readInt32BE(start + 8);
+    const end = start + RECORD_HEAD_BYTES + length + 1;
+    if (length >= TXN_HEADER_BYTES && end <= tail.length && isRecord(tail, start, end))
+      return start;
   }
   return null;
 }

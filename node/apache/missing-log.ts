@@ -77,11 +77,10 @@ function timestampsShowNoGap(files: ApacheFiles, { lastLoggedMs }: ReplayProgres
   const [log, snapshot] = [logs.at(-1), snapshots[0]];
   if (log === undefined) return false;
   if (Math.abs(readMtimeMs(log.path) - lastLoggedMs) > TOLERANCE_MS) return false;
-  const referenceFiles = ['currentEpoch', 'acceptedEpoch'].map((it) =>
-    path.join(snapshotDirectory, it),
-  );
-  if (snapshot !== undefined) referenceFiles.push(snapshot.path);
-  return readMtimeMs(logDirectory) <= Math.max(...referenceFiles.map(readMtimeMs)) + TOLERANCE_MS;
+  const epochFiles = ['currentEpoch', 'acceptedEpoch'];
+  const references = epochFiles.map((it) => path.join(snapshotDirectory, it));
+  if (snapshot !== undefined) references.push(snapshot.path);
+  return readMtimeMs(logDirectory) <= Math.max(...references.map(readMtimeMs)) + TOLERANCE_MS;
 }
 
 /** The file's mtime, or 0 if it is missing. */

@@ -58,17 +58,14 @@ export interface RestoredTree {
   readonly warnings: readonly string[];
 }
 
-/**
- * Throws ApacheDataInUseError, NotApacheDataError, ApacheDataMissingError or
- * ApacheDataDamagedError.
- */
+/** Throws ApacheDataInUseError, NotApacheDataError (or a subclass) or ApacheDataDamagedError. */
 export async function restoreApacheTree(options: RestoreOptions): Promise<RestoredTree> {
   const files = findApacheFiles(options.dataDir, options.dataLogDir);
   const writerPid = findWriterPid(files);
   if (writerPid !== null) throw new ApacheDataInUseError(options.dataDir, writerPid);
   const warnings: string[] = [];
   const base = await loadNewestSnapshot(files, options, warnings);
-  const { tree, file, facts: snapshotInfo } = base;
+  const { tree, file, snapshotInfo } = base;
   const replay = new LogReplay(tree, snapshotInfo);
   for (const log of selectLogsAfter(files.logs, tree.lastZxid)) {
     replay.replayFile(log.path, (bytes) => options.onProgress(log.path, bytes / log.bytes));
@@ -112,7 +109,7 @@ interface BaseTree {
   readonly tree: DataTree;
   /** Both are null when a complete log is replayed onto an empty tree. */
   readonly file: ApacheFile | null;
-  readonly facts: ApacheSnapshotInfo | null;
+  readonly snapshotInfo: ApacheSnapshotInfo | null;
 }
 
 async function loadNewestSnapshot(
@@ -131,7 +128,7 @@ async function loadNewestSnapshot(
       });
       const fallbackWarnings = problems.map((problem) => `${problem}; using the previous snapshot`);
       warnings.push(...fallbackWarnings);
-      return { tree: image.finish(file.zxid), facts: snapshotInfo, file };
+      return { tree: image.finish(file.zxid), snapshotInfo, file };
     } catch (error) {
       if (!(error instanceof ApacheSnapshotDamagedError)) throw error;
       problems.push(error.problem);
@@ -140,7 +137,7 @@ async function loadNewestSnapshot(
   const [first] = logs;
   if (first !== undefined && isNext(0, first.zxid)) {
     warnings.push(...problems.map((problem) => `${problem}; using the complete log instead`));
-    return { tree: new DataTree(), facts: null, file: null };
+    return { tree: new DataTree(), snapshotInfo: null, file: null };
   }
   if (problems.length === 0) throw missingSnapshotError(first?.zxid ?? 0);
   const reasons = problems.map((problem) => `\n  ${problem}`).join('');
@@ -158,11 +155,11 @@ function missingSnapshotError(first: Zxid): ApacheDataMissingError {
 
 function expectCompleteData(
   files: ApacheFiles,
-  { tree, facts: snapshotInfo }: BaseTree,
+  { tree, snapshotInfo }: BaseTree,
   replay: LogReplay,
   { dataLogDir }: RestoreOptions,
 ): void {
-  const { lastLoggedZxid: lastLogged, lastLoggedMs, hasLoggedDigests, digestsMatched } = replay;
+  const { lastLoggedZxid, lastLoggedMs, hasLoggedDigests, digestsMatched } = replay;
   const first = files.logs[0]?.zxid ?? 0;
   // Epochs can pass without a write, so the first log may start in epoch 2 or later. Matching
   // digests prove that it is the first.
@@ -173,7 +170,7 @@ function expectCompleteData(
   if (snapshotInfo?.exportEpoch != null && snapshotInfo.exportEpoch === files.currentEpoch) return;
   const isLogDirCertain = dataLogDir !== undefined || hasLoggedDigests;
   const { lastZxid } = tree;
-  expectCompleteLog(files, { lastLoggedZxid: lastLogged, lastLoggedMs, lastZxid, isLogDirCertain });
+  expectCompleteLog(files, { lastLoggedZxid, lastLoggedMs, lastZxid, isLogDirCertain });
 }
 
 /** The last log that starts no later than the first zxid after the snapshot, and all later logs. */
@@ -221,10 +218,8 @@ function collectAclWarnings(tree: DataTree): string[] {
     }
   }
   if (unknownSchemes.size > 0) {
-    const schemes = [...unknownSchemes].sort().join(' and ');
-    warnings.push(
-      `some ACLs use ${schemes}: Picket cannot authenticate clients with these schemes`,
-    );
+    const names = [...unknownSchemes].sort().join(' and ');
+    warnings.push(`some ACLs use ${names}: Picket cannot authenticate clients with these schemes`);
   }
   if (hasOtherHash) {
     const key = 'DigestAuthenticationProvider.digestAlg';

@@ -147,11 +147,8 @@ class SnapshotFileReader {
       this.expectSeal();
     }
     if (input.length === LAST_ZXID_BYTES) {
-      const last = readZxid(
-        this.readChecksummed(input.take(LAST_ZXID_BYTES - SEAL_BYTES)),
-        'last zxid',
-      );
-      writtenUntil = Math.max(writtenUntil, last);
+      const reader = this.readChecksummed(input.take(LAST_ZXID_BYTES - SEAL_BYTES));
+      writtenUntil = Math.max(writtenUntil, readZxid(reader, 'last zxid'));
       this.expectSeal();
     }
     if (input.length > 0)

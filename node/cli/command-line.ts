@@ -13,7 +13,7 @@ import { ExitCode } from '../runtime/exit-codes.ts';
 import type { BenchOptions } from './bench/bench-command.ts';
 import type { BoardCommandOptions } from './board/board-command.ts';
 import { addLabCommands } from './lab/lab-options.ts';
-import { addMqttCommands } from './mqtt/mqtt-options.ts';
+import type { MqttOptions } from './mqtt/mqtt-command.ts';
 import { packageVersion } from './package-files.ts';
 import { durationParser } from './power/duration.ts';
 import type { PowerCliAction, PowerCommandOptions } from './power/power-command.ts';
@@ -237,10 +237,7 @@ function addBenchOptions(command: Command): Command {
     .addHelpText('after', '\nExample:\n  picket bench read write --server board1:2181');
 }
 
-/**
- * Exits when the output is closed. In `picket log dump … | head`, the reader exits early, which is
- * not an error. Any other output error, such as a full disk, is reported in one line.
- */
+/** A closed pipe, as in `picket log dump … | head`, is not an error. Other output errors are. */
 function exitOnClosedOutput(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
@@ -291,4 +288,31 @@ function addUpCommand(program: Command, setExitCode: (exitCode: number) => void)
       const { runUp } = await import('./up/up-command.ts');
       setExitCode(await runUp(options));
     });
+}
+
+const MQTT_ACTIONS = [
+  ['status', 'show which ensemble owns the MQTT topic'],
+  ['take-over', 'assign the topic to this ensemble and replace its retained znodes'],
+  ['resync', 'republish the retained state of every znode'],
+] as const;
+
+function addMqttCommands(program: Command, setExitCode: (exitCode: number) => void): void {
+  const example = (action: string): string =>
+    `\nExample:\n  ${program.name()} mqtt ${action} /etc/picket/zoo.cfg`;
+  const mqtt = program
+    .command('mqtt')
+    .description('show or change the owner of the MQTT topic, or resync it')
+    .addHelpText('after', example('status'));
+  for (const [action, description] of MQTT_ACTIONS) {
+    mqtt
+      .command(action)
+      .description(description)
+      .argument('[file]', 'zoo.cfg of a server on this machine', '/etc/picket/zoo.cfg')
+      .option('--ensemble <id>', 'ensemble id from the log, for when the server is unreachable')
+      .addHelpText('after', example(action))
+      .action(async (file: string, options: MqttOptions) => {
+        const { runMqtt } = await import('./mqtt/mqtt-command.ts');
+        setExitCode(await runMqtt(action, file, options));
+      });
+  }
 }

@@ -18,8 +18,8 @@ export function normalizeArguments(program: Command, words: readonly string[]): 
       continue;
     }
     if (word === '--') return [...normalized, ...words.slice(index)];
-    const [, rawName = '', value] = /^([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
-    const match = findOption(command, rawName);
+    const [, name = '', value] = /^([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
+    const match = findOption(command, name);
     if (match === undefined) {
       command = command.commands.find((it) => it.name() === word) ?? command;
       normalized.push(word);
@@ -37,13 +37,10 @@ export function normalizeValue(word: string): string {
   return normalizePunctuation(word).replace(/^(["'])(.*)\1$/, '$2');
 }
 
-function findOption(
-  command: Command,
-  rawName: string,
-): { flag: string; option: Option } | undefined {
-  const normalized = normalizePunctuation(rawName);
+function findOption(command: Command, name: string): { flag: string; option: Option } | undefined {
+  const normalized = normalizePunctuation(name);
   // A long dash may replace one or two plain dashes, and zkCli users write `-server`.
-  const flags = [normalized, normalized.replace(normalized === rawName ? /^-(?!-)/ : /^-+/, '--')];
+  const flags = [normalized, normalized.replace(normalized === name ? /^-(?!-)/ : /^-+/, '--')];
   for (const option of command.createHelp().visibleOptions(command)) {
     const flag = flags.find((it) => it === option.long || it === option.short);
     if (flag !== undefined) return { flag, option };

@@ -53,11 +53,11 @@ export async function runBench(names: readonly string[], options: BenchOptions):
     return ExitCode.invalidInvocation;
   }
   const workloads = (names.length === 0 ? Object.keys(WORKLOADS) : names).filter(isWorkload);
-  const abortSignal = new AbortController();
-  const stop = (): void => abortSignal.abort();
+  const controller = new AbortController();
+  const stop = (): void => controller.abort();
   for (const signal of SIGNALS) process.once(signal, stop);
   try {
-    return await measureAll(workloads, hosts, options, abortSignal.signal);
+    return await measureAll(workloads, hosts, options, controller.signal);
   } catch (error) {
     printError(errorMessage(error));
     return ExitCode.unexpected;

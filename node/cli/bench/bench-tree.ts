@@ -76,11 +76,7 @@ export class BenchTree {
     }
     await runInBatches(groups, MULTIS_IN_FLIGHT, (group) =>
       this.client.multi(
-        group.map((name) => ({
-          type: OpCode.delete,
-          path: `${directory}/${name}`,
-          version: -1,
-        })),
+        group.map((name) => ({ type: OpCode.delete, path: `${directory}/${name}`, version: -1 })),
       ),
     );
     await this.client.delete(directory);

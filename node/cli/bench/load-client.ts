@@ -17,7 +17,6 @@ export interface LoadClient {
 }
 
 export interface LoadEvents {
-  /** The connection is ready for requests. */
   ready(): void;
   /** `count` operations completed. `error` is the name of their error, or null on success. */
   done(count: number, dueMs: number, error: string | null): void;

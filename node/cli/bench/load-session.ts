@@ -79,11 +79,8 @@ export class LoadSession {
   send(frames: Buffer, tag: number, from = 0, to = frames.length): void {
     let offset = this.socket.write(frames, from, to);
     const { pending } = this.socket;
-    for (
-      const end = offset + to - from;
-      offset < end;
-      offset += LENGTH_BYTES + pending.readInt32BE(offset)
-    ) {
+    const end = offset + to - from;
+    for (; offset < end; offset += LENGTH_BYTES + pending.readInt32BE(offset)) {
       this.sentXid = nextXid(this.sentXid);
       pending.writeInt32BE(this.sentXid, offset + LENGTH_BYTES);
       this.tags.push(tag);
@@ -192,11 +189,8 @@ export class LoadSession {
     const count = this.batchCount;
     if (count === 0) return;
     this.batchCount = 0;
-    this.events.replies(
-      count,
-      this.batchTag,
-      this.batchErr === 0 ? null : errorName(this.batchErr),
-    );
+    const error = this.batchErr === 0 ? null : errorName(this.batchErr);
+    this.events.replies(count, this.batchTag, error);
   }
 }
 

@@ -83,13 +83,9 @@ export class CreateRequests implements Requests {
 
   send(session: LoadSession, count: number, tag: number): void {
     for (let i = 0; i < count; i += 1) {
-      this.pool.copy(
-        this.frame,
-        this.dataOffset,
-        this.poolOffset,
-        this.poolOffset + this.dataBytes,
-      );
-      this.poolOffset = (this.poolOffset + this.dataBytes) % POOL_BYTES;
+      const end = this.poolOffset + this.dataBytes;
+      this.pool.copy(this.frame, this.dataOffset, this.poolOffset, end);
+      this.poolOffset = end % POOL_BYTES;
       session.send(this.frame, tag);
       this.incrementNumber();
     }
@@ -102,12 +98,10 @@ export class CreateRequests implements Requests {
   }
 }
 
-/** getData on a random znode. */
 export function createReadFactory(paths: readonly string[]): FrameFactory {
   return () => requestFrame({ type: OpCode.getData, path: pickRandom(paths), watch: false });
 }
 
-/** setData on a random znode, with random data. */
 export function createWriteFactory(paths: readonly string[], dataBytes: number): FrameFactory {
   return () => {
     const data = randomBytes(dataBytes);

@@ -47,13 +47,10 @@ export async function prepareWorkload(
   timers: Timers,
 ): Promise<LoadDriver> {
   const shape = settings.workload === 'watch' ? { ...settings, connections: 1 } : settings;
-  return new LoadDriver(shape, await createClientFactory(settings, tree), timers);
+  return new LoadDriver(shape, await clientFactory(settings, tree), timers);
 }
 
-async function createClientFactory(
-  settings: WorkloadSettings,
-  tree: BenchTree,
-): Promise<OpenLoadClient> {
+async function clientFactory(settings: WorkloadSettings, tree: BenchTree): Promise<OpenLoadClient> {
   const { workload, servers, connections, outstanding, dataBytes } = settings;
   const distribute = (...requests: readonly Requests[]): OpenLoadClient => {
     return (index, attempt, events) =>

@@ -50,9 +50,7 @@ function formatHostSignals(
     battery: ups !== undefined,
     mains: ups !== undefined || mainsLost !== undefined,
   };
-  const signals = HOST_SIGNALS.filter(
-    (signal) => isAvailable[signal] && !monitoredSignals.has(signal),
-  );
+  const signals = HOST_SIGNALS.filter((it) => isAvailable[it] && !monitoredSignals.has(it));
   const hint =
     isAvailable.mains || monitoredSignals.has('mains') ? [] : ['a UPS configured in picket.ups'];
   return `a host agent (picket host) adds: ${[...signals, ...hint].join(', ')}`;

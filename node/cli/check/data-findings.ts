@@ -23,12 +23,9 @@ import { journalDirectoryOf } from '../storage/picket-data.ts';
 export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in use' | 'free' {
   if (config.dataDir === '') return 'free';
   for (const key of ['dataDir', 'dataLogDir'] as const) {
-    const existingPath = findExistingAncestor(config[key]);
-    if (fs.statSync(existingPath, { throwIfNoEntry: false })?.isDirectory() !== true) {
-      settings.problemWithTarget(
-        key,
-        `${existingPath} is not a directory; move it, or correct the path`,
-      );
+    const found = findExistingAncestor(config[key]);
+    if (fs.statSync(found, { throwIfNoEntry: false })?.isDirectory() !== true) {
+      settings.problemWithTarget(key, `${found} is not a directory; move it, or correct the path`);
       return 'free';
     }
   }

@@ -134,10 +134,8 @@ function resolveListenAddress(
   otherHosts: readonly string[],
   names?: NameResolver,
 ): Promise<ListenAddress> {
-  const timedOut: ListenAddress = {
-    isAvailable: false,
-    reason: `no name server answers for ${host}`,
-  };
+  const reason = `no name server answers for ${host}`;
+  const timedOut: ListenAddress = { isAvailable: false, reason };
   return Promise.race([
     findListenAddress(host, otherHosts, names),
     delay(LOOKUP_TIMEOUT_MS, timedOut, { ref: false }),

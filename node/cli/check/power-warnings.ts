@@ -9,13 +9,8 @@ const SYSTEM_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
 /** The default poweroff program. It is required only if power control is configured. */
 const DEFAULT_PROGRAM = 'systemctl';
 
-export function powerWarnings({
-  file,
-  power,
-  host,
-  servers,
-  clusterKeyFile,
-}: PeerConfig): string[] {
+export function powerWarnings(config: PeerConfig): string[] {
+  const { file, power, host, servers, clusterKeyFile } = config;
   const lines: string[] = [];
   const [program] = host.poweroff;
   const isNeeded = power.size > 0 || program !== DEFAULT_PROGRAM;

@@ -57,7 +57,7 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
       log,
       command: watch ? null : serverCommand(file),
       noRestartExitCodes: NO_RESTART_CODES,
-      components: createHostComponents,
+      components: createComponents,
     });
     // init and UPS daemons may send SIGPWR only to the host agent.
     process.on('SIGPWR', () => host.notifyPowerFailure('SIGPWR'));
@@ -84,10 +84,7 @@ function serverCommand(file: string): readonly string[] {
 }
 
 /** The components that run in addition to managing the server, in start order. */
-function createHostComponents(
-  context: HostContext,
-  announcer: Announcer,
-): readonly HostComponent[] {
+function createComponents(context: HostContext, announcer: Announcer): readonly HostComponent[] {
   const { config, clock: timers } = context;
   const supervisor = new SupervisorComponent(context, announcer);
   const relays = new Map(

@@ -24,10 +24,8 @@ export async function runServer(file: string): Promise<number> {
   try {
     const { config, warnings, note } = loadConfigFile(file);
     const whitelistWarning = unknownWordsWarning(config.fourLetterWhitelist);
-    for (const warning of whitelistWarning === undefined
-      ? warnings
-      : [...warnings, whitelistWarning])
-      log.warn(warning);
+    for (const warning of warnings) log.warn(warning);
+    if (whitelistWarning !== undefined) log.warn(whitelistWarning);
     if (note !== undefined) log.info(note);
     return await serve(config, log, packageVersion(), systemClock, manager);
   } catch (error) {

@@ -1,16 +1,19 @@
 /** `picket lab`: lists, shows and runs scenarios, and cleans up after killed runs. */
 import { randomInt } from 'node:crypto';
+import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import readline from 'node:readline';
 import { TextFileError } from '../../config/text-file.ts';
 import { printableLines } from '../../core/printable.ts';
+import { errorCode } from '../../core/system-error.ts';
 import { BoardsError, type OperatorPrompt } from '../../lab/boards/boards.ts';
 import { cleanUp } from '../../lab/boards/cleanup/clean.ts';
 import { checkOtherVersion, usesOtherVersion } from '../../lab/boards/local/other-version.ts';
 import type { RunRecord } from '../../lab/record.ts';
 import { formatElapsed } from '../../lab/report/format.ts';
+import { renderHtmlReport } from '../../lab/report/html-report.ts';
 import { createLiveView } from '../../lab/report/live-view.ts';
 import { runScenario } from '../../lab/run/run-scenario.ts';
 import {
@@ -23,7 +26,6 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatTable } from '../board/table-lines.ts';
 import { ownCommand } from '../invocation.ts';
 import { PACKAGE_DIR, packageVersion } from '../package-files.ts';
-import { prepareReports, ReportError, writeReport } from './report-file.ts';
 import {
   buildRealOptions,
   type LabRunOptions,
@@ -35,6 +37,16 @@ import {
 const SCENARIO_DIR = path.join(PACKAGE_DIR, 'deploy/lab');
 /** Random seeds are kept short enough to read out to a class. */
 const SEED_LIMIT = 100_000;
+
+class ReportError extends Error {
+  constructor(directory: string, cause: unknown) {
+    super(
+      `Cannot write a report to ${path.resolve(directory)} (${errorCode(cause)}); choose ` +
+        'another directory with --reports.',
+    );
+  }
+}
+
 const USER_ERRORS = [ScenarioError, TextFileError, BoardsError, ReportError];
 
 export function runList({ json }: { json: boolean }): Promise<number> {
@@ -85,12 +97,8 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
     }));
     prepareReports(options.reports);
     // Check --other now, or a bad path fails minutes later and Ctrl-C has to wait for npm.
-    if (
-      options.other !== undefined &&
-      selected.some(({ scenario }) => usesOtherVersion(scenario.layout))
-    ) {
+    if (options.other !== undefined && selected.some((it) => usesOtherVersion(it.scenario.layout)))
       await checkOtherVersion(options.other, (line) => printLines(progressStream(options), line));
-    }
     const signal = createInterruptSignal();
     const outcomes: RunRecord['outcome'][] = [];
     const rows: string[][] = [];
@@ -188,4 +196,31 @@ function waitForEnter(signal: AbortSignal): Promise<void> {
     });
     lines.once('close', () => (signal.aborted ? resolve() : reject(closedError)));
   });
+}
+
+/** Called before the first run, so that an unwritable directory fails early. */
+function prepareReports(directory: string): void {
+  try {
+    fs.mkdirSync(directory, { recursive: true });
+    fs.accessSync(directory, fs.constants.W_OK);
+  } catch (error) {
+    throw new ReportError(directory, error);
+  }
+}
+
+/** Never overwrites a file: repeating a run must not destroy the first report. */
+function writeReport(directory: string, record: RunRecord): string {
+  const html = renderHtmlReport(record);
+  for (let copy = 1; ; copy += 1) {
+    const name = `lab-${record.scenario.name}-${record.seed}${copy > 1 ? `-${copy}` : ''}.html`;
+    const file = path.resolve(directory, name);
+    try {
+      fs.writeFileSync(file, html, { flag: 'wx' });
+      return file;
+    } catch (error) {
+      if (errorCode(error) === 'EEXIST') continue;
+      if (errorCode(error) === 'ENOSPC') fs.rmSync(file, { force: true });
+      throw new ReportError(directory, error);
+    }
+  }
 }

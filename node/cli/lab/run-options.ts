@@ -30,11 +30,8 @@ export function validateRunOptions(
   if (!all && names.length === 0)
     return `Specify a scenario: ${lab} run leader-unplugged\nTo list the scenarios: ${lab} list`;
   if (boards !== 'real') {
-    const misplacedOption = REAL_ONLY.find((name) => options[name] !== undefined);
-    return (
-      misplacedOption &&
-      `--${misplacedOption} is only for real boards; add --boards real to use them.`
-    );
+    const option = REAL_ONLY.find((name) => options[name] !== undefined);
+    return option && `--${option} is only for real boards; add --boards real to use them.`;
   }
   if (all) return '--all is not allowed on real boards; list the scenarios by name.';
   if ((inventory === undefined) === (addresses === undefined))

@@ -44,7 +44,6 @@ export async function dumpFile(file: string, emit: Emit): Promise<void> {
   if (isApacheSnapshot(name)) await readApacheSnapshot(file, createDumpSink(name, emit));
 }
 
-/** Whether `dumpFile` supports files with this name. */
 export function isDumpable(name: string): boolean {
   const isPicketFile = segmentSeq(name) !== null || snapshotZxid(name) !== null;
   return isPicketFile || isApacheLog(name) || isApacheSnapshot(name);
@@ -64,10 +63,8 @@ function dumpRecords(segment: OpenedSegment, seal: Seal | null, emit: Emit): voi
   emit(name, { type: 'segment', seq, sid });
   const { records, damage } = readRecords(segment, seal);
   for (const record of records) {
-    emit(
-      `${name}:${record.offset}`,
-      decodePayload(segment.path, record, () => segmentRecordFields(record)),
-    );
+    const fields = decodePayload(segment.path, record, () => segmentRecordFields(record));
+    emit(`${name}:${record.offset}`, fields);
   }
   if (damage !== null) throw damage;
 }

@@ -77,13 +77,8 @@ function formatValue(value: DumpField): string {
 }
 
 function headerFields({ session, cxid, zxid, timeMs }: TxnHeader): DumpFields {
-  return {
-    type: '',
-    zxid: formatZxid(zxid),
-    time: formatTime(timeMs),
-    session: `${session}`,
-    cxid,
-  };
+  const time = formatTime(timeMs);
+  return { type: '', zxid: formatZxid(zxid), time, session: `${session}`, cxid };
 }
 
 function opFields(txn: SingleTxn): DumpFields {

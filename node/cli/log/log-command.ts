@@ -152,10 +152,8 @@ function resolveDirectories(dataDir: string, { logDir }: LogOptions): DataDirs {
   if (fs.existsSync(journal)) return directories;
   refuseApacheDirectory(dataDir);
   const parent = path.dirname(path.resolve(dataDir));
-  if (
-    logDir === undefined &&
-    fs.existsSync(journalDirectoryOf({ dataDir: parent, dataLogDir: parent }))
-  ) {
+  const parentJournal = journalDirectoryOf({ dataDir: parent, dataLogDir: parent });
+  if (logDir === undefined && fs.existsSync(parentJournal)) {
     throw new NotPicketDataError(
       `${dataDir} is not a dataDir`,
       `Specify its parent directory: ${parent}`,

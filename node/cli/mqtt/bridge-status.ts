@@ -24,11 +24,8 @@ export function collectBridges(
   for (const [sid, response] of responses) {
     const report = response.kind === 'boards' ? response.boards.mqtt : undefined;
     if (report === undefined) continue;
-    mqtt.push({
-      sid,
-      ...report,
-      ...(hasApacheLeader && report.state !== 'disconnected' ? paused : {}),
-    });
+    const isPaused = hasApacheLeader && report.state !== 'disconnected';
+    mqtt.push({ sid, ...report, ...(isPaused ? paused : {}) });
   }
   return mqtt.length === 0 ? {} : { mqtt: mqtt.sort((a, b) => a.sid - b.sid) };
 }
@@ -41,13 +38,10 @@ export function* bridgeNotes(
   bridges: Bridges | undefined,
   leaderSid: number | null,
 ): Generator<string> {
-  const mainBridge = bridges?.find(({ sid }) => sid === leaderSid) ?? bridges?.[0];
-  if (bridges === undefined || mainBridge === undefined) return;
-  const lag =
-    mainBridge.lag === null
-      ? ''
-      : `, lag ${mainBridge.lag} ${mainBridge.lag === 1 ? 'change' : 'changes'}`;
-  yield `MQTT bridge on server ${mainBridge.sid}: ${mainBridge.state}${lag}.`;
+  const main = bridges?.find(({ sid }) => sid === leaderSid) ?? bridges?.[0];
+  if (bridges === undefined || main === undefined) return;
+  const lag = main.lag === null ? '' : `, lag ${main.lag} ${main.lag === 1 ? 'change' : 'changes'}`;
+  yield `MQTT bridge on server ${main.sid}: ${main.state}${lag}.`;
   const sidsByReason = new Map<string, number[]>();
   for (const { sid, reason } of bridges) {
     if (reason !== '') sidsByReason.set(reason, [...(sidsByReason.get(reason) ?? []), sid]);

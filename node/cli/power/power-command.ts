@@ -57,7 +57,6 @@ const EXIT_CODES: Readonly<Record<PowerResult, ExitCode>> = {
   notHere: ExitCode.notSwitched,
 };
 
-/** Resolves to the exit code. */
 export async function runPower(
   action: PowerCliAction,
   board: string | undefined,
@@ -128,10 +127,8 @@ function formatOutcome(
     return formatPowerTable(selected, boards);
   }
   if (number === null) return [text];
-  const invocation = {
-    configFile: file === CONFIG_DEFAULT ? undefined : file,
-    isSudo: isUnderSudo(),
-  };
+  const configFile = file === CONFIG_DEFAULT ? undefined : file;
+  const invocation = { configFile, isSudo: isUnderSudo() };
   const instruction = `To override, run this command within ${CONFIRMATION_MINUTES} minutes:`;
   return [text, instruction, `  ${formatOverrideCommand(command, number, invocation)}`];
 }

@@ -60,10 +60,8 @@ async function completePath(source: CompletionSource, word: LastWord): Promise<s
   const matches = children.filter(
     (name) => printable(name) === name && !(quote === '' ? /\s/.test(name) : name.includes(quote)),
   );
-  return filterByPrefix(
-    matches.map((name) => `${quote}${text.slice(0, slash + 1)}${name}`),
-    raw,
-  ).sort();
+  const paths = matches.map((name) => `${quote}${text.slice(0, slash + 1)}${name}`);
+  return filterByPrefix(paths, raw).sort();
 }
 
 /** Appends a space to a unique match. Paths do not use this, because they may continue. */

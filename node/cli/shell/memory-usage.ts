@@ -1,6 +1,6 @@
 /**
  * Explains why a server rejects more data. Clients see only SystemError when the memory limit for
- * znodes or watches is reached. Picket reports the details through the four-letter word `usage`;
+ * znodes or watches is reached. Picket reports the details through the four-letter word `room`;
  * ZooKeeper does not.
  */
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
@@ -32,7 +32,7 @@ export async function explainSystemError(
   return isWatchError ? explainWatchLimit(usage, server) : explainTreeLimit(usage);
 }
 
-/** Parses the response to `usage`. Null for any other response. */
+/** Parses the response to `room`. Null for any other response. */
 export function parseMemoryUsage(response: string, server: string): MemoryUsage | null {
   const values = new Map(
     response.split('\n').map((line): [string, string] => {
@@ -54,12 +54,8 @@ export function parseMemoryUsage(response: string, server: string): MemoryUsage 
   };
 }
 
-export function explainTreeLimit({
-  leader,
-  isLeader,
-  treeBytes,
-  treeBytesMax,
-}: MemoryUsage): string {
+export function explainTreeLimit(usage: MemoryUsage): string {
+  const { leader, isLeader, treeBytes, treeBytesMax } = usage;
   const limit = isLeader ? ` of ${formatSize(treeBytesMax)}` : '';
   return (
     `The tree is full: ${leader} rejects writes that enlarge it. The tree uses ` +
@@ -105,10 +101,8 @@ async function queryMemoryUsage(server: string | undefined): Promise<MemoryUsage
   const colon = server.lastIndexOf(':');
   const host = server.slice(0, colon).replace(/^\[|\]$/g, '');
   const port = Number(server.slice(colon + 1));
-  return parseMemoryUsage(
-    await sendFourLetterWord('room', { host, port, timeoutMs: TIMEOUT_MS }),
-    server,
-  );
+  const response = await sendFourLetterWord('room', { host, port, timeoutMs: TIMEOUT_MS });
+  return parseMemoryUsage(response, server);
 }
 
 /** Small sizes are printed in bytes, because tests use small limits. */

@@ -87,10 +87,8 @@ const DELETE_QUOTA: Command = {
       if (key === undefined) await deleteQuota(client, ROOT + path);
       else {
         const { data } = await client.getData(ROOT + path + LIMITS);
-        await client.setData(
-          ROOT + path + LIMITS,
-          formatLimits({ ...parseQuota(data), [key]: -1 }),
-        );
+        const limits = { ...parseQuota(data), [key]: -1 };
+        await client.setData(ROOT + path + LIMITS, formatLimits(limits));
       }
     });
   },

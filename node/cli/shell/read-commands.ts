@@ -14,10 +14,9 @@ const GET: Command = {
   operandsMin: 1,
   async run(context, flags) {
     const [path = ''] = flags.operands;
-    const { data, stat } = await context.client.getData(
-      path,
-      wantsWatch('get', '[-s] [-w] path', context, flags),
-    );
+    const { client } = context;
+    const watch = wantsWatch('get', '[-s] [-w] path', context, flags);
+    const { data, stat } = await client.getData(path, watch);
     if (data === null) context.out('null');
     else if (flags.has('x')) printLines(context, hexDumpLines(data));
     else context.out(data.toString(flags.has('b') ? 'base64' : 'utf8'));

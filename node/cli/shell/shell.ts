@@ -26,7 +26,6 @@ import { WATCH_COMMANDS } from './watch-commands.ts';
 import { splitWords } from './words.ts';
 import { WRITE_COMMANDS } from './write-commands.ts';
 
-/** Number of earlier commands that `history` shows. */
 const HISTORY_SHOWN = 10;
 /** Older lines can no longer be redone. */
 const HISTORY_MAX = 10_000;

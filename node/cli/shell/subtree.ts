@@ -18,7 +18,7 @@ export async function listSubtree(
 ): Promise<string[]> {
   // As in zkCli, the root's data is watched too.
   if (watch) await client.getData(root, true);
-  const childrenByPath = new Map<string, string[]>();
+  const childrenOf = new Map<string, string[]>();
   const paths = [root];
   for (let index = 0; index < paths.length; ) {
     const batch = paths.slice(index, index + BATCH_SIZE);
@@ -26,22 +26,19 @@ export async function listSubtree(
       batch.map((path) => listChildPaths(client, path, watch, path === root)),
     );
     batch.forEach((path, i) => {
-      childrenByPath.set(path, children[i] ?? []);
+      childrenOf.set(path, children[i] ?? []);
     });
     for (const path of children.flat()) paths.push(path);
     index += batch.length;
   }
-  return sortDepthFirst(root, childrenByPath);
+  return depthFirst(root, childrenOf);
 }
 
-function sortDepthFirst(
-  root: string,
-  childrenByPath: ReadonlyMap<string, readonly string[]>,
-): string[] {
+function depthFirst(root: string, childrenOf: ReadonlyMap<string, readonly string[]>): string[] {
   const paths = [root];
   const stack = [root];
   for (let path = stack.pop(); path !== undefined; path = stack.pop()) {
-    const children = childrenByPath.get(path) ?? [];
+    const children = childrenOf.get(path) ?? [];
     for (const child of children) paths.push(child);
     for (const child of [...children].reverse()) stack.push(child);
   }

@@ -177,10 +177,8 @@ function parseCreateMode(flags: Flags): CreateOptions {
   if (ttl !== undefined) {
     if (isEphemeral) throw new CliError('TTLs cannot be used with Ephemeral znodes');
     const { persistentWithTtl, persistentSequentialWithTtl } = CreateMode;
-    return {
-      flags: isSequential ? persistentSequentialWithTtl : persistentWithTtl,
-      ttlMs: parseTtl(ttl),
-    };
+    const mode = isSequential ? persistentSequentialWithTtl : persistentWithTtl;
+    return { flags: mode, ttlMs: parseTtl(ttl) };
   }
   return { flags: (isEphemeral ? CreateMode.ephemeral : 0) | (isSequential ? 2 : 0) };
 }
@@ -215,9 +213,7 @@ async function deleteBottomUp(
     const results = await Promise.allSettled(
       reversedPaths.slice(at, at + batchSize).map((path) => client.delete(path)),
     );
-    ok &&= results.every(
-      (result) => result.status === 'fulfilled' || hasCode(result.reason, ErrorCode.noNode),
-    );
+    ok &&= results.every((it) => it.status === 'fulfilled' || hasCode(it.reason, ErrorCode.noNode));
   }
   return ok;
 }

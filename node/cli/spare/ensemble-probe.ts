@@ -35,16 +35,13 @@ async function checkSpare(sid: number, addresses: Addresses): Promise<SpareVerdi
 async function probeBoard(sid: number, addresses: Addresses): Promise<BoardProbeResult> {
   const targetAddress = addresses.get(sid);
   const others = [...addresses].filter(([other]) => other !== sid).map(([, address]) => address);
-  const [targetResponse, response] = await Promise.all([
+  const [targetResponse, peer] = await Promise.all([
     targetAddress === undefined ? null : queryServer(targetAddress),
     others.length === 0 ? null : queryAny(others),
   ]);
   const isResponding = targetResponse !== null && targetResponse.kind !== 'silent';
-  if (response?.response.kind !== 'boards') return { isResponding, isOnline: null, offline: [] };
-  const { leaderSid, boards } = await queryEnsembleStatus(
-    response.response.boards,
-    response.server.port,
-  );
+  if (peer?.response.kind !== 'boards') return { isResponding, isOnline: null, offline: [] };
+  const { leaderSid, boards } = await queryEnsembleStatus(peer.response.boards, peer.server.port);
   const role = boards.find((board) => board.sid === sid)?.role ?? null;
   const offlineBoards = boards.filter((board) => board.role === 'offline' && board.sid !== sid);
   return {

@@ -38,11 +38,8 @@ export function computeOutlook(sid: number, status: EnsembleStatus): Outlook {
   if (status.hasGroups || voters.length === 0) {
     return { ...membership, needed: null, isMajority: null, mayFail: null, fatal: null };
   }
-  const verifier = new MajorityVerifier({
-    version: 0,
-    participants: voters.map((board) => board.sid),
-    observers: [],
-  });
+  const participants = voters.map((board) => board.sid);
+  const verifier = new MajorityVerifier({ version: 0, participants, observers: [] });
   const tolerated = toleratedFailures(verifier, new Set(left));
   return {
     ...membership,

@@ -53,29 +53,21 @@ interface EnsembleSnapshot {
 }
 
 /** A follower's copy may be slightly stale, so query the leader. */
-async function fetchLatestView(
-  server: HostPort,
-  initialResponse: BrdsResponse,
-): Promise<EnsembleSnapshot> {
-  const status = await queryEnsembleStatus(initialResponse, server.port);
+async function fetchLatestView(server: HostPort, first: BrdsResponse): Promise<EnsembleSnapshot> {
+  const status = await queryEnsembleStatus(first, server.port);
   const leader = status.boards.find(({ sid }) => sid === status.leaderSid);
-  if (leader === undefined || leader.sid === initialResponse.askedSid)
-    return { response: initialResponse, status };
-  const leaderResponse = await queryServer({
-    host: leader.host,
-    port: leader.clientPort ?? server.port,
-  });
-  if (leaderResponse.kind === 'boards' && leaderResponse.boards.askedSid === leader.sid) {
+  if (leader === undefined || leader.sid === first.askedSid) return { response: first, status };
+  const latest = await queryServer({ host: leader.host, port: leader.clientPort ?? server.port });
+  if (latest.kind === 'boards' && latest.boards.askedSid === leader.sid) {
     return {
-      response: leaderResponse.boards,
-      status: await queryEnsembleStatus(leaderResponse.boards, server.port),
+      response: latest.boards,
+      status: await queryEnsembleStatus(latest.boards, server.port),
     };
   }
-  if (leaderResponse.kind === 'plain') return { response: initialResponse, status };
+  if (latest.kind === 'plain') return { response: first, status };
   // The leader may have died since. If so, the other servers have noticed by now.
   const retry = await queryServer(server);
-  if (retry.kind !== 'boards')
-    return { response: initialResponse, status: { ...status, leaderSid: null } };
+  if (retry.kind !== 'boards') return { response: first, status: { ...status, leaderSid: null } };
   return { response: retry.boards, status: await queryEnsembleStatus(retry.boards, server.port) };
 }
 

@@ -17,7 +17,6 @@ export interface SpareOptions {
   readonly json: boolean;
 }
 
-/** Resolves to the exit code. */
 export async function runSpare(board: string, { server, json }: SpareOptions): Promise<number> {
   const fail = (message: string, code: ExitCode): number => {
     process.stderr.write(`picket spare: ${printableLines(message)}\n`);

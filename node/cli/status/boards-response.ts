@@ -23,14 +23,14 @@ export function decodeBoards(text: string): BrdsResponse | null {
   const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
   const { ensembleId, foreignServers } = view;
   const { lethal, shared } = asObject(domains);
-  const sid = decodeCount(askedSid, 0, MEMBER_SID_MAX);
+  const sid = decodeSid(askedSid);
   const atMs = decodeCount(timeMs);
   const views = decodeList(boards, decodeBoard);
   if (sid === null || atMs === null || !views.some((board) => board.sid === sid)) return null;
   return {
     version: decodeText(version),
     askedSid: sid,
-    leaderSid: decodeCount(leaderSid, 0, MEMBER_SID_MAX),
+    leaderSid: decodeSid(leaderSid),
     boards: views,
     mayFail: decodeCount(mayFail),
     timeMs: atMs,
@@ -44,11 +44,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
     voters: decodeVoters(voters),
     ...decodeBridge(view),
     ...(waitsFor === undefined ? {} : { waitsFor: decodeText(waitsFor, REASON_MAX) }),
-    ...(otherKeySids === undefined
-      ? {}
-      : {
-          otherKeySids: decodeList(otherKeySids, (other) => decodeCount(other, 0, MEMBER_SID_MAX)),
-        }),
+    ...(otherKeySids === undefined ? {} : { otherKeySids: decodeList(otherKeySids, decodeSid) }),
     ...(isIdText(ensembleId) ? { ensembleId } : {}),
     ...(foreignServers === undefined
       ? {}
@@ -61,7 +57,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
 
 function decodeForeignServer(value: unknown): { sid: number; ensembleId: string } | null {
   const { sid, ensembleId } = asObject(value);
-  const validSid = decodeCount(sid, 0, MEMBER_SID_MAX);
+  const validSid = decodeSid(sid);
   return validSid === null || !isIdText(ensembleId) ? null : { sid: validSid, ensembleId };
 }
 
@@ -75,7 +71,7 @@ type Fields = Readonly<Record<string, unknown>>;
 function decodeBoard(value: unknown): BoardView | null {
   const { sid, host, clientPort, isObserver, role, health, ...rest } = asObject(value);
   const { reason, sinceMs, rejoinsAtMs, celsius, card, facts, behind, isSpare } = rest;
-  const validSid = decodeCount(sid, 0, MEMBER_SID_MAX);
+  const validSid = decodeSid(sid);
   if (validSid === null || decodeText(host) === '') return null;
   return {
     sid: validSid,
@@ -110,7 +106,7 @@ function decodeVoters(value: unknown): VotersView {
     own: decodeVoterList(own) ?? '',
     others: decodeList(others, (item) => {
       const { sid, voters } = asObject(item);
-      const validSid = decodeCount(sid, 0, MEMBER_SID_MAX);
+      const validSid = decodeSid(sid);
       const list = decodeVoterList(voters);
       return validSid === null || list === null ? null : { sid: validSid, voters: list };
     }),
@@ -129,14 +125,14 @@ function decodeFacts(value: unknown): BoardFacts {
 
 function decodeCriticalDomain(value: unknown): CriticalDomain | null {
   const { domain, sids, remedy } = asObject(value);
-  const servers = decodeList(sids, (sid) => decodeCount(sid, 0, MEMBER_SID_MAX));
+  const servers = decodeList(sids, decodeSid);
   if (typeof domain !== 'string' || servers.length === 0) return null;
   return { domain: decodeText(domain), sids: servers, remedy: decodeText(remedy) };
 }
 
 function decodeIdConflict(value: unknown): IdConflict | null {
   const { sid, configured, from, isDuplicate } = asObject(value);
-  const validSid = decodeCount(sid, 0, MEMBER_SID_MAX);
+  const validSid = decodeSid(sid);
   if (validSid === null) return null;
   const addresses = { configured: decodeText(configured), from: decodeText(from) };
   return { sid: validSid, ...addresses, isDuplicate: isDuplicate === true };
@@ -163,6 +159,10 @@ function decodeList<T>(value: unknown, decode: (item: unknown) => T | null): rea
 function decodeCount(value: unknown, min = 0, max = Number.MAX_SAFE_INTEGER): number | null {
   const isCount = typeof value === 'number' && Number.isInteger(value);
   return isCount && value >= min && value <= max ? value : null;
+}
+
+function decodeSid(value: unknown): number | null {
+  return decodeCount(value, 0, MEMBER_SID_MAX);
 }
 
 function decodeText(value: unknown, lengthMax = TEXT_MAX): string {

@@ -172,10 +172,8 @@ function buildBoardStatus(
 function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: number): BoardStatus {
   const status = { ...board, forMs: sinceMs === null ? null : Math.max(0, timeMs - sinceMs) };
   if (rejoinsAtMs === undefined) return status;
-  return {
-    ...status,
-    rejoinsInMs: rejoinsAtMs === null ? null : Math.max(0, rejoinsAtMs - timeMs),
-  };
+  const rejoinsInMs = rejoinsAtMs === null ? null : Math.max(0, rejoinsAtMs - timeMs);
+  return { ...status, rejoinsInMs };
 }
 
 /** The role in a `srvr` response, or null if it has none. */
@@ -193,11 +191,8 @@ function isHealthy({ role, health }: BoardStatus): boolean {
 function faultTolerance(boards: readonly BoardStatus[], hasGroups: boolean): number | null {
   const voters = boards.filter(({ isObserver }) => !isObserver);
   if (hasGroups || voters.length === 0) return null;
-  const verifier = new MajorityVerifier({
-    version: 0,
-    participants: voters.map(({ sid }) => sid),
-    observers: [],
-  });
+  const participants = voters.map(({ sid }) => sid);
+  const verifier = new MajorityVerifier({ version: 0, participants, observers: [] });
   const servingSids = voters.filter(({ role }) => SERVING_ROLES.has(role)).map(({ sid }) => sid);
   const count = toleratedFailures(verifier, new Set(servingSids));
   return count < 0 ? null : count;

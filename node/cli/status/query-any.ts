@@ -21,7 +21,6 @@ export async function queryAny(hosts: readonly HostPort[]): Promise<ServerRespon
   );
 }
 
-/** The error message for when no server responds. */
 export function noResponseText(hosts: readonly HostPort[]): string {
   const names = hosts.map(formatHostPort).join(', ');
   return (

@@ -10,7 +10,6 @@ export function isSrvrResponse(lines: readonly string[]): boolean {
   return VERSION.test(firstLine) || firstLine.includes(REFUSAL) || firstLine.includes(NOT_SERVING);
 }
 
-/** `server` is the address that sent the lines. */
 export function srvrStatusLines(server: string, lines: readonly string[]): string[] {
   const [firstLine = ''] = lines;
   if (firstLine.includes(REFUSAL)) {

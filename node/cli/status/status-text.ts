@@ -84,10 +84,9 @@ function formatTable(boards: readonly BoardStatus[], hasFacts: boolean): string[
   const widths = HEADER.map((_, column) => {
     return Math.max(...rows.map((cells) => (cells[column] ?? '').length));
   });
-  const excessWidth =
-    widths.reduce((sum, width) => sum + width + GAP.length, -GAP.length) - COLUMNS_MAX;
+  const excess = widths.reduce((sum, width) => sum + width + GAP.length, -GAP.length) - COLUMNS_MAX;
   const host = widths[HOST_COLUMN] ?? 0;
-  widths[HOST_COLUMN] = Math.min(host, Math.max(HOST_WIDTH_MIN, host - excessWidth));
+  widths[HOST_COLUMN] = Math.min(host, Math.max(HOST_WIDTH_MIN, host - excess));
   return rows.flatMap((cells, row) => {
     const padded = cells.map((cell, column) => fitToWidth(cell, widths[column] ?? 0));
     const line = fitToWidth(padded.join(GAP).trimEnd(), COLUMNS_MAX).trimEnd();
@@ -129,10 +128,8 @@ function factLines({ facts, role }: BoardStatus): string[] {
   const lines = Object.values(facts).flatMap((fact) => wrapText(fact, INDENT));
   const hasHostAgent = Object.keys(facts).some((name) => name !== 'supply');
   if (hasHostAgent || role === 'offline') return lines;
-  return [
-    ...lines,
-    ...wrapText('no hardware details: no host agent is running on this board', INDENT),
-  ];
+  const note = 'no hardware details: no host agent is running on this board';
+  return [...lines, ...wrapText(note, INDENT)];
 }
 
 function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<string> {
@@ -164,16 +161,13 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
     yield `Warning: ${problem}. ${remedy}: picket set-aside ZOO.CFG`;
   }
   for (const conflict of status.idConflicts ?? []) yield `Warning: ${formatIdConflict(conflict)}.`;
-  yield* generateVoterNotes(status, askedSid);
+  yield* voterNotes(status, askedSid);
   yield* bridgeNotes(status.mqtt, status.leaderSid);
   for (const domain of domains.lethal) yield `Warning: ${formatCriticalDomain(domain)}.`;
   for (const domain of domains.shared) yield `Note: ${formatSharedDomain(domain)}.`;
 }
 
-function* generateVoterNotes(
-  { voters, boards }: EnsembleStatus,
-  askedSid: number,
-): Generator<string> {
+function* voterNotes({ voters, boards }: EnsembleStatus, askedSid: number): Generator<string> {
   const { own, others, remembered } = voters;
   for (const { sid, voters: list } of others) {
     const localVoters = `${formatVoters(own)} at server ${askedSid}`;
@@ -184,10 +178,9 @@ function* generateVoterNotes(
   const isLooking = boards.some(({ sid, role }) => sid === askedSid && role === 'looking');
   if (formerLists.length === 0 || !isLooking) return;
   const formerVoters = formerLists.map(formatVoters).join(' and ');
-  const configuredVoters = formatVoters(own);
-  const requirement =
-    'it needs a majority of both those and the voters in its zoo.cfg ' + `(${configuredVoters})`;
-  yield `Server ${askedSid} last served with the voters ${formerVoters}, and ${requirement}: see ` +
+  const current = formatVoters(own);
+  const rule = `it needs a majority of both those and the voters in its zoo.cfg (${current})`;
+  yield `Server ${askedSid} last served with the voters ${formerVoters}, and ${rule}: see ` +
     'picket members.';
 }
 

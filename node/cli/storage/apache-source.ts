@@ -48,15 +48,8 @@ export function resolveApacheSource(source: string, logDir: string | undefined):
 
 /** The server's possible working directories. `conf` is usually next to `bin` and `data`. */
 function listBaseDirectories(file: string): string[] {
-  const configDirectory = path.dirname(file);
-  return [
-    ...new Set([
-      process.cwd(),
-      configDirectory,
-      path.dirname(configDirectory),
-      path.parse(file).root,
-    ]),
-  ];
+  const configDir = path.dirname(file);
+  return [...new Set([process.cwd(), configDir, path.dirname(configDir), path.parse(file).root])];
 }
 
 /** Resolves the directories to absolute paths, once for each base under which they have data. */
@@ -70,9 +63,7 @@ function resolveDirectories(
   }));
   if (path.isAbsolute(dataDir) && path.isAbsolute(dataLogDir)) return all.slice(0, 1);
   return all.filter((it) =>
-    [it.dataDir, it.dataLogDir].every((directory) =>
-      fs.existsSync(path.join(directory, VERSION_DIRECTORY)),
-    ),
+    [it.dataDir, it.dataLogDir].every((dir) => fs.existsSync(path.join(dir, VERSION_DIRECTORY))),
   );
 }
 
@@ -166,9 +157,7 @@ function listNearbyDirectories(dataDir: string): string[] {
   const realDataDir = realPath(dataDir);
   return [realDataDir, path.dirname(realDataDir)]
     .flatMap((parent) => listOrEmpty(parent).map((name) => path.join(parent, name)))
-    .filter(
-      (directory) => directory !== realDataDir && path.basename(directory) !== VERSION_DIRECTORY,
-    );
+    .filter((it) => it !== realDataDir && path.basename(it) !== VERSION_DIRECTORY);
 }
 
 function listApacheFiles(directory: string): string[] {

@@ -34,10 +34,7 @@ export function runExport(source: string, options: ExportOptions): Promise<numbe
     const { dataDir: target, dataLogDir } = resolvePicketDirectories(options.to, undefined);
     refuseOldLog(dataLogDir);
     const currentEpoch = Math.max(history.currentEpoch, epochOf(tree.lastZxid));
-    const epochs = {
-      currentEpoch,
-      acceptedEpoch: Math.max(history.promisedEpoch, currentEpoch),
-    };
+    const epochs = { currentEpoch, acceptedEpoch: Math.max(history.promisedEpoch, currentEpoch) };
     const idFile = path.join(target, 'myid');
     const paths = [path.join(target, VERSION_DIRECTORY)];
     if (!fs.existsSync(idFile)) paths.unshift(idFile);

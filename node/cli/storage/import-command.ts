@@ -91,10 +91,8 @@ async function restore(
 }
 
 /** Without --to, Picket will start with ZooKeeper's zoo.cfg, so use that file's directories. */
-function resolveTarget(
-  location: string,
-  { to, toLogDir, logDir }: ImportOptions,
-): PicketDirectories {
+function resolveTarget(location: string, options: ImportOptions): PicketDirectories {
+  const { to, toLogDir, logDir } = options;
   if (to !== undefined) return resolvePicketDirectories(to, toLogDir);
   const source = resolveApacheSource(location, logDir);
   return resolvePicketDirectories(source.dataDir, toLogDir ?? source.dataLogDir);
@@ -151,11 +149,12 @@ function formatReport(
 }
 
 function describeDigestCheck(restored: RestoredTree, isBackup: boolean): string {
-  const { tree, hasDigestMismatch: hasDifference, lastComparedZxid: comparedUntil } = restored;
+  const { tree, hasDigestMismatch, lastComparedZxid } = restored;
   const reference = isBackup ? "the backup's" : "ZooKeeper's";
-  if (comparedUntil === 0 && isBackup) return 'not compared: the backup has no digest';
-  if (comparedUntil === 0) return 'not compared: ZooKeeper wrote no digest (requires 3.6 or later)';
-  if (hasDifference) return `not equal to ${reference}, ignored as requested`;
-  if (comparedUntil === tree.lastZxid) return `equal to ${reference}`;
-  return `equal to ${reference} until ${formatZxid(comparedUntil)}, its last digest`;
+  if (lastComparedZxid === 0 && isBackup) return 'not compared: the backup has no digest';
+  if (lastComparedZxid === 0)
+    return 'not compared: ZooKeeper wrote no digest (requires 3.6 or later)';
+  if (hasDigestMismatch) return `not equal to ${reference}, ignored as requested`;
+  if (lastComparedZxid === tree.lastZxid) return `equal to ${reference}`;
+  return `equal to ${reference} until ${formatZxid(lastComparedZxid)}, its last digest`;
 }

@@ -41,13 +41,13 @@ function readStoredVoters({ dataDir }: PeerConfig): readonly VoterList[] {
 }
 
 function describeVoters(config: PeerConfig, lists: readonly VoterList[]): string[] {
-  const configuredVoters = voterListOf(buildQuorumVerifier(config));
+  const configured = voterListOf(buildQuorumVerifier(config));
   const servers =
-    config.servers.length === 0 ? 'no server lines: standalone' : formatVoters(configuredVoters);
+    config.servers.length === 0 ? 'no server lines: standalone' : formatVoters(configured);
   const lastKnown =
     lists.length === 0 ? 'no voters yet' : lists.map(formatVoters).join(', and before that with ');
   const head = [`zoo.cfg has    ${servers}`, `last served    with ${lastKnown}`];
-  if (lists.every((list) => list === configuredVoters))
+  if (lists.every((list) => list === configured))
     return [...head, '', 'The server needs a majority of these voters.'];
   if (config.servers.length === 0)
     return [...head, '', 'Without server lines, the server needs no other voters.'];

@@ -28,12 +28,11 @@ function readServerDataDir(proc: string): string {
     const main = args.findIndex((arg) => MAIN_CLASS.test(arg));
     if (main === -1) return '';
     const cwd = fs.readlinkSync(path.join(proc, 'cwd'));
-    const resolveInProcess = (name: string): string =>
-      path.join(proc, 'root', path.resolve(cwd, name));
+    const resolve = (name: string): string => path.join(proc, 'root', path.resolve(cwd, name));
     // The arguments are either a configuration file, or a port followed by a directory.
     const [first = '', second = ''] = args.slice(main + 1);
-    return resolveInProcess(
-      /^\d+$/.test(first) ? second : readConfiguredDirectories(resolveInProcess(first)).dataDir,
+    return resolve(
+      /^\d+$/.test(first) ? second : readConfiguredDirectories(resolve(first)).dataDir,
     );
   } catch {
     // The process has exited or belongs to another user.

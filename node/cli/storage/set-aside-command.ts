@@ -86,9 +86,7 @@ function wasSetAside(journal: string): boolean {
   const directory = fs.lstatSync(journal, { throwIfNoEntry: false })
     ? journal
     : path.dirname(journal);
-  return (
-    fs.existsSync(directory) && fs.readdirSync(directory).some((name) => name.startsWith(PREFIX))
-  );
+  return fs.existsSync(directory) && fs.readdirSync(directory).some((it) => it.startsWith(PREFIX));
 }
 
 /** A symlink or mount point must stay, so that new data is written to the same disk. */

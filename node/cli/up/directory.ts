@@ -45,18 +45,17 @@ export function countServers(dir: string): number {
  */
 export async function checkDirectory(plan: UpPlan): Promise<number> {
   await refuseRunning(plan);
-  const requestedCount = plan.peers.length;
-  const existingCount = countServers(plan.dir);
-  if (existingCount === 0 || existingCount === requestedCount) return existingCount;
-  if (existingCount < requestedCount && existingCount >= majorityOf(requestedCount))
-    return existingCount;
+  const requested = plan.peers.length;
+  const existing = countServers(plan.dir);
+  if (existing === 0 || existing === requested) return existing;
+  if (existing < requested && existing >= majorityOf(requested)) return existing;
   const { basePort } = plan.options;
   throw UpError.usage(
-    `${displayPath(plan.dir)} holds the data of ${pluralize(existingCount, 'server')}; ` +
-      `resizing to ${requestedCount} could lose acknowledged writes\nContinue with ` +
-      `${existingCount}:     ${upCommand({ dir: plan.dir, basePort })}\nStart fresh with ` +
-      `${requestedCount}:  ` +
-      upCommand({ peers: requestedCount, dir: findUnusedSibling(plan), basePort }),
+    `${displayPath(plan.dir)} holds the data of ${pluralize(existing, 'server')}; ` +
+      `resizing to ${requested} could lose acknowledged writes\nContinue with ` +
+      `${existing}:     ${upCommand({ dir: plan.dir, basePort })}\nStart fresh with ` +
+      `${requested}:  ` +
+      upCommand({ peers: requested, dir: findUnusedSibling(plan), basePort }),
   );
 }
 

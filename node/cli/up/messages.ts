@@ -17,7 +17,7 @@ export function formatBanner(
     const role = server.sid === leader ? 'leader' : '      ';
     return `  server ${server.sid}  ${role}  127.0.0.1:${server.clientPort}  pid ${pid}`;
   });
-  const pages = plan.peers.map(({ webUiPort: pagePort }) => `http://127.0.0.1:${pagePort}/`);
+  const pages = plan.peers.map(({ webUiPort }) => `http://127.0.0.1:${webUiPort}/`);
   const registries = plan.peers.map(({ registryPort }) => `http://127.0.0.1:${registryPort}/ISoS`);
   const [first] = plan.peers;
   return [
@@ -110,10 +110,8 @@ function killLeaderHint(
   leader: number,
 ): readonly string[] {
   if (plan.peers.length < 3) return [];
-  const leaderProcess = processes.find(({ server }) => server.sid === leader);
-  return leaderProcess === undefined
-    ? []
-    : [`Kill the leader     ${killCommand([leaderProcess.pid], '-9')}`];
+  const child = processes.find(({ server }) => server.sid === leader);
+  return child === undefined ? [] : [`Kill the leader     ${killCommand([child.pid], '-9')}`];
 }
 
 export function pluralize(n: number, noun: string): string {

@@ -79,7 +79,7 @@ export class EnsembleMonitor {
   /** The sids of the servers that exited and were restarted manually. */
   listManuallyRestarted(): number[] {
     const exited = this.processes.filter((child) => !child.isRunning);
-    return exited.map(({ server: peer }) => peer.sid).filter((sid) => !this.downSids.has(sid));
+    return exited.map(({ server }) => server.sid).filter((sid) => !this.downSids.has(sid));
   }
 
   private compare({ modes, responding, leader }: PollResult): void {

@@ -43,7 +43,7 @@ export async function choosePorts(
   for (const { name, port, defaultPort, purpose, isFixed } of ports) {
     const isDuplicate = Object.values(chosenPorts).includes(port);
     const reason = isFixed ? undefined : isDuplicate ? IN_USE : await probePort(port);
-    const freePort = reason === undefined ? port : await findNextFreePort(port, reserved);
+    const freePort = reason === undefined ? port : await nextFreePort(port, reserved);
     chosenPorts[name] = freePort;
     reserved.add(freePort);
     if (reason !== undefined)
@@ -123,10 +123,7 @@ function readSavedPorts(plan: UpPlan): ChosenPorts {
   }
 }
 
-async function findNextFreePort(
-  unavailable: number,
-  reserved: ReadonlySet<number>,
-): Promise<number> {
+async function nextFreePort(unavailable: number, reserved: ReadonlySet<number>): Promise<number> {
   for (let step = 1; step <= STEPS_MAX; step += 1) {
     const port = wrapPort(unavailable + step * STEP);
     if (!reserved.has(port) && (await probePort(port)) === undefined) return port;

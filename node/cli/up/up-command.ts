@@ -170,12 +170,10 @@ async function stopAll(
   print(`Stopping ${running.map(({ server }) => `server ${server.sid}`).join(', ')} ...`);
   for (const child of running) child.requestStop();
   const allExited = Promise.all(running.map((child) => child.ended));
-  const cancelTimeout = new AbortController();
-  const timeout = pause(STOP_TIMEOUT_MS, undefined, { signal: cancelTimeout.signal }).catch(
-    () => {},
-  );
+  const cancel = new AbortController();
+  const timeout = pause(STOP_TIMEOUT_MS, undefined, { signal: cancel.signal }).catch(() => {});
   await Promise.race([allExited, timeout, stopSignals.killed]);
-  cancelTimeout.abort();
+  cancel.abort();
   for (const child of running) {
     if (child.isRunning) print(`server ${child.server.sid} did not stop: sending SIGKILL`);
     child.signal('SIGKILL');
