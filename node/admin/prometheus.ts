@@ -96,10 +96,8 @@ export class PrometheusPort {
 
   /** Async, so that an error while reading the view also becomes a rejection. */
   private async collect(): Promise<string> {
-    return await Registry.merge([
-      buildRegistry(this.options.view()),
-      this.processRegistry,
-    ]).metrics();
+    const registry = buildRegistry(this.options.view());
+    return await Registry.merge([registry, this.processRegistry]).metrics();
   }
 }
 
@@ -129,19 +127,14 @@ function buildRegistry(view: ServerView): Registry {
   return registry;
 }
 
-function addSummary(
-  registry: Registry,
-  name: string,
-  byKey: ByKey,
-  quantiles: readonly number[],
-): void {
+function addSummary(registry: Registry, name: string, byKey: ByKey, quantiles: number[]): void {
   const family = new Summary<Label>({ name, help: name, labelNames: ['key'], registers: [] });
   const metadata = family.get();
   family.get = async () => ({ ...(await metadata), values: buildSamples(name, byKey, quantiles) });
   registry.registerMetric(family);
 }
 
-function buildSamples(name: string, byKey: ByKey, quantiles: readonly number[]): Sample[] {
+function buildSamples(name: string, byKey: ByKey, quantiles: number[]): Sample[] {
   const samples: Sample[] = [];
   for (const [key, summary] of byKey) {
     const labels = key === undefined ? {} : { key };

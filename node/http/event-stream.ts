@@ -1,7 +1,4 @@
-/**
- * Server-sent events to one subscriber. Senders never block: a subscriber that falls too far behind
- * is disconnected and starts over when it reconnects.
- */
+/** Server-sent events. Senders never block: a subscriber that lags too far is disconnected. */
 import type { ServerResponse } from 'node:http';
 import type { HttpLimits } from './limits.ts';
 

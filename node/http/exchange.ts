@@ -61,10 +61,8 @@ export class Exchange {
 
   /** Authenticates the caller. Throws 401 for bad credentials, and 429 after too many failures. */
   caller(): Caller {
-    this.cachedCaller ??= this.port.logins.authenticate(
-      this.source,
-      this.request.headers.authorization,
-    );
+    const { authorization } = this.request.headers;
+    this.cachedCaller ??= this.port.logins.authenticate(this.source, authorization);
     return this.cachedCaller;
   }
 
@@ -89,12 +87,11 @@ export class Exchange {
       };
       const onData = (chunk: Buffer): void => {
         bytes += chunk.length;
-        if (bytes > bytesMax) abort(tooLargeError(bytesMax));
+        if (bytes > bytesMax) abort(tooLarge(bytesMax));
         else if (this.reserve(chunk.length)) chunks.push(chunk);
         else abort(busyError());
       };
-      if (Number(request.headers['content-length']) > bytesMax)
-        return abort(tooLargeError(bytesMax));
+      if (Number(request.headers['content-length']) > bytesMax) return abort(tooLarge(bytesMax));
       const unregister = this.onClose(() => abort(new HttpError(400, 'The body is incomplete.')));
       request.on('data', onData).on('end', () => {
         unregister();
@@ -212,7 +209,7 @@ export function downloadHeaders(name: string): OutgoingHttpHeaders {
   };
 }
 
-function tooLargeError(bytesMax: number): HttpError {
+function tooLarge(bytesMax: number): HttpError {
   return new HttpError(413, `The body is too large; the limit is ${bytesMax} bytes.`);
 }
 

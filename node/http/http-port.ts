@@ -54,17 +54,13 @@ export class HttpPort {
   private accept(socket: net.Socket): void {
     const { connectionsMax } = this.options;
     const address = socket.remoteAddress ?? '';
-    const addressCount = this.perAddress.get(address) ?? 0;
-    if (
-      address === '' ||
-      this.sockets.size >= connectionsMax ||
-      addressCount >= connectionsMax / 2
-    ) {
+    const count = this.perAddress.get(address) ?? 0;
+    if (address === '' || this.sockets.size >= connectionsMax || count >= connectionsMax / 2) {
       socket.destroy();
       return;
     }
     this.sockets.add(socket);
-    this.perAddress.set(address, addressCount + 1);
+    this.perAddress.set(address, count + 1);
     socket.on('error', () => undefined);
     socket.on('close', () => this.removeSocket(socket, address));
     // Limit keep-alive so that idle connections do not crowd out other clients.

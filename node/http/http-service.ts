@@ -118,10 +118,9 @@ export class HttpService {
   private httpErrorFor(error: unknown): HttpError {
     if (error instanceof HttpError) return error;
     if (error instanceof ZooKeeperError) return toHttpError(error);
-    const suppressed = this.bursts.open('failed');
+    const hidden = this.bursts.open('failed');
     const stack = error instanceof Error ? error.stack : String(error);
-    if (suppressed !== null)
-      this.options.log.error('HTTP request failed', { stack, hidden: suppressed });
+    if (hidden !== null) this.options.log.error('HTTP request failed', { stack, hidden });
     return new HttpError(500, "The request failed; see this server's log.");
   }
 }

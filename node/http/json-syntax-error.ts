@@ -13,7 +13,7 @@ const QUOTES = 'names and strings need straight double quotes';
 
 /** The first error, such as "line 1, column 8: remove the trailing comma". Null if valid. */
 export function jsonSyntaxError(text: string): string | null {
-  const describeError = (offset: number, problem: string): string => {
+  const errorAt = (offset: number, problem: string): string => {
     const lines = text.slice(0, offset).split('\n');
     return `line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}: ${problem}`;
   };
@@ -24,15 +24,11 @@ export function jsonSyntaxError(text: string): string | null {
     offset += matchAt(SPACE, text, offset).length;
     const char = text.charAt(offset);
     const closer = closers.at(-1);
-    const previousChar = text.charAt(previous);
+    const lastChar = text.charAt(previous);
     let end = offset + 1;
     if (char === '' && closer === undefined && expected === 'separator') return null;
-    if (char === closer && previousChar === ',')
-      return describeError(previous, 'remove the trailing comma');
-    if (
-      char === closer &&
-      (expected === 'separator' || previousChar === '{' || previousChar === '[')
-    ) {
+    if (char === closer && lastChar === ',') return errorAt(previous, 'remove the trailing comma');
+    if (char === closer && (expected === 'separator' || lastChar === '{' || lastChar === '[')) {
       closers.pop();
       expected = 'separator';
     } else if (expected === 'separator' && char === ',' && closer !== undefined) {
@@ -45,16 +41,14 @@ export function jsonSyntaxError(text: string): string | null {
     } else if ((expected === 'name' || expected === 'value') && char === '"') {
       end = stringEnd(text, offset);
       if (text[end] !== '"')
-        return describeError(end === text.length ? offset : end, stringProblem(text[end]));
+        return errorAt(end === text.length ? offset : end, stringProblem(text[end]));
       end += 1;
       expected = expected === 'name' ? 'colon' : 'separator';
     } else {
       const word = matchAt(WORD, text, offset);
       if (expected !== 'value' || !SCALAR.test(word)) {
-        return describeError(
-          offset,
-          tokenProblem(word || text.slice(offset, offset + 2), expected, closer),
-        );
+        const token = word || text.slice(offset, offset + 2);
+        return errorAt(offset, tokenProblem(token, expected, closer));
       }
       end = offset + word.length;
       expected = 'separator';

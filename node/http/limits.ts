@@ -1,7 +1,4 @@
-/**
- * Limits of one HTTP port. Anything over a limit is rejected immediately, so that HTTP clients
- * cannot exhaust the memory or file descriptors that the server needs for consensus.
- */
+/** Limits of one HTTP port, which protect the memory and file descriptors that consensus needs. */
 const MIB = 1024 * 1024;
 
 export const HTTP_LIMITS = {

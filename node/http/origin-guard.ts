@@ -1,7 +1,4 @@
-/**
- * Rejects cross-site requests from browsers. Such a request has a foreign `Origin` or, after DNS
- * rebinding, a foreign `Host`.
- */
+/** Rejects cross-site browser requests: a foreign `Origin` or, after DNS rebinding, `Host`. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 import type { Exchange } from './exchange.ts';
@@ -11,19 +8,12 @@ export class OriginGuard {
   private readonly knownNames: ReadonlySet<string>;
   private readonly configuredNames: ReadonlySet<string>;
 
-  /**
-   * `serverHosts` holds the host names of all servers, and `configuredNames` holds
-   * picket.http.names.
-   */
+  /** `serverHosts` lists all servers; `configuredNames` is picket.http.names. */
   constructor(serverHosts: readonly string[], configuredNames: readonly string[]) {
     const names = serverHosts.filter((name) => isIP(name) === 0).map(normalizeHost);
     this.configuredNames = new Set(configuredNames.map(normalizeHost));
-    this.knownNames = new Set([
-      'localhost',
-      ...names,
-      ...names.map(registryName),
-      ...this.configuredNames,
-    ]);
+    const defaults = ['localhost', ...names, ...names.map(registryName)];
+    this.knownNames = new Set([...defaults, ...this.configuredNames]);
   }
 
   /** Throws 421 or 403. If `isApiPath`, only browsers must use a known host name. */

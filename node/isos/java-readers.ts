@@ -1,7 +1,4 @@
-/**
- * Keeps registrations readable by Curator and Spring Cloud. Their listing call throws if a single
- * instance is unreadable, so one bad registration would hide all the others.
- */
+/** Keeps registrations readable by Curator and Spring, where one bad instance fails a listing. */
 import { HttpError } from '../http/http-error.ts';
 import { fieldsOf, isObject, type JsonObject } from './json.ts';
 

@@ -36,13 +36,10 @@ export class LeaderContact {
 
   /** Runs `work`. Rejects with 503 as soon as this server loses its quorum. */
   whileServing<T>(work: () => Promise<T>): Promise<T> {
-    if (this.hasLostQuorum) return Promise.reject(noQuorumError());
+    if (this.hasLostQuorum) return Promise.reject(noQuorum());
     return new Promise((resolve, reject) => {
       const result = work();
-      const timer = setInterval(
-        () => this.hasLostQuorum && reject(noQuorumError()),
-        POLL_MS,
-      ).unref();
+      const timer = setInterval(() => this.hasLostQuorum && reject(noQuorum()), POLL_MS).unref();
       result.finally(() => clearInterval(timer)).then(resolve, reject);
     });
   }
@@ -86,6 +83,6 @@ export class LeaderContact {
   }
 }
 
-function noQuorumError(): HttpError {
+function noQuorum(): HttpError {
   return new HttpError(503, 'This server has no quorum; try another server.');
 }

@@ -15,7 +15,7 @@ import { Level, levelOf, ROOT } from './paths.ts';
 import type { Semaphore } from './semaphore.ts';
 import { decodeInstance } from './service-instance.ts';
 
-interface EntryRead {
+interface Entry {
   readonly state: RegistryChange;
   /** The paths of the children, sorted. */
   readonly childPaths: readonly string[];
@@ -99,10 +99,7 @@ export class RegistryLookup {
     this.bytes = 0;
   }
 
-  private async *readAll(
-    paths: readonly string[],
-    withChildren: boolean,
-  ): AsyncGenerator<EntryRead> {
+  private async *readAll(paths: readonly string[], withChildren: boolean): AsyncGenerator<Entry> {
     const { batchEntries } = REGISTRY_LIMITS;
     for (let offset = 0; offset < paths.length; offset += batchEntries) {
       const batch = paths.slice(offset, offset + batchEntries);
@@ -113,11 +110,11 @@ export class RegistryLookup {
   }
 
   /** Also queues, because there can be more callers than in-process clients. */
-  private readOne(path: string, withChildren: boolean): Promise<EntryRead> {
+  private readOne(path: string, withChildren: boolean): Promise<Entry> {
     return this.batches.run(() => this.read(path, withChildren));
   }
 
-  private async read(path: string, withChildren: boolean): Promise<EntryRead> {
+  private async read(path: string, withChildren: boolean): Promise<Entry> {
     const client = this.inProcessClients.clientFor(this.exchange.caller(), 'reading');
     const id = levelOf(path) === Level.instance ? nameOf(path) : null;
     try {
@@ -128,7 +125,7 @@ export class RegistryLookup {
       const childPaths = names.sort().map((name) => `${path}/${name}`);
       this.reserveBytes(childPaths.reduce((sum, child) => sum + child.length, data?.length ?? 0));
       const value = parseZnodeData(data);
-      const state = id === null ? { data: value } : { readInstance: decodeInstance(id, value) };
+      const state = id === null ? { data: value } : { instance: decodeInstance(id, value) };
       return { state: { path, ...state }, childPaths };
     } catch (error) {
       if (hasCode(error, ErrorCode.noNode)) return { state: { path, gone: true }, childPaths: [] };
@@ -157,7 +154,7 @@ function unusableReason({ hidden, endpoint }: Instance): string {
   return endpoint === null ? 'has no URL; register it with one' : 'is out of service';
 }
 
-function toElement({ state, childPaths }: EntryRead, areChildrenRead: boolean): RegistryElement {
+function toElement({ state, childPaths }: Entry, areChildrenRead: boolean): RegistryElement {
   if (state.hidden) return state;
   const level = levelOf(state.path);
   const isIncomplete = childPaths.length === 0 && (level === Level.system || level === Level.ces);

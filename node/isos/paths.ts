@@ -24,10 +24,8 @@ export function parseRegistryPath(urlPath: string): string {
   }
   const names = urlPath.replace(/\/$/, '').split('/').slice(2);
   if (names.length > Level.instance) {
-    throw new HttpError(
-      400,
-      `The longest path is ${INSTANCE_PATH_TEMPLATE}; a name cannot contain a slash.`,
-    );
+    const hint = 'a name cannot contain a slash';
+    throw new HttpError(400, `The longest path is ${INSTANCE_PATH_TEMPLATE}; ${hint}.`);
   }
   return [ROOT, ...names.map(decodeName)].join('/');
 }

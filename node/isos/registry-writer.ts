@@ -85,13 +85,11 @@ export class RegistryWriter {
     return true;
   }
 
-  /**
-   * `isStillNeeded` is checked after queuing, because the caller may have moved to another server.
-   */
-  async register(caller: Caller, lease: Lease, isStillNeeded: () => boolean): Promise<Outcome> {
+  /** `isNeeded` is checked after queuing: the caller may have moved to another server. */
+  async register(caller: Caller, lease: Lease, isNeeded: () => boolean): Promise<Outcome> {
     if (this.renew(caller, lease)) return 'unchanged';
     return await this.openSemaphore.run(async () => {
-      if (!isStillNeeded() || this.renew(caller, lease)) return 'unchanged';
+      if (!isNeeded() || this.renew(caller, lease)) return 'unchanged';
       return await this.open(caller, lease);
     });
   }
@@ -158,20 +156,18 @@ export class RegistryWriter {
     if ((this.tree.get(ROOT)?.descendants ?? 0) >= entriesMax) {
       throw new HttpError(507, `Registry limit (${entriesMax}) reached; delete unused entries.`);
     }
-    const missingParents: string[] = [];
+    const missing: string[] = [];
     for (let ancestor = parentOf(path); ; ancestor = parentOf(ancestor)) {
       const node = this.tree.get(ancestor);
       if (node === undefined) {
-        missingParents.unshift(ancestor);
+        missing.unshift(ancestor);
         continue;
       }
       this.checkPermission(caller, node, Perms.create);
       if (node.isEphemeral) throw new ZooKeeperError(ErrorCode.noChildrenForEphemerals, path);
       this.checkQuota(path, text);
       const acl = this.tree.get(path)?.acl ?? node.acl;
-      const parents = missingParents.map((parent) =>
-        createRequest(OpCode.create, parent, '{}', { acl }),
-      );
+      const parents = missing.map((parent) => createRequest(OpCode.create, parent, '{}', { acl }));
       return [...parents, createRequest(OpCode.create, path, text, { acl, flags })];
     }
   }

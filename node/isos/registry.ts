@@ -58,29 +58,23 @@ export class Registry implements Site {
     exchange.allow('GET', ...(path === ROOT ? [] : ['PUT', 'DELETE']));
     const caller = exchange.caller();
     const { method, query } = exchange;
-    const isStillNeeded = (): boolean => !exchange.isClosed;
+    const isNeeded = (): boolean => !exchange.isClosed;
     if (method === 'GET') return await this.get(exchange, path);
     if (method === 'DELETE') {
       allowOnly(query);
-      await this.change(() => this.writer.remove(caller, path), isStillNeeded);
+      await this.change(() => this.writer.remove(caller, path), isNeeded);
       return exchange.empty(204);
     }
     const rawBody = await exchange.jsonBody(REGISTRY_LIMITS.bodyBytesMax);
     const body = rawBody === undefined ? undefined : normalizeBody(rawBody);
     if (levelOf(path) < Level.instance) {
       allowOnly(query);
-      const result = await this.change(
-        () => this.writer.declare(caller, path, body),
-        isStillNeeded,
-      );
+      const result = await this.change(() => this.writer.declare(caller, path, body), isNeeded);
       return exchange.json(statusOf(result), { path, result, hint: missingIdHint(path, body) });
     }
-    const lease = {
-      path,
-      ttlMs: this.clampTtl(parseTtlMs(query)),
-      ...parseRegistration(body ?? {}),
-    };
-    const result = await this.register(caller, lease, isStillNeeded);
+    const ttlMs = this.clampTtl(parseTtlMs(query));
+    const lease = { path, ttlMs, ...parseRegistration(body ?? {}) };
+    const result = await this.register(caller, lease, isNeeded);
     const hint = payloadHint(lease, this.writer.payloadClassFor(lease));
     exchange.json(statusOf(result), { path, result, ttl: lease.ttlMs / 1000, hint });
   }
@@ -91,12 +85,9 @@ export class Registry implements Site {
     return Math.min(Math.max(ttlMs, minSessionTimeoutMs), maxSessionTimeoutMs);
   }
 
-  async register(caller: Caller, lease: Lease, isStillNeeded: () => boolean): Promise<Outcome> {
+  async register(caller: Caller, lease: Lease, isNeeded: () => boolean): Promise<Outcome> {
     if (this.leader.isRecent && this.writer.renew(caller, lease)) return 'unchanged';
-    return await this.write(
-      () => this.writer.register(caller, lease, isStillNeeded),
-      isStillNeeded,
-    );
+    return await this.write(() => this.writer.register(caller, lease, isNeeded), isNeeded);
   }
 
   /** Streams the subtree at `root`, then its changes, until disconnect or loss of quorum. */
@@ -150,15 +141,15 @@ export class Registry implements Site {
     return this.withRetries(() => work(lookup).finally(() => lookup.release()));
   }
 
-  private change<T>(work: () => Promise<T>, isStillNeeded: () => boolean): Promise<T> {
-    return this.changeSemaphore.run(() => this.write(work, isStillNeeded));
+  private change<T>(work: () => Promise<T>, isNeeded: () => boolean): Promise<T> {
+    return this.changeSemaphore.run(() => this.write(work, isNeeded));
   }
 
-  private write<T>(work: () => Promise<T>, isStillNeeded: () => boolean): Promise<T> {
+  private write<T>(work: () => Promise<T>, isNeeded: () => boolean): Promise<T> {
     return this.withRetries(async () => {
       await this.leader.sync();
       // A caller that gave up may since have written a newer value through another server.
-      if (!isStillNeeded()) throw new HttpError(503, 'The client disconnected.');
+      if (!isNeeded()) throw new HttpError(503, 'The client disconnected.');
       return await work();
     });
   }

@@ -26,7 +26,7 @@ const DEFAULT_PORTS = new Map([
   ['ftp:', 21],
 ]);
 
-/** Validates a request body, and throws 400 if it is not a valid registration. */
+/** Throws 400 if the body is not a valid registration. */
 export function parseRegistration({ endpoint, ...data }: JsonObject): Registration {
   if (endpoint === undefined) throw new HttpError(400, `The endpoint is missing; send ${EXAMPLE}.`);
   if (typeof endpoint !== 'string' || !isEndpoint(endpoint)) {
@@ -104,10 +104,8 @@ export function isStored(
   );
 }
 
-function sharedFields(
-  { endpoint, data: { payload } }: Registration,
-  payloadClass: string,
-): JsonObject {
+function sharedFields({ endpoint, data }: Registration, payloadClass: string): JsonObject {
+  const { payload } = data;
   return {
     payload: classOf(payload) === payloadClass ? payload : null,
     uriSpec: { parts: [{ value: toJavaUri(endpoint), variable: false }] },
@@ -124,16 +122,13 @@ export function leaseOf(value: unknown): unknown {
 export function decodeInstance(id: string, value: unknown): Instance {
   const fields = fieldsOf(value);
   const { isos, payload = null, enabled } = fields;
-  const { data: registeredData, endpoint: originalEndpoint } = fieldsOf(isos);
+  const { data: registeredData, endpoint: original } = fieldsOf(isos);
   const data = { ...fieldsOf(registeredData), ...(payload === null ? {} : { payload }) };
   const { metadata } = fieldsOf(data.payload);
   const { instance_status: status } = fieldsOf(metadata);
   const isUp = enabled !== false && /^(up)?$/i.test(toText(status));
-  const builtEndpoint = buildEndpoint(fields);
-  const endpoint =
-    typeof originalEndpoint === 'string' && toJavaUri(originalEndpoint) === builtEndpoint
-      ? originalEndpoint
-      : builtEndpoint;
+  const built = buildEndpoint(fields);
+  const endpoint = typeof original === 'string' && toJavaUri(original) === built ? original : built;
   return {
     id,
     endpoint: isEndpoint(endpoint) ? endpoint : null,

@@ -196,7 +196,6 @@ function zeroCounters() {
   };
 }
 
-/** Tracks the maximum duration since the last `take`. */
 class MaxDuration {
   private ms = 0;
 

@@ -1,7 +1,4 @@
-/**
- * Metrics for the Zab core: elections, synchronizations and message latencies. It observes each
- * input and output before it is processed, and modifies neither.
- */
+/** Metrics for the Zab core. It observes each input and output before processing, read-only. */
 import { type Clock, WallTime } from '../core/clock.ts';
 import { PendingQueue } from '../core/pending-queue.ts';
 import { PeerState } from '../core/zab/election/vote.ts';
@@ -10,7 +7,6 @@ import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Output, Role } from '../core/zab/outputs.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { txnTimeMs } from '../jute/txns.ts';
-import { AckTimes } from './ack-times.ts';
 import { CommitMeter } from './commit-meter.ts';
 import type { MetricsRegistry } from './metrics.ts';
 import type { Summary } from './summary.ts';
@@ -193,4 +189,29 @@ export class PeerMetrics {
 function recordSince(txn: Uint8Array, wallMs: number, summary: Summary): void {
   const timeMs = txnTimeMs(txn);
   if (timeMs !== null) summary.record(Math.max(0, wallMs - timeMs));
+}
+
+const RING_SIZE = 4096;
+
+/** Recent proposal times, in ring buffers to avoid allocation. An ACK carries only a zxid. */
+class AckTimes {
+  private readonly zxids = new Float64Array(RING_SIZE);
+  private readonly timesMs = new Float64Array(RING_SIZE);
+
+  recordProposal(zxid: Zxid, timeMs: number): void {
+    const slot = slotOf(zxid);
+    this.zxids[slot] = zxid;
+    this.timesMs[slot] = timeMs;
+  }
+
+  /** When the zxid was proposed; null if unknown or evicted. */
+  timeOf(zxid: Zxid): number | null {
+    const slot = slotOf(zxid);
+    return zxid > 0 && this.zxids[slot] === zxid ? (this.timesMs[slot] ?? null) : null;
+  }
+}
+
+/** Computes `zxid % RING_SIZE` on the low 32 bits, which is faster. RING_SIZE divides 2^32. */
+function slotOf(zxid: Zxid): number {
+  return (zxid >>> 0) % RING_SIZE;
 }

@@ -15,7 +15,7 @@ const OFFLINE_GRACE_MS = 3000;
 /** Smaller temperature changes are sensor noise. */
 const CELSIUS_THRESHOLD = 2;
 
-interface BoardStatusMessage {
+interface StatusMessage {
   readonly payload: string;
   /** Changes only when there is something worth republishing. */
   readonly fingerprint: string;
@@ -98,7 +98,7 @@ export class BoardTopics {
   }
 
   /** Null if this server is not responsible for publishing the board's status. */
-  private buildMessage(board: BoardView, { leaderSid }: EnsembleView): BoardStatusMessage | null {
+  private buildMessage(board: BoardView, { leaderSid }: EnsembleView): StatusMessage | null {
     const { sid, role, health, reason } = board;
     const isOwn = sid === this.sid;
     const fingerprint = `${role === 'offline'} ${health} ${reason}`;
@@ -132,11 +132,8 @@ export class BoardTopics {
   }
 
   /** Publishes a new status once its delay has passed. Returns when it is due, or Infinity. */
-  private publishWhenDue(
-    sid: number,
-    { payload, fingerprint, delayMs }: BoardStatusMessage,
-    nowMs: number,
-  ): number {
+  private publishWhenDue(sid: number, message: StatusMessage, nowMs: number): number {
+    const { payload, fingerprint, delayMs } = message;
     const previous = this.statuses.get(sid);
     const status =
       previous?.fingerprint === fingerprint

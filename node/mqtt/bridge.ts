@@ -91,7 +91,7 @@ export class MqttBridge {
   private readonly boardTopics: BoardTopics;
   private readonly health: BridgeHealth;
   private readonly appliesAcls: boolean;
-  /** Nothing may be published after the final `offlineMessage` message. */
+  /** Nothing may be published after the final `offline` message. */
   private hasStopped = false;
   private role: PeerRole = 'looking';
   private leadership: Leadership | undefined;
@@ -220,7 +220,7 @@ export class MqttBridge {
     return this.health.report(this.status(), this.owner.cursor, this.publisher);
   }
 
-  /** Publishes `offlineMessage` with a reason and disconnects. Takes at most a few seconds. */
+  /** Publishes `offline` with a reason and disconnects. Takes at most a few seconds. */
   async stop(reason = 'stopped'): Promise<void> {
     const finalMessage = this.canPublish ? this.offlineMessage(reason) : undefined;
     this.hasStopped = true;

@@ -36,7 +36,6 @@ export interface LinkEvents {
   readonly onMessage: (topic: string, payload: Uint8Array, isRetained: boolean) => void;
 }
 
-/** True for a URL with an MQTT scheme, a host and no credentials. */
 export function isBrokerUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, hostname, username, password } = new URL(text);

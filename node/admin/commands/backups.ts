@@ -45,18 +45,15 @@ export class Backups {
     const { tree } = replica;
     const options = { exportEpoch: peer.history.currentEpoch, hasLastZxid: true };
     // The size goes into a header, so the same state is walked twice.
-    const sizingSnapshot = new ApacheSnapshot(tree, options);
-    const streamedSnapshot = new ApacheSnapshot(tree, options);
+    const sizing = new ApacheSnapshot(tree, options);
+    const streamed = new ApacheSnapshot(tree, options);
     const abort = (reason: string): void => {
       this.log.warn(`aborted a backup: ${reason}`);
       exchange.request.socket.destroy();
     };
     const timer = setInterval(() => {
       if (replica.tree !== tree) abort('the leader replaced the tree; try again');
-      else if (
-        sizingSnapshot.backlogBytes + streamedSnapshot.backlogBytes >
-        config.treeBytesMax * BACKLOG_SHARE
-      ) {
+      else if (sizing.backlogBytes + streamed.backlogBytes > config.treeBytesMax * BACKLOG_SHARE) {
         abort(
           'the tree changes faster than it is downloaded; use a faster link or retry under ' +
             'less load',
@@ -64,11 +61,11 @@ export class Backups {
       }
     }, POLL_MS);
     try {
-      await this.stream(exchange, streamedSnapshot, await measureSize(sizingSnapshot, exchange));
+      await this.stream(exchange, streamed, await measureSize(sizing, exchange));
     } finally {
       clearInterval(timer);
-      sizingSnapshot.close();
-      streamedSnapshot.close();
+      sizing.close();
+      streamed.close();
       this.isSending = false;
     }
   }

@@ -57,12 +57,9 @@ function dump({ view }: AdminCommandContext): JsonObject {
   };
 }
 
-function watchSummary({ view: { watchSummary: summary } }: AdminCommandContext): JsonObject {
-  return {
-    num_connections: summary.connections,
-    num_paths: summary.paths,
-    num_total_watches: summary.watches,
-  };
+function watchSummary({ view }: AdminCommandContext): JsonObject {
+  const { connections, paths, watches } = view.watchSummary;
+  return { num_connections: connections, num_paths: paths, num_total_watches: watches };
 }
 
 function watches({ view }: AdminCommandContext): JsonObject {

@@ -18,7 +18,6 @@ export interface Command {
   readonly run: (context: AdminCommandContext) => JsonObject;
 }
 
-/** A command that resets statistics and returns an empty response. */
 export function resetCommand(
   names: Command['names'],
   reset: (context: AdminCommandContext) => void,

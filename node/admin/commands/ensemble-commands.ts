@@ -23,11 +23,8 @@ function leader(context: AdminCommandContext): JsonObject {
   const { mode, memory } = context.view;
   if (!isInEnsemble(context) || memory.leader === null)
     return { error: 'server is not initialized' };
-  return {
-    is_leader: mode === 'leader',
-    leader_id: memory.leader.sid,
-    leader_ip: memory.leader.host,
-  };
+  const { sid, host } = memory.leader;
+  return { is_leader: mode === 'leader', leader_id: sid, leader_ip: host };
 }
 
 function votingView(context: AdminCommandContext): JsonObject {

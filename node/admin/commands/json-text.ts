@@ -1,7 +1,4 @@
-/**
- * JSON in the layout of ZooKeeper's AdminServer, because health checks grep it line by line. Unlike
- * `JSON.stringify`, it writes 64-bit integers exactly and streams long responses.
- */
+/** Streams JSON with exact 64-bit integers, in ZooKeeper's layout, which health checks grep. */
 
 /** Any iterable but a string is written as an array. */
 export type Json =
@@ -28,7 +25,6 @@ export class RawNumber {
   }
 }
 
-/** An object whose entries are generated lazily during serialization. */
 export class LazyObject {
   readonly entries: Iterable<readonly [key: string | number | bigint, value: Json]>;
 

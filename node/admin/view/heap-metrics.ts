@@ -5,11 +5,7 @@ import { Gauge, type Registry, Summary } from 'prom-client';
 /** Call after the default process metrics have been added to the registry. */
 export function addHeapMetrics(processRegistry: Registry): void {
   const registers = [processRegistry];
-  const addGauge = (
-    name: string,
-    label: 'area' | 'pool',
-    values: () => Map<string, number>,
-  ): void => {
+  const addGauge = (name: string, label: 'area' | 'pool', values: () => Map<string, number>) => {
     new Gauge({
       name,
       help: name,
@@ -20,13 +16,9 @@ export function addHeapMetrics(processRegistry: Registry): void {
       },
     });
   };
-  const heapSample = (value: number) => new Map([['heap', value]]);
-  addGauge('jvm_memory_bytes_used', 'area', () =>
-    heapSample(v8.getHeapStatistics().used_heap_size),
-  );
-  addGauge('jvm_memory_bytes_max', 'area', () =>
-    heapSample(v8.getHeapStatistics().heap_size_limit),
-  );
+  const heap = (value: number) => new Map([['heap', value]]);
+  addGauge('jvm_memory_bytes_used', 'area', () => heap(v8.getHeapStatistics().used_heap_size));
+  addGauge('jvm_memory_bytes_max', 'area', () => heap(v8.getHeapStatistics().heap_size_limit));
   addGauge('jvm_memory_pool_bytes_used', 'pool', () => {
     const spaces = v8.getHeapSpaceStatistics();
     return new Map(spaces.map((space) => [space.space_name, space.space_used_size]));

@@ -19,12 +19,12 @@ export class PeerControl implements ServerControl {
   }
 
   resetStatistics(): void {
-    const { clients, clientPort, metrics, leaderService: leaderInfo } = this.runtime;
+    const { clients, clientPort, metrics, leaderService } = this.runtime;
     clients.latency.reset();
     clients.responseBytes.reset();
     clientPort.stats.reset();
     metrics.reset();
-    leaderInfo?.proposalBytes.reset();
+    leaderService?.proposalBytes.reset();
   }
 
   digests(): readonly DigestEntry[] {

@@ -6,26 +6,26 @@ import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import { ClientSession } from '../../sessions/client-session.ts';
 import type { SessionsView } from './view-types.ts';
 
+type SessionPaths = [SessionId, Iterable<string>];
+
 const PATHS_PER_BATCH = 1000;
 
 export function sessionsView(runtime: PeerRuntime): SessionsView {
-  const { clients, config, leaderService: leaderInfo, replica } = runtime;
+  const { clients, config, leaderService, replica } = runtime;
   const { localSessions } = clients;
   // If only in-process clients use local sessions, show the section only when it is not empty.
   const isAlwaysShown = config.localSessions !== 'off' || clients.isReadOnly;
   const hasLocal = localSessions !== null && (isAlwaysShown || localSessions.size > 0);
   return {
     global:
-      leaderInfo === null
+      leaderService === null
         ? { kind: 'known', sessions: replica.tree.sessions.entries() }
-        : { kind: 'tracked', sets: leaderInfo.sessionSets() },
+        : { kind: 'tracked', sets: leaderService.sessionSets() },
     local: hasLocal ? localSessions.sets : null,
   };
 }
 
-export function* listEphemerals({
-  replica,
-}: PeerRuntime): Generator<[SessionId, Iterable<string>]> {
+export function* listEphemerals({ replica }: PeerRuntime): Generator<SessionPaths> {
   const { tree } = replica;
   for (const [id] of tree.sessions.entries()) {
     if (tree.ephemeralsCountOf(id) > 0) yield [id, listEphemeralPaths(tree, id)];
@@ -47,9 +47,7 @@ function* listEphemeralPaths(tree: DataTree, id: SessionId): Generator<string> {
   }
 }
 
-export function* watchesBySession({
-  replica,
-}: PeerRuntime): Generator<[SessionId, Iterable<string>]> {
+export function* watchesBySession({ replica }: PeerRuntime): Generator<SessionPaths> {
   for (const [watcher, paths] of replica.watches.byWatcher()) {
     for (const id of sessionIdsOf([watcher])) yield [id, paths];
   }

@@ -120,7 +120,7 @@ export interface LeaderView {
 
 /** The values of `conf`. `quorum` is undefined for a standalone server. */
 export interface ConfView {
-  /** The value is -1 if there is no listener. */
+  /** -1 if there is no listener. */
   readonly clientPort: number;
   readonly dataDir: string;
   readonly dataDirBytes: number;

@@ -43,18 +43,18 @@ export class LiveStreams {
   }
 
   add(stream: EventStream, access: AccessChecker, path: string | null): void {
-    const sinceSerial = this.deps.changes.end;
+    const since = this.deps.changes.end;
     const subscriber = {
       stream,
       access,
       path,
-      since: sinceSerial,
+      since,
       sentBoards: '',
       sentEvents: -1,
       sentZnode: '',
     };
     if (this.subscribers.size === 0) {
-      this.sinceSerial = sinceSerial;
+      this.sinceSerial = since;
       this.timer = setInterval(() => this.tick(), WEB_UI_LIMITS.liveIntervalMs).unref();
     }
     this.subscribers.add(subscriber);
@@ -97,7 +97,7 @@ export class LiveStreams {
   }
 }
 
-/** A fingerprint that changes whenever the board state must be resent. */
+/** Changes whenever the board state must be resent. */
 function fingerprintBoards({ timeMs, leaderSid, mayFail, tree, boards }: BoardsResponse): string {
   const states = boards.map(({ role, health, reason }) => [role, health, reason]);
   const interval = Math.floor(timeMs / READINGS_INTERVAL_MS);
@@ -117,16 +117,12 @@ function readLiveZnode(tree: DataTree, access: AccessChecker, path: string): Liv
   return { mzxid: formatZxid(node.mzxid), pzxid: formatZxid(node.pzxid), aversion: node.aversion };
 }
 
-function addChangedPaths(
-  message: Message,
-  changes: Iterable<RecordedChange>,
-  sinceSerial: number,
-): void {
+function addChangedPaths(message: Message, changes: Iterable<RecordedChange>, since: number): void {
   const paths: string[] = [];
   let chars = 0;
   for (const change of changes) {
     message.newest ??= idOf(change);
-    if (change.serial < sinceSerial) break;
+    if (change.serial < since) break;
     chars += change.path.length;
     paths.push(change.path);
     if (paths.length === WEB_UI_LIMITS.changedPathsMax || chars > CHANGED_PATHS_CHARS_MAX) break;

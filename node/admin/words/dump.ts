@@ -1,7 +1,4 @@
-/**
- * Output of dump, dirs, wchs, wchc and wchp, byte-compatible with ZooKeeper. Where ZooKeeper
- * iterates over a hash table, Picket lists the oldest entry first.
- */
+/** Output of dump, dirs, wchs, wchc and wchp, as in ZooKeeper but listing oldest entries first. */
 import { NO_SESSION, type SessionId } from '../../core/session-id.ts';
 import type {
   ConnectionView,

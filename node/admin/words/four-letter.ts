@@ -55,8 +55,8 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
 export const FOUR_LETTER_WORDS: ReadonlySet<string> = new Set(COMMANDS.keys());
 
 /** Warns about unknown words in the whitelist, which are probably typos. */
-export function unknownWordsWarning(configuredWords: readonly string[]): string | undefined {
-  const unknown = configuredWords.filter((word) => word !== '*' && !FOUR_LETTER_WORDS.has(word));
+export function unknownWordsWarning(configured: readonly string[]): string | undefined {
+  const unknown = configured.filter((word) => word !== '*' && !FOUR_LETTER_WORDS.has(word));
   if (unknown.length === 0) return undefined;
   const known = [...FOUR_LETTER_WORDS].sort().join(', ');
   return (
@@ -70,18 +70,15 @@ export function unknownWordsWarning(configuredWords: readonly string[]): string 
  * always allowed (zkServer.sh, `picket cli` and `picket status` need them), and so is `isro` if
  * read-only mode is enabled.
  */
-export function fourLetterWhitelist(
-  configuredWords: Iterable<string>,
-  readOnlyMode = false,
-): Whitelist {
-  const words = new Set(configuredWords);
+export function fourLetterWhitelist(configured: Iterable<string>, readOnlyMode = false): Whitelist {
+  const words = new Set(configured);
   const allowed = new Set(words.has('*') ? FOUR_LETTER_WORDS : words);
   for (const word of ['srvr', 'room', 'brds']) allowed.add(word);
   if (readOnlyMode) allowed.add('isro');
   return allowed;
 }
 
-/** Returns the response to a word. `argument` holds the bytes received after the word. */
+/** `argument` holds the bytes received after the word. */
 export function runFourLetterWord(
   word: string,
   argument: Uint8Array,

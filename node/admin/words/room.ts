@@ -1,7 +1,4 @@
-/**
- * The Picket-specific `memory` command reports memory usage and limits for znodes and watches. A
- * client sees only SystemError at the limit, so `picket cli` uses this to explain the error.
- */
+/** The Picket-specific `room` command: memory usage and limits, to explain a SystemError. */
 import type { ServerView } from '../view/view-types.ts';
 
 /** One name TAB value per line. Sizes are in bytes. */

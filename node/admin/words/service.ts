@@ -34,9 +34,8 @@ export class FourLetterService {
   /** An error fails only the request, unless it indicates corrupt state. */
   private fail(connection: ClientConnection, word: string, error: unknown): void {
     if (error instanceof InvariantError) throw error;
-    const suppressed = this.bursts.open(word);
-    if (suppressed !== null)
-      this.log.error(`the four-letter word ${word} failed`, { error, hidden: suppressed });
+    const hidden = this.bursts.open(word);
+    if (hidden !== null) this.log.error(`the four-letter word ${word} failed`, { error, hidden });
     connection.respond(`${word} failed; see the server's log.\n`);
   }
 }

@@ -1,7 +1,4 @@
-/**
- * API client for the server that served the web UI, using relative URLs. Credentials are kept in
- * `sessionStorage`, because a cookie would also be sent to every other port on the board.
- */
+/** API client. Credentials are in `sessionStorage`: a cookie would also be sent to other ports. */
 import { batch, signal } from '@preact/signals';
 import type { CurrentUser } from '../api-types.ts';
 import { encodeBase64, encodeUtf8 } from './data/bytes.ts';
@@ -34,22 +31,16 @@ export function refresh(): void {
   revision.value += 1;
 }
 
-export async function get<T>(
-  endpoint: string,
-  query: Query = {},
-  signal?: AbortSignal,
-): Promise<T> {
-  return await (await request(endpoint, query, { signal: signal ?? null })).json();
+export async function get<T>(call: string, query: Query = {}, signal?: AbortSignal): Promise<T> {
+  return await (await request(call, query, { signal: signal ?? null })).json();
 }
 
-export async function put<T>(endpoint: string, query: Query, body: unknown = {}): Promise<T> {
-  return await (
-    await request(endpoint, query, { method: 'PUT', body: JSON.stringify(body) })
-  ).json();
+export async function put<T>(call: string, query: Query, body: unknown = {}): Promise<T> {
+  return await (await request(call, query, { method: 'PUT', body: JSON.stringify(body) })).json();
 }
 
-export async function remove(endpoint: string, query: Query): Promise<void> {
-  await request(endpoint, query, { method: 'DELETE' });
+export async function remove(call: string, query: Query): Promise<void> {
+  await request(call, query, { method: 'DELETE' });
 }
 
 export async function logIn(user: string, password: string): Promise<void> {
@@ -70,14 +61,14 @@ export function logOut(): void {
 
 /** Throws ApiError with the server's error message. */
 export async function request(
-  endpoint: string,
+  call: string,
   query: Query,
   init: RequestInit,
   login = authorization.peek(),
 ): Promise<Response> {
   const search = new URLSearchParams(Object.entries(query).map(([key, it]) => [key, String(it)]));
   const headers = login === null ? {} : { Authorization: login };
-  const response = await fetch(`api/${endpoint}?${search}`, { ...init, headers }).catch(() => {
+  const response = await fetch(`api/${call}?${search}`, { ...init, headers }).catch(() => {
     const suffix = init.method === undefined ? '' : '; the change may or may not have been applied';
     throw new ApiError(0, `The server is not responding${suffix}`);
   });

@@ -19,14 +19,10 @@ export function linkTo(view: string, path = '/', search = ''): string {
 
 function currentRoute(): Route {
   const [, view = '', path = '', search = ''] = /^#\/(\w*)([^?]*)\??(.*)/.exec(location.hash) ?? [];
-  return {
-    view,
-    path: decodeLeniently(path).replace(/\/$/, '') || '/',
-    search: decodeLeniently(search),
-  };
+  return { view, path: tryDecode(path).replace(/\/$/, '') || '/', search: tryDecode(search) };
 }
 
-function decodeLeniently(text: string): string {
+function tryDecode(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

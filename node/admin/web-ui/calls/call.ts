@@ -68,12 +68,9 @@ export class ApiCall {
     return text;
   }
 
-  async body(...allowedKeys: string[]): Promise<JsonFields> {
-    return parseFields(
-      await this.exchange.jsonBody(WEB_UI_LIMITS.subtreeBytesMax),
-      'The body',
-      allowedKeys,
-    );
+  async body(...keys: string[]): Promise<JsonFields> {
+    const body = await this.exchange.jsonBody(WEB_UI_LIMITS.subtreeBytesMax);
+    return parseFields(body, 'The body', keys);
   }
 
   /** The result is valid until the next `await`. Like `exists`, this checks no ACL. */

@@ -43,12 +43,10 @@ export function getChanges({ tree, ui, access, path }: ApiCall): Changes {
 
 export function getChange(call: ApiCall): ChangeDetail {
   const context = findChange(call);
-  const { change, later: laterChanges, node } = context;
+  const { change, later, node } = context;
   const { kind } = change;
   const supersedingKind = kind === 'acl' ? 'acl' : 'data';
-  const next = laterChanges.find(
-    (each) => each.kind === supersedingKind || each.kind === 'deleted',
-  );
+  const next = later.find((each) => each.kind === supersedingKind || each.kind === 'deleted');
   const acls = [change.oldAcl, next?.oldAcl, node?.acl];
   const isAdmin = acls.every((acl) => !acl || call.access.allows(acl, Perms.admin));
   /** The values before the given change, or the current values if none is given. */
@@ -114,16 +112,11 @@ function findChange(call: ApiCall): ChangeContext {
   if (change === undefined) {
     throw new HttpError(404, 'That change is no longer in the history, or you may not see it.');
   }
-  const laterChanges = history.changes.filter(
-    (each) => each.serial > change.serial && each.path === path,
-  );
-  return { change, history, later: laterChanges.reverse(), node: tree.get(path) };
+  const later = history.changes.filter((it) => it.serial > change.serial && it.path === path);
+  return { change, history, later: later.reverse(), node: tree.get(path) };
 }
 
-function undoBlocker(
-  { tree }: ApiCall,
-  { change, later: laterChanges, node }: ChangeContext,
-): string | null {
+function undoBlocker({ tree }: ApiCall, { change, later, node }: ChangeContext): string | null {
   const { kind, path } = change;
   if (kind === 'deleted') {
     if (isEphemeral(change)) return 'The znode was ephemeral: only its client can recreate it.';
@@ -133,7 +126,7 @@ function undoBlocker(
       ? null
       : `Its parent was also deleted: undo the delete of ${parent} first.`;
   }
-  if (node === undefined || laterChanges.some((each) => each.kind === 'deleted')) {
+  if (node === undefined || later.some((each) => each.kind === 'deleted')) {
     return 'The znode has since been deleted.';
   }
   if (kind !== 'created') return null;
@@ -161,13 +154,9 @@ function findDeletedDescendants(
 }
 
 /** Whether changes from shortly before this one may have been evicted. */
-function isNearEvicted(
-  { ui }: ApiCall,
-  history: ChangeHistory,
-  { timeMs }: RecordedChange,
-): boolean {
-  const oldestMs = history.changes.at(-1)?.timeMs ?? timeMs;
-  return ui.changes.hasEvicted && timeMs - oldestMs <= RECURSIVE_DELETE_GAP_MS;
+function isNearEvicted({ ui }: ApiCall, history: ChangeHistory, change: RecordedChange): boolean {
+  const oldestMs = history.changes.at(-1)?.timeMs ?? change.timeMs;
+  return ui.changes.hasEvicted && change.timeMs - oldestMs <= RECURSIVE_DELETE_GAP_MS;
 }
 
 function buildCreateRequest({ ui }: ApiCall, change: RecordedChange): CreateRequest {

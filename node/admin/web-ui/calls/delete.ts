@@ -1,7 +1,4 @@
-/**
- * Recursive delete. It starts only if the subtree is unchanged since it was counted and the caller
- * may delete all of it.
- */
+/** Recursive delete. The subtree must be unchanged since it was counted, and fully deletable. */
 import { OpCode } from '../../../core/request/op-code.ts';
 import type { DeleteRequest } from '../../../core/request/requests.ts';
 import { Perms } from '../../../core/tree/acl/acl.ts';

@@ -13,15 +13,15 @@ import { encodeAcl, encodeContent } from './values.ts';
 const { rowsMax, searchCharsMax } = WEB_UI_LIMITS;
 
 export async function getZnode(call: ApiCall): Promise<ZnodeResponse> {
-  const { path, access: rights } = call;
+  const { path, access } = call;
   const node = call.requireReadable(path);
   const owner = ownerKind(node.ephemeralOwner);
   const metadata = {
     owner,
     session: owner === 'session' ? String(node.ephemeralOwner) : null,
     ttlMs: owner === 'ttl' ? ttlOf(node.ephemeralOwner) : null,
-    perms: rights.permsOf(node.acl),
-    parentPerms: rights.permsOf(node.parent.acl),
+    perms: access.permsOf(node.acl),
+    parentPerms: access.permsOf(node.parent.acl),
   };
   const { client } = call;
   const [{ data, stat }, aclReply] = await Promise.all([client.getData(path), client.getAcl(path)]);

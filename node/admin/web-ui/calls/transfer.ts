@@ -1,6 +1,5 @@
 /**
- * Subtree export and import as JSON. An import creates znodes and replaces data. It never deletes a
- * znode or changes the ACL of an existing one.
+ * Subtree export and import as JSON. An import never deletes a znode or changes an existing ACL.
  */
 import { createHash } from 'node:crypto';
 import { createRequest } from '../../../client/create-request.ts';
@@ -85,10 +84,7 @@ export async function importSubtree(call: ApiCall): Promise<ImportPlan> {
   });
 }
 
-function* planImport(
-  call: ApiCall,
-  znodes: readonly unknown[],
-): Scan<{ ops: MultiOp[]; plan: string }> {
+function* planImport(call: ApiCall, znodes: unknown[]): Scan<{ ops: MultiOp[]; plan: string }> {
   const ops: MultiOp[] = [];
   const hash = createHash('sha256');
   const acls = new Map<string, AclList>();

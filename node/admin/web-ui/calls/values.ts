@@ -24,18 +24,11 @@ export function encodeAcl(acl: AclList): AclEntry[] {
 }
 
 /** Rejects unknown fields: otherwise sending `data` instead of `text` would empty the znode. */
-export function parseFields(
-  value: unknown,
-  field: string,
-  allowedKeys: readonly string[],
-): JsonFields {
+export function parseFields(value: unknown, field: string, keys: readonly string[]): JsonFields {
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-  if (isObject && Object.keys(value).every((name) => allowedKeys.includes(name)))
+  if (isObject && Object.keys(value).every((name) => keys.includes(name)))
     return value as JsonFields;
-  throw new HttpError(
-    400,
-    `${field} must be an object with only the keys ${allowedKeys.join(', ')}.`,
-  );
+  throw new HttpError(400, `${field} must be an object with only the keys ${keys.join(', ')}.`);
 }
 
 export function parsePath(path: string, field: string): string {
@@ -77,10 +70,8 @@ export function parseAcl(value: unknown, field: string, algorithm: string | null
     if (password === undefined) return { perms, id: { scheme, id } };
     if (algorithm === null) throw new HttpError(400, `${name} needs a hash, not a password.`);
     if (scheme !== 'digest' || typeof password !== 'string' || id.includes(':')) {
-      throw new HttpError(
-        400,
-        `${name}: a password needs scheme digest and a user without a colon.`,
-      );
+      const rule = 'a password needs scheme digest and a user without a colon';
+      throw new HttpError(400, `${name}: ${rule}.`);
     }
     return { perms, id: { scheme, id: computeAuthDigest(`${id}:${password}`, algorithm) } };
   });

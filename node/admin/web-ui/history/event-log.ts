@@ -64,15 +64,11 @@ export class EventLog {
     this.record('recovery', 'This server started');
   }
 
-  /** Compares a new ensemble view with the previous one and records the differences. */
   recordBoards({ boards, leaderSid }: EnsembleView): void {
     for (const board of boards) this.recordBoard(board);
     if (leaderSid === this.leaderSid) return;
-    const leaderLostText = `Server ${this.leaderSid} is no longer the leader; election started`;
-    this.record(
-      'election',
-      leaderSid === null ? leaderLostText : `Server ${leaderSid} was elected leader`,
-    );
+    const lost = `Server ${this.leaderSid} is no longer the leader; election started`;
+    this.record('election', leaderSid === null ? lost : `Server ${leaderSid} was elected leader`);
     this.leaderSid = leaderSid;
   }
 

@@ -1,7 +1,4 @@
-/**
- * One page of a znode's children, sorted by name. The tree stores children in creation order, so
- * this scans every name but decodes only the candidates for the page.
- */
+/** One sorted page of children. Storage is in creation order, so this scans every name. */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { childPath } from '../../../core/tree/path.ts';
 import type { NameSink } from '../../../core/tree/table/znode-table.ts';

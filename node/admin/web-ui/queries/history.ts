@@ -43,7 +43,6 @@ export class ChangeHistory {
     }
   }
 
-  /** Yields the changes that the caller may see, in order. */
   *filterVisible(
     access: AccessChecker,
     root: string,
@@ -68,7 +67,7 @@ export class ChangeHistory {
     }
   }
 
-  /** The nearest guard at or above `path`: null if none, undefined if over the lookup budget. */
+  /** The nearest boundary at or above `path`: null if none, undefined if over the budget. */
   private findBoundary(path: string): AclBoundary | null | undefined {
     const cached = this.boundaries.get(path);
     if (cached !== undefined) return cached;

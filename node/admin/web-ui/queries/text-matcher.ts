@@ -14,7 +14,7 @@ export class TextMatcher implements NameSink {
   private readonly transitions: Uint8Array | null;
   private isNameMatch = false;
 
-  /** `pattern` has 1 to 255 characters. */
+  /** `text` has 1 to 255 characters. */
   constructor(text: string) {
     this.pattern = text.toLowerCase();
     this.transitions = isAscii(Buffer.from(this.pattern)) ? buildTransitions(this.pattern) : null;
@@ -51,9 +51,8 @@ export class TextMatcher implements NameSink {
       let offset = start;
       while (offset < end && (bytes[offset] ?? 0) < 0x80) offset += 1;
       if (offset === end) return false;
-      return this.matchesText(
-        Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString(encoding),
-      );
+      const buffer = Buffer.from(bytes.buffer, bytes.byteOffset + start, length);
+      return this.matchesText(buffer.toString(encoding));
     }
     const finalState = this.pattern.length;
     for (let offset = start, state = 0; offset < end; offset += 1) {

@@ -14,7 +14,7 @@ import { linkTo } from '../route.ts';
 
 export function DeleteSubtree({ path }: { readonly path: string }): VNode {
   const result = useFetch<SubtreeCount>('count', { path });
-  const [confirmation, setTyped] = useState('');
+  const [typed, setTyped] = useState('');
   const submit = async (zxid: string): Promise<void> => {
     await remove('subtree', { path, zxid }).catch((error) => {
       // Recount and ask for confirmation again.
@@ -31,7 +31,7 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
         <Form
           action={`Delete ${pluralize(count, 'znode')}`}
           isDangerous
-          isDisabled={count > 1 && printable(confirmation) !== printable(path)}
+          isDisabled={count > 1 && printable(typed) !== printable(path)}
           onSubmit={() => submit(zxid)}
         >
           <p>
@@ -58,11 +58,7 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
           )}
           <PathList paths={ephemerals} />
           {count > 1 && (
-            <Field
-              label={`Type ${printable(path)} to confirm`}
-              value={confirmation}
-              onInput={setTyped}
-            />
+            <Field label={`Type ${printable(path)} to confirm`} value={typed} onInput={setTyped} />
           )}
         </Form>
       )}

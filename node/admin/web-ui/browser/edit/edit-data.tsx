@@ -1,7 +1,4 @@
-/**
- * The data editor dialog: edit, review the diff, then save conditionally on the version that was
- * read. On a conflict it shows the other change and keeps the user's input.
- */
+/** The data editor: saves only if the version is unchanged, and keeps the input on a conflict. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { jsonSyntaxError } from '../../../../http/json-syntax-error.ts';

@@ -22,15 +22,13 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
   const undo = async (): Promise<void> => {
     if (user === null) return promptLogin();
     // Skip the count check for a partial undo: each write evicts an entry, so it would always fail.
-    await put('undo', { id, path, version, below: change.isPartial ? 0 : change.below }).catch(
-      (error) => {
-        refresh();
-        throw error;
-      },
-    );
-    finishDialog(
-      `Undid the change to ${path}${change.isPartial ? ' as far as the history allowed' : ''}`,
-    );
+    const below = change.isPartial ? 0 : change.below;
+    await put('undo', { id, path, version, below }).catch((error) => {
+      refresh();
+      throw error;
+    });
+    const caveat = change.isPartial ? ' as far as the history allowed' : '';
+    finishDialog(`Undid the change to ${path}${caveat}`);
   };
   const action = isSuperseded ? 'Undo anyway' : 'Undo';
   return (

@@ -1,7 +1,4 @@
-/**
- * Stacked modal dialogs and their forms. The native `dialog` element traps focus, closes on Escape
- * and restores focus.
- */
+/** Stacked modal dialogs and their forms. The native `dialog` element handles focus and Escape. */
 import { signal } from '@preact/signals';
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';

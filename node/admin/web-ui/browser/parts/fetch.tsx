@@ -44,10 +44,8 @@ interface LoadedProps<T> {
   readonly children: (value: T) => ComponentChildren;
 }
 
-export function Loaded<T>({
-  result: { value, error },
-  children,
-}: LoadedProps<T>): ComponentChildren {
+export function Loaded<T>({ result, children }: LoadedProps<T>): ComponentChildren {
+  const { value, error } = result;
   if (error !== undefined) return <ErrorNote error={error} />;
   return value === undefined ? <p class="empty late">Loading…</p> : children(value);
 }

@@ -15,7 +15,6 @@ export function cardText(card: string): string {
   return card.includes(',') ? card : `${card}, remaining life unknown`;
 }
 
-/** Capitalizes `text` and adds a period. */
 export function toSentence(text: string): string {
   const punctuated = printable(/[.?]$/.test(text) ? text : `${text}.`);
   return punctuated.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());

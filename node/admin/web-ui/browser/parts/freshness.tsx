@@ -1,6 +1,5 @@
 /**
- * Shows whether the view is up to date. Content never changes while the user reads it: a button in
- * a fixed-size slot offers a reload instead.
+ * Shows whether the view is stale. It offers a reload, so content never changes while being read.
  */
 import type { VNode } from 'preact';
 import { refresh } from '../api.ts';

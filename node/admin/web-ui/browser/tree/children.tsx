@@ -1,10 +1,13 @@
-/** A paginated list of a znode's children, sorted by name. */
+/** A paginated list of a znode's children, sorted by name, and the dialog that adds one. */
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
-import { nameOf } from '../../../../core/tree/path.ts';
+import { childPath, nameOf } from '../../../../core/tree/path.ts';
 import type { Children, ZnodeResponse } from '../../api-types.ts';
-import { AddChild } from '../edit/add-child.tsx';
+import { put } from '../api.ts';
+import { Form, finishDialog } from '../parts/dialog.tsx';
 import { type FetchResult, Loaded } from '../parts/fetch.tsx';
+import { Field, TextField } from '../parts/fields.tsx';
 import { pluralize } from '../parts/format.ts';
 import { ChangeButton } from '../parts/login.tsx';
 import { ZnodeRows } from './rows.tsx';
@@ -57,5 +60,24 @@ export function ChildrenCard({ znode, result, pages, onPages }: Props): VNode {
         </div>
       )}
     </section>
+  );
+}
+
+function AddChild({ parent }: { readonly parent: string }): VNode {
+  const [name, setName] = useState('');
+  const [text, setText] = useState('');
+  const submit = async (): Promise<void> => {
+    if (name.includes('/'))
+      throw new Error('A name cannot contain a slash. Create one level at a time');
+    const path = childPath(parent, name);
+    await put('znode', { path }, { text });
+    finishDialog(`Created ${path}`);
+  };
+  return (
+    <Form action="Create" onSubmit={submit}>
+      <Field label="Name" value={name} onInput={setName} />
+      <TextField label="Data" value={text} onInput={setText} />
+      <p class="quiet">The new znode is persistent and inherits the ACL of its parent.</p>
+    </Form>
   );
 }
