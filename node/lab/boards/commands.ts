@@ -11,7 +11,6 @@ const COMPILED_DIR = import.meta.url.slice(0, import.meta.url.lastIndexOf('/node
 
 export const PICKET_MAIN = fileURLToPath(`${COMPILED_DIR}cli/main.js`);
 
-/** The compiled file of a module in `programs/`. */
 export function programFile(name: 'guardian' | 'gateway' | 'preload'): string {
   return fileURLToPath(`${COMPILED_DIR}lab/boards/programs/${name}.js`);
 }

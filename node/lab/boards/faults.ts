@@ -14,8 +14,7 @@ export type Fault =
   /** Suspends the server process. Undo: resume it. */
   | { readonly kind: 'hang'; readonly sids: readonly number[] }
   /**
-   * Graceful stop. Undo starts the server, so the pair is a restart. With `change`, it restarts as
-   * another program (an upgrade) or with another server list.
+   * Graceful stop. Undo restarts the server, applying `change` (another program or server list).
    */
   | { readonly kind: 'stop'; readonly sids: readonly number[]; readonly change?: ServerChange }
   | { readonly kind: 'heat'; readonly sids: readonly number[]; readonly celsius: number }

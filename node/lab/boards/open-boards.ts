@@ -3,7 +3,7 @@ import { addDiskRemedy, type Boards, type BoardsOptions } from './boards.ts';
 import { openLocal } from './local/open-local.ts';
 import { openReal } from './real/open-real.ts';
 
-/** On failure, cleans up and rejects with a BoardsError. */
+/** Cleans up on failure and rejects with a BoardsError. */
 export async function openBoards(options: BoardsOptions): Promise<Boards> {
   try {
     return await (options.kind === 'real' ? openReal(options) : openLocal(options));

@@ -124,7 +124,6 @@ export function hasFailed(txn: Txn): boolean {
   return txn.txns.some(({ type }) => type === OpCode.error);
 }
 
-/** Whether the transaction could be the result of this write. */
 function couldProduce({ request, session }: Operation, txn: Txn): boolean {
   if (txn.type === OpCode.error) return request.type !== OpCode.multi;
   if (txn.type === OpCode.multi) {
@@ -140,7 +139,7 @@ function couldProduce({ request, session }: Operation, txn: Txn): boolean {
   return txn.type === request.type && matchesPathAndData(request, txn);
 }
 
-/** Whether path and data match. The data is unique per request. */
+/** The data is unique per request. */
 function matchesPathAndData(request: Request | MultiOp, txn: Txn | undefined): boolean {
   if (txn === undefined) return false;
   if ('path' in txn && 'path' in request && !txn.path.startsWith(request.path)) return false;

@@ -15,14 +15,11 @@ export function checkAppliedOnce(
   operations: readonly Operation[],
   committed: readonly HistoryEntry[],
 ): void {
-  const { duplicates: repeated, zxids } = attributeTransactions(operations, committed);
-  for (const { write, zxid } of repeated) {
+  const { duplicates, zxids } = attributeTransactions(operations, committed);
+  for (const { write, zxid } of duplicates) {
     const detail = `${formatZxid(zxids.get(write) ?? 0)} and ${formatZxid(zxid)}`;
-    throw new Violation(
-      RULE,
-      `${describeOperation(write)} was applied twice: as ${detail}`,
-      write.doneMs,
-    );
+    const text = `${describeOperation(write)} was applied twice: as ${detail}`;
+    throw new Violation(RULE, text, write.doneMs);
   }
 }
 

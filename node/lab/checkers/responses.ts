@@ -56,17 +56,13 @@ export class ResponseChecker {
   finish(): void {
     const { operations } = this.options.history;
     for (const operation of operations) this.indexRead(operation);
-    const {
-      writes,
-      ambiguous: unclear,
-      zxids: attributedZxids,
-    } = attributeTransactions(operations, this.options.committed);
+    const { writes, ambiguous, zxids } = attributeTransactions(operations, this.options.committed);
     for (const entry of this.options.committed) {
       const { zxid } = entry;
       const { header, txn } = decodeCached(entry);
-      const operation = unclear.has(zxid) ? null : this.replay(header, txn, writes.get(zxid));
+      const operation = ambiguous.has(zxid) ? null : this.replay(header, txn, writes.get(zxid));
       this.options.quotas?.afterTransaction(zxid);
-      if (operation !== null && attributedZxids.has(operation)) this.zxids.set(operation, zxid);
+      if (operation !== null && zxids.has(operation)) this.zxids.set(operation, zxid);
       for (const read of this.reads.get(zxid) ?? []) this.checkRead(read);
       this.reads.delete(zxid);
     }
@@ -100,10 +96,8 @@ export class ResponseChecker {
     if (txn.type === OpCode.deleteContainer) {
       const problem = this.model.expire(txn.path, header);
       if (problem === null) return null;
-      throw new Violation(
-        RULE,
-        `the leader deleted ${txn.path} at ${zxidText()}, but it ${problem}`,
-      );
+      const text = `the leader deleted ${txn.path} at ${zxidText()}, but it ${problem}`;
+      throw new Violation(RULE, text);
     }
     if (txn.type === OpCode.createSession) {
       if (this.model.sessions.has(`${session}`))
@@ -165,8 +159,8 @@ export class ResponseChecker {
     }
     const node = this.model.nodes.get(request.path);
     const identity = read.session.identity ?? ANONYMOUS;
-    const requiredPerms = request.type === OpCode.getAcl ? AclBit.read | AclBit.admin : AclBit.read;
-    if (node !== undefined && !isAllowed(node.acl, requiredPerms, identity)) {
+    const perms = request.type === OpCode.getAcl ? AclBit.read | AclBit.admin : AclBit.read;
+    if (node !== undefined && !isAllowed(node.acl, perms, identity)) {
       if (outcome.type === 'error' && outcome.err === ErrorCode.noAuth) return;
       this.fail(read, 'succeeded without read permission');
     }
@@ -208,11 +202,11 @@ function errOf(txn: Txn): number {
 /** Describes how the response to a write differs from the model; null if it matches. */
 function findProblem(
   { request }: Operation,
-  response: ReplyBody,
+  reply: ReplyBody,
   expected: ModelResult,
 ): string | null {
   if (request.type === OpCode.multi) {
-    const { results = [] } = response;
+    const { results = [] } = reply;
     if (results.length !== request.ops.length) return `has ${results.length} results`;
     for (const [index, result] of results.entries()) {
       const expectedResult = expected.results?.[index];
@@ -227,8 +221,8 @@ function findProblem(
   }
   if (expected.err !== ErrorCode.ok)
     return `succeeded instead of failing with ${errorName(expected.err)}`;
-  if (response.path !== expected.path) return `created ${response.path}, not ${expected.path}`;
-  return response.stat ? describeStatDifference(response.stat, expected.stat) : null;
+  if (reply.path !== expected.path) return `created ${reply.path}, not ${expected.path}`;
+  return reply.stat ? describeStatDifference(reply.stat, expected.stat) : null;
 }
 
 const FIELDS = [

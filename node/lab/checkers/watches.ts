@@ -43,14 +43,12 @@ export function checkWatches(history: ClientHistory, results: ReplayResults): vo
   for (const log of logs.values()) checkConnection(log, results);
 }
 
-function checkConnection(
-  { client, replies, events: allEvents }: ConnectionLog,
-  results: ReplayResults,
-): void {
+function checkConnection(log: ConnectionLog, results: ReplayResults): void {
+  const { client, replies } = log;
   const expected = computeExpectedEvents(replies, results);
   // setWatches is sent first. Without its response, the zxid at which it applied is unknown.
   const hasSetWatchesReply = replies.some(({ request }) => request.type === OpCode.setWatches);
-  const events = hasSetWatchesReply ? allEvents : allEvents.filter(({ zxid }) => zxid !== -1);
+  const events = hasSetWatchesReply ? log.events : log.events.filter(({ zxid }) => zxid !== -1);
   for (const [index, event] of events.entries()) {
     const { type, path, zxid } = event;
     // Events of the same transaction may arrive in any order.
@@ -76,14 +74,10 @@ function checkConnection(
   }
 }
 
-function isSameEvent(
-  expected: ExpectedEvent | undefined,
-  { type, path, zxid }: ReceivedEvent,
-): boolean {
-  return expected?.zxid === zxid && expected.type === type && expected.path === path;
+function isSameEvent(a: ExpectedEvent | undefined, b: ReceivedEvent): boolean {
+  return a?.zxid === b.zxid && a.type === b.type && a.path === b.path;
 }
 
-/** The events expected on a connection, in order. */
 function computeExpectedEvents(
   replies: readonly Operation[],
   { changes, restored }: ReplayResults,

@@ -203,13 +203,9 @@ export class ZnodeModel {
     if (this.nodes.has(path)) return { err: ErrorCode.nodeExists };
     if (isSession(parent.ephemeralOwner)) return { err: ErrorCode.noChildrenForEphemerals };
     const { zxid } = context;
-    const { cversion, createCount } = parent;
-    this.put(parentPath, {
-      ...parent,
-      cversion: cversion + 1,
-      createCount: createCount + 1,
-      pzxid: zxid,
-    });
+    const cversion = parent.cversion + 1;
+    const createCount = parent.createCount + 1;
+    this.put(parentPath, { ...parent, cversion, createCount, pzxid: zxid });
     this.put(path, { ...createZnode(context, op.data, acl), ephemeralOwner: ownerOf(op, context) });
     const siblings = this.childrenOf(parentPath);
     siblings.add(nameOf(path));

@@ -46,12 +46,8 @@ class MixedClients implements RunningWorkload {
 
   constructor(context: WorkloadContext, load: LoadOptions) {
     this.context = context;
-    this.requests = new RandomRequests({
-      ...load,
-      dataBytesMax: 16,
-      root: LAB_ZNODE,
-      keepsSessions: true,
-    });
+    const options = { ...load, dataBytesMax: 16, root: LAB_ZNODE, keepsSessions: true };
+    this.requests = new RandomRequests(options);
     this.clients = Array.from({ length: context.clientCount }, (_, index) => this.newClient(index));
     context.signal.addEventListener('abort', () => this.stop());
   }

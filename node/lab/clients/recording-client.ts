@@ -120,7 +120,7 @@ export class RecordingClient {
     return this.options.restartsXids === true;
   }
 
-  /** The current session; null before the first one and after an expiry. */
+  /** Null before the first session and after an expiry. */
   get sessionId(): SessionId | null {
     return this.session?.id ?? null;
   }
@@ -302,7 +302,7 @@ export class RecordingClient {
     this.schedulePing(connection, timeoutMs);
   }
 
-  /** Sends the requests that must come first on each connection: auth and setWatches. */
+  /** These requests must come first on each connection. */
   private sendAuthAndWatches(session: SessionRecord): void {
     const { credentials, restoresWatches, restartsXids } = this.options;
     if (restartsXids === true) this.nextXid = 1;

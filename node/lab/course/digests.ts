@@ -20,8 +20,8 @@ const CORRUPT = 'give the stopped boards a wrong value';
 const AWAIT_VERDICT = 'wait until the digests are compared';
 
 const ZNODE = '/sum';
-const CORRECT_VALUE = '1379';
-const CORRUPT_VALUE = '1378';
+const GOOD_VALUE = '1379';
+const BAD_VALUE = '1378';
 
 export const DIGESTS: Workload = {
   name: 'digests',
@@ -31,35 +31,29 @@ export const DIGESTS: Workload = {
   localOnlyReason: "modifies a server's files",
   async start(context) {
     const client = new CourseClient(context, 'client');
-    await client.create(ZNODE, CORRECT_VALUE);
+    await client.create(ZNODE, GOOD_VALUE);
     await client.close();
     const initialValues = await readValues(context);
     const corrupted: number[] = [];
     let reason = 'No board was given a wrong value: stop a board before that step.';
     return {
       async step(sentence) {
-        if (sentence === AWAIT_VERDICT) return await awaitComparison(context, corrupted);
+        if (sentence === AWAIT_VERDICT) return await awaitVerdict(context, corrupted);
         for (const board of context.boardIds) {
           const dataDir = context.dataDir(board);
           if ('reason' in dataDir) reason = dataDir.reason;
           if ('reason' in dataDir || stateOf(context, board) !== 'stopped') continue;
-          await corruptSnapshot(dataDir.value, board, ZNODE, CORRUPT_VALUE);
+          await corruptSnapshot(dataDir.value, board, ZNODE, BAD_VALUE);
           corrupted.push(board);
-          context.note(
-            `On board ${board}, ${ZNODE} is changed from ${CORRECT_VALUE} to ${CORRUPT_VALUE}`,
-          );
+          context.note(`On board ${board}, ${ZNODE} is changed from ${GOOD_VALUE} to ${BAD_VALUE}`);
         }
       },
       async finish() {
         if (corrupted.length === 0) {
-          return {
-            findings: {
-              [CORRUPTION_DETECTED]: untestedFinding(reason),
-              [NONE_LOST]: untestedFinding(reason),
-            },
-          };
+          const untested = untestedFinding(reason);
+          return { findings: { [CORRUPTION_DETECTED]: untested, [NONE_LOST]: untested } };
         }
-        await awaitComparison(context, corrupted);
+        await awaitVerdict(context, corrupted);
         const finalValues = await readValues(context);
         const halts = findDivergenceHalts(context);
         const rows = context.boardIds.map((board) => {
@@ -67,7 +61,7 @@ export const DIGESTS: Workload = {
           return [
             String(board),
             String(initialValues.get(board)),
-            corrupted.includes(board) ? CORRUPT_VALUE : '–',
+            corrupted.includes(board) ? BAD_VALUE : '–',
             halt === undefined ? '–' : `${formatRunTime(halt.atMs)}`,
             String(finalValues.get(board)),
           ];
@@ -92,10 +86,7 @@ export const DIGESTS: Workload = {
 };
 
 /** Waits until all corrupted boards have halted, or they have outvoted a correct board. */
-async function awaitComparison(
-  context: WorkloadContext,
-  corrupted: readonly number[],
-): Promise<void> {
+async function awaitVerdict(context: WorkloadContext, corrupted: readonly number[]): Promise<void> {
   await context.until(context.waitTimeoutMs, () => {
     const halts = findDivergenceHalts(context).map(({ board }) => board);
     return (
@@ -128,10 +119,8 @@ function checkHalts(corrupted: readonly number[], halts: readonly EventOf<'board
 
 function checkValues(values: ReadonlyMap<number, string>): Finding {
   const violations = [...values]
-    .filter(([, value]) => value !== CORRECT_VALUE)
-    .map(
-      ([board, value]) => `On board ${board}, ${ZNODE} is ${value} instead of ${CORRECT_VALUE}.`,
-    );
-  const evidence = `At the end, ${ZNODE} is ${CORRECT_VALUE} on all ${values.size} boards.`;
+    .filter(([, value]) => value !== GOOD_VALUE)
+    .map(([board, value]) => `On board ${board}, ${ZNODE} is ${value} instead of ${GOOD_VALUE}.`);
+  const evidence = `At the end, ${ZNODE} is ${GOOD_VALUE} on all ${values.size} boards.`;
   return { ...createFinding(values.size, violations, evidence), isAboutLoss: true };
 }

@@ -30,9 +30,7 @@ export const GENERALS: Workload = {
   async start(context) {
     context.note('This is a model: the generals are function calls, and no server runs');
     const campaigns = SIZES.map((size) => runCampaign(size.generals, size.traitors, context.prng));
-    const findings = Object.fromEntries(
-      campaigns.map((it) => [guaranteeOf(it), checkCampaign(it)]),
-    );
+    const findings = Object.fromEntries(campaigns.map((it) => [guaranteeOf(it), findingOf(it)]));
     const order = 'attack';
     const examples = [
       simulateBattle({ generals: 3, traitors: [2], order }, () => true),
@@ -52,19 +50,19 @@ function guaranteeOf({ generals, traitors }: Size): string {
   return `${generals} generals with ${pluralize(traitors, 'traitor')} agree`;
 }
 
-function checkCampaign({ battles, isExhaustive }: Campaign): Finding {
+function findingOf({ battles, isExhaustive }: Campaign): Finding {
   const failed = battles.filter(({ isAgreed }) => !isAgreed);
   const lies = isExhaustive ? 'all possible lies' : 'random lies';
-  const casesText = `${pluralize(battles.length, 'case')}: any traitors, both orders, ${lies}.`;
+  const cases = `${pluralize(battles.length, 'case')}: any traitors, both orders, ${lies}.`;
   const [example] = failed;
   if (example === undefined) {
     return {
       verdict: 'held',
-      evidence: [`In the model, loyal generals agreed in all ${casesText}`],
+      evidence: [`In the model, loyal generals agreed in all ${cases}`],
     };
   }
   const count =
-    `In the model, loyal generals disagreed in ${formatCount(failed.length)} ` + `of ${casesText}`;
+    `In the model, loyal generals disagreed in ${formatCount(failed.length)} ` + `of ${cases}`;
   return { verdict: 'broken', evidence: [count, `For example: ${outcomeText(example)}`] };
 }
 
@@ -82,13 +80,8 @@ function createDiagram(battle: Battle): Figure {
   const messageSteps = messages.map(({ from, to, order, isLie }): MessageStep => {
     const honestRemark =
       from === COMMANDER ? 'The commander gives his order.' : 'Forwarded unchanged.';
-    return {
-      from,
-      to,
-      label: order,
-      remark: isLie ? 'The traitor lies.' : honestRemark,
-      isStressed: isLie,
-    };
+    const remark = isLie ? 'The traitor lies.' : honestRemark;
+    return { from, to, label: order, remark, isStressed: isLie };
   });
   const decisionSteps = [...decisions].map(([general, order]): MessageStep => {
     const received = messages.filter(({ to }) => to === general).map((message) => message.order);

@@ -57,12 +57,8 @@ export const QUORUM: Workload = {
     await Promise.all([first.readLatest('/'), second.readLatest('/')]);
     const writes: Write[] = [];
     const recordWrite = (path: string, board: number, isStored: boolean): void => {
-      writes.push({
-        path,
-        board,
-        storedMs: isStored ? context.nowMs() : null,
-        cuts: cutsOf(context),
-      });
+      const storedMs = isStored ? context.nowMs() : null;
+      writes.push({ path, board, storedMs, cuts: cutsOf(context) });
       const outcome = isStored
         ? `gets an acknowledgment for ${path}`
         : `gets no response for ${path}`;
@@ -150,11 +146,8 @@ function checkLoss(writes: readonly TracedWrite[]): Finding {
   const stored = writes.filter(({ storedMs }) => storedMs !== null);
   const violations = stored
     .filter(({ missingOn }) => missingOn.length > 0)
-    .map(
-      (it) =>
-        `${acknowledgmentText(it)} At the end it is missing on boards ${it.missingOn.join(', ')}.`,
-    );
-  const acknowledged = writes.map(acknowledgmentText).join(' ');
+    .map((it) => `${ackText(it)} At the end it is missing on boards ${it.missingOn.join(', ')}.`);
+  const acknowledged = writes.map(ackText).join(' ');
   const evidence = `${acknowledged} Every board has all acknowledged writes.`;
   return { ...createFinding(stored.length, violations, evidence), isAboutLoss: true };
 }
@@ -174,7 +167,7 @@ function cutsOf(context: WorkloadContext): Fault[] {
 function checkSides(writes: readonly Write[]): Finding {
   const isTwoSided = (subset: readonly Write[]): boolean =>
     new Set(subset.map((it) => it.board)).size > 1;
-  const textOf = (subset: readonly Write[]): string => subset.map(acknowledgmentText).join(' ');
+  const textOf = (subset: readonly Write[]): string => subset.map(ackText).join(' ');
   const trials = [...new Set(writes.flatMap(({ cuts }) => cuts))]
     .map((cut) => writes.filter(({ cuts }) => cuts.includes(cut)))
     .filter(isTwoSided);
@@ -184,7 +177,7 @@ function checkSides(writes: readonly Write[]): Finding {
   return createFinding(trials.length, failed.map(textOf), textOf(trials.flat()));
 }
 
-function acknowledgmentText({ path, board, storedMs }: Write): string {
+function ackText({ path, board, storedMs }: Write): string {
   if (storedMs === null) return `Board ${board} did not acknowledge ${path}.`;
   return `Board ${board} acknowledged ${path} at ${formatRunTime(storedMs)}.`;
 }

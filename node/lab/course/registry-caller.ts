@@ -30,10 +30,8 @@ export class RegistryCaller {
   /** Registers or renews this instance. Resolves to the granted TTL, or null on failure. */
   async register(ttlMs: number): Promise<number | null> {
     const body = JSON.stringify({ endpoint: `http://${this.name}.local:2060/Vector` });
-    const result = await this.call(`${SERVICE}/${this.name}?ttl=${ttlMs / 1000}`, {
-      method: 'PUT',
-      body,
-    });
+    const path = `${SERVICE}/${this.name}?ttl=${ttlMs / 1000}`;
+    const result = await this.call(path, { method: 'PUT', body });
     return result?.ttl === undefined ? null : result.ttl * 1000;
   }
 

@@ -77,10 +77,6 @@ export function checkRenewals(rounds: readonly RenewalRound[]): Finding {
     const transactionsText = pluralize(transactions, 'transaction');
     return `During ${pluralize(renewals, 'renewal')}, the boards committed ${transactionsText}.`;
   });
-  const idleRoundText = texts[rounds.findIndex(({ transactions }) => transactions === 0)];
-  return createFinding(
-    rounds.length,
-    idleRoundText === undefined ? texts : [],
-    idleRoundText ?? '',
-  );
+  const idleText = texts[rounds.findIndex(({ transactions }) => transactions === 0)];
+  return createFinding(rounds.length, idleText === undefined ? texts : [], idleText ?? '');
 }

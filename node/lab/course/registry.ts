@@ -123,13 +123,8 @@ class RegistryRun implements RunningWorkload {
     const { context } = this;
     const caller = new RegistryCaller(context, name, context.boards);
     const lastRenewalMs = Number.POSITIVE_INFINITY;
-    const service = {
-      name,
-      ttlMs: TTL_MS,
-      lastRenewalMs,
-      renewals: 0,
-      loops: new ClientLoops(context),
-    };
+    const loops = new ClientLoops(context);
+    const service = { name, ttlMs: TTL_MS, lastRenewalMs, renewals: 0, loops };
     this.services.push(service);
     let delayMs = 0;
     // Pause first, so that a stopped loop ends with a renewal and `lastRenewalMs` is exact.
@@ -145,22 +140,14 @@ class RegistryRun implements RunningWorkload {
 
   private async countWrites(): Promise<void> {
     const { context, rounds } = this;
-    const liveServices = this.services.filter(
-      ({ lastRenewalMs }) => lastRenewalMs > context.nowMs(),
-    );
+    const live = this.services.filter(({ lastRenewalMs }) => lastRenewalMs > context.nowMs());
     const lastZxid = async (): Promise<number> =>
       Math.max(...(await Promise.all(context.boardIds.map((board) => queryZxid(context, board)))));
-    while (
-      liveServices.length > 0 &&
-      rounds.length < ROUNDS_MAX &&
-      rounds.at(-1)?.transactions !== 0
-    ) {
+    while (live.length > 0 && rounds.length < ROUNDS_MAX && rounds.at(-1)?.transactions !== 0) {
       const startZxid = await lastZxid();
-      for (const service of liveServices) service.renewals = 0;
-      await waitFor(context, 'the services to renew', () =>
-        liveServices.every((it) => it.renewals > 1),
-      );
-      const renewals = liveServices.reduce((sum, service) => sum + service.renewals, 0);
+      for (const service of live) service.renewals = 0;
+      await waitFor(context, 'the services to renew', () => live.every((it) => it.renewals > 1));
+      const renewals = live.reduce((sum, service) => sum + service.renewals, 0);
       rounds.push({ renewals, transactions: (await lastZxid()) - startZxid });
     }
   }

@@ -31,9 +31,9 @@ interface Turnstile {
 }
 
 /** A coin unlocks the turnstile. A push lets one person through if it is open, then locks it. */
-function nextState({ isOpen, passed: passCount }: Turnstile, { input }: ClockEvent): Turnstile {
-  if (input === 'coin') return { isOpen: true, passed: passCount };
-  return { isOpen: false, passed: isOpen ? passCount + 1 : passCount };
+function nextState({ isOpen, passed }: Turnstile, { input }: ClockEvent): Turnstile {
+  if (input === 'coin') return { isOpen: true, passed };
+  return { isOpen: false, passed: isOpen ? passed + 1 : passed };
 }
 
 export const STATE_MACHINE: Workload = {
@@ -41,9 +41,9 @@ export const STATE_MACHINE: Workload = {
   guarantees: [SAME_ORDER, NO_LOST_EVENTS, NO_DUPLICATES],
   async start(context) {
     const loops = new ClientLoops(context);
-    const sendLog: SendLog = { acknowledged: [], resendCount: 0 };
+    const sent: SendLog = { acknowledged: [], resendCount: 0 };
     for (let clock = 1; clock <= context.clientCount; clock += 1) {
-      await startClock(context, loops, clock, sendLog);
+      await startClock(context, loops, clock, sent);
     }
     const createReplica = (name: string, boards?: number[]): Replica & { client: CourseClient } => {
       return { name, steps: [], client: new CourseClient(context, name, boards) };
@@ -65,7 +65,7 @@ export const STATE_MACHINE: Workload = {
           if (!isDone) laggingReplicas.push(name);
         });
         await Promise.all(catchUps);
-        const findings = checkReplicas(replicas, sendLog);
+        const findings = checkReplicas(replicas, sent);
         if (laggingReplicas.length > 0) {
           const reason = `${laggingReplicas.join(', ')} could not read the whole log.`;
           findings[NO_LOST_EVENTS] = { ...untestedFinding(reason), isAboutLoss: true };
@@ -85,7 +85,7 @@ async function startClock(
   context: WorkloadContext,
   loops: ClientLoops,
   clock: number,
-  sendLog: SendLog,
+  sent: SendLog,
 ): Promise<void> {
   const client = new CourseClient(context, `clock ${clock}`);
   await addClock(client, clock);
@@ -95,35 +95,35 @@ async function startClock(
   let event = createEvent(1);
   loops.repeat(TICK_MS, async () => {
     if (await append(client, event)) {
-      sendLog.acknowledged.push(event);
+      sent.acknowledged.push(event);
       event = createEvent(event.tick + 1);
     } else {
-      sendLog.resendCount += 1;
+      sent.resendCount += 1;
     }
   });
 }
 
 export function checkReplicas(
   replicas: readonly Replica[],
-  sendLog: SendLog,
+  sent: SendLog,
 ): Record<string, Finding> {
   const [longest] = replicas.toSorted((a, b) => b.steps.length - a.steps.length);
-  const referenceOrder = longest?.steps.map(eventText) ?? [];
-  const acknowledged = sendLog.acknowledged.map(eventText);
+  const reference = longest?.steps.map(eventText) ?? [];
+  const acknowledged = sent.acknowledged.map(eventText);
   const differences: string[] = [];
   const losses: string[] = [];
   const duplicates: string[] = [];
   for (const { name, steps } of replicas) {
-    const replicaSteps = steps.map(eventText);
-    const mismatchIndex = replicaSteps.findIndex((event, index) => event !== referenceOrder[index]);
-    if (mismatchIndex >= 0) {
+    const order = steps.map(eventText);
+    const mismatch = order.findIndex((event, index) => event !== reference[index]);
+    if (mismatch >= 0) {
       differences.push(
-        `Step ${mismatchIndex + 1} is ${replicaSteps[mismatchIndex]} in ${name}, ` +
-          `${referenceOrder[mismatchIndex]} in ${longest?.name}.`,
+        `Step ${mismatch + 1} is ${order[mismatch]} in ${name}, ` +
+          `${reference[mismatch]} in ${longest?.name}.`,
       );
     }
     const applied = new Set<string>();
-    for (const event of replicaSteps) {
+    for (const event of order) {
       if (applied.has(event)) duplicates.push(`${name} applied ${event} twice.`);
       applied.add(event);
     }
@@ -131,19 +131,18 @@ export function checkReplicas(
       if (!applied.has(event)) losses.push(`${name} is missing the acknowledged ${event}.`);
     }
   }
-  const orderEvidence =
-    'No two replicas differ in any of ' + `${pluralize(referenceOrder.length, 'step')}.`;
+  const orderEvidence = `No two replicas differ in any of ${pluralize(reference.length, 'step')}.`;
   const lossEvidence =
     'Each replica has all ' + `${pluralize(acknowledged.length, 'acknowledged event')}.`;
   const duplicateEvidence =
-    'No step was applied twice, with ' + `${pluralize(sendLog.resendCount, 'event')} resent.`;
+    'No step was applied twice, with ' + `${pluralize(sent.resendCount, 'event')} resent.`;
   return {
-    [SAME_ORDER]: createFinding(referenceOrder.length, differences, orderEvidence),
+    [SAME_ORDER]: createFinding(reference.length, differences, orderEvidence),
     [NO_LOST_EVENTS]: {
       ...createFinding(acknowledged.length, losses, lossEvidence),
       isAboutLoss: true,
     },
-    [NO_DUPLICATES]: createFinding(referenceOrder.length, duplicates, duplicateEvidence),
+    [NO_DUPLICATES]: createFinding(reference.length, duplicates, duplicateEvidence),
   };
 }
 
@@ -164,8 +163,8 @@ function createFigures(replicas: readonly Replica[]): Figure[] {
 }
 
 function stateText(steps: readonly ClockEvent[]): string {
-  const { isOpen, passed: passCount } = steps.reduce(nextState, { isOpen: false, passed: 0 });
-  return `${isOpen ? 'open' : 'locked'}, ${passCount} passed`;
+  const { isOpen, passed } = steps.reduce(nextState, { isOpen: false, passed: 0 });
+  return `${isOpen ? 'open' : 'locked'}, ${passed} passed`;
 }
 
 function eventText({ clock, tick, input }: ClockEvent): string {

@@ -20,25 +20,23 @@ export function checkWinner(election: ElectionRecord): Finding {
   const votes = votesOf(election);
   const formatVote = createVoteFormatter(votes);
   const support = votes.filter(({ notification }) => notification.leader === leader);
-  const winningVote = support[0]?.notification;
-  if (winningVote === undefined) {
+  const winner = support[0]?.notification;
+  if (winner === undefined) {
     const violations = votes.length > 0 ? [`Board ${leader} won without a vote.`] : [];
     return createFinding(0, violations, '');
   }
   const voters = new Set([leader, ...support.map(({ from }) => from)]);
   const violations = votes
-    .filter(
-      ({ from, notification }) => voters.has(from) && isGreaterVote(notification, winningVote),
-    )
+    .filter(({ from, notification }) => voters.has(from) && isGreaterVote(notification, winner))
     .map(({ from, notification }) => {
-      return `Board ${from} voted ${formatVote(notification)}, but ${formatVote(winningVote)} won.`;
+      return `Board ${from} voted ${formatVote(notification)}, but ${formatVote(winner)} won.`;
     });
   if (voters.size * 2 <= election.boards.length) {
     violations.push(`Board ${leader} is the leader with only ${pluralize(voters.size, 'vote')}.`);
   }
   const names = [...voters].sort().join(', ');
   const evidence =
-    `Boards ${names} voted ${formatVote(winningVote)}, and none of them sent a ` + 'better vote.';
+    `Boards ${names} voted ${formatVote(winner)}, and none of them sent a ` + 'better vote.';
   return createFinding(votes.length, [...new Set(violations)], evidence);
 }
 
@@ -84,16 +82,12 @@ export function createElectionDiagram(election: ElectionRecord): SequenceFigure 
       from: boards.indexOf(from),
       to: boards.indexOf(to),
       label: formatVote(notification),
-      remark:
-        current === undefined ? '' : describeComparison(notification, current, to, formatVote),
+      remark: current === undefined ? '' : compareText(notification, current, to, formatVote),
       isStressed: isBetter,
     };
   });
-  const winningVote = votes.find(
-    ({ notification }) => notification.leader === leader,
-  )?.notification;
-  const lateVote =
-    winningVote && votes.find(({ notification }) => isGreaterVote(notification, winningVote));
+  const winner = votes.find(({ notification }) => notification.leader === leader)?.notification;
+  const lateVote = winner && votes.find(({ notification }) => isGreaterVote(notification, winner));
   const reason = lateVote
     ? `: a majority had decided before ${formatVote(lateVote.notification)} arrived`
     : '';
@@ -114,14 +108,9 @@ export function createElectionDiagram(election: ElectionRecord): SequenceFigure 
   };
 }
 
-type VoteFormatter = (vote: Vote) => string;
+type FormatVote = (vote: Vote) => string;
 
-function describeComparison(
-  vote: Vote,
-  current: Vote,
-  board: number,
-  formatVote: VoteFormatter,
-): string {
+function compareText(vote: Vote, current: Vote, board: number, formatVote: FormatVote): string {
   if (isSameVote(vote, current)) return `The same as board ${board}'s vote.`;
   const [rank, size] = isGreaterVote(vote, current) ? ['Better', 'higher'] : ['Worse', 'lower'];
   let reason = `the same zxid, a ${size} id`;
@@ -155,7 +144,7 @@ function isSameVote(a: Vote, b: Vote): boolean {
 }
 
 /** Uses the textbook notation `(1, 6)` if all zxids have the same epoch. */
-function createVoteFormatter(votes: readonly CapturedVote[]): VoteFormatter {
+function createVoteFormatter(votes: readonly CapturedVote[]): FormatVote {
   const epochs = new Set(votes.map(({ notification }) => epochOf(notification.zxid)));
   return ({ leader, zxid }) =>
     `(${leader}, ${epochs.size > 1 ? formatZxid(zxid) : counterOf(zxid)})`;

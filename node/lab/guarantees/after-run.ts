@@ -41,12 +41,10 @@ export async function checkRecovery(run: RunState): Promise<Finding> {
   const { clock, states, boards, faults, waitTimeoutMs } = run;
   const missing = await awaitAllBoards(run);
   if (missing.length > 0) {
-    const stateTexts = missing.map(
-      (sid) => `board ${sid} ${BOARD_STATE_LABELS[states.stateOf(sid)]}`,
-    );
+    const texts = missing.map((sid) => `board ${sid} ${BOARD_STATE_LABELS[states.stateOf(sid)]}`);
     return brokenFinding(
       [
-        `${formatElapsed(waitTimeoutMs)} after the last repair, ${stateTexts.join(', ')}`,
+        `${formatElapsed(waitTimeoutMs)} after the last repair, ${texts.join(', ')}`,
         ...missing.flatMap((sid) => logLines(boards, sid)),
       ],
       clock.nowMs(),
@@ -107,7 +105,7 @@ export async function checkBoardGuarantees(
     ...checkFaultGuarantees(run),
     [Guarantee.sameData]:
       catchViolation(() => checkJournalsAgree(journals, last)) ??
-      checkSameData(run, trees, journals.size),
+      checkTrees(run, trees, journals.size),
     [Guarantee.noCrash]: checkNoCrash(run, result.corrupted),
     [Guarantee.powerCut]: checkPowerCut(run, loss),
     ...addCaveats(run, workloadFindings),
@@ -133,11 +131,7 @@ async function readTrees({ boards, states, clock }: RunState): Promise<FinalStat
   }
 }
 
-function checkSameData(
-  { boards }: RunState,
-  trees: FinalState['trees'],
-  journals: number,
-): Finding {
+function checkTrees({ boards }: RunState, trees: FinalState['trees'], journals: number): Finding {
   const differences = findTreeDifferences(trees);
   if (differences.length > 0) return brokenFinding(differences);
   const unread = boards.all.map(({ sid }) => sid).filter((sid) => !trees.has(sid));

@@ -64,10 +64,10 @@ function checkDurability(
     const missingOn = [...trees].filter(
       ([, tree]) => !tree.get(path)?.data?.equals(request.data ?? new Uint8Array()),
     );
-    return [{ write, lacking: missingOn.map(([sid]) => sid) }];
+    return [{ write, missingOn: missingOn.map(([sid]) => sid) }];
   });
-  const lost = entries.filter(({ lacking: missingOn }) => missingOn.length > 0);
-  const examples = lost.slice(0, 3).map(({ write, lacking: missingOn }) => {
+  const lost = entries.filter(({ missingOn }) => missingOn.length > 0);
+  const examples = lost.slice(0, 3).map(({ write, missingOn }) => {
     const server = history.connections.find(
       ({ session, connection }) => session === write.session && connection === write.connection,
     )?.server;

@@ -64,10 +64,8 @@ export function logLines(boards: Boards, sid: number): string[] {
 function formatLogLine(line: string): string {
   try {
     const { msg, ...fields } = JSON.parse(line);
-    const extraFields = Object.entries(fields).filter(([name]) => !COMMON_FIELDS.includes(name));
-    return [msg, ...extraFields.map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(
-      ' ',
-    );
+    const extras = Object.entries(fields).filter(([name]) => !COMMON_FIELDS.includes(name));
+    return [msg, ...extras.map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(' ');
   } catch {
     return line;
   }

@@ -58,22 +58,14 @@ function boardLine(terminal: Terminal, history: History, id: number): string {
     .filter((label) => !stateLabel.includes(label));
   return terminal.line(
     [`board ${id}  `, 'strong'],
-    ...renderHistoryStrip(
-      spans,
-      history.durationMs,
-      Math.min(MARKS_MAX, terminal.columns - TEXT_COLUMNS),
-    ),
+    ...renderStrip(spans, history.durationMs, Math.min(MARKS_MAX, terminal.columns - TEXT_COLUMNS)),
     [stateLabel, last === undefined ? 'faint' : MARKS[last.state][1]],
     [faults.length > 0 ? ` (${faults.join(', ')})` : '', 'bad'],
   );
 }
 
 /** The board's recent states, with the newest on the right. */
-function renderHistoryStrip(
-  spans: readonly BoardSpan[],
-  nowMs: number,
-  length: number,
-): StyledText[] {
+function renderStrip(spans: readonly BoardSpan[], nowMs: number, length: number): StyledText[] {
   if (length <= 0) return [];
   const marks = Array.from({ length }, (_, index): StyledText => {
     const markMs = (Math.ceil(nowMs / MARK_MS) - (length - 1 - index)) * MARK_MS;

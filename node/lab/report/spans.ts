@@ -29,11 +29,11 @@ export function eventsOf<Type extends RunEvent['type']>(
 
 export function boardSpans({ events, durationMs }: History, id: number): BoardSpan[] {
   const all = eventsOf(events, 'board');
-  const ownEvents = all.filter(({ board }) => board === id);
+  const own = all.filter(({ board }) => board === id);
   const otherLeaders = all.filter(({ board, state }) => board !== id && state === 'leading');
   // Do not draw an old leader as a second leader because it was polled just after its successor.
-  const adjustedEvents = ownEvents.map((event, index) => {
-    const previous = ownEvents[index - 1];
+  const adjustedEvents = own.map((event, index) => {
+    const previous = own[index - 1];
     if (previous?.state !== 'leading' || ['leading', 'off'].includes(event.state)) return event;
     const earliestMs = Math.max(previous.atMs, event.atMs - POLLING_ERROR_MS);
     const successor = otherLeaders.find(({ atMs }) => earliestMs < atMs && atMs < event.atMs);
@@ -46,10 +46,8 @@ export function boardSpans({ events, durationMs }: History, id: number): BoardSp
 export function clientSpans({ events, durationMs }: History, name: string): ClientSpan[] {
   const judging = eventsOf(events, 'phase').find(({ phase }) => phase === 'judging');
   const endMs = judging?.atMs ?? durationMs;
-  const ownEvents = eventsOf(events, 'client').filter(
-    (it) => it.client === name && it.atMs < endMs,
-  );
-  return toSpans(ownEvents, endMs);
+  const own = eventsOf(events, 'client').filter((it) => it.client === name && it.atMs < endMs);
+  return toSpans(own, endMs);
 }
 
 export function faultSpans({ events, durationMs }: History): FaultSpan[] {

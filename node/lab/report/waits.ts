@@ -35,21 +35,16 @@ export function clientWaits(record: RunRecord, name: string): Span[] {
   const slow = record.requests
     .filter((it) => it.client === name && (it.tookMs >= WAIT_MS_MIN || !isAnswered(it)))
     .map((request) => ({ ...spanOf(request), isOver: isAnswered(request) }));
-  const disconnections = disconnectedSpans(record, name).map((span) => ({
-    ...span,
-    isOver: false,
-  }));
-  const waits: { atMs: number; endMs: number; isComplete: boolean }[] = [];
-  for (const { atMs, endMs, isOver: isComplete } of [...slow, ...disconnections].sort(
-    (a, b) => a.atMs - b.atMs,
-  )) {
+  const offline = disconnectedSpans(record, name).map((span) => ({ ...span, isOver: false }));
+  const waits: { atMs: number; endMs: number; isOver: boolean }[] = [];
+  for (const { atMs, endMs, isOver } of [...slow, ...offline].sort((a, b) => a.atMs - b.atMs)) {
     const last = waits.at(-1);
-    if (last === undefined || last.isComplete || atMs > last.endMs + WAIT_MS_MIN) {
+    if (last === undefined || last.isOver || atMs > last.endMs + WAIT_MS_MIN) {
       const fromMs = trimOverlapping({ atMs, endMs }, waits);
-      if (endMs > fromMs) waits.push({ atMs: fromMs, endMs, isComplete });
+      if (endMs > fromMs) waits.push({ atMs: fromMs, endMs, isOver });
     } else {
       last.endMs = Math.max(last.endMs, endMs);
-      last.isComplete = isComplete;
+      last.isOver = isOver;
     }
   }
   return waits

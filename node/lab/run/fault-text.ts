@@ -46,22 +46,18 @@ function describeFault(
   leader: number | undefined,
 ): [label: string, text: string, repair: string] {
   const sids = sidsOf(fault);
-  const [subject, plainSubject] = [boardsText(sids, leader), boardsText(sids)];
+  const [subject, plain] = [boardsText(sids, leader), boardsText(sids)];
   const [verb, pluralSuffix] = sids.length === 1 ? ['is', ''] : ['are', 's'];
   const part = (noun: string, boards: string): string =>
     `the ${noun}${pluralSuffix} ${noun === 'server' ? 'on' : 'of'} ${boards} ${verb}`;
   switch (fault.kind) {
     case 'power':
-      return [
-        'no power',
-        `${subject} ${verb} unplugged`,
-        `${plainSubject} ${verb} plugged in again`,
-      ];
+      return ['no power', `${subject} ${verb} unplugged`, `${plain} ${verb} plugged in again`];
     case 'cable':
       return [
         'no cable',
         `${part('network cable', subject)} pulled`,
-        `${part('network cable', plainSubject)} reconnected`,
+        `${part('network cable', plain)} reconnected`,
       ];
     case 'oneWay':
       return [
@@ -80,14 +76,10 @@ function describeFault(
       return [
         'killed',
         `${part('server', subject)} killed`,
-        `${part('server', plainSubject)} started again`,
+        `${part('server', plain)} started again`,
       ];
     case 'hang':
-      return [
-        'frozen',
-        `${part('server', subject)} frozen`,
-        `${part('server', plainSubject)} resumed`,
-      ];
+      return ['frozen', `${part('server', subject)} frozen`, `${part('server', plain)} resumed`];
     case 'stop': {
       const { program, servers } = fault.change ?? {};
       const [label, version] =
@@ -100,39 +92,39 @@ function describeFault(
       return [
         program ? label : 'stopped',
         `${part('server', subject)} stopped gracefully`,
-        `${part('server', plainSubject)} started ${restartText}`,
+        `${part('server', plain)} started ${restartText}`,
       ];
     }
     case 'heat':
       return [
         `${fault.celsius} °C`,
         `${subject} ${verb} heated to ${fault.celsius} °C`,
-        `${plainSubject} ${verb} cool again`,
+        `${plain} ${verb} cool again`,
       ];
     case 'clock':
       return [
         'wrong clock',
         `${part('clock', subject)} set ${fault.byMs < 0 ? 'back' : 'forward'} ` +
           `by ${jumpText(Math.abs(fault.byMs))}`,
-        `${part('clock', plainSubject)} corrected`,
+        `${part('clock', plain)} corrected`,
       ];
     case 'readOnlyCard':
       return [
         'read-only card',
         `${part('SD card', subject)} made read-only`,
-        `${part('SD card', plainSubject)} repaired`,
+        `${part('SD card', plain)} repaired`,
       ];
     case 'slowCard':
       return [
         'slow card',
         `${part('SD card', subject)} slowed by ${formatElapsed(fault.delayMs)} per flush`,
-        `${part('SD card', plainSubject)} back to normal speed`,
+        `${part('SD card', plain)} back to normal speed`,
       ];
     case 'forgetfulCard':
       return [
         'forgetful card',
         `${part('SD card', subject)} acknowledging writes without storing them`,
-        `${part('SD card', plainSubject)} storing writes again`,
+        `${part('SD card', plain)} storing writes again`,
       ];
   }
 }

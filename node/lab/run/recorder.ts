@@ -63,11 +63,8 @@ export class Recorder {
     return (outcome) => {
       client.inFlight.delete(started);
       if (outcome !== 'unknown') client.answered += 1;
-      this.requests.push({
-        ...started,
-        tookMs: roundMs(this.clock.nowMs() - started.atMs),
-        outcome,
-      });
+      const tookMs = roundMs(this.clock.nowMs() - started.atMs);
+      this.requests.push({ ...started, tookMs, outcome });
     };
   }
 
@@ -87,12 +84,8 @@ export class Recorder {
     const clients = [...this.clients].map(
       ([name, { board, answered, disconnectedMs, inFlight }]) => {
         const [oldest] = inFlight;
-        return {
-          name,
-          board,
-          answered,
-          waitingMs: atMs - (disconnectedMs ?? oldest?.atMs ?? atMs),
-        };
+        const waitingMs = atMs - (disconnectedMs ?? oldest?.atMs ?? atMs);
+        return { name, board, answered, waitingMs };
       },
     );
     return { atMs, clients };

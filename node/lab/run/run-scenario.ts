@@ -129,11 +129,8 @@ class Run {
       this.fullDiskFindings = toAbortedFindings(error);
       return;
     }
-    this.exits.push({
-      ...event,
-      atMs: this.clock.timeOf(event.atMs),
-      log: logLines(this.boards, event.sid),
-    });
+    const atMs = this.clock.timeOf(event.atMs);
+    this.exits.push({ ...event, atMs, log: logLines(this.boards, event.sid) });
   }
 
   private async waitForInterruption(): Promise<RunFindings> {
@@ -149,10 +146,8 @@ class Run {
     const limitMessage =
       `A run can record at most ${formatCount(REQUESTS_MAX)} requests; ` +
       'shorten it, or use fewer clients.';
-    return {
-      abortReason: signal.aborted ? 'The run was interrupted.' : limitMessage,
-      isAborted: true,
-    };
+    const abortReason = signal.aborted ? 'The run was interrupted.' : limitMessage;
+    return { abortReason, isAborted: true };
   }
 
   private async runPhases(): Promise<RunFindings> {
@@ -216,13 +211,13 @@ class Run {
     await executor.repairAll();
 
     this.enterPhase('settling');
-    const recoveryFinding = await checkRecovery(run);
+    const recovery = await checkRecovery(run);
     const result = await workload.finish();
 
     this.enterPhase('judging');
     const findings = {
       ...(await checkBoardGuarantees(run, result)),
-      [Guarantee.recovery]: recoveryFinding,
+      [Guarantee.recovery]: recovery,
     };
     if (boards.kind === 'real' && !(await resetLabTree(boards.all, 'absent', clock.signal))) {
       context.note(`${LAB_ZNODE} could not be removed; the next run will remove it.`);

@@ -39,12 +39,8 @@ export interface InjectedFault {
 }
 
 /** Waits until a new poll shows every board serving. Resolves to the boards that are not. */
-export async function awaitAllBoards({
-  clock,
-  boards,
-  states,
-  waitTimeoutMs,
-}: RunState): Promise<number[]> {
+export async function awaitAllBoards(run: RunState): Promise<number[]> {
+  const { clock, boards, states, waitTimeoutMs } = run;
   const sinceMs = clock.nowMs();
   const missing = (): number[] =>
     boards.all.map(({ sid }) => sid).filter((sid) => !states.isServing(sid, sinceMs));

@@ -33,13 +33,13 @@ export class StepExecutor {
     for (const { action } of plan) {
       if (action.type !== 'fault') continue;
       const absent = findAbsentTarget([...action.target, ...action.other], boards.all);
-      if (absent !== undefined) this.abortAtStep(action.sentence, `there is no ${absent}`);
+      if (absent !== undefined) this.abortAt(action.sentence, `there is no ${absent}`);
       const reasons = sids.flatMap((sid) => {
         const others = sids.filter((other) => other !== sid);
         const support = boards.support(action.createFault([sid], others));
         return support.can === 'not' ? [support.why] : [];
       });
-      if (reasons.length === sids.length) this.abortAtStep(action.sentence, reasons[0] ?? '');
+      if (reasons.length === sids.length) this.abortAt(action.sentence, reasons[0] ?? '');
     }
   }
 
@@ -47,20 +47,17 @@ export class StepExecutor {
     const { clock, states, waitTimeoutMs } = this.run;
     const { action } = step;
     const timeoutText = `after ${formatElapsed(waitTimeoutMs)}`;
-    if (action.type === 'fault') await this.executeFaultStep(action, step);
+    if (action.type === 'fault') await this.runFaultStep(action, step);
     else if (action.type === 'repair everything') await this.repairAll();
     else if (action.type === 'correct the server lists') await this.correctLists(action.sentence);
     else if (action.type === 'wait for a leader') {
       const sinceMs = clock.nowMs();
       const leader = await clock.until(waitTimeoutMs, () => states.leader(sinceMs));
-      if (leader === null) this.abortAtStep(action.sentence, `there was no leader ${timeoutText}`);
+      if (leader === null) this.abortAt(action.sentence, `there was no leader ${timeoutText}`);
     } else if (action.type === 'wait for all boards') {
       const missing = await awaitAllBoards(this.run);
       if (missing.length > 0)
-        this.abortAtStep(
-          action.sentence,
-          `${boardsText(missing)} still did not serve ${timeoutText}`,
-        );
+        this.abortAt(action.sentence, `${boardsText(missing)} still did not serve ${timeoutText}`);
     }
   }
 
@@ -75,10 +72,7 @@ export class StepExecutor {
     return this.repair([...this.active.keys()]);
   }
 
-  private async executeFaultStep(
-    action: FaultStep,
-    { ms, seed, board }: PlannedStep,
-  ): Promise<void> {
+  private async runFaultStep(action: FaultStep, { ms, seed, board }: PlannedStep): Promise<void> {
     const { clock, waitTimeoutMs } = this.run;
     const sides = await clock.until(waitTimeoutMs, () => {
       const prng = new Prng(seed);
@@ -97,7 +91,7 @@ export class StepExecutor {
       return (others.length > 0 || action.other.length === 0) && { sids, others };
     });
     if (sides === null)
-      return this.abortAtStep(
+      return this.abortAt(
         action.sentence,
         `no board matched within ${formatElapsed(waitTimeoutMs)}`,
       );
@@ -125,7 +119,7 @@ export class StepExecutor {
     const { boards, clock, recorder, states, faults } = this.run;
     clock.signal.throwIfAborted();
     const support = boards.support(fault);
-    if (support.can === 'not') return this.abortAtStep(step, support.why);
+    if (support.can === 'not') return this.abortAt(step, support.why);
     const leader = states.leader();
     const { label, text } = faultText(fault, leader);
     if (fault.kind === 'power') states.unplugging = sids;
@@ -226,7 +220,7 @@ export class StepExecutor {
     return this.isManual ? { personMs: Math.round(atMs - requestedMs) } : {};
   }
 
-  private abortAtStep(step: string, reason: string): void {
+  private abortAt(step: string, reason: string): void {
     if (this.abortReason !== undefined) return;
     this.abortReason = `The step "${step}" was not executed. ${toSentence(reason)}`;
     this.run.recorder.add({ type: 'not tried', text: this.abortReason });

@@ -46,14 +46,10 @@ export function createWorkloadContext(options: WorkloadContextOptions): Workload
     until: (timeoutMs, condition) => clock.until(timeoutMs, condition),
     note: (text) => recorder.add({ type: 'note', text }),
     connect(name, sids) {
-      const selectedBoards = all.filter(({ sid }) => sids?.includes(sid) ?? true);
+      const selected = all.filter(({ sid }) => sids?.includes(sid) ?? true);
       // Spread the clients over the boards, so that a fault on any board affects a client.
-      const first = nextBoard++ % selectedBoards.length;
-      return connect(
-        name,
-        [...selectedBoards.slice(first), ...selectedBoards.slice(0, first)],
-        options,
-      );
+      const first = nextBoard++ % selected.length;
+      return connect(name, [...selected.slice(first), ...selected.slice(0, first)], options);
     },
     async sendFourLetterWord(sid, word) {
       const board = all.find((it) => it.sid === sid);
@@ -82,17 +78,16 @@ function isErrorResponse(error: unknown): boolean {
 
 async function connect(
   name: string,
-  selectedBoards: readonly Board[],
+  selected: readonly Board[],
   { clock, recorder, boards, waitTimeoutMs }: WorkloadContextOptions,
 ): Promise<ZooKeeperClient> {
   clock.signal.throwIfAborted();
   const client: ZooKeeperClient = new ZooKeeperClient({
-    connectString:
-      selectedBoards.map(addressOf).join() + (boards?.kind === 'real' ? LAB_ZNODE : ''),
+    connectString: selected.map(addressOf).join() + (boards?.kind === 'real' ? LAB_ZNODE : ''),
     sessionTimeoutMs: SESSION_TIMEOUT_MS,
     shuffle: (hosts) => hosts,
     onState: (event) => {
-      const sid = selectedBoards.find((board) => addressOf(board) === client.server)?.sid;
+      const sid = selected.find((board) => addressOf(board) === client.server)?.sid;
       if (event === 'SyncConnected') recorder.connection(name, 'connected', sid);
       else if (event === 'Disconnected') recorder.connection(name, 'disconnected');
       else recorder.connection(name, event === 'Expired' ? 'expired' : 'closed');
@@ -107,6 +102,6 @@ async function connect(
   if (await clock.until(waitTimeoutMs, tryConnect)) return client;
   await client.close();
   throw new BoardsError(
-    `${name} got no session from ${boardsText(selectedBoards.map(({ sid }) => sid))}`,
+    `${name} got no session from ${boardsText(selected.map(({ sid }) => sid))}`,
   );
 }

@@ -20,10 +20,8 @@ export interface CleanupReport {
 /** Cleans up the current user's finished runs. */
 export async function cleanUp(): Promise<CleanupReport> {
   const directory = runsDirectory();
-  const names = new Set([
-    ...fs.readdirSync(directory),
-    ...listRunProcesses().map(({ run }) => run),
-  ]);
+  const processRuns = listRunProcesses().map(({ run }) => run);
+  const names = new Set([...fs.readdirSync(directory), ...processRuns]);
   const report: CleanupReport = { done: [], left: [] };
   for (const name of [...names].filter(isRunName).filter(isRunFinished)) {
     const dir = path.join(directory, name);

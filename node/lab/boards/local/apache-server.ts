@@ -18,7 +18,6 @@ export const SMALL_JVM = [
   '-Xshare:auto',
 ];
 
-/** The reason why Apache ZooKeeper cannot run here, or undefined if it can. */
 export function apacheUnavailableReason(): string | undefined {
   const jar = JARS.find((file) => !fs.existsSync(file));
   if (jar !== undefined) {

@@ -140,7 +140,7 @@ export class LocalBoard implements Board {
   }
 
   private environment(): NodeJS.ProcessEnv {
-    const { dataDir, sensors, slowMark, memory: runtimeDir } = this.files;
+    const { dataDir, sensors, slowMark, memory } = this.files;
     const election = this.localEnv.options.onVote === undefined ? null : this.electionPorts();
     const setup: PreloadSetup = { dataDir, sensors, slowMark, condition: this.condition, election };
     return {
@@ -148,7 +148,7 @@ export class LocalBoard implements Board {
       PICKET_LOG_LEVEL: 'info',
       // If the lab runs as a systemd service, its servers must not send notifications for it.
       NOTIFY_SOCKET: undefined,
-      RUNTIME_DIRECTORY: runtimeDir,
+      RUNTIME_DIRECTORY: memory,
       [SETUP_ENV]: JSON.stringify(setup),
     };
   }

@@ -29,6 +29,8 @@ const SERVER_DOWN_FAULTS: readonly FaultKind[] = ['power', 'kill', 'stop'];
 /** A server that halts for one of these faults remembers it at its next start. */
 const RECORDED_HALT_FAULTS: readonly FaultKind[] = ['heat', 'readOnlyCard'];
 
+type BoardAction = (board: LocalBoard) => Promise<void>;
+
 export class LocalBoards implements Boards {
   readonly kind: BoardKind;
   readonly all: readonly LocalBoard[];
@@ -69,7 +71,7 @@ export class LocalBoards implements Boards {
   }
 
   log(sid: number, lines: number): ValueOrReason<readonly string[]> {
-    return readBoardLog(this.board(sid), lines);
+    return readLog(this.board(sid), lines);
   }
 
   dataDir(sid: number): ValueOrReason<string> {
@@ -159,7 +161,6 @@ export class LocalBoards implements Boards {
     }
   }
 
-  /** Updates the boards and the network to match the active faults. */
   private async applyActiveFaults(changedFault: Fault): Promise<void> {
     checkDiskSpace(this.all.length, 'running');
     for (const board of this.boardsOf(changedFault)) {
@@ -208,10 +209,7 @@ export class LocalBoards implements Boards {
     return [...new Set(sidsOf(fault))].map((sid) => this.board(sid));
   }
 
-  private async forEachBoard(
-    fault: Fault,
-    action: (board: LocalBoard) => Promise<void>,
-  ): Promise<void> {
+  private async forEachBoard(fault: Fault, action: BoardAction): Promise<void> {
     await Promise.all(this.boardsOf(fault).map(action));
   }
 }
@@ -228,10 +226,7 @@ async function replaceDirectory(target: string, source: string, triesLeft = 3): 
   }
 }
 
-function readBoardLog(
-  { files, name }: LocalBoard,
-  lines: number,
-): ValueOrReason<readonly string[]> {
+function readLog({ files, name }: LocalBoard, lines: number): ValueOrReason<readonly string[]> {
   if (!fs.existsSync(files.log)) return { reason: `the log of ${name} was removed with its run` };
   const all = fs.readFileSync(files.log, 'utf8').split('\n').filter(Boolean);
   return { value: all.slice(Math.max(0, all.length - lines)) };

@@ -4,6 +4,8 @@ import { BoardsError, type Layout } from '../boards.ts';
 import type { BoardFiles } from './board-files.ts';
 import type { Hardware } from './hardware.ts';
 
+type Settings = Readonly<Record<string, string>>;
+
 export const BOARDS_MAX = 9;
 export const PORT_KEYS_MAX = 4;
 
@@ -44,9 +46,7 @@ export function checkLayout({ boards, config, portKeys = [] }: Layout): void {
 }
 
 /** The scenario settings that a server would reject, with the error for each key. */
-export function findInvalidSettings(
-  settings: Readonly<Record<string, string>>,
-): Map<string, string> {
+export function findInvalidSettings(settings: Settings): Map<string, string> {
   const requiredKeys = { dataDir: '/d', clientPort: '1', 'server.1': 'a:2:3', 'server.2': 'b:2:3' };
   const text = formatProperties({ ...DEFAULTS, ...settings, ...requiredKeys });
   const { problems } = readConfig(text, { file: '', readText: () => '1', hostNames: [] }).findings;
@@ -86,7 +86,7 @@ export function renderZooCfg({ sid, servers, layout, files, hardware }: ConfigPa
   return formatProperties(keys);
 }
 
-function formatProperties(keys: Readonly<Record<string, string>>): string {
+function formatProperties(keys: Settings): string {
   return Object.entries(keys)
     .map(([key, value]) => `${key}=${escapeValue(value)}\n`)
     .join('');

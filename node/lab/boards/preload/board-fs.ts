@@ -6,6 +6,7 @@ import fs from 'node:fs';
 import type { BoardCondition, PreloadSetup } from './messages.ts';
 
 type Call = (...args: unknown[]) => unknown;
+type Interceptor = (original: Call, args: unknown[]) => unknown;
 
 const POLL_MS = 100;
 const SENSOR_FILES = /^\/(sys\/(class|firmware)|proc\/(device-tree|pressure))\//;
@@ -13,20 +14,16 @@ const SENSOR_FILES = /^\/(sys\/(class|firmware)|proc\/(device-tree|pressure))\//
 /** Redirects reads of the local machine's sensor files to the files under `root`. */
 export function redirectSensors(root: string): void {
   const redirect = (original: Call, [file, ...rest]: unknown[]): unknown => {
-    return original(
-      typeof file === 'string' && SENSOR_FILES.test(file) ? root + file : file,
-      ...rest,
-    );
+    const isSensor = typeof file === 'string' && SENSOR_FILES.test(file);
+    return original(isSensor ? root + file : file, ...rest);
   };
   wrap(fs, 'openSync', redirect);
   wrap(fs.promises, 'readdir', redirect);
 }
 
 /** Delays or fails writes and flushes under `dataDir`, according to the current `condition`. */
-export function impairCard(
-  { dataDir, slowMark }: PreloadSetup,
-  condition: () => BoardCondition,
-): void {
+export function impairCard(setup: PreloadSetup, condition: () => BoardCondition): void {
+  const { dataDir, slowMark } = setup;
   const files = trackOpenFiles(dataDir);
   for (const name of ['write', 'writev', 'fsync', 'fdatasync']) {
     const impairmentOf = (fd: unknown): Error | number => {
@@ -64,7 +61,6 @@ interface OpenFile {
   readonly flushesEachWrite: boolean;
 }
 
-/** Tracks the open files under `dataDir` by descriptor. */
 function trackOpenFiles(dataDir: string): ReadonlyMap<unknown, OpenFile> {
   const files = new Map<unknown, OpenFile>();
   const trackOpen = (fd: unknown, [file, flags]: unknown[]): unknown => {
@@ -83,15 +79,8 @@ function trackOpenFiles(dataDir: string): ReadonlyMap<unknown, OpenFile> {
   return files;
 }
 
-function wrap(
-  owner: object,
-  name: string,
-  around: (original: Call, args: unknown[]) => unknown,
-): void {
+function wrap(owner: object, name: string, around: Interceptor): void {
   const original: Call = Reflect.get(owner, name);
-  Reflect.set(
-    owner,
-    name,
-    new Proxy(original, { apply: (_real, _this, args) => around(original, args) }),
-  );
+  const proxy = new Proxy(original, { apply: (_target, _this, args) => around(original, args) });
+  Reflect.set(owner, name, proxy);
 }

@@ -11,11 +11,9 @@ import {
 import { type ElectionPorts, machineMs, type VoteMessage } from './messages.ts';
 
 type Reader = (chunk: Buffer) => void;
+type OnVote = (vote: VoteMessage) => void;
 
-export function captureVotes(
-  { ownPort, sids }: ElectionPorts,
-  onVote: (vote: VoteMessage) => void,
-): void {
+export function captureVotes({ ownPort, sids }: ElectionPorts, onVote: OnVote): void {
   const readers = new WeakMap<net.Socket, Reader | null>();
   const { push } = net.Socket.prototype;
   net.Socket.prototype.push = function (this: net.Socket, chunk: unknown, encoding) {
@@ -35,7 +33,7 @@ export function captureVotes(
 }
 
 /** On an inbound connection, the initial message identifies the sender. */
-function voteReader(dialedSid: number | undefined, onVote: (vote: VoteMessage) => void): Reader {
+function voteReader(dialedSid: number | undefined, onVote: OnVote): Reader {
   const frames = new FrameParser(NOTIFICATION_BYTES_MAX);
   let from = dialedSid;
   let head = Buffer.alloc(0);

@@ -41,8 +41,8 @@ export function listenWithDatagrams(): Promise<Listener & { readonly udp: dgram.
 }
 
 /**
- * Reserves a port that must stay free while its server is down. The port is odd; `server` holds the
- * even port below it as a lock against other lab runs.
+ * Reserves an odd port for a server, even while it is down. `server` holds the even port below it
+ * as a lock against other lab runs.
  */
 export function reservePort(): Promise<Listener> {
   return retryUntilPortFree(async () => {

@@ -10,29 +10,28 @@ import { CLIENTS, computeWiring, isLinkUp, type Wiring } from '../local/wiring.t
 import { type Listener, LOOPBACK, listen, listenWithDatagrams, reservePort } from './loopback.ts';
 import { RelayedConnection, type Route } from './relayed-connection.ts';
 
-type LinkEnds = readonly [from: number, to: number];
+type Link = readonly [from: number, to: number];
 
 export class RelayedHardware implements Hardware {
   private readonly peerAddresses = new Map<string, PeerAddress>();
   private readonly portsBySid = new Map<number, ReadonlyMap<string, ClientPort>>();
-  private readonly connections = new Map<RelayedConnection, LinkEnds>();
+  private readonly connections = new Map<RelayedConnection, Link>();
   private readonly listeners: { close(): unknown }[] = [];
   private wiring = computeWiring([]);
 
   async build(sids: readonly number[], portKeys: readonly string[]): Promise<void> {
     for (const to of sids) {
       const [quorumPort, electionPort] = [await this.reserve(), await this.reserve()];
-      const listenAddresses = { host: LOOPBACK, quorumPort, electionPort };
+      const target = { host: LOOPBACK, quorumPort, electionPort };
       for (const from of sids) {
-        const address =
-          from === to ? listenAddresses : await this.relayPeer([from, to], listenAddresses);
+        const address = from === to ? target : await this.relayPeer([from, to], target);
         this.peerAddresses.set(`${from} ${to}`, address);
       }
       const ports = new Map<string, ClientPort>();
       for (const key of portKeys) {
-        const listenAddress = { host: LOOPBACK, port: await this.reserve() };
-        const port = this.relay(await listen(), [CLIENTS, to], listenAddress.port);
-        ports.set(key, { inner: listenAddress, connectAddress: { host: LOOPBACK, port } });
+        const inner = { host: LOOPBACK, port: await this.reserve() };
+        const port = this.relay(await listen(), [CLIENTS, to], inner.port);
+        ports.set(key, { inner, connectAddress: { host: LOOPBACK, port } });
       }
       this.portsBySid.set(to, ports);
     }
@@ -77,7 +76,7 @@ export class RelayedHardware implements Hardware {
     return port;
   }
 
-  private async relayPeer(ends: LinkEnds, target: PeerAddress): Promise<PeerAddress> {
+  private async relayPeer(ends: Link, target: PeerAddress): Promise<PeerAddress> {
     const quorumPort = this.relay(await listen(), ends, target.quorumPort);
     const { udp, ...listener } = await listenWithDatagrams();
     this.listeners.push(udp);
@@ -91,12 +90,7 @@ export class RelayedHardware implements Hardware {
   }
 
   /** Returns the port of the relay. */
-  private relay(
-    listener: Listener,
-    ends: LinkEnds,
-    port: number,
-    rewrite?: Route['rewrite'],
-  ): number {
+  private relay(listener: Listener, ends: Link, port: number, rewrite?: Route['rewrite']): number {
     const [from, to] = ends;
     const route: Route = {
       target: { host: LOOPBACK, port },
@@ -115,15 +109,12 @@ export class RelayedHardware implements Hardware {
   }
 
   /** ZooKeeper connects back to the address in the initial message, so it must be a relay. */
-  private rewriteCallbackAddress(head: Buffer, [from, to]: LinkEnds): Buffer | null {
+  private rewriteCallbackAddress(head: Buffer, [from, to]: Link): Buffer | null {
     try {
       const initial = readInitialMessage(head);
       if (initial === null) return null;
-      const callbackAddress = `${LOOPBACK}:${this.peerAddress(to, from).electionPort}`;
-      return Buffer.concat([
-        encodeInitialMessage(from, callbackAddress),
-        head.subarray(initial.bytesUsed),
-      ]);
+      const address = `${LOOPBACK}:${this.peerAddress(to, from).electionPort}`;
+      return Buffer.concat([encodeInitialMessage(from, address), head.subarray(initial.bytesUsed)]);
     } catch (error) {
       if (error instanceof JuteError) return head;
       throw error;

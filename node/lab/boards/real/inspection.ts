@@ -64,17 +64,13 @@ async function identify(board: ListedBoard, index: number): Promise<InspectedBoa
 
 function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]): void {
   const { name, sid, members } = board;
-  const duplicate = boards.find((other) => other !== board && other.sid === sid);
-  if (duplicate !== undefined) {
-    throw new BoardsError(
-      `${name} and ${duplicate.name} are both server ${sid}: list each board once`,
-    );
+  const twin = boards.find((other) => other !== board && other.sid === sid);
+  if (twin !== undefined) {
+    throw new BoardsError(`${name} and ${twin.name} are both server ${sid}: list each board once`);
   }
   const formatSids = (sids: Iterable<number>): string => [...sids].sort((a, b) => a - b).join(', ');
-  const [memberSids, listedSids] = [
-    formatSids(members.keys()),
-    formatSids(boards.map((each) => each.sid)),
-  ];
+  const memberSids = formatSids(members.keys());
+  const listedSids = formatSids(boards.map((each) => each.sid));
   if (members.size === 0 || memberSids === listedSids) return;
   const problem = `the ensemble of ${name} has servers ${memberSids}, but you listed ${listedSids}`;
   throw new BoardsError(`${problem}: list all boards of one ensemble`);
@@ -88,11 +84,9 @@ async function checkTree(board: ListedBoard, labZnode: string): Promise<void> {
   const foreignPaths = paths.filter((path) => !['/zookeeper', labZnode].includes(path)).sort();
   if (foreignPaths.length === 0) return;
   const examples = getJsonText(foreignPaths.slice(0, NAMES_SHOWN).join(', '));
-  const suffix =
+  const more =
     foreignPaths.length > NAMES_SHOWN ? ` and ${foreignPaths.length - NAMES_SHOWN} more` : '';
-  throw new BoardsError(
-    `${board.name} contains application data (${examples}${suffix}): ${remedy}`,
-  );
+  throw new BoardsError(`${board.name} contains application data (${examples}${more}): ${remedy}`);
 }
 
 /** The topmost znodes other than the servers' registry entries, plus the root if it has data. */

@@ -32,11 +32,10 @@ export function loadBoardList(from: RealOptions['from']): ListedBoard[] {
   return parseAddresses(from.addresses).map((client) => ({ name: formatHostPort(client), client }));
 }
 
-function parseAddresses(getText: string): readonly NetAddress[] {
-  if (getText.includes('/'))
-    throw new BoardsError(`${getText} has a path: write host:port,host:port`);
+function parseAddresses(text: string): readonly NetAddress[] {
+  if (text.includes('/')) throw new BoardsError(`${text} has a path: write host:port,host:port`);
   try {
-    return parseConnectString(getText).hosts;
+    return parseConnectString(text).hosts;
   } catch (error) {
     throw new BoardsError(errorMessage(error));
   }
@@ -83,11 +82,8 @@ function parseBoard(name: string, variables: unknown): ListedBoard {
     throw new BoardsError(`${key} of ${name} is ${value}: use a number from 1 to ${max}`);
   };
   const host = getText('picket_address') || getText('ansible_host') || name;
-  const port = parseNumber(
-    'clientPort',
-    getText('picket_settings', 'clientPort') ?? CLIENT_PORT,
-    65_535,
-  );
+  const portText = getText('picket_settings', 'clientPort') ?? CLIENT_PORT;
+  const port = parseNumber('clientPort', portText, 65_535);
   const domains = Object.entries(DOMAINS).map(([domain, key]) => [domain, getText(key)]);
   const isosPort = getJsonText(variables, 'picket_isos_port');
   const registry = isosPort ? { 'picket.isos.port': isosPort } : {};

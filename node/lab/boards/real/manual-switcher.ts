@@ -22,16 +22,16 @@ const PROMPTS: Readonly<
   Record<Outage, { readonly away: PromptTemplate; readonly back: PromptTemplate }>
 > = {
   power: {
-    away: (boardNames) => `Unplug ${boardNames}`,
-    back: (boardNames) => `Plug ${boardNames} back in`,
+    away: (names) => `Unplug ${names}`,
+    back: (names) => `Plug ${names} back in`,
   },
   cable: {
-    away: (boardNames) => `Pull the network cable of ${boardNames}`,
-    back: (boardNames) => `Reconnect the network cable of ${boardNames}`,
+    away: (names) => `Pull the network cable of ${names}`,
+    back: (names) => `Reconnect the network cable of ${names}`,
   },
   stop: {
-    away: (boardNames) => `Run "sudo systemctl stop picket" on ${boardNames}`,
-    back: (boardNames) => `Run "sudo systemctl start picket" on ${boardNames}`,
+    away: (names) => `Run "sudo systemctl stop picket" on ${names}`,
+    back: (names) => `Run "sudo systemctl start picket" on ${names}`,
   },
 };
 
@@ -62,13 +62,10 @@ export class ManualSwitcher implements Switcher {
     const { all } = this.options;
     const prompt = PROMPTS[kind];
     this.writeReminders(kind, boards);
-    const probedBoards = all.filter(({ sid }) => !down.has(sid));
+    const probed = all.filter(({ sid }) => !down.has(sid));
     let hint = '';
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-      const { enterMs, probes } = await this.ask(
-        hint + prompt.away(formatBoardNames(boards)),
-        probedBoards,
-      );
+      const { enterMs, probes } = await this.ask(hint + prompt.away(namesOf(boards)), probed);
       const targetProbes = probes.filter(({ board }) => boards.includes(board));
       const reachable = targetProbes.filter(({ isUp }) => isUp).map(({ board }) => board);
       const wrongBoards = unreachableBoards(probes).filter((board) => !boards.includes(board));
@@ -78,19 +75,15 @@ export class ManualSwitcher implements Switcher {
       if (reachable.length === 0) {
         // The scenario's guarantees do not cover this fault, and clients have already seen it.
         const remedy = 'restore it if it was the wrong board, and run the scenario again';
-        throw new BoardsError(
-          `no response from ${formatBoardNames(wrongBoards)} either: ${remedy}`,
-        );
+        throw new BoardsError(`no response from ${namesOf(wrongBoards)} either: ${remedy}`);
       }
-      hint = `The lab can still reach ${formatBoardNames(reachable)}. `;
+      hint = `The lab can still reach ${namesOf(reachable)}. `;
       if (wrongBoards.length === 0) continue;
       // Wait for the wrong board to boot first, or two boards would be down.
       await this.promptRestore(kind, wrongBoards, down, `${hint}That was the wrong board. `);
       hint = '';
     }
-    throw new BoardsError(
-      `the lab can still reach ${formatBoardNames(boards)}: check which board is which`,
-    );
+    throw new BoardsError(`the lab can still reach ${namesOf(boards)}: check which board is which`);
   }
 
   async restore(
@@ -104,9 +97,7 @@ export class ManualSwitcher implements Switcher {
     // The end time of this fault is unknown, so the run cannot be evaluated.
     if (earlyBoards.length > 0) {
       const remedy = 'run the scenario again and wait for the prompt';
-      throw new BoardsError(
-        `${formatBoardNames(earlyBoards)} came back online too early: ${remedy}`,
-      );
+      throw new BoardsError(`${namesOf(earlyBoards)} came back online too early: ${remedy}`);
     }
     return await this.promptRestore(kind, boards, down);
   }
@@ -114,7 +105,7 @@ export class ManualSwitcher implements Switcher {
   /** The guardian prints these reminders if the run stops before the boards are restored. */
   private writeReminders(kind: Outage, boards: readonly Board[]): void {
     for (const board of boards) {
-      const text = `${PROMPTS[kind].back(formatBoardNames([board]))}, if you have not done so yet.`;
+      const text = `${PROMPTS[kind].back(namesOf([board]))}, if you have not done so yet.`;
       writeMarker(this.options.dir, kind, board.sid, text);
     }
   }
@@ -125,25 +116,25 @@ export class ManualSwitcher implements Switcher {
     down: ReadonlySet<number>,
     firstHint = '',
   ): Promise<SwitchTimes> {
-    const probedBoards = boards.filter(({ sid }) => !down.has(sid));
+    const probed = boards.filter(({ sid }) => !down.has(sid));
     let hint = firstHint;
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-      const prompt = hint + PROMPTS[kind].back(formatBoardNames(boards));
-      const { enterMs, probes } = await this.ask(prompt, probedBoards, BOOT_MS_MAX);
+      const prompt = hint + PROMPTS[kind].back(namesOf(boards));
+      const { enterMs, probes } = await this.ask(prompt, probed, BOOT_MS_MAX);
       const unreachable = unreachableBoards(probes);
       if (unreachable.length === 0) {
         for (const { sid } of boards) removeMarker(this.options.dir, kind, sid);
         return computeSwitchTimes(boards, probes, enterMs);
       }
-      hint = `No response from ${formatBoardNames(unreachable)}. `;
+      hint = `No response from ${namesOf(unreachable)}. `;
     }
-    throw new BoardsError(`no response from ${formatBoardNames(boards)}: see picket status`);
+    throw new BoardsError(`no response from ${namesOf(boards)}: see picket status`);
   }
 
   /** Probes the boards until Enter, and unreachable boards for up to `waitTimeoutMs` longer. */
   private async ask(
     prompt: string,
-    probedBoards: readonly Board[],
+    probed: readonly Board[],
     waitTimeoutMs = 0,
   ): Promise<{ enterMs: number; probes: Reachability[] }> {
     const { ask, signal } = this.options;
@@ -151,7 +142,7 @@ export class ManualSwitcher implements Switcher {
     const isOver = (last: Reachability | undefined): boolean => {
       return signal.aborted || performance.now() >= enterMs + (last?.isUp ? 0 : waitTimeoutMs);
     };
-    const probeResults = Promise.all(probedBoards.map((board) => pollReachability(board, isOver)));
+    const probeResults = Promise.all(probed.map((board) => pollReachability(board, isOver)));
     try {
       await ask(`${prompt} now, and press Enter.`, signal);
     } finally {
@@ -178,6 +169,6 @@ function unreachableBoards(probes: readonly Reachability[]): Board[] {
   return probes.filter(({ isUp }) => !isUp).map(({ board }) => board);
 }
 
-function formatBoardNames(boards: readonly Board[]): string {
+function namesOf(boards: readonly Board[]): string {
   return boards.map(({ name, client }) => `${name} (${client.host})`).join(' and ');
 }

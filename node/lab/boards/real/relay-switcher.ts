@@ -43,7 +43,7 @@ export class RelaySwitcher implements Switcher {
   support(kind: Outage, sids: readonly number[], down: ReadonlySet<number>): FaultSupport {
     if (kind !== 'power')
       return { can: 'not', why: `a relay can only cut the power: ${MANUAL_REMEDY}` };
-    const reason = this.unsupportedReason(sids, down);
+    const reason = this.refusalReason(sids, down);
     if (reason !== undefined) return { can: 'not', why: reason };
     if (sids.length <= 1) return { can: 'fully' };
     return { can: 'partly', why: 'picket power switches the boards one at a time' };
@@ -67,10 +67,7 @@ export class RelaySwitcher implements Switcher {
     return timesMs;
   }
 
-  private unsupportedReason(
-    sids: readonly number[],
-    down: ReadonlySet<number>,
-  ): string | undefined {
+  private refusalReason(sids: readonly number[], down: ReadonlySet<number>): string | undefined {
     const { sid: localBoard, servers } = this.config;
     const remainingSids = servers
       .map(({ sid }) => sid)

@@ -5,7 +5,7 @@ import { runsDirectory } from '../cleanup/trust.ts';
 import { isInstalled, shellCommand } from '../commands.ts';
 import { setCuts, wrapInNewNetwork } from './network.ts';
 
-/** The Debian package for each required program. */
+/** The Debian package that provides each program. */
 const PACKAGES = {
   ip: 'iproute2',
   nft: 'nftables',
@@ -20,7 +20,7 @@ const PACKAGES = {
 };
 const FALLBACK_REMEDY = 'use --boards processes';
 
-/** The reason why virtual boards are unavailable, with a remedy; undefined if they work. */
+/** Includes a remedy. Undefined if virtual boards work. */
 export function virtualUnavailableReason(): string | undefined {
   if (process.platform !== 'linux') return `virtual boards need Linux: ${FALLBACK_REMEDY}`;
   if (process.getuid?.() !== 0) return `virtual boards need root: try sudo, or ${FALLBACK_REMEDY}`;
@@ -33,10 +33,8 @@ export function virtualUnavailableReason(): string | undefined {
     const packages = [...new Set(missing.map(([, name]) => name))].join(' ');
     return `virtual boards need ${programs}: apt-get install ${packages}`;
   }
-  const [program, ...args] = wrapInNewNetwork(
-    0,
-    shellCommand(['losetup --find', '"$@"'], ...setCuts([])),
-  );
+  const probe = shellCommand(['losetup --find', '"$@"'], ...setCuts([]));
+  const [program, ...args] = wrapInNewNetwork(0, probe);
   const { status, stderr } = spawnSync(program, args, { encoding: 'utf8' });
   if (status === 0) return undefined;
   return `this machine does not support virtual boards (${stderr.trim()}): ${FALLBACK_REMEDY}`;

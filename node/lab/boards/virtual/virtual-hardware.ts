@@ -35,9 +35,9 @@ const FIRST_CLIENT_PORT = 2181;
 
 export class VirtualHardware implements Hardware {
   readonly cards: Cards = {
-    flush: (sid) => this.runCardCommand('flush', sid, flushCard),
-    makeReadOnly: (sid) => this.runCardCommand('break', sid, makeCardReadOnly),
-    repair: (sid) => this.runCardCommand('repair', sid, repairCard),
+    flush: (sid) => this.runOnCard('flush', sid, flushCard),
+    makeReadOnly: (sid) => this.runOnCard('break', sid, makeCardReadOnly),
+    repair: (sid) => this.runOnCard('repair', sid, repairCard),
   };
   private readonly run: GuardedRun;
   private readonly portsBySid = new Map<number, ReadonlyMap<string, ClientPort>>();
@@ -53,8 +53,8 @@ export class VirtualHardware implements Hardware {
     for (const sid of sids) {
       const ports = new Map<string, ClientPort>();
       for (const [index, key] of portKeys.entries()) {
-        const listenAddress = { host: addressOf(sid), port: FIRST_CLIENT_PORT + index };
-        ports.set(key, { inner: listenAddress, connectAddress: await expose(listenAddress) });
+        const inner = { host: addressOf(sid), port: FIRST_CLIENT_PORT + index };
+        ports.set(key, { inner, connectAddress: await expose(inner) });
       }
       this.portsBySid.set(sid, ports);
     }
@@ -88,9 +88,9 @@ export class VirtualHardware implements Hardware {
   }
 
   async cutPower(sid: number, killServer: () => Promise<void>): Promise<void> {
-    await this.runCardCommand('stop', sid, ({ card }) => cutCardPower(card));
+    await this.runOnCard('stop', sid, ({ card }) => cutCardPower(card));
     await killServer();
-    await this.runCardCommand('mount', sid, remountCard);
+    await this.runOnCard('mount', sid, remountCard);
   }
 
   close(): void {
@@ -105,9 +105,7 @@ export class VirtualHardware implements Hardware {
   }
 
   /** Resolves to a function that exposes a board's port on the local loopback address. */
-  private async startGateway(
-    boards: number,
-  ): Promise<(listenAddress: NetAddress) => Promise<NetAddress>> {
+  private async startGateway(boards: number): Promise<(inner: NetAddress) => Promise<NetAddress>> {
     const command = wrapInNewNetwork(boards, [process.execPath, programFile('gateway')]);
     const gateway = this.run.spawn(command, ['ignore', 'ignore', 'pipe', 'ipc']);
     this.gateway = gateway;
@@ -121,30 +119,27 @@ export class VirtualHardware implements Hardware {
     const waitForReady = (): Promise<unknown> =>
       Promise.race([once(gateway, 'message'), exitFailure]);
     await waitForReady();
-    return async (listenAddress) => {
+    return async (inner) => {
       const { server, port } = await listen();
-      gateway.send(listenAddress, server);
+      gateway.send(inner, server);
       await waitForReady().finally(() => server.close());
       return { host: LOOPBACK, port };
     };
   }
 
   private async provision(sid: number): Promise<void> {
-    await this.runCardCommand('create', sid, makeCard);
+    await this.runOnCard('create', sid, makeCard);
     const { memory } = boardFiles(this.run.dir, sid);
     const mount = shellCommand(['mkdir "$1"', 'mount -t tmpfs -o mode=700 tmpfs "$1"'], memory);
     await this.execute(`mount /run for board ${sid}`, mount);
   }
 
-  private runCardCommand(
+  private runOnCard(
     verb: string,
     sid: number,
-    buildCommand: (files: BoardFiles) => Command,
+    build: (files: BoardFiles) => Command,
   ): Promise<void> {
-    return this.execute(
-      `${verb} the card of board ${sid}`,
-      buildCommand(boardFiles(this.run.dir, sid)),
-    );
+    return this.execute(`${verb} the card of board ${sid}`, build(boardFiles(this.run.dir, sid)));
   }
 
   private async execute(description: string, command: Command): Promise<void> {
