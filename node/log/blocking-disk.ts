@@ -4,8 +4,8 @@
  * including the cleanup after a failed step.
  */
 import { errorCode } from '../core/system-error.ts';
-import type { Disk, DiskFile, Done, OpenMode, ReadDone } from './disk.ts';
-import type { FileDone, SubmitDisk } from './journal/segment-pool.ts';
+import type { Disk, DiskFile, Done, FileDone, OpenMode, ReadDone } from './disk.ts';
+import type { SubmitDisk } from './journal/segment-pool.ts';
 
 export class BlockingDisk implements SubmitDisk {
   private readonly disk: Disk;
@@ -81,10 +81,7 @@ class BlockingFile implements DiskFile {
   }
 }
 
-/**
- * Passes system errors to `done`, with `fallback` as the value, and rethrows all others. `done`
- * runs outside the `try`, so that its exceptions are not mistaken for errors of `action`.
- */
+/** Passes only system errors to `done`, and calls it outside the `try` so its errors propagate. */
 function complete<T>(action: () => T, fallback: T, done: (error: Error | null, value: T) => void) {
   let value = fallback;
   let failure: Error | null = null;

@@ -36,19 +36,13 @@ export function findDeniedFiles(directory: string, names: readonly string[]): st
 }
 
 export function deniedFilesRemedy(directory: string): string {
-  const quotedPath = shellQuote(path.resolve(directory));
   const isForeign = holdsForeignFiles(directory);
   const command = isForeign ? `sudo chown -R ${process.getuid?.()}` : 'chmod -R u+rwX';
-  return (
-    `Give ${describeUser()} full access to everything in it, for example: ${command} ` +
-    `${quotedPath}`
-  );
+  const example = `${command} ${shellQuote(path.resolve(directory))}`;
+  return `Give ${describeUser()} full access to everything in it, for example: ${example}`;
 }
 
-/**
- * A remedy with one command that reclaims all files of other users in the data directories, not
- * just the first one denied. Null if there are none.
- */
+/** One command that reclaims all data files owned by other users; null if there are none. */
 export function ownershipRemedy(dataDirectories: readonly string[]): string | null {
   const existing = dataDirectories
     .flatMap((it) => [it, path.join(it, 'journal'), path.join(it, 'snapshots')])
@@ -63,10 +57,7 @@ export function ownershipRemedy(dataDirectories: readonly string[]): string | nu
   return `${cause}. Make ${describeUser()} their owner: ${command}`;
 }
 
-/**
- * The path to report for a denied system call. This is the directory if the file does not exist (it
- * may be a temporary file), or if the call modifies only the directory.
- */
+/** The directory if the file is missing (maybe temporary) or the call only alters the directory. */
 export function deniedPath(file: string, syscall: unknown): string {
   const directory = path.dirname(file);
   const isLinkCall = ['rename', 'link', 'unlink', 'rmdir'].includes(String(syscall));
@@ -77,9 +68,8 @@ export function deniedPath(file: string, syscall: unknown): string {
 function holdsForeignFiles(directory: string): boolean {
   const names = listEntries(directory).map(({ name }) => name);
   // `lost+found` belongs to root on every ext4 file system.
-  return ['', ...names.filter((name) => name !== 'lost+found')].some((name) => {
-    return isForeign(path.join(directory, name));
-  });
+  const checked = ['', ...names.filter((name) => name !== 'lost+found')];
+  return checked.some((name) => isForeign(path.join(directory, name)));
 }
 
 /** False for a service user's directory, and for a shared one such as /tmp or /var/lib. */

@@ -7,12 +7,12 @@
  * system error code (`ENOSPC`, `EIO`). Nothing is retried.
  */
 export type Done = (error: Error | null) => void;
+export type FileDone = (error: Error | null, file: DiskFile | null) => void;
 export type ReadDone = (error: Error | null, bytes: Uint8Array | null) => void;
 
 /**
- * `create` fails if the file exists. `update` opens an existing file for writing. `durable` does
- * too, but each write completes only once it is on disk, which saves a flush call. `read` opens an
- * existing file for reading.
+ * `create` fails if the file exists; the other modes need an existing file. `durable` is like
+ * `update`, but each write completes only once it is on disk, which saves a flush call.
  */
 export type OpenMode = 'create' | 'update' | 'durable' | 'read';
 
@@ -49,11 +49,7 @@ export interface Disk {
   /** Free space for this user, ignoring quotas. Infinity if the file system does not report it. */
   freeBytesSync(directory: string): number;
 
-  open(
-    path: string,
-    mode: OpenMode,
-    done: (error: Error | null, file: DiskFile | null) => void,
-  ): void;
+  open(path: string, mode: OpenMode, done: FileDone): void;
   rename(from: string, to: string, done: Done): void;
   remove(path: string, done: Done): void;
   syncDirectory(directory: string, done: Done): void;

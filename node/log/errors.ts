@@ -20,7 +20,6 @@ export class StorageError extends Error {
   }
 }
 
-/** The file of last known voters is corrupt. */
 export class VotersFileError extends StorageError {
   constructor(file: string) {
     super(
@@ -152,11 +151,8 @@ export class DirectoryNotWritableError extends StorageError {
   readonly isDenied: boolean;
 
   constructor(file: string, code: string, isDirectory = true, remedy = remedyFor(code)) {
-    super(
-      'DirectoryNotWritableError',
-      `cannot use ${file} (${code})`,
-      remedy ?? accessRemedy(file, isDirectory),
-    );
+    const problem = `cannot use ${file} (${code})`;
+    super('DirectoryNotWritableError', problem, remedy ?? accessRemedy(file, isDirectory));
     this.isDenied = code === 'EACCES' || code === 'EPERM';
   }
 }
@@ -229,11 +225,8 @@ export function explainDiskError(error: unknown, file: string): Error {
     const syscall = error instanceof Error && 'syscall' in error ? error.syscall : undefined;
     const errorPath = pathOf(error);
     if (errorPath === undefined) return new DirectoryNotWritableError(file, code, false);
-    const isMkdir = syscall === 'mkdir';
-    return new DirectoryNotWritableError(
-      isMkdir ? errorPath : deniedPath(errorPath, syscall),
-      code,
-    );
+    const denied = syscall === 'mkdir' ? errorPath : deniedPath(errorPath, syscall);
+    return new DirectoryNotWritableError(denied, code);
   }
   if (UNSUPPORTED_CODES.has(code) && error instanceof Error && 'syscall' in error) {
     const remedy =

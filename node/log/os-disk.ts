@@ -5,7 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { deflateRaw } from 'node:zlib';
 import { errorCode } from '../core/system-error.ts';
-import type { Disk, DiskFile, Done, OpenMode, ReadDone } from './disk.ts';
+import type { Disk, DiskFile, Done, FileDone, OpenMode, ReadDone } from './disk.ts';
 
 const { O_DIRECT, O_DSYNC, O_RDONLY, O_RDWR } = fs.constants;
 const FLAGS: Readonly<Record<OpenMode, string | number>> = {
@@ -93,11 +93,7 @@ export class OsDisk implements Disk {
     return Number.POSITIVE_INFINITY;
   }
 
-  open(
-    file: string,
-    mode: OpenMode,
-    done: (error: Error | null, file: DiskFile | null) => void,
-  ): void {
+  open(file: string, mode: OpenMode, done: FileDone): void {
     fs.open(file, FLAGS[mode], (error, fd) => {
       done(error, error === null ? this.wrapFile(file, fd, mode) : null);
     });

@@ -3,10 +3,7 @@ import net from 'node:net';
 
 const GROUPS = 8;
 
-/**
- * `/127.0.0.1:40318` or `/[0:0:0:0:0:0:0:1]:40318`. An IPv4 client of a dual-stack socket shows as
- * IPv4.
- */
+/** `/127.0.0.1:40318` (also for an IPv4-mapped address) or `/[0:0:0:0:0:0:0:1]:40318`. */
 export function formatJavaAddress(address: string, port: number): string {
   const unmapped = unmapIpv4(address);
   return net.isIPv6(unmapped) ? `/[${expandIpv6(unmapped)}]:${port}` : `/${unmapped}:${port}`;

@@ -32,16 +32,14 @@ export async function findListenAddress(
     return { isAvailable: false, reason: `the name ${host} is not known (${errorCode(error)})` };
   }
   const areLocal = await Promise.all(addresses.map((address) => names.isOwn(address)));
-  const localAddresses = addresses.filter((_, index) => areLocal[index]);
-  const [preferred] = localAddresses;
+  const local = addresses.filter((_, index) => areLocal[index]);
+  const [preferred] = local;
   if (preferred === undefined) {
     const label = isName(host) ? `${host} (${addresses.join(', ')})` : host;
     return { isAvailable: false, reason: `${label} is not an address of this machine` };
   }
   if (!isLoopback(preferred) || !isName(host) || LOCALHOST.test(host)) {
-    const kept = localAddresses.find(
-      (address) => address === current && net.isIP(address) === net.isIP(preferred),
-    );
+    const kept = local.find((it) => it === current && net.isIP(it) === net.isIP(preferred));
     return { isAvailable: true, address: kept ?? preferred };
   }
   // Debian's /etc/hosts maps the machine's own name to 127.0.1.1.

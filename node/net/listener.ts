@@ -157,8 +157,8 @@ export class Listener {
     const { attemptsMax, setting } = this.options;
     this.attempts += 1;
     if (this.attempts === attemptsMax) {
-      const summary =
-        `cannot open ${describePort(this.options)}, giving up after attempt ` + `${attemptsMax}`;
+      const port = describePort(this.options);
+      const summary = `cannot open ${port}, giving up after attempt ${attemptsMax}`;
       throw new Error(`${summary}: ${reason}; check ${setting}`);
     }
     this.setPending(reason);

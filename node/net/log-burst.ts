@@ -17,10 +17,7 @@ export class LogBurst {
     this.timers = timers;
   }
 
-  /**
-   * Null if the line continues a burst and should be suppressed; otherwise the number of lines
-   * suppressed in the previous burst of `key`. A burst ends after ten seconds without a line.
-   */
+  /** Null to suppress the line; otherwise the number suppressed in the previous burst of `key`. */
   open(key: string): number | null {
     const nowMs = this.timers.nowMs();
     const burst = this.bursts.get(key);

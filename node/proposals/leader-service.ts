@@ -286,10 +286,7 @@ export class LeaderService implements Upstream {
     this.proposeRequest(session, cxid, request, ids, verdict);
   }
 
-  /**
-   * If `request` is an error code, proposes an error transaction. Returns the zxid, or null if the
-   * service has stopped proposing.
-   */
+  /** Proposes an error transaction for an error code. Returns null if proposing has stopped. */
   private proposeRequest(
     session: SessionId,
     cxid: number,

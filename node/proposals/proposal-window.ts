@@ -93,12 +93,9 @@ export class ProposalWindow {
 
   /** Everything up to `zxid` is committed. */
   recordApplied(zxid: Zxid): void {
-    for (
-      let at = this.inFlight.head;
-      at !== undefined && at.zxid <= zxid;
-      at = this.inFlight.head
-    ) {
-      this.inFlight.shift();
+    const { inFlight } = this;
+    for (let at = inFlight.head; at !== undefined && at.zxid <= zxid; at = inFlight.head) {
+      inFlight.shift();
       this.inFlightBytes -= at.bytes;
     }
   }

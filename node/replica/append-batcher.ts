@@ -52,7 +52,6 @@ export class AppendBatcher {
     }
   }
 
-  /** Submits the batch to the journal. */
   flush(): void {
     if (this.records.length === 0) return;
     const { records, tokens } = this;

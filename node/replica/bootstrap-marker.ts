@@ -23,7 +23,6 @@ export function removeBootstrapMarker(disk: Disk, dataDir: string): void {
   disk.syncDirectorySync(dataDir);
 }
 
-/** Returns the history, with a vote if its data counts as complete. */
 export function withBootstrapVote(
   disk: Disk,
   config: PeerConfig,

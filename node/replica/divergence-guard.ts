@@ -140,10 +140,8 @@ export class DivergenceGuard {
     if (link !== undefined) send(link, { type: 'diverged', zxid, digest });
   }
 
-  private logUndecided({
-    zxid,
-    digests,
-  }: Extract<DigestVerdict, { readonly type: 'undecided' }>): void {
+  private logUndecided(verdict: Extract<DigestVerdict, { readonly type: 'undecided' }>): void {
+    const { zxid, digests } = verdict;
     const digestList = [...digests].map(([sid, digest]) => `${sid}: ${digest}`).join(', ');
     this.options.log.error('trees differ, and no quorum agrees on one of them', {
       zxid: formatZxid(zxid),

@@ -18,10 +18,7 @@ export const ENSEMBLE_FILE_NAME = 'ensemble';
 
 const JOURNAL_ID_MARKER = /^[0-9a-f]{32}\.id$/;
 
-/**
- * Returns the journal id, or null after removing any stale markers. Call this before recovery, so
- * that a newly created journal does not inherit an old id.
- */
+/** Null if there is none; removes stale markers. Call before recovery creates a new journal. */
 export function readJournalId(disk: Disk, { dataLogDir }: DataDirs): string | null {
   const directory = path.join(dataLogDir, 'journal');
   const names = disk.listSync(directory);
@@ -68,10 +65,8 @@ export function readEnsembleId(
   return { id, isSettled: state === 'settled', epoch: Number(epoch) };
 }
 
-export function formatEnsembleFile(
-  { id, isSettled, epoch }: EnsembleId,
-  journalId: string,
-): string {
+export function formatEnsembleFile(ensemble: EnsembleId, journalId: string): string {
+  const { id, isSettled, epoch } = ensemble;
   return [
     '# The ensemble to which this data belongs. To join another one: picket set-aside',
     `id=${id}`,

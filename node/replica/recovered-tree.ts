@@ -51,7 +51,7 @@ export class RecoveredTree implements CommittedSink {
     this.base = this.window.trim(DEFAULT_WINDOW_LIMITS) ?? this.base;
   }
 
-  /** The transactions of the window, oldest first. */
+  /** Oldest first. */
   get txns(): readonly HistoryTxn[] {
     return this.window.entriesAfter(this.base);
   }

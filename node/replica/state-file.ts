@@ -35,9 +35,9 @@ export class StateFile {
     this.onStored = onStored;
     this.onFailed = onFailed;
     disk.makeDirectorySync(path.dirname(file));
-    const temporaryFile = `${file}${TEMPORARY_SUFFIX}`;
-    if (disk.listSync(path.dirname(file)).includes(path.basename(temporaryFile)))
-      disk.removeSync(temporaryFile);
+    const temporary = `${file}${TEMPORARY_SUFFIX}`;
+    if (disk.listSync(path.dirname(file)).includes(path.basename(temporary)))
+      disk.removeSync(temporary);
   }
 
   store(text: string, token: number): void {
@@ -45,7 +45,6 @@ export class StateFile {
     if (!this.isWriting) this.write();
   }
 
-  /** Stops all writes. */
   close(): void {
     this.isClosed = true;
   }

@@ -191,10 +191,7 @@ export class Store {
     return freeBytes < 2 * this.snapshotBytes + SPARE_SEGMENTS * journal.segmentBytes;
   }
 
-  /**
-   * Writes a snapshot of `tree`, ignoring the rate limit and holds, because the server is waiting
-   * for it. `done` runs once it is durable, unless the store is closed first.
-   */
+  /** Ignores the rate limit and holds. `done` runs once durable, unless the store closes first. */
   writeTree(tree: DataTree, done: (error: Error | null) => void): { readonly zxid: Zxid } {
     const walk = tree.startWalk();
     this.writeWalk(walk, {}, (error) => {
@@ -241,10 +238,7 @@ export class Store {
     this.journal.abandon();
   }
 
-  /**
-   * Stops accepting appends and aborts any snapshot. `done` runs once all appends are durable and
-   * no write is in progress.
-   */
+  /** Rejects appends and aborts any snapshot. `done` runs once all is durable and I/O has ended. */
   close(done: () => void): void {
     this.isClosed = true;
     this.throttle.hold(CLOSED_ERROR.message);

@@ -27,11 +27,8 @@ export function addAuthenticatedIds(
   return exceedsIdLimits(combined) ? null : combined;
 }
 
-/** The ids that an auth packet proves; null if authentication fails. */
-function authenticate(
-  { scheme, auth }: AuthRequest,
-  options: AuthenticationOptions,
-): readonly Id[] | null {
+function authenticate(request: AuthRequest, options: AuthenticationOptions): readonly Id[] | null {
+  const { scheme, auth } = request;
   // ZooKeeper accepts an `ip` auth packet as a no-op, since the address is already known.
   if (scheme === 'ip') return [];
   const { digestAlgorithm } = options;
@@ -44,7 +41,6 @@ function authenticate(
   return ids;
 }
 
-/** Whether the ids exceed the per-connection limits. */
 function exceedsIdLimits(ids: Ids): boolean {
   const bytes = ids.reduce((sum, id) => sum + ID_HEADER_BYTES + idByteLength(id), 0);
   return ids.length > LIMITS.connectionIdsMax || bytes > LIMITS.connectionIdsBytesMax;

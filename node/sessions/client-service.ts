@@ -74,20 +74,19 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   private readOnly: ReadOnlyService | null = null;
 
   constructor(options: ClientServiceOptions) {
+    const { clock, limits } = options;
     this.options = options;
-    this.wallTime = new WallTime(options.clock);
+    this.wallTime = new WallTime(clock);
     this.replica = options.replica;
     this.metrics = options.replica.metrics;
     this.frameBytesMax = options.frameBytesMax;
-    this.replyBytesMax = options.limits.replyBytesMax;
+    this.replyBytesMax = limits.replyBytesMax;
     const names = new SharedNames(this.replyBytesMax);
     this.names = names;
-    this.slices = new SlicedWork(options.clock, options.limits.iterationUnitsMax, () =>
-      names.clear(),
-    );
+    this.slices = new SlicedWork(clock, limits.iterationUnitsMax, () => names.clear());
     this.throttle = new ConnectionThrottle(
       options.connectionThrottle,
-      options.clock.monotonicMs(),
+      clock.monotonicMs(),
       Math.random,
     );
     this.admission = new Admission({
@@ -95,7 +94,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
       metrics: this.metrics,
       syncs: () => this.syncs.length,
     });
-    this.readLimits = new ReadLimits(options.log, options.clock, options);
+    this.readLimits = new ReadLimits(options.log, clock, options);
     this.skipAcl = options.skipAcl;
     this.digestAlgorithm = options.digestAlgorithm;
     this.superDigest = options.superDigest;
@@ -103,7 +102,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.handshake = new Handshake(this, options, this.bySession);
     this.pause = new ElectionPause({
       timeoutMs: options.electionPauseMs,
-      clock: options.clock,
+      clock,
       clients: () => this.clients.values(),
       onTimeout: () => this.end(),
     });
@@ -157,10 +156,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   beginReadOnly(): void {
     this.readOnly = new ReadOnlyService(this, this.ownSessions ?? this.newLocalSessions());
     // Keep clients that are waiting for a new session: they may accept a read-only server.
-    this.disconnectClients(
-      'this server is now read-only',
-      (client) => !client.requestedSession.isNone,
-    );
+    this.disconnectClients('this server is now read-only', (it) => !it.requestedSession.isNone);
     this.resume(this.readOnly);
   }
 
@@ -301,7 +297,6 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     });
   }
 
-  /** A transaction is about to be applied. */
   beforeApply(txn: Uint8Array): void {
     this.slices.finishStateBoundJobs();
     if (!this.pause.isActive) return;

@@ -96,7 +96,6 @@ export class ClientSession implements HostedSession {
     return this.pending.writes();
   }
 
-  /** Called when the connection has closed and replies are no longer needed. */
   onDisconnected(): void {
     this.pending.leave();
   }

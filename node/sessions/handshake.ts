@@ -32,10 +32,7 @@ export interface Client {
   readonly session: ClientSession;
   /** Set while the session `requestedSession` is being created or revalidated. */
   connect: ConnectRequest | null;
-  /**
-   * Transactions up to this zxid belong to earlier connections. Clients that restart their xid
-   * counter on each connection reuse those cxids.
-   */
+  /** Transactions up to here belong to earlier connections, whose cxids the client may reuse. */
   sinceZxid: Zxid;
   requestedSession: SessionId;
   timeoutMs: number;
@@ -103,9 +100,8 @@ export class Handshake {
     const refusal = findRefusalReason(request, { tree: host.replica.tree, epoch, isReadOnly });
     if (refusal !== null) {
       // In-process clients retry every second until there is a quorum, which would flood the log.
-      host.log[connection.isInProcess ? 'debug' : 'info'](
-        `refused ${connection.remote}: ${refusal}`,
-      );
+      const level = connection.isInProcess ? 'debug' : 'info';
+      host.log[level](`refused ${connection.remote}: ${refusal}`);
       connection.close(refusal);
       return;
     }
@@ -119,10 +115,7 @@ export class Handshake {
     else this.resumeSession(client, request);
   }
 
-  /**
-   * Resends a session request to the new leader, if the previous leader did not respond and the new
-   * leader's history does not resolve it.
-   */
+  /** For a session request that neither the previous leader nor the new history has resolved. */
   resendRequest({ connect, requestedSession, timeoutMs }: Client): void {
     const { upstream } = this.host;
     if (upstream === null || connect === null) return;
@@ -160,7 +153,6 @@ export class Handshake {
     connection.end();
   }
 
-  /** Unbinds the session from this connection. */
   unbind(client: Client): void {
     if (this.bySession.get(client.requestedSession) === client)
       this.bySession.delete(client.requestedSession);
@@ -169,9 +161,8 @@ export class Handshake {
   private admit({ session }: Client, request: ConnectRequest): boolean {
     const { replica, throttle } = this.host;
     const { counters, summaries } = replica.metrics;
-    const newSessionKind =
-      this.host.localSessionsFor(session.connection) === null ? 'global' : 'local';
-    const kind = request.session.isNone ? newSessionKind : 'renew';
+    const newKind = this.host.localSessionsFor(session.connection) === null ? 'global' : 'local';
+    const kind = request.session.isNone ? newKind : 'renew';
     if (!throttle.admit(kind, this.host.nowMs())) {
       this.closeThrottled(session.connection);
       return false;
@@ -245,10 +236,7 @@ interface ServingState {
   readonly isReadOnly: boolean;
 }
 
-/**
- * Why the client must use another server, or null. Such a connection is closed without a response,
- * so that the client keeps its session.
- */
+/** Why the client must use another server, or null. It gets no response and keeps its session. */
 export function findRefusalReason(request: ConnectRequest, state: ServingState): string | null {
   const { tree, epoch, isReadOnly } = state;
   if (isReadOnly && !request.readOnly) {

@@ -33,10 +33,7 @@ export interface Credentials {
 }
 
 export interface Identity {
-  /**
-   * The request's source IP address; 0.0.0.0 if unknown, as for a message received through an MQTT
-   * broker.
-   */
+  /** The source IP address; 0.0.0.0 if unknown, as for a message from an MQTT broker. */
   readonly address: string;
   /** The request's credentials; empty if it is anonymous. */
   readonly auth: readonly Credentials[];

@@ -56,7 +56,7 @@ export function requestSession(upstream: Upstream, session: SessionId, timeoutMs
   upstream.request(session, 0, OpCode.createSession, body, []);
 }
 
-/** Null if the op cannot create an ephemeral, or is malformed and left to the leader to reject. */
+/** Null if the op cannot create an ephemeral, or is malformed (the leader rejects it). */
 function decodeCreateRequest(opCode: number, body: Buffer): Request | null {
   if (opCode !== OpCode.create && opCode !== OpCode.create2 && opCode !== OpCode.multi) return null;
   try {

@@ -15,9 +15,7 @@ export interface SlicedJob {
   run(units: number): boolean;
 }
 
-/**
- * The cost of each kind of work. One unit is writing a child's name: about 0.15 µs on a desktop.
- */
+/** The cost of each kind of work. One unit is writing a child's name: 0.15 µs on a desktop. */
 export const WorkUnits = {
   name: 1,
   /** Building a path from its names. */

@@ -50,14 +50,14 @@ export function alignUp(offset: number, alignment: number): number {
   return Math.ceil(offset / alignment) * alignment;
 }
 
-/** Bytes of a batch with its mark. */
+/** The size of a batch, including its mark. */
 export function batchBytes(bodies: readonly RecordBody[]): number {
   let bytes = recordBytes(MARK_PAYLOAD_BYTES);
   for (const body of bodies) bytes += recordBytes(body.payload.length);
   return bytes;
 }
 
-/** `allocate` allocates the batch's buffer, which need not be zeroed. */
+/** The buffer that `allocate` returns need not be zeroed. */
 export function encodeBatch(
   bodies: readonly RecordBody[],
   committed: Zxid,

@@ -33,12 +33,11 @@ export interface JournalFiles {
 export function findJournal(disk: Disk, directory: string, sid: number | null): JournalFiles {
   const result = readHeads(disk, directory, sid);
   const { heads } = result;
-  const allSeqs = [...heads.keys()].sort((a, b) => a - b);
-  if (allSeqs.length === 0)
-    return { seqs: [], seals: new Map(), voidSeqs: [], isLastFlushed: false };
-  const last = allSeqs.findLast((seq) => heads.get(seq)?.begin !== null);
+  const all = [...heads.keys()].sort((a, b) => a - b);
+  if (all.length === 0) return { seqs: [], seals: new Map(), voidSeqs: [], isLastFlushed: false };
+  const last = all.findLast((seq) => heads.get(seq)?.begin !== null);
   let isLastFlushed = false;
-  for (const seq of allSeqs.filter((it) => last === undefined || it > last)) {
+  for (const seq of all.filter((it) => last === undefined || it > last)) {
     // This segment's first batch is missing or torn, so a later batch in it means damage.
     const { records, tornBytes } = scanSegment(readSegment(disk, directory, seq), null);
     if (records.length > 0 || tornBytes > 0) isLastFlushed = true;
@@ -47,7 +46,7 @@ export function findJournal(disk: Disk, directory: string, sid: number | null): 
     throw new JournalDamagedError(directory, 0, 'a segment with a begin record');
   }
   const { seqs, seals } = followChain(last, result, directory);
-  return { seqs, seals, voidSeqs: allSeqs.filter((seq) => !seqs.includes(seq)), isLastFlushed };
+  return { seqs, seals, voidSeqs: all.filter((seq) => !seqs.includes(seq)), isLastFlushed };
 }
 
 export interface SealedSegment {
@@ -86,10 +85,7 @@ export function readSegment(disk: Disk, directory: string, seq: number): OpenedS
   return openSegment(file, disk.readFileSync(file));
 }
 
-/**
- * Reads the file from the end. Batches are written in order, so a concurrent write cannot appear as
- * a hole before a later batch.
- */
+/** Batches are written in order, so reading backwards never sees a hole before a later batch. */
 function readBackwards(disk: Disk, path: string): Uint8Array {
   const bytes = Buffer.alloc(disk.readFileSync(path).length);
   const file = disk.openSync(path, 'read');
@@ -115,12 +111,8 @@ function followChain(
     if (head === undefined) {
       // Segments are purged oldest first, so none precedes a purged one.
       if (oldest > seq || purged.has(seq)) break;
-      const missingFile = path.join(directory, segmentName(seq));
-      throw new JournalDamagedError(
-        missingFile,
-        0,
-        'this segment, because earlier and later ones exist',
-      );
+      const file = path.join(directory, segmentName(seq));
+      throw new JournalDamagedError(file, 0, 'this segment, because earlier and later ones exist');
     }
     if (head.begin === null) {
       throw new JournalDamagedError(head.path, head.header.start, 'a begin record');
@@ -182,10 +174,7 @@ function validateHead(head: Head, seq: number, sid: number | null): Head {
   throw new JournalDamagedError(path, 0, `the header of segment ${seq}`);
 }
 
-/**
- * Returns null if a running server has purged the segment. The file is then recycled, so the data
- * is valid only if the name still exists after the read.
- */
+/** Null if a running server has purged the segment. Rechecked after the read: files are reused. */
 function readUnlessPurged<T>(disk: Disk, path: string, read: () => T): T | null {
   try {
     const result = read();

@@ -43,10 +43,7 @@ export interface JournalHistory {
   readonly epochs: readonly EpochBase[];
   /** The highest zxid known to be committed; at least `snapshotZxid`, at most the last txn's. */
   readonly committed: Zxid;
-  /**
-   * Like `committed`, but a snapshot from a leader counts only once that leader was established.
-   * Until then it may contain uncommitted transactions.
-   */
+  /** See `FoldState.confirmed`. */
   readonly confirmed: Zxid;
   /** Load this snapshot first; 0 for the empty tree. */
   readonly snapshotZxid: Zxid;
@@ -109,18 +106,17 @@ export function readJournal(
   sink?.begin(base.zxid);
   const segments: SegmentInfo[] = [];
   let replay: Replay | null = null;
-  let currentSegment: OpenedSegment | null = null;
+  let current: OpenedSegment | null = null;
   let previousSegment: OpenedSegment | null = null;
   for (const seq of seqs) {
     const segment = seq === lastSeq ? last : readSegment(disk, directory, seq);
     const { previous, state } = beginOf(segment);
-    if (currentSegment !== null)
-      replay?.replaySegment(currentSegment, scanSegment(currentSegment, previous));
+    if (current !== null) replay?.replaySegment(current, scanSegment(current, previous));
     replay ??= new Replay(base, state, sink);
     replay.expectState(segment.path, state);
     segments.push({ seq, precedingZxid: replay.fold.last });
-    previousSegment = currentSegment;
-    currentSegment = segment;
+    previousSegment = current;
+    current = segment;
   }
   if (replay === null) return null;
   const provenRecords = scan.records.filter((record) => record.offset < scan.provenEnd);
@@ -165,10 +161,7 @@ function buildHistory(
   };
 }
 
-/**
- * The snapshots that are current at the end of the journal. They must be known first, because
- * transactions below the newest one are not kept in memory.
- */
+/** Needed before the replay, which discards the transactions below the newest snapshot. */
 function findCurrentSnapshots(last: OpenedSegment, { records }: ScannedSegment): readonly Zxid[] {
   const fold = new Fold(beginOf(last).state);
   for (const record of records) {

@@ -113,7 +113,7 @@ export class Journal {
   private isPurging = false;
   private onClosed: (() => void) | null = null;
 
-  /** Only `recoverJournal` calls this. */
+  /** Use `recoverJournal` to create a journal. */
   constructor(options: JournalOptions, start: JournalStart) {
     this.options = options;
     this.segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;

@@ -131,12 +131,8 @@ export function readSegmentRecord(
 
 /** The first valid record for this key at any aligned position from `offset`. */
 export function findRecord(bytes: Buffer, offset: number, key: RecordKey): PlacedRecord | null {
-  for (
-    let position = offset;
-    position + RECORD_HEADER_BYTES <= bytes.length;
-    position += ALIGNMENT
-  ) {
-    const record = readSegmentRecord(bytes, position, key);
+  for (let at = offset; at + RECORD_HEADER_BYTES <= bytes.length; at += ALIGNMENT) {
+    const record = readSegmentRecord(bytes, at, key);
     if (record !== null) return record;
   }
   return null;

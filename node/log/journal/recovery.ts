@@ -51,9 +51,8 @@ export function recoverJournal(
     makeDirectory(disk, directory);
     removeTemporaryFiles(disk, directory);
     removeTemporaryFiles(disk, snapshotDirectory);
-    const readResult = readJournal(options, sink);
-    const recovered =
-      readResult === null ? beginJournal(options) : continueJournal(options, readResult);
+    const result = readJournal(options, sink);
+    const recovered = result === null ? beginJournal(options) : continueJournal(options, result);
     // Written last, because the start marker proves that a journal existed (see expectJournal).
     makeDirectory(disk, snapshotDirectory);
     writeStartMarker(disk, snapshotDirectory, recovered.journal.end.seq);
@@ -96,29 +95,23 @@ export function expectNoSnapshot(disk: Disk, directory: string, snapshotDirector
 
 const EMPTY_LOG_SIZE = { writtenBytes: 0, allocatedBytes: 0 };
 
-function continueJournal(options: JournalOptions, readResult: JournalReadResult): Recovered {
-  const { history, state, segments, voidSeqs, next, sinceSnapshot } = readResult;
+function continueJournal(options: JournalOptions, result: JournalReadResult): Recovered {
+  const { history, state, segments, voidSeqs, next, sinceSnapshot } = result;
   const seq = Math.max(...voidSeqs, segments.at(-1)?.seq ?? 0) + 1;
-  const start = startSegment(options, seq, next, readResult);
+  const start = startSegment(options, seq, next, result);
   const journal = new Journal(options, { ...start, state, sinceSnapshot });
   return { ...history, journal, isNew: false };
 }
 
-/**
- * Durably creates the segment in which the journal continues. Only then does it recycle the void
- * files: empty ones, and those whose records are all in the new segment.
- */
+/** Durably creates the next segment, and only then recycles the void files. */
 function startSegment(
   options: JournalOptions,
   seq: number,
   first: FirstBatch,
-  {
-    segments,
-    voidSeqs,
-    previousKey,
-  }: Pick<JournalReadResult, 'segments' | 'voidSeqs' | 'previousKey'>,
+  existing: Pick<JournalReadResult, 'segments' | 'voidSeqs' | 'previousKey'>,
 ): Pick<JournalStart, 'file' | 'chain' | 'segments' | 'spares'> {
   const { disk, directory, sid, newSeed } = options;
+  const { segments, voidSeqs, previousKey } = existing;
   const layout = blockLayoutOf(options);
   const spares = disk.listSync(directory).filter((name) => SPARE_NAME.test(name));
   // On disk, a spare may still have its old segment name. Flush the directory before writing to it.
@@ -134,13 +127,11 @@ function startSegment(
     file?.closeSync();
   });
   if (first.previous !== null && previousKey !== null) {
-    const { seq: sealedSeq, end } = first.previous;
-    const sealedFile = disk.openSync(path.join(directory, segmentName(sealedSeq)), 'durable');
-    sealedFile.writeSync(
-      [buildSealedBlock(previousKey, layout)],
-      sealedBlockOffset(end, 0, layout),
-    );
-    sealedFile.closeSync();
+    const { previous } = first;
+    const file = disk.openSync(path.join(directory, segmentName(previous.seq)), 'durable');
+    const block = buildSealedBlock(previousKey, layout);
+    file.writeSync([block], sealedBlockOffset(previous.end, 0, layout));
+    file.closeSync();
   }
   for (const unusedSeq of voidSeqs) pool.recycle(unusedSeq, segments.length + 1, throwOnError);
   return {

@@ -117,11 +117,8 @@ export class Replay {
   private drainToSink(): void {
     if (this.sink === null || !this.isContiguous) return;
     const firstUncommitted = this.txns.findIndex(({ zxid }) => zxid > this.fold.committed);
-    const committed = this.txns.splice(
-      0,
-      firstUncommitted === -1 ? this.txns.length : firstUncommitted,
-    );
-    for (const txn of committed) this.sink.apply(txn);
+    const count = firstUncommitted === -1 ? this.txns.length : firstUncommitted;
+    for (const txn of this.txns.splice(0, count)) this.sink.apply(txn);
   }
 
   /** Copies the retained transactions, so that they do not keep the segment's buffer alive. */

@@ -8,7 +8,7 @@
  * leaves either a spare, whose contents do not matter, or a complete segment.
  */
 import path from 'node:path';
-import type { Disk, DiskFile, Done } from '../disk.ts';
+import type { Disk, DiskFile, Done, FileDone } from '../disk.ts';
 import { DiskFullError, WritesDroppedError } from '../errors.ts';
 import { segmentName } from './segment-header.ts';
 import type { SegmentImage } from './segment-image.ts';
@@ -33,8 +33,6 @@ export interface SegmentPoolOptions {
   readonly directory: string;
   readonly segmentBytes: number;
 }
-
-export type FileDone = (error: Error | null, file: DiskFile | null) => void;
 
 type Step = (done: Done) => void;
 
@@ -83,10 +81,7 @@ export class SegmentPool {
     this.inSeries(steps, this.begin(done));
   }
 
-  /**
-   * Turns an obsolete segment into a spare, or deletes it if there are already `sparesMax`. `done`
-   * runs once its name is durably gone.
-   */
+  /** Makes a segment a spare, or deletes it above `sparesMax`. `done` runs once that is durable. */
   recycle(seq: number, sparesMax: number, done: Done): void {
     const { disk, directory } = this.options;
     const finish = this.begin(done);

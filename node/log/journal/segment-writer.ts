@@ -165,10 +165,7 @@ export class SegmentWriter {
     done(null);
   }
 
-  /**
-   * Recycles the segments that have nothing above `purgeableZxid`, oldest first. Each removal is
-   * durable before the next starts, so that power loss cannot leave a gap.
-   */
+  /** Recycles obsolete segments, oldest first and each durably, so power loss leaves no gap. */
   purge(purgeableZxid: Zxid, done: Done): void {
     if (this.pendingSeals > 0) {
       // A pending sealing write must not land in a recycled file.
@@ -222,10 +219,7 @@ export class SegmentWriter {
     this.pool.abandon();
   }
 
-  /**
-   * Writes the sealed block and zero-fills the gap before it, so that the file can be recycled. At
-   * shutdown the zeros are skipped to save time.
-   */
+  /** Writes the sealed block. Except at shutdown, zeroes the gap before it to allow recycling. */
   private sealFull(): void {
     if (this.full === null) return;
     const { file, chain, allocatedEnd } = this.full;

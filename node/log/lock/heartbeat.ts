@@ -37,10 +37,7 @@ export function initialHeartbeatText(owner: string): string {
   return `${owner} ${INITIAL_COUNT}\n`;
 }
 
-/**
- * Calls `onLost` if the file names another owner, which means that this process stalled long enough
- * to be presumed dead. Returns a function that stops the heartbeat.
- */
+/** Calls `onLost` if this process stalled and lost the lock. Returns a function to stop it. */
 export function startLockHeartbeat(options: HeartbeatOptions, onLost: () => void): () => void {
   const program = new URL('log/lock/heartbeat-worker.js', COMPILED_DIR);
   const worker = new Worker(program, { workerData: options, execArgv: [] });

@@ -207,7 +207,7 @@ function isLocked(directory: string): boolean {
   }
 }
 
-/** Whether the owner named in the file is still alive. Used where the kernel lock is unreliable. */
+/** Whether the owner in the file is alive. Used where the kernel lock is unreliable. */
 function isAlive(directory: string, beatMs: number): boolean {
   const file = path.join(directory, KERNEL_LOCK_NAME);
   const owner = parseLockOwner(fs.readFileSync(file, 'utf8'));

@@ -58,8 +58,7 @@ export function removeOldLock(directory: string, ownText: string): void {
 }
 
 /**
- * The pid of the 0.1.0 server that has locked the directory. Null if it may be running but is not
- * visible; undefined if there is none.
+ * The pid of a 0.1.0 lock holder; null if one may be running unseen, undefined if there is none.
  */
 export function findOldLockOwner(directory: string): number | null | undefined {
   return findOwnerPid(readText(path.join(directory, LOCK_NAME)));

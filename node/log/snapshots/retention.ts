@@ -28,8 +28,6 @@ export function isSnapshotDue(
   lastSnapshotBytes: number,
   logBytesMin = LOG_BYTES_MIN,
 ): boolean {
-  const thresholdBytes = Math.max(logBytesMin, SNAPSHOT_RATIO * lastSnapshotBytes);
-  return (
-    log.writtenBytes >= thresholdBytes || log.allocatedBytes >= ALLOCATION_RATIO * thresholdBytes
-  );
+  const dueBytes = Math.max(logBytesMin, SNAPSHOT_RATIO * lastSnapshotBytes);
+  return log.writtenBytes >= dueBytes || log.allocatedBytes >= ALLOCATION_RATIO * dueBytes;
 }

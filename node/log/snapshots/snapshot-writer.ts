@@ -230,14 +230,8 @@ function verify(
   next();
 }
 
-function publish(
-  disk: Disk,
-  directory: string,
-  temporary: string,
-  target: string,
-  done: Done,
-): void {
-  disk.rename(temporary, target, (error) => {
+function publish(disk: Disk, directory: string, from: string, to: string, done: Done): void {
+  disk.rename(from, to, (error) => {
     if (error !== null) return done(error);
     disk.syncDirectory(directory, done);
   });

@@ -137,7 +137,6 @@ export class ClientConnection {
     return this.socket.writableLength + this.writer.length;
   }
 
-  /** Cancels the handshake deadline once the session is established. */
   completeHandshake(): void {
     this.cancelDeadline();
   }
@@ -188,7 +187,6 @@ export class ClientConnection {
     this.close(reason, 'slowReader');
   }
 
-  /** Sends the response to a four-letter word and closes the connection. */
   respond(text: string): void {
     if (!this.isOpen) return;
     this.writer.raw(Buffer.from(text, 'utf8'));
@@ -247,13 +245,10 @@ export class ClientConnection {
     const { outboundBytesMax, portStats, ledger } = this.options;
     this.largestFrameBytes = Math.max(this.largestFrameBytes, bytes);
     const backlogBytes = this.outboundBytes;
-    // Exclude the largest frame: a single reply may reach the limit, and watch events may be queued
-    // while the client reads it.
+    // Exclude the largest frame: one reply may reach the limit, with watch events behind it.
     if (backlogBytes - this.largestFrameBytes > outboundBytesMax) {
-      this.closeForViolation(
-        `slow client: more than ${outboundBytesMax} bytes are unread`,
-        'slowReader',
-      );
+      const reason = `slow client: more than ${outboundBytesMax} bytes are unread`;
+      this.closeForViolation(reason, 'slowReader');
       return false;
     }
     this.stats.sent += 1;
@@ -362,10 +357,7 @@ export class ClientConnection {
     else this.socket.resume();
   }
 
-  /**
-   * Handles a half-close. Many clients send closeSession and disconnect without waiting for the
-   * reply, so buffered frames are delivered before the connection closes.
-   */
+  /** Delivers buffered frames first: many clients send closeSession and disconnect immediately. */
   private handleHalfClose(): void {
     if (!this.isOpen || this.mode === 'word') return;
     const isSuspended = this.isPaused || this.isBackpressured || this.isDeferred;

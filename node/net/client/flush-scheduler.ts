@@ -14,9 +14,7 @@ const FLUSHES_PER_ITERATION = 256;
 
 export class FlushScheduler {
   private readonly timers: Pick<Timers, 'afterIteration'>;
-  /**
-   * Connections added in this iteration; `carriedOver` holds those carried over from earlier ones.
-   */
+  /** Connections added in this iteration. */
   private added: Flushable[] = [];
   private carriedOver: Flushable[] = [];
   private isScheduled = false;

@@ -96,8 +96,7 @@ class PairEnd extends Duplex implements Socket {
   }
 
   override _destroy(error: Error | null, done: WriteCallback): void {
-    // Data sent by this end is still delivered. Data from the other end is lost, and that end gets
-    // a reset.
+    // Data sent by this end is still delivered. The other end loses its data and gets a reset.
     this.sendEnd();
     this.other?.scheduleDelivery();
     done(error);

@@ -238,9 +238,8 @@ export class ElectionPort {
    */
   isDuplicate(sid: number, boot: string | undefined, remoteAddress: string): boolean {
     const slot = this.slots.get(sid);
-    const knownIncarnation = slot?.cancelRecheck === null ? slot.link?.lastVote?.boot : undefined;
-    if (knownIncarnation === undefined || boot === undefined || boot === knownIncarnation)
-      return false;
+    const knownBoot = slot?.cancelRecheck === null ? slot.link?.lastVote?.boot : undefined;
+    if (knownBoot === undefined || boot === undefined || boot === knownBoot) return false;
     const port = this.options.peers.get(sid)?.port;
     if (port === undefined || this.identity.isExpected(sid, remoteAddress)) return false;
     const from = formatAddress(unmapIpv4(remoteAddress), port);
@@ -278,7 +277,8 @@ export class ElectionPort {
       const limitMs = mayPing ? pingTimeoutMs : limits.syncLimitMs;
       if (slot.link.check(mayPing) <= Math.round(limitMs / intervalMs)) return;
       const text = `election connection to server ${slot.sid} timed out after ${limitMs} ms`;
-      this.options.log[slot.hasTimedOut ? 'debug' : 'info'](`${text}; reconnecting`);
+      const level = slot.hasTimedOut ? 'debug' : 'info';
+      this.options.log[level](`${text}; reconnecting`);
       slot.hasTimedOut = true;
       this.dropLink(slot);
     }
@@ -534,9 +534,8 @@ export class ElectionPort {
     // Cancel our callback requests: one that arrived later would close this connection.
     cancelDials(slot);
     slot.link = link;
-    this.options.log[slot.hasTimedOut ? 'debug' : 'info'](
-      `election connection to server ${slot.sid} is up`,
-    );
+    const level = slot.hasTimedOut ? 'debug' : 'info';
+    this.options.log[level](`election connection to server ${slot.sid} is up`);
     if (slot.lastNotification !== null) link.send(slot.lastNotification);
     this.options.handlers.onLinkUp?.(slot.sid);
   }

@@ -149,8 +149,7 @@ export function decodeGasp(bytes: Uint8Array, key: ClusterKey): Gasp | null {
   const body = bytes.subarray(0, bytes.length - MAC_BYTES);
   const mac = bytes.subarray(bytes.length - MAC_BYTES);
   // Authenticate before decoding anything.
-  if (!keyVariants(key).some((keyVariant) => timingSafeEqual(computeMac(body, keyVariant), mac)))
-    return null;
+  if (!keyVariants(key).some((it) => timingSafeEqual(computeMac(body, it), mac))) return null;
   let item: unknown;
   try {
     item = decodeCbor(body);

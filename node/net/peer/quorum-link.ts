@@ -21,10 +21,7 @@ export interface QuorumLinkHandlers {
   onFail(link: QuorumLink, reason: string): void;
   /** Called once, unless `close` was called first. */
   onDown(link: QuorumLink, reason: string): void;
-  /**
-   * Part of a snapshot was sent or received, or part of a large packet was received. This shows
-   * that the peer is alive even though no complete message arrives.
-   */
+  /** Part of a snapshot was transferred or part of a large packet arrived: the peer is alive. */
   onActive(link: QuorumLink): void;
   /** The link has data to flush at the end of this event-loop iteration. */
   onDirty(link: QuorumLink): void;

@@ -151,10 +151,7 @@ export class QuorumPort {
     return this.links.get(link)?.stats;
   }
 
-  /**
-   * Streams SNAP and the tree; messages sent in the meantime follow in order. The source is closed
-   * when it is exhausted or the link goes down.
-   */
+  /** Streams SNAP and the tree ahead of later messages. Closes `source` when done or on failure. */
   sendSnapshot(link: number, zxid: Zxid, source: SnapStreamSource): void {
     const target = this.links.get(link);
     if (target === undefined) source.close();

@@ -122,9 +122,7 @@ export class Admission {
     return false;
   }
 
-  /**
-   * Called when a request is queued. Pauses reading if a per-session or global limit is exceeded.
-   */
+  /** Pauses reading if the queued request exceeds a per-session or global limit. */
   enqueued(session: AdmittedSession): void {
     const { outstandingMax, limits } = this.options;
     const isOverloaded =

@@ -103,10 +103,7 @@ export class RequestGate<C extends Requester> {
     return this.take({ ...head, verdict: isThrottled ? 'throttle' : 'begin', isStale, waitedMs });
   }
 
-  /**
-   * Drops this client's queued requests except closeSession: once an earlier request is dropped,
-   * later ones must not run.
-   */
+  /** Drops the client's queued requests except closeSession: none may run after a dropped one. */
   drop(client: C): void {
     if (!this.queuedByClient.has(client)) return;
     const remaining = new PendingQueue<GatedRequest<C>>();

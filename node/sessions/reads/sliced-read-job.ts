@@ -17,13 +17,8 @@ export interface SlicedReadJobOptions {
   readonly names: SharedNames;
   readonly bytesMax: number;
   readonly isDisconnected: () => boolean;
-  /**
-   * `buildReply` builds the reply for the tree as of `zxid`, or returns null if it is too large.
-   */
-  readonly onDone: (
-    zxid: Zxid,
-    buildReply: (reader: Reader) => readonly Uint8Array[] | null,
-  ) => void;
+  /** `build` returns the reply for the tree as of `zxid`; null if it is too large. */
+  readonly onDone: (zxid: Zxid, build: (reader: Reader) => readonly Uint8Array[] | null) => void;
 }
 
 export class SlicedReadJob implements SlicedJob {
