@@ -63,7 +63,10 @@ export class FrameReader {
   }
 }
 
-/** Decodes the bytes between two delimiters. Returns null if the checksum is wrong. */
+/**
+ * Decodes the bytes between two delimiters. Returns null if the frame is malformed or its checksum
+ * is wrong.
+ */
 function decodeFrame(frame: Uint8Array): Uint8Array | null {
   const content = new Uint8Array(frame.length - 1);
   let codeIndex = 0;

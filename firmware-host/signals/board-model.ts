@@ -24,7 +24,7 @@ const NO_INPUT_VOLTAGE = 'only a Raspberry Pi 5 measures its input voltage';
 const INPUT_VOLTAGE = ['inputVoltage', NO_INPUT_VOLTAGE] as const;
 const NO_VOLTAGES = [['voltage', NO_DETECTOR], INPUT_VOLTAGE] as const;
 
-/** Prefixes of the kernel's model strings, which continue with the memory size and revision. */
+/** Prefixes of the kernel's model strings, which continue with the variant and revision. */
 const MODELS: ReadonlyArray<readonly [start: RegExp, model: BoardModel]> = [
   [/^Raspberry Pi 3 Model [AB] Plus\b/, model('Raspberry Pi 3+', INPUT_VOLTAGE)],
   [/^Raspberry Pi 3\b/, model('Raspberry Pi 3', INPUT_VOLTAGE)],

@@ -55,17 +55,17 @@ export async function restoreBackup(
     onProgress(file, bytes / size);
   };
   const pendingRead = readApacheSnapshot(file, image, onBytes, 'none');
-  const { digest, writtenUntil, exportEpoch } = await pendingRead.catch((error: unknown) => {
+  const { digest, dumpEndZxid, exportEpoch } = await pendingRead.catch((error: unknown) => {
     if (!(error instanceof ApacheDataDamagedError)) throw error;
     throw new ApacheDataDamagedError(error.problem, REFETCH_REMEDY);
   });
-  if (isInDataDirectory(file) || (exportEpoch === null && writtenUntil === 0)) {
+  if (isInDataDirectory(file) || (exportEpoch === null && dumpEndZxid === 0)) {
     throw new NotApacheDataError(
       `${file} is a snapshot from a data directory and lacks the transactions in the log`,
       "Specify the server's zoo.cfg or dataDir",
     );
   }
-  const tree = image.finish(writtenUntil);
+  const tree = image.finish(dumpEndZxid);
   const { high, low } = tree.digest;
   const hasDigestMismatch = digest !== null && (digest.high !== high || digest.low !== low);
   const mismatch = `the tree in ${file} differs from its digest: it changed during the backup`;
@@ -74,7 +74,7 @@ export async function restoreBackup(
       'Take a backup while no client is writing, or accept this one with --ignore-digests';
     throw new ApacheDataDamagedError(mismatch, remedy);
   }
-  const epoch = Math.max(exportEpoch ?? 0, epochOf(writtenUntil));
+  const epoch = Math.max(exportEpoch ?? 0, epochOf(dumpEndZxid));
   return {
     tree,
     acceptedEpoch: epoch,

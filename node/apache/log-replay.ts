@@ -37,7 +37,7 @@ export class LogReplay {
   private readonly tree: DataTree;
   private readonly replay: Pick<FuzzyReplay, 'apply'>;
   private readonly digest: SnapshotDigest | null;
-  private readonly writtenUntil: Zxid;
+  private readonly dumpEndZxid: Zxid;
   /** The point at which the tree started to differ from the digests. */
   private mismatch: DigestMismatch | null = null;
 
@@ -46,7 +46,7 @@ export class LogReplay {
     this.tree = tree;
     this.replay = snapshot === null ? tree : new FuzzyReplay(tree);
     this.digest = snapshot?.digest ?? null;
-    this.writtenUntil = snapshot?.writtenUntil ?? 0;
+    this.dumpEndZxid = snapshot?.dumpEndZxid ?? 0;
     if (this.digest?.zxid === tree.lastZxid) this.compare(this.digest);
   }
 
@@ -77,9 +77,9 @@ export class LogReplay {
   /** The logs must reach the zxid at which the snapshot was completed. */
   expectExactTree(snapshot: string): void {
     const { lastZxid } = this.tree;
-    if (this.writtenUntil <= lastZxid) return;
+    if (this.dumpEndZxid <= lastZxid) return;
     throw new ApacheDataDamagedError(
-      `${snapshot} has changes up to ${formatZxid(this.writtenUntil)}, but the logs end at ` +
+      `${snapshot} has changes up to ${formatZxid(this.dumpEndZxid)}, but the logs end at ` +
         formatZxid(lastZxid),
       'If zoo.cfg sets dataLogDir, import that zoo.cfg or specify the log directory with ' +
         '--log-dir. Otherwise use the data of another server',

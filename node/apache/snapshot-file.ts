@@ -54,7 +54,7 @@ export interface ApacheSnapshotInfo {
   /** Null when the file has no digest, or one of an unknown version. */
   readonly digest: SnapshotDigest | null;
   /** The last transaction that the tree may partly reflect, according to the file. */
-  readonly writtenUntil: Zxid;
+  readonly dumpEndZxid: Zxid;
   /** The epoch recorded by `picket export`; null if ZooKeeper wrote the file. */
   readonly exportEpoch: number | null;
 }
@@ -139,21 +139,21 @@ class SnapshotFileReader {
     if (this.phase !== 'end') throw new JuteError('it is truncated');
     this.expectSeal();
     let digest: SnapshotDigest | null = null;
-    let writtenUntil = 0;
+    let dumpEndZxid = 0;
     const remainingBytes = input.length;
     if (remainingBytes === DIGEST_BYTES || remainingBytes === DIGEST_BYTES + LAST_ZXID_BYTES) {
       digest = readDigest(this.readChecksummed(input.take(DIGEST_BYTES - SEAL_BYTES)));
-      writtenUntil = digest?.zxid ?? 0;
+      dumpEndZxid = digest?.zxid ?? 0;
       this.expectSeal();
     }
     if (input.length === LAST_ZXID_BYTES) {
       const reader = this.readChecksummed(input.take(LAST_ZXID_BYTES - SEAL_BYTES));
-      writtenUntil = Math.max(writtenUntil, readZxid(reader, 'last zxid'));
+      dumpEndZxid = Math.max(dumpEndZxid, readZxid(reader, 'last zxid'));
       this.expectSeal();
     }
     if (input.length > 0)
       throw new JuteError(`${remainingBytes} unexpected bytes follow its checksum`);
-    return { digest, writtenUntil, exportEpoch: this.exportEpoch };
+    return { digest, dumpEndZxid, exportEpoch: this.exportEpoch };
   }
 
   private expectSeal(): void {

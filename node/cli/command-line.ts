@@ -298,7 +298,7 @@ const MQTT_ACTIONS = [
 
 function addMqttCommands(program: Command, setExitCode: (exitCode: number) => void): void {
   const example = (action: string): string =>
-    `\nExample:\n  ${program.name()} mqtt ${action} /etc/picket/zoo.cfg`;
+    `\nExample:\n  picket mqtt ${action} /etc/picket/zoo.cfg`;
   const mqtt = program
     .command('mqtt')
     .description('show or change the owner of the MQTT topic, or resync it')

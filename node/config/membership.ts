@@ -1,7 +1,7 @@
 /** Reads the server, group and weight lines, and validates them as ZooKeeper does. */
 
 import { isIPv4 } from 'node:net';
-import { MEMBER_SID_MAX, SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
+import { APACHE_SID_MAX, SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import type { Membership, ServerSpec } from './peer-config.ts';
 import { isHost, parseServerLine } from './server-line.ts';
 import type { Settings } from './settings.ts';
@@ -114,7 +114,7 @@ function readGroups(settings: Settings, servers: readonly ServerSpec[]): Map<num
   for (const [key, group, value] of numberedEntries(settings, 'group')) {
     const members: number[] = [];
     for (const word of value.replace(/:$/, '').split(':')) {
-      const memberSid = parseSid(word, MEMBER_SID_MAX);
+      const memberSid = parseSid(word, APACHE_SID_MAX);
       const server = servers.find(({ sid }) => sid === memberSid);
       if (server?.role !== 'participant') {
         const message = `${word.trim() || 'an empty id'} is not a participant`;
@@ -210,7 +210,7 @@ function* numberedEntries(settings: Settings, kind: string): Generator<[string, 
     const [, keyKind, text = ''] = MEMBER_KEY.exec(key) ?? [];
     if (keyKind !== kind) continue;
     const isGroup = kind === 'group';
-    const number = parseSid(text, isGroup ? Number.MAX_SAFE_INTEGER : MEMBER_SID_MAX);
+    const number = parseSid(text, isGroup ? Number.MAX_SAFE_INTEGER : APACHE_SID_MAX);
     const range = isGroup ? 'a whole number' : SID_RANGE;
     if (number !== undefined) yield [key, number, value];
     else settings.problem(key, `the number after ${kind}. must be ${range}`);

@@ -5,7 +5,7 @@
  */
 import type { Figure } from './report/figure.ts';
 
-export interface RunRecord extends RunHeading {
+export interface RunRecord extends RunMetadata {
   readonly durationMs: number;
   /** In chronological order. */
   readonly events: readonly RunEvent[];
@@ -24,7 +24,7 @@ export interface RunRecord extends RunHeading {
 }
 
 /** The part of the record that is known before the run starts. */
-export interface RunHeading {
+export interface RunMetadata {
   readonly version: string;
   readonly scenario: {
     readonly name: string;
@@ -138,7 +138,7 @@ export interface GuaranteeResult extends Finding {
 
 export interface RunListener {
   /** `now` may be called at any time until `onEnd`, for example by a redraw timer. */
-  onStart(heading: RunHeading, now: () => RunStatus): void;
+  onStart(heading: RunMetadata, now: () => RunStatus): void;
   onEvent(event: RunEvent): void;
   /** Shows an operator prompt; null clears it. The caller reads the Enter key. */
   onPrompt(prompt: string | null): void;

@@ -60,7 +60,7 @@ export interface LeaderServiceOptions {
   readonly tickTimeMs: number;
   readonly skipAcl: boolean;
   readonly hasTtlNodes: boolean;
-  readonly hasQuotas: boolean;
+  readonly enforcesQuota: boolean;
   readonly isTreeFull: (tree: DataTree) => boolean;
   readonly containers: ContainerRules;
   readonly ageOf: AgeOf;
@@ -102,7 +102,7 @@ export class LeaderService implements Upstream {
     this.preparer = new Preparer(options.replica.tree, {
       skipAcl: options.skipAcl,
       hasTtlNodes: options.hasTtlNodes,
-      hasQuotas: options.hasQuotas,
+      enforcesQuota: options.enforcesQuota,
       onQuotaExcess: createQuotaWarner(options.clock, options.log),
       isTreeFull: options.isTreeFull,
       sizes: options.sizes,

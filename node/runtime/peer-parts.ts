@@ -224,7 +224,7 @@ export function newLeaderService(
     tickTimeMs: config.tickTimeMs,
     skipAcl: config.skipAcl,
     hasTtlNodes: config.extendedTypesEnabled,
-    hasQuotas: config.enforceQuota,
+    enforcesQuota: config.enforceQuota,
     isTreeFull: (tree) => treeLimit.isFull(tree),
     containers: config.containers,
     ageOf: (zxid) => ages.ageOf(zxid),

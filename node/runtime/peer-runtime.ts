@@ -406,7 +406,7 @@ export class PeerRuntime {
         return this.net?.closeLink(output.link, output.reason);
       case 'append':
         return this.store.append(output);
-      case 'keepLists':
+      case 'storeVoters':
         return this.votersFile.store(formatVotersFile(output.lists), output.token);
       case 'storeId':
         return this.ensembleFile.store(
@@ -439,7 +439,7 @@ export class PeerRuntime {
         const sessions = this.service.learnerService?.takeTouched() ?? [];
         return this.net?.send(output.link, { type: 'ping', zxid: output.zxid, sessions });
       }
-      case 'lastProposal':
+      case 'stopProposing':
         return this.service.leaderService?.stop();
       case 'syncDone':
         return this.service.leaderService?.syncDone(output.token);

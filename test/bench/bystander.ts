@@ -25,7 +25,7 @@ export class Bystander {
 
   private constructor(worker: Worker) {
     this.worker = worker;
-    // The code that stopped the server reports the failure.
+    // A worker error means that the server has stopped, which the caller reports.
     worker.on('error', () => undefined);
   }
 

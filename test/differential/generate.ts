@@ -18,17 +18,17 @@ const BATCH_MAX = 16;
  */
 export function generate(seed: number, count: number): Step[] {
   const prng = new Prng(seed);
-  const hasQuotas = seed % 4 === 0;
-  const steps: Step[] = hasQuotas ? quotaSteps(prng) : [];
+  const enforcesQuota = seed % 4 === 0;
+  const steps: Step[] = enforcesQuota ? quotaSteps(prng) : [];
   for (let total = 0; total < count; ) {
-    const step = randomStep(prng, hasQuotas);
+    const step = randomStep(prng, enforcesQuota);
     steps.push(step);
     total += requestCount(step);
   }
   return steps;
 }
 
-function randomStep(prng: Prng, hasQuotas: boolean): Step {
+function randomStep(prng: Prng, enforcesQuota: boolean): Step {
   const slot = prng.below(SLOTS);
   if (prng.oneIn(50)) {
     return { kind: prng.pick(['reconnect', 'reconnect', 'steal', 'move'] as const), slot };
@@ -37,7 +37,7 @@ function randomStep(prng: Prng, hasQuotas: boolean): Step {
   if (prng.oneIn(150)) {
     return { kind: 'impostor', slot, how: prng.pick(['password', 'unknown', 'ahead'] as const) };
   }
-  if (hasQuotas) {
+  if (enforcesQuota) {
     const request = prng.oneIn(12) ? quotaRequest(prng) : randomRequest(prng);
     return { kind: 'requests', slot, requests: [request] };
   }

@@ -66,10 +66,8 @@ async function connectOverTcp({ clientPort }: LocalServer): Promise<ZooKeeperCli
  */
 function journalStats({ servers: ensemble }: LocalEnsemble): object {
   return ensemble.map(({ runtime }) => {
-    const { txns: txnCounts, txnBytes, ...flushed } = runtime.metrics.journal;
-    return ensemble.length === 1
-      ? { txns: txnCounts, txnBytes, ...flushed }
-      : { txns: txnCounts, txnBytes };
+    const { txns, txnBytes, ...flushed } = runtime.metrics.journal;
+    return ensemble.length === 1 ? { txns, txnBytes, ...flushed } : { txns, txnBytes };
   });
 }
 
@@ -168,7 +166,7 @@ async function checkReadsAndWrites(ensemble: LocalEnsemble): Promise<void> {
     await (reader as ZooKeeperClient).close();
     await runIterations();
     assert.deepEqual(
-      { written: journalStats(ensemble), txns: txnCounts(ensemble) },
+      { journalStats: journalStats(ensemble), txnCounts: txnCounts(ensemble) },
       before,
       `reads on server ${sid}`,
     );

@@ -38,7 +38,7 @@ test('a former ensemble member refuses to serve alone until it forgets its voter
   assert.match(refused.output, /last ran in an ensemble with other servers \(1, 2, 3\)/);
   const listing = runMembers(home.configFile);
   assert.equal(listing.status, ExitCode.ok, listing.stderr);
-  assert.match(listing.stdout, /zoo\.cfg has +1\nlast served +with 1, 2, 3\n/);
+  assert.match(listing.stdout, /configured voters +1\nlast known voters +1, 2, 3\n/);
 
   const forgetResult = runMembers(home.configFile, '--forget');
   assert.match(forgetResult.stdout, /^Forgot .* 1, 2, 3\.\n[\s\S]*must never start again/);

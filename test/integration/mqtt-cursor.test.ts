@@ -1,4 +1,4 @@
-/** Anyone can write the cursor, so it proves neither the broker's state nor who the leader is. */
+/** Any MQTT client can overwrite the cursor (the last published zxid), so it is not trusted. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { FakeTree, mosquittoSkipReason, readRetained, retain } from '../helpers/mqtt/mqtt.ts';
@@ -44,7 +44,7 @@ describe('MQTT bridge when other clients modify the cursor', {
     });
   }
 
-  test('state and status that are cleared after the cursor are also restored', async () => {
+  test('a resync also restores topics that are cleared while it runs', async () => {
     const { url, tree } = await startPublishing({ sweepQuietMs: 1000 });
     const listener = await listen(url, 'picket/state/b');
     await retain(url, CURSOR, '');
@@ -58,7 +58,7 @@ describe('MQTT bridge when other clients modify the cursor', {
   });
 
   for (const sid of [2, 1]) {
-    test(`a leader that commits reclaims the topic from epoch 99 of server ${sid}`, async () => {
+    test(`after a commit, the leader overwrites a forged cursor (epoch 99, server ${sid})`, async () => {
       const { url, tree, bridge } = await startPublishing();
       const listener = await listen(url);
       await retain(url, CURSOR, JSON.stringify({ zxid: '0x6300000001', epoch: 99, sid }));

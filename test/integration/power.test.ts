@@ -146,7 +146,13 @@ describe('picket power', () => {
   it('cuts the power with --now, and restores it after a cycle', async () => {
     const [, entrySid, targetSid] = await findRoles();
     const relay = createRelay(targetSid);
-    await boards.startHost(entrySid, { relays: new Map([[targetSid, relay]]), clock: FAST_CLOCK });
+    // The clock is accelerated, but the server starts in real time.
+    const timeouts = { startMsMax: 600_000 };
+    await boards.startHost(entrySid, {
+      relays: new Map([[targetSid, relay]]),
+      clock: FAST_CLOCK,
+      timeouts,
+    });
     const pid = boards.ensemble.pid(targetSid);
     const { code, text } = await boards.power(entrySid, 'cycle', targetSid, NOW);
     assert.equal(code, 0, text);
@@ -284,7 +290,10 @@ describe('picket power', () => {
     assert.match(forwardedResult.text, new RegExp(refusal));
     const shutdownResult = await boards.power(entrySid, 'off', targetSid);
     assert.equal(shutdownResult.code, 36);
-    assert.match(shutdownResult.text, new RegExp(`^${refusal}.* Its power was not cut\\.$`, 'm'));
+    assert.match(
+      shutdownResult.text,
+      new RegExp(`^The ${refusal}.* Its power was not cut\\.$`, 'm'),
+    );
     assert.ok(boards.log.lines.some((line) => /not valid under the cluster key/.test(line)));
     assert.deepEqual([...relay.commands, ...remoteRelay.commands], []);
 

@@ -8,7 +8,7 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { SessionId } from '../../node/core/session-id.ts';
 import { TreeImage } from '../../node/core/tree/tree-image.ts';
-import { createRequest, LeaderBench } from '../helpers/tree/leader-bench.ts';
+import { createRequest, LeaderHarness } from '../helpers/tree/leader-bench.ts';
 import {
   CLOSE,
   create,
@@ -27,7 +27,7 @@ const CLOSE_SESSION = { type: OpCode.closeSession } as const;
 test('an ephemeral created while its session closes does not outlive the session', () => {
   // ZOOKEEPER-1208, 2355, 3102, 3471, 2926. closeSession listed the session's ephemerals either
   // when it was requested or when it was applied, and missed an in-flight create between the two.
-  const bench = new LeaderBench();
+  const bench = new LeaderHarness();
   bench.restoreSession(CLIENT, TIMEOUT_MS);
   bench.lead(true);
   assert.equal(bench.forward(2, CLIENT, EPHEMERAL), `type ${OpCode.create}`);
@@ -40,7 +40,7 @@ test('an ephemeral created while its session closes does not outlive the session
 test('a delayed request from the old connection neither writes nor locks out the new owner', () => {
   // ZOOKEEPER-484, 710, 907, 2886. The session has moved to server 3. A request that server 2 read
   // earlier arrives last, and must neither be executed nor move the session back.
-  const bench = new LeaderBench();
+  const bench = new LeaderHarness();
   bench.restoreSession(CLIENT, TIMEOUT_MS);
   bench.lead();
   assert.equal(bench.forward(2, CLIENT, EPHEMERAL), `type ${OpCode.create}`);
@@ -68,7 +68,7 @@ test('a snapshot does not restore the ephemerals of a closed session', () => {
   assert.deepEqual(tree.ephemeralsOf(SESSION), []);
   assert.equal(tree.get('/ends'), undefined);
   // The next leader tracks only the remaining session.
-  const bench = new LeaderBench(false, tree);
+  const bench = new LeaderHarness(false, tree);
   bench.lead();
   bench.clock.time.runFor(20_000);
   assert.deepEqual(bench.closedSessions(), [`${OTHER_SESSION} at 5000`]);
@@ -78,7 +78,7 @@ test('a snapshot does not restore the ephemerals of a closed session', () => {
 test('a stalled leader does not expire sessions that were active on other servers', () => {
   // A slow SD card or a throttled CPU stalls the leader for longer than the session timeout. The
   // clients' servers did receive heartbeats, but only report them when the leader pings.
-  const bench = new LeaderBench();
+  const bench = new LeaderHarness();
   bench.restoreSession(CLIENT, TIMEOUT_MS);
   bench.lead();
   bench.clock.time.runFor(2000);
@@ -93,7 +93,7 @@ test('a stalled leader does not expire sessions that were active on other server
 test('a deposed leader does not expire sessions', () => {
   // etcd 15247, 12528, 13527. When a deposed leader's disk recovered, the leader revoked, through
   // its successor, the leases whose renewals it had missed.
-  const bench = new LeaderBench();
+  const bench = new LeaderHarness();
   bench.restoreSession(CLIENT, TIMEOUT_MS);
   const service = bench.lead();
   bench.clock.time.runFor(2000);

@@ -5,7 +5,7 @@ import { wholeNumber } from '../whole-number.ts';
 import type { LabRunOptions } from './run-options.ts';
 
 export function addLabCommands(program: Command, setExitCode: (exitCode: number) => void): void {
-  const example = (args: string): string => `\nExample:\n  ${program.name()} lab ${args}`;
+  const example = (args: string): string => `\nExample:\n  picket lab ${args}`;
   const lab = program
     .command('lab')
     .description('inject faults into an ensemble under load and report the results')

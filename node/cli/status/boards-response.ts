@@ -7,7 +7,7 @@ import { type BoardFacts, parseBoardFacts } from '../../core/boards/board-facts.
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../../core/boards/board-report.ts';
 import type { CriticalDomain } from '../../core/boards/domains.ts';
 import { BRIDGE_STATES } from '../../core/bridge-report.ts';
-import { MEMBER_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { isIdText } from '../../core/zab/identity.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import type { IdConflict } from '../../net/peer/election-identity.ts';
@@ -152,7 +152,7 @@ function asObject(value: unknown): Fields {
 
 /** Decodes at most one entry per possible sid. */
 function decodeList<T>(value: unknown, decode: (item: unknown) => T | null): readonly T[] {
-  const items: readonly unknown[] = Array.isArray(value) ? value.slice(0, MEMBER_SID_MAX + 1) : [];
+  const items: readonly unknown[] = Array.isArray(value) ? value.slice(0, APACHE_SID_MAX + 1) : [];
   return items.map(decode).filter((item) => item !== null);
 }
 
@@ -162,7 +162,7 @@ function decodeCount(value: unknown, min = 0, max = Number.MAX_SAFE_INTEGER): nu
 }
 
 function decodeSid(value: unknown): number | null {
-  return decodeCount(value, 0, MEMBER_SID_MAX);
+  return decodeCount(value, 0, APACHE_SID_MAX);
 }
 
 function decodeText(value: unknown, lengthMax = TEXT_MAX): string {

@@ -17,7 +17,7 @@ const COLUMNS_MAX = 80;
 const GAP = '  ';
 const NO_VALUE = '–';
 const UNKNOWN = 'unknown';
-const HEADER = ['server', 'host', 'role', 'health', 'temp', 'behind', 'card'] as const;
+const HEADER = ['server', 'host', 'role', 'health', 'temp', 'lag', 'disk'] as const;
 const HOST_COLUMN = 1;
 /** Host names are never truncated below this width. */
 const HOST_WIDTH_MIN = 12;

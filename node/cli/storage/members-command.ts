@@ -44,9 +44,8 @@ function describeVoters(config: PeerConfig, lists: readonly VoterList[]): string
   const configured = voterListOf(buildQuorumVerifier(config));
   const servers =
     config.servers.length === 0 ? 'no server lines: standalone' : formatVoters(configured);
-  const lastKnown =
-    lists.length === 0 ? 'no voters yet' : lists.map(formatVoters).join(', and before that with ');
-  const head = [`zoo.cfg has    ${servers}`, `last served    with ${lastKnown}`];
+  const lastKnown = lists.length === 0 ? 'none' : lists.map(formatVoters).join(', previously ');
+  const head = [`configured voters  ${servers}`, `last known voters  ${lastKnown}`];
   if (lists.every((list) => list === configured))
     return [...head, '', 'The server needs a majority of these voters.'];
   if (config.servers.length === 0)

@@ -12,7 +12,7 @@ export function addStorageCommands(
   program: Command,
   setExitCode: (exitCode: number) => void,
 ): void {
-  const example = (args: string): string => `\nExample:\n  ${program.name()} ${args}`;
+  const example = (args: string): string => `\nExample:\n  picket ${args}`;
 
   program
     .command('import')

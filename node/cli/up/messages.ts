@@ -101,7 +101,7 @@ function survivorsText(plan: UpPlan, survivors: readonly number[]): string {
     survivors.length === 1 ? `server ${survivors[0]}` : `servers ${survivors.join(', ')}`;
   if (survivors.length >= majorityOf(plan.peers.length))
     return `${serverList} ${survivors.length === 1 ? 'keeps' : 'keep'} running`;
-  return `${serverList} cannot serve without a majority of ${plan.peers.length}`;
+  return `${serverList} cannot serve without a majority of the ${plan.peers.length} servers`;
 }
 
 function killLeaderHint(

@@ -35,7 +35,7 @@ export interface PrepareOptions {
   /** ZooKeeper's `extendedTypesEnabled`, default true. If false, createTTL is unimplemented. */
   readonly hasTtlNodes?: boolean;
   /** ZooKeeper's `enforceQuota`, default true. */
-  readonly hasQuotas?: boolean;
+  readonly enforcesQuota?: boolean;
   /** Called for each exceeded quota, enforced or not. */
   readonly onQuotaExcess?: (excess: QuotaExcess) => void;
   /** Returns true if the tree has reached its memory limit. Default: no limit. */
@@ -95,9 +95,9 @@ export class PrepareScope {
   growthError(path: string, bytesDiff: number, countDiff: number): ErrorCode {
     const isGrowing = bytesDiff > 0 || countDiff > 0;
     if (isGrowing && this.options.isTreeFull?.(this.tree) === true) return ErrorCode.systemError;
-    const { hasQuotas = true, onQuotaExcess } = this.options;
+    const { enforcesQuota = true, onQuotaExcess } = this.options;
     const verdict = this.tree.quotas.check(path, bytesDiff, countDiff, onQuotaExcess);
-    return hasQuotas && verdict === 'hardExceeded' ? ErrorCode.quotaExceeded : ErrorCode.ok;
+    return enforcesQuota && verdict === 'hardExceeded' ? ErrorCode.quotaExceeded : ErrorCode.ok;
   }
 
   private get sizes(): TxnSizes {

@@ -47,7 +47,7 @@ export interface ZabConfig extends HeartbeatConfig {
 export interface StoredState {
   /** The tree may be corrupt; the history is intact. */
   readonly mustResync?: boolean;
-  /** The voter lists that the last `keepLists` output stored. */
+  /** The voter lists that the last `storeVoters` output stored. */
   readonly remembered?: readonly VoterList[];
   /** The id that the last `storeId` output stored. */
   readonly ensemble?: EnsembleId | null;
@@ -270,7 +270,7 @@ export class ZabContext {
 
   private storeLists(lists: readonly VoterList[]): number {
     const token = this.nextToken();
-    this.put({ type: 'keepLists', lists, token });
+    this.put({ type: 'storeVoters', lists, token });
     return token;
   }
 

@@ -29,7 +29,7 @@ export type Input =
   | { readonly type: 'message'; readonly link: number; readonly message: ZabMessage }
   /** The append with this token and all earlier ones are durable. */
   | { readonly type: 'durable'; readonly token: number }
-  /** The lists of the `keepLists` with this token, or later ones, are durable. */
+  /** The lists of the `storeVoters` with this token, or later ones, are durable. */
   | { readonly type: 'kept'; readonly token: number }
   /** The id of `storeId` with this token is durable. */
   | { readonly type: 'idStored'; readonly token: number }

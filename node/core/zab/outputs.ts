@@ -1,6 +1,6 @@
 /**
- * All outputs of a Zab peer, as plain data. The runtime must execute them in order. A promise (an
- * ACK or ACKEPOCH) is only output after the input that reports its write as durable, so the runtime
+ * All outputs of a Zab peer, as plain data. The runtime must execute them in order. An ACK or
+ * ACKEPOCH is emitted only after the runtime has reported its write as durable, so the runtime
  * never has to delay an output for a write.
  */
 import type { Facts } from '../invariant.ts';
@@ -34,7 +34,7 @@ export type Output =
       readonly token: number;
     }
   /** Replace the voter lists on disk. Answered by `kept` with `token`. */
-  | { readonly type: 'keepLists'; readonly lists: readonly VoterList[]; readonly token: number }
+  | { readonly type: 'storeVoters'; readonly lists: readonly VoterList[]; readonly token: number }
   /** Replace the stored ensemble id. Answered by `idStored` with `token`. */
   | { readonly type: 'storeId'; readonly ensemble: EnsembleId; readonly token: number }
   /**
@@ -61,7 +61,7 @@ export type Output =
       readonly leader: number;
       readonly epoch: number;
     }
-  /** Leader: a learner's request, revalidation or the sessions of its ping. */
+  /** Leader: a REQUEST, REVALIDATE or PING (with sessions) from a learner. */
   | {
       readonly type: 'fromLearner';
       readonly link: number;
@@ -75,7 +75,7 @@ export type Output =
   /** Learner: answer this ping with the sessions touched since the last one. */
   | { readonly type: 'answerPing'; readonly link: number; readonly zxid: Zxid }
   /** Leader: another peer is about to take over; further proposals are dropped. */
-  | { readonly type: 'lastProposal' }
+  | { readonly type: 'stopProposing' }
   /** Leader: everything proposed before the `sync` with this token has been applied. */
   | { readonly type: 'syncDone'; readonly token: number }
   | {

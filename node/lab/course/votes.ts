@@ -14,7 +14,7 @@ export interface ElectionRecord {
   readonly leader: number;
 }
 
-/** A newer history is not a violation if the winner's voters never received a vote for it. */
+/** A server with a higher zxid may lose the election if its vote arrives late. */
 export function checkWinner(election: ElectionRecord): Finding {
   const { leader } = election;
   const votes = votesOf(election);

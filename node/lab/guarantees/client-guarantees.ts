@@ -19,10 +19,10 @@ import type { FinalState } from '../workload.ts';
 import { brokenFinding, catchViolation, heldFinding, untestedFinding } from './findings.ts';
 
 export const ClientGuarantee = {
-  checkDurability: 'no acknowledged write is lost',
+  durability: 'no acknowledged write is lost',
   appliedOnce: 'no write is done twice',
-  checkOrder: 'clients see writes in one order',
-  checker: 'every answer is right',
+  order: 'clients see writes in one order',
+  responses: 'every answer is right',
   watches: 'watches fire when they are due',
 } as const;
 
@@ -39,15 +39,15 @@ export function checkClientGuarantees(
     'Apache ZooKeeper does not report the exact zxid at which it executed a read';
   const skipped = untestedFinding('reason' in committed ? committed.reason : apacheReason);
   return {
-    [ClientGuarantee.checkDurability]: {
+    [ClientGuarantee.durability]: {
       ...checkDurability(history, writes, finalState),
       isAboutLoss: true,
     },
     [ClientGuarantee.appliedOnce]: appliedOnce(history, finalState),
-    [ClientGuarantee.checkOrder]: checkOrder(history, writes),
+    [ClientGuarantee.order]: checkOrder(history, writes),
     ...('value' in committed && isPicketOnly
       ? replayHistory(history, committed.value)
-      : { [ClientGuarantee.checker]: skipped, [ClientGuarantee.watches]: skipped }),
+      : { [ClientGuarantee.responses]: skipped, [ClientGuarantee.watches]: skipped }),
   };
 }
 
@@ -151,7 +151,7 @@ function replayHistory(
   const responseViolation = catchViolation(() => checker.finish());
   if (responseViolation !== null)
     return {
-      [ClientGuarantee.checker]: responseViolation,
+      [ClientGuarantee.responses]: responseViolation,
       [ClientGuarantee.watches]: untestedFinding(
         'after a wrong response, the expected watch events are unknown',
       ),
@@ -159,7 +159,7 @@ function replayHistory(
   const responseCount = history.operations.filter(({ outcome }) => 'zxid' in outcome).length;
   const eventCount = history.events.length;
   return {
-    [ClientGuarantee.checker]:
+    [ClientGuarantee.responses]:
       responseCount === 0
         ? untestedFinding('no request got a response')
         : heldFinding(

@@ -1,5 +1,5 @@
 /** Formats times, numbers and states consistently for the terminal and the HTML report. */
-import type { BoardState, GuaranteeResult, RunHeading, RunRecord } from '../record.ts';
+import type { BoardState, GuaranteeResult, RunMetadata, RunRecord } from '../record.ts';
 
 export const BOARD_STATE_LABELS: Readonly<Record<BoardState, string>> = {
   leading: 'is the leader',
@@ -38,7 +38,7 @@ export function guaranteeText({ promise, expected }: GuaranteeResult): string {
   return `${capitalize(promise)}${expected === 'broken' ? ' (meant to break)' : ''}`;
 }
 
-export function setupText({ kind, boards }: RunHeading): string {
+export function setupText({ kind, boards }: RunMetadata): string {
   if (kind === 'model') return 'a model, without boards';
   if (boards.length === 0) return 'no board was used';
   if (kind === 'virtual' || kind === 'real') return pluralize(boards.length, `${kind} board`);

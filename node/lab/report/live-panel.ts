@@ -1,5 +1,5 @@
 /** The live status panel at the bottom of the terminal: boards, clients and the operator prompt. */
-import type { BoardState, RunEvent, RunHeading, RunStatus } from '../record.ts';
+import type { BoardState, RunEvent, RunMetadata, RunStatus } from '../record.ts';
 import { PHASE_LABELS, stateText } from './event-text.ts';
 import { compareNames, formatElapsed, formatRunTime, pluralize } from './format.ts';
 import { type BoardSpan, boardSpans, eventsOf, faultSpans, type History } from './spans.ts';
@@ -7,7 +7,7 @@ import type { Style, StyledText, Terminal } from './terminal.ts';
 import { WAIT_MS_MIN } from './waits.ts';
 
 export interface PanelState {
-  readonly heading: RunHeading;
+  readonly heading: RunMetadata;
   readonly events: readonly RunEvent[];
   readonly now: RunStatus;
   readonly prompt: string | null;

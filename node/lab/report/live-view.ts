@@ -2,7 +2,7 @@
  * Shows a run in progress. On a terminal, the main events scroll above a panel that is redrawn ten
  * times a second. On a pipe, every event and every long client wait is printed as a plain line.
  */
-import type { RunEvent, RunHeading, RunListener, RunRecord, RunStatus } from '../record.ts';
+import type { RunEvent, RunListener, RunMetadata, RunRecord, RunStatus } from '../record.ts';
 import { describeEvent, isHeadline, toneOf } from './event-text.ts';
 import { formatElapsed, formatRunTime, setupText, toSentence } from './format.ts';
 import { panelLines, promptLines } from './live-panel.ts';
@@ -25,7 +25,7 @@ export function createLiveView(screen: Screen): RunListener {
 class LiveView implements RunListener {
   private readonly screen: Screen;
   private readonly terminal: Terminal;
-  private run: { readonly heading: RunHeading; readonly now: () => RunStatus } | null = null;
+  private run: { readonly heading: RunMetadata; readonly now: () => RunStatus } | null = null;
   private events: RunEvent[] = [];
   private prompt: string | null = null;
   private timer: NodeJS.Timeout | undefined;
@@ -37,7 +37,7 @@ class LiveView implements RunListener {
     this.terminal = new Terminal(screen);
   }
 
-  onStart(heading: RunHeading, now: () => RunStatus): void {
+  onStart(heading: RunMetadata, now: () => RunStatus): void {
     const { terminal } = this;
     this.run = { heading, now };
     this.print([

@@ -7,29 +7,29 @@ import { type Html, html } from './html.ts';
 const COLORS = html`
   :root {
     color-scheme: light dark;
-    --page: #f5f4f0; --card: #fff; --ink: #1b2129; --soft: #535d6a; --rule: #dddcd6;
-    --good: #14703c; --good-wash: #e0f2e6; --bad: #b9251c; --bad-wash: #fce7e4;
-    --open: #7d5200; --open-wash: #fcf0d0; --amber: #f6c453;
-    --blue: #1f56c2; --blue-wash: #cfdff9; --grey: #4a525d; --grey-wash: #e6e8eb;
+    --page: #f5f4f0; --card: #fff; --text: #1b2129; --soft: #535d6a; --rule: #dddcd6;
+    --good: #14703c; --good-bg: #e0f2e6; --bad: #b9251c; --bad-bg: #fce7e4;
+    --open: #7d5200; --open-bg: #fcf0d0; --amber: #f6c453;
+    --blue: #1f56c2; --blue-bg: #cfdff9; --grey: #4a525d; --grey-bg: #e6e8eb;
   }
   @media screen and (prefers-color-scheme: dark) {
     :root {
-      --page: #11151a; --card: #1b2129; --ink: #e9ecf0; --soft: #a5afbc; --rule: #333c48;
-      --good: #6ed596; --good-wash: #173626; --bad: #ff8f85; --bad-wash: #46211f;
-      --open: #f0c463; --open-wash: #3b3014; --amber: #e0af42;
-      --blue: #86b2ff; --blue-wash: #274069; --grey: #05070a; --grey-wash: #303945;
+      --page: #11151a; --card: #1b2129; --text: #e9ecf0; --soft: #a5afbc; --rule: #333c48;
+      --good: #6ed596; --good-bg: #173626; --bad: #ff8f85; --bad-bg: #46211f;
+      --open: #f0c463; --open-bg: #3b3014; --amber: #e0af42;
+      --blue: #86b2ff; --blue-bg: #274069; --grey: #05070a; --grey-bg: #303945;
     }
   }
-  .good { --tone: var(--good); --wash: var(--good-wash) }
-  .bad { --tone: var(--bad); --wash: var(--bad-wash) }
-  .open { --tone: var(--open); --wash: var(--open-wash) }
-  .plain { --tone: var(--ink) }
+  .good { --tone: var(--good); --bg: var(--good-bg) }
+  .bad { --tone: var(--bad); --bg: var(--bad-bg) }
+  .open { --tone: var(--open); --bg: var(--open-bg) }
+  .plain { --tone: var(--text) }
 `;
 
 const PAGE = html`
   * { box-sizing: border-box; margin: 0; min-width: 0 }
   html { font: clamp(95%, 1.1vw, 200%) / 1.45 system-ui, sans-serif; print-color-adjust: exact }
-  body { background: var(--page); color: var(--ink); overflow-wrap: break-word }
+  body { background: var(--page); color: var(--text); overflow-wrap: break-word }
   main { max-width: 82rem; margin: auto; padding: 1.6rem clamp(.7rem, 3vw, 2.5rem) 4rem }
   main > section { margin-top: 2rem }
   main > section > p { margin: .1rem 0 .7rem; max-width: 62rem }
@@ -43,7 +43,7 @@ const PAGE = html`
   .card { background: var(--card); border: 1px solid var(--rule); border-radius: .6rem;
     padding: .9rem clamp(.6rem, 2vw, 1.1rem) }
   .outcome { display: flex; flex-wrap: wrap; align-items: baseline; gap: 0 1rem;
-    margin: 1rem 0 .8rem; padding: .7rem 1.1rem; border-radius: .6rem; background: var(--wash) }
+    margin: 1rem 0 .8rem; padding: .7rem 1.1rem; border-radius: .6rem; background: var(--bg) }
   .outcome b, .headline { color: var(--tone); font-size: 1.2rem; font-weight: 700 }
   .answers { display: grid; gap: .8rem }
   .answers h2 { font-size: .9rem; font-weight: 600; color: var(--soft) }
@@ -54,7 +54,7 @@ const PAGE = html`
   .promise { display: grid; gap: .3rem 1rem }
   .promise + .promise { border-top: 1px solid var(--rule); margin-top: .7rem; padding-top: .7rem }
   .promise > :first-child { width: 6.2rem; text-align: center }
-  .verdict { display: block; border-radius: 1rem; color: var(--tone); background: var(--wash) }
+  .verdict { display: block; border-radius: 1rem; color: var(--tone); background: var(--bg) }
   .story li { display: grid; grid-template-columns: 3.8rem 1fr; gap: .9rem; padding: .15rem 0;
     color: var(--tone) }
   .story .soft { text-align: right }
@@ -79,7 +79,7 @@ const PAGE = html`
   @media print { section { break-inside: avoid } fieldset { visibility: hidden } }
 `;
 
-/** A label that does not fit its bar wraps after the bar's `::before` and is clipped. */
+/** Hides a label that is too wide: `::before` fills the first line, so it wraps away. */
 const TIMELINE = html`
   fieldset { display: flex; justify-content: end; gap: .9rem; border: 0; padding: 0 0 .6rem;
     font-size: .85rem; color: var(--soft) }
@@ -102,18 +102,18 @@ const TIMELINE = html`
   .fault, .breach { background: var(--bad); color: var(--card); font-weight: 600 }
   .breach { clip-path: polygon(50% 0, 100% 50%, 50% 100%, 0 50%) }
   .leading { background: var(--blue); color: var(--card); font-weight: 600 }
-  .following { background: var(--blue-wash) }
-  .observing { outline: 2px solid var(--blue-wash); outline-offset: -2px }
+  .following { background: var(--blue-bg) }
+  .observing { outline: 2px solid var(--blue-bg); outline-offset: -2px }
   .waiting { background: var(--amber); color: #1b2129 }
-  .looking { background: var(--open-wash); outline: 1px solid var(--amber); outline-offset: -1px }
+  .looking { background: var(--open-bg); outline: 1px solid var(--amber); outline-offset: -1px }
   .off { background: var(--grey); color: #fff }
   .stopped { background: #69727e; color: #fff }
-  .connected { background: var(--good-wash) }
+  .connected { background: var(--good-bg) }
   .note { border-left: 3px solid var(--soft); border-radius: 0; color: var(--soft) }
   .note span { flex: 1; overflow: clip; text-overflow: ellipsis }
   .label { pointer-events: none }
   .silent {
-    background: repeating-linear-gradient(135deg, var(--grey-wash) 0 4px, var(--card) 0 7px) }
+    background: repeating-linear-gradient(135deg, var(--grey-bg) 0 4px, var(--card) 0 7px) }
   .writes { display: block; width: 100%; height: 3rem; fill: var(--good); opacity: .7 }
   .axis { position: relative; height: 1.5rem; border-top: 1px solid var(--soft) }
   .tick { position: absolute; border-left: 1px solid var(--soft); padding: .15rem .2rem 0;
@@ -124,7 +124,7 @@ const TIMELINE = html`
     border-radius: .15rem; vertical-align: -.1rem }
 `;
 
-const EXHIBITS = html`
+const FIGURES = html`
   .curves { display: grid; grid-template-columns: 3.4rem 1fr; gap: .7rem 0; margin-top: .6rem }
   .curves svg { width: 100%; height: 14rem; overflow: visible }
   .curves path { fill: none; stroke: currentColor; stroke-width: .13rem;
@@ -137,8 +137,8 @@ const EXHIBITS = html`
   .step { display: grid; gap: 0 1rem; font-size: .87rem; color: var(--soft) }
   .step p { align-self: center }
   .step.stressed { color: var(--blue); font-weight: 700 }
-  .parties { display: flex; gap: .3rem; text-align: center; color: var(--ink) }
-  .parties b { flex: 1; padding: .3rem 0; border-radius: .3rem; background: var(--grey-wash) }
+  .parties { display: flex; gap: .3rem; text-align: center; color: var(--text) }
+  .parties b { flex: 1; padding: .3rem 0; border-radius: .3rem; background: var(--grey-bg) }
   .lifelines { position: relative; min-height: 2.2rem;
     background: linear-gradient(90deg, transparent calc(50% - 1px), var(--rule) 0 calc(50% + 1px),
       transparent 0) 0 0 / calc(100% / var(--parties)) }
@@ -155,4 +155,4 @@ const EXHIBITS = html`
   @media (min-width: 50rem) { .step { grid-template-columns: 1fr 1fr } }
 `;
 
-export const STYLE: Html = html`${[COLORS, PAGE, TIMELINE, EXHIBITS]}`;
+export const STYLE: Html = html`${[COLORS, PAGE, TIMELINE, FIGURES]}`;

@@ -18,7 +18,7 @@ import { checkBoardGuarantees, checkNoCrash, checkRecovery } from '../guarantees
 import { Guarantee } from '../guarantees/catalog.ts';
 import { conclude, type RunFindings } from '../guarantees/conclusion.ts';
 import { logLines } from '../guarantees/findings.ts';
-import type { Phase, RunHeading, RunListener, RunRecord } from '../record.ts';
+import type { Phase, RunListener, RunMetadata, RunRecord } from '../record.ts';
 import { formatCount, formatElapsed, toSentence } from '../report/format.ts';
 import { expandSteps, type PlannedStep } from '../scenario/plan.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -37,7 +37,7 @@ import { createWorkloadContext } from './workload-context.ts';
 /** All requests are kept in memory until the final checks. */
 const REQUESTS_MAX = 400_000;
 
-export interface RunOptions extends Pick<RunHeading, 'version' | 'seed' | 'command'> {
+export interface RunOptions extends Pick<RunMetadata, 'version' | 'seed' | 'command'> {
   readonly scenario: Scenario;
   readonly boards: Pick<BoardsOptions, 'kind' | 'other' | 'real'>;
   readonly waitTimeoutMs: number;
@@ -281,7 +281,7 @@ function toAbortedFindings(error: unknown): RunFindings {
 function createHeading(
   { scenario, version, seed, command, boards: { kind } }: RunOptions,
   boards: readonly Board[],
-): RunHeading {
+): RunMetadata {
   const { name, title, lesson, text, workload } = scenario;
   return {
     version,

@@ -193,7 +193,7 @@ function readGuarantees(
     ...broken,
   ]);
   // If a power cut is emulated by a kill, the report must show that this was not tested.
-  const { checkDurability: nothingLost } = ClientGuarantee;
+  const { durability: nothingLost } = ClientGuarantee;
   if (hasPowerCut && all.has(nothingLost) && !broken.includes(nothingLost))
     all.add(Guarantee.powerCut);
   return [...all].map((guarantee) => ({

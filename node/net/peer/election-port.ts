@@ -17,7 +17,7 @@
 
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
-import { MEMBER_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { NO_VOTE, type Notification } from '../../core/zab/election/vote.ts';
 import { encodeLengthPrefixed } from '../../formats/frames.ts';
 import { encodeInitialMessage, type InitialMessage, isProbe } from '../../jute/initial-message.ts';
@@ -418,8 +418,8 @@ export class ElectionPort {
       if (slot.link === null && slot.dials.size === 0) this.slots.delete(slot.sid);
       else if (slot.sid !== sid) guestCount += 1;
     }
-    if (sid < 0 || sid > MEMBER_SID_MAX) {
-      this.refuse(socket, `its server id is not between 0 and ${MEMBER_SID_MAX}; check its myid`);
+    if (sid < 0 || sid > APACHE_SID_MAX) {
+      this.refuse(socket, `its server id is not between 0 and ${APACHE_SID_MAX}; check its myid`);
       return null;
     }
     if (guestCount >= GUESTS_MAX) {

@@ -28,7 +28,7 @@ export interface RecordedProposal {
   readonly txn: Txn;
 }
 
-export class LeaderBench {
+export class LeaderHarness {
   readonly clock = new VirtualClock(1_000_000);
   readonly tree: DataTree;
   readonly proposed: RecordedProposal[] = [];
@@ -65,7 +65,7 @@ export class LeaderBench {
       tickTimeMs: TICK_MS,
       skipAcl: false,
       hasTtlNodes: true,
-      hasQuotas: true,
+      enforcesQuota: true,
       isTreeFull: () => false,
       containers: { checkIntervalMs: 1e9, maxPerMinute: 1, neverUsedMs: 0 },
       ageOf: () => 0,

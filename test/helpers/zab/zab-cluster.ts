@@ -217,7 +217,7 @@ export class ZabCluster {
       case 'append':
         node.inFlight.push(output);
         return this.flush(node);
-      case 'keepLists':
+      case 'storeVoters':
         this.network.schedule(node, 0, 15, () => {
           node.remembered = output.lists;
           this.input(node, { type: 'kept', token: output.token });

@@ -194,7 +194,7 @@ export function outputText(output: Output): string {
     }
     case 'adoptSnapshot':
       return `adopt #${output.token}: snapshot ${zxidText(output.zxid)}`;
-    case 'keepLists':
+    case 'storeVoters':
       return `keep the voters ${output.lists.join(' and ')}`;
     case 'apply':
       return `apply ${entriesText(output.entries)}`;
@@ -211,7 +211,7 @@ export function outputText(output: Output): string {
       return `store the ensemble id ${output.ensemble.id}`;
     case 'learnerRefused':
       return `${output.sid} is refused: ${output.reason}`;
-    case 'lastProposal':
+    case 'stopProposing':
       return 'no more proposals';
     case 'syncDone':
       return `sync ${output.token} is done`;

@@ -12,7 +12,7 @@ import { LOWER_VERSION, Site } from '../site.ts';
 const site = await Site.start({ boards: 3 }, LOWER_VERSION);
 after(() => site.rig.stop());
 
-/** The supervisor on board 1 switches board 3, which has no serial connection to it. */
+/** The supervisor is attached to board 1, and controls the power of board 3. */
 const WIRING = { 1: 'picket_supervisor_port=/dev/ttyAMA0', 3: 'picket_power="supervisor,board=3"' };
 
 test('an inventory without boards is refused', async (t) => {

@@ -14,9 +14,9 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
     name: 'applied-wrongly-on-one-peer',
     description: 'server 2 modifies an unrelated znode in one transaction out of 256',
     file: 'runtime/peer-runtime',
-    from: 'const onApplied = this.replica.apply(entry);',
+    from: 'const applied = this.replica.apply(entry);',
     to:
-      'const onApplied = this.replica.apply(entry);' +
+      'const applied = this.replica.apply(entry);' +
       'if (this.config.sid === 2 && entry.zxid % 256 === 100) {' +
       "const { tree } = this.replica; const node = tree.get('/zookeeper');" +
       'node.mtime += 64; tree.digest.statChanged(node); }',

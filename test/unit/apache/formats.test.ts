@@ -70,10 +70,10 @@ test('a snapshot may end with a digest, the last zxid, both or neither', async (
       Buffer.concat([bytes, new JuteWriter().long(adler32(bytes)).string('/').take()]);
     const withoutDigest = original.subarray(0, -33);
     const zxid = new JuteWriter().long(3).take();
-    const read = async (bytes: Buffer): Promise<[hasDigest: boolean, writtenUntil: number]> => {
+    const read = async (bytes: Buffer): Promise<[hasDigest: boolean, dumpEndZxid: number]> => {
       fs.writeFileSync(file, bytes);
-      const { digest, writtenUntil } = await readApacheSnapshot(file, new TreeImage());
-      return [digest !== null, writtenUntil];
+      const { digest, dumpEndZxid } = await readApacheSnapshot(file, new TreeImage());
+      return [digest !== null, dumpEndZxid];
     };
     assert.deepEqual(await read(original), [true, 1]);
     assert.deepEqual(await read(withoutDigest), [false, 0]);

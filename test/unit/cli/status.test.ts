@@ -61,10 +61,10 @@ describe('picket status output', () => {
     assert.deepEqual(statusLines(status(), 1), [
       'Healthy. Leader: server 2. Tolerates 1 failure.',
       '',
-      'server  host          role       health   temp   behind  card',
-      '1       board1.local  following  healthy  51 °C  0       mmcblk0, 3 % used',
-      '2       board2.local  leading    healthy  52 °C  0       mmcblk0, 3 % used',
-      '3       board3.local  following  healthy  53 °C  0       mmcblk0, 3 % used',
+      'server  host          role       health   temp   lag  disk',
+      '1       board1.local  following  healthy  51 °C  0    mmcblk0, 3 % used',
+      '2       board2.local  leading    healthy  52 °C  0    mmcblk0, 3 % used',
+      '3       board3.local  following  healthy  53 °C  0    mmcblk0, 3 % used',
     ]);
   });
 
@@ -128,16 +128,16 @@ describe('picket status output', () => {
     assert.deepEqual(lines, [
       'Degraded. Leader: server 2. Tolerates no failures.',
       '',
-      'server  host          role       health    temp   behind  card',
-      '1       board1.local  following  degraded  86 °C  7       mmcblk0, 3 % used',
+      'server  host          role       health    temp   lag  disk',
+      '1       board1.local  following  degraded  86 °C  7    mmcblk0, 3 % used',
       '        the processor was at 86 °C, over its limit of 80 °C, and it is this',
       '        board that… (for 12 min)',
-      '2       board2.local  leading    healthy   52 °C  0       mmcblk0, 3 % used',
-      '3       board3.local  offline    failed    –      –       –',
+      '2       board2.local  leading    healthy   52 °C  0    mmcblk0, 3 % used',
+      '3       board3.local  offline    failed    –      –    –',
       '        stopped 9 s ago: no power',
-      '4       board4.local  offline    –         –      –       –',
+      '4       board4.local  offline    –         –      –    –',
       '        unreachable for 2 days',
-      '5       board5.local  observing  unknown   –      –       –',
+      '5       board5.local  observing  unknown   –      –    –',
       '',
       'The queried server 1 has no leader; this view is from server 2.',
       'The health of server 5 is unknown: Apache ZooKeeper and earlier versions of',
@@ -158,7 +158,7 @@ describe('picket status output', () => {
       lines.filter((line) => line.length > 80),
       [],
     );
-    assert.match(lines.join('\n'), /^1 {7}a-board-with-a-long… {2}unknown {2}unknown/m);
+    assert.match(lines.join('\n'), /^1 {7}a-board-with-a-long-na… {2}unknown {2}unknown/m);
     assert.equal(lines.join('').split('x').length - 1 >= 600, true, 'reasons are not truncated');
   });
 

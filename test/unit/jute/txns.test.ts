@@ -36,7 +36,7 @@ describe('transactions', () => {
     assert.equal(rest.length, 0);
   });
 
-  it('accepts an error that still has the record of the voided operation', () => {
+  it('accepts an error in a failed multi whose body is the original operation', () => {
     // ZooKeeper sends a failed multi in this form after applying it.
     const create = hex(`00000002 2f61 00000000 ${OPEN} 00 00000001`);
     const length = create.length.toString(16).padStart(8, '0');

@@ -192,7 +192,7 @@ test('without a journal, the trees reveal lost, replaced and duplicated writes',
   );
   const verdicts = (...ledgers: string[][]): string => {
     const findings = checkClientGuarantees(builder.history, createFinalState(...ledgers));
-    return [ClientGuarantee.checkDurability, ClientGuarantee.appliedOnce, ClientGuarantee.checker]
+    return [ClientGuarantee.durability, ClientGuarantee.appliedOnce, ClientGuarantee.responses]
       .map((it) => findings[it]?.verdict)
       .join();
   };

@@ -7,7 +7,7 @@ import { encodeCursor } from '../../../node/mqtt/envelope.ts';
 import { FakeTree, quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
-test('a message queued to be sent alone loses its data if the ACL is restricted', () => {
+test('a message awaiting retry is sent without data if the znode has become private', () => {
   const [tree, clock] = [new FakeTree(), new VirtualClock()];
   const cursor = { zxid: tree.zxid, epoch: 1, sid: 1, isResyncing: false, appliesAcls: true };
   let sent: { payload: string; onAck: () => void }[] = [];
@@ -35,7 +35,7 @@ test('a message queued to be sent alone loses its data if the ACL is restricted'
   tree.observers.add(bridge);
   tree.create('/a', 'secret');
   connect();
-  // Only the messages of the znode are in flight. They become suspects, and must be sent alone.
+  // Only the znode's messages are unacknowledged, so the bridge retries them one at a time.
   for (const { payload, onAck } of sent) if (!payload.includes('secret')) onAck();
   events?.onDown();
   connect();

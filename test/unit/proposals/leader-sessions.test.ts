@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
-import { createRequest, LeaderBench } from '../../helpers/tree/leader-bench.ts';
+import { createRequest, LeaderHarness } from '../../helpers/tree/leader-bench.ts';
 
 const SHORT = new SessionId(0x02000000, 1);
 const LONG = new SessionId(0x02000000, 2);
@@ -15,8 +15,8 @@ const UNKNOWN_SESSION = new SessionId(0x03000000, 1);
 const WRITE = createRequest('/a', CreateMode.persistentSequential);
 const EPHEMERAL = createRequest('/e', CreateMode.ephemeralSequential);
 
-test('a new leader gives every session in the tree exactly its full timeout', () => {
-  const harness = new LeaderBench();
+test('a new leader gives every session in the tree its full timeout, rounded up to a tick', () => {
+  const harness = new LeaderHarness();
   harness.restoreSession(SHORT, 2000);
   harness.restoreSession(LONG, 5000);
   // The election takes longer than either session's timeout.
@@ -29,7 +29,7 @@ test('a new leader gives every session in the tree exactly its full timeout', ()
 });
 
 test("the first server to forward a session's write owns it, until the client moves", () => {
-  const harness = new LeaderBench();
+  const harness = new LeaderHarness();
   harness.restoreSession(SHORT, 5000);
   harness.lead();
   assert.equal(harness.forward(2, SHORT, WRITE), 'type 1');
@@ -40,10 +40,10 @@ test("the first server to forward a session's write owns it, until the client mo
 });
 
 test('an unknown session can write only if local sessions are enabled', () => {
-  const globalOnly = new LeaderBench();
+  const globalOnly = new LeaderHarness();
   globalOnly.lead();
   assert.equal(globalOnly.forward(3, UNKNOWN_SESSION, WRITE), 'error -112');
-  const harness = new LeaderBench(true);
+  const harness = new LeaderHarness(true);
   harness.lead();
   assert.equal(harness.forward(3, UNKNOWN_SESSION, WRITE), 'type 1');
   assert.equal(harness.forward(3, UNKNOWN_SESSION, EPHEMERAL), 'error -112');
@@ -73,7 +73,7 @@ test('an unknown session can write only if local sessions are enabled', () => {
 });
 
 test('revalidating a closing session fails only once the close is committed', () => {
-  const harness = new LeaderBench();
+  const harness = new LeaderHarness();
   harness.restoreSession(SHORT, 2000);
   harness.lead(true);
   harness.clock.time.runFor(10_000);
@@ -89,7 +89,7 @@ test('revalidating a closing session fails only once the close is committed', ()
 });
 
 test('a session can move while its upgrade is in flight', () => {
-  const harness = new LeaderBench(true);
+  const harness = new LeaderHarness(true);
   harness.lead(true);
   harness.forward(3, UNKNOWN_SESSION, { type: OpCode.createSession, timeoutMs: 3000 });
   assert.equal(harness.tree.sessions.has(UNKNOWN_SESSION), false);

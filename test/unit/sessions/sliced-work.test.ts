@@ -6,7 +6,7 @@ import { SessionId } from '../../../node/core/session-id.ts';
 import { FlushScheduler } from '../../../node/net/client/flush-scheduler.ts';
 import { type SlicedJob, SlicedWork } from '../../../node/sessions/sliced-work.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
-import { LeaderBench } from '../../helpers/tree/leader-bench.ts';
+import { LeaderHarness } from '../../helpers/tree/leader-bench.ts';
 
 const UNITS = 100;
 
@@ -98,7 +98,7 @@ test('a fan-out to thousands of clients is flushed over several iterations', () 
 });
 
 test('20,000 sessions that expire together are closed in batches', () => {
-  const harness = new LeaderBench();
+  const harness = new LeaderHarness();
   for (let i = 0; i < 20_000; i += 1) harness.restoreSession(new SessionId(1, i), 4000);
   harness.lead();
   const closed = (): number =>
@@ -114,7 +114,7 @@ test('20,000 sessions that expire together are closed in batches', () => {
 });
 
 test('the next batch is not proposed until the previous one is applied', () => {
-  const harness = new LeaderBench();
+  const harness = new LeaderHarness();
   for (let i = 0; i < 1000; i += 1) harness.restoreSession(new SessionId(1, i), 4000);
   harness.lead(true);
   harness.clock.time.runFor(10_000);

@@ -11,7 +11,7 @@ import { ownerKind } from '../owner.ts';
 /** With a larger sid, session ids would collide with the marker for extended znode types. */
 export const SID_MAX = 254;
 /** A ZooKeeper server in the ensemble may also use sid 255. */
-export const MEMBER_SID_MAX = SID_MAX + 1;
+export const APACHE_SID_MAX = SID_MAX + 1;
 
 const CLOCK_BITS = 40;
 const COUNT_SPAN = 2 ** 16;

@@ -80,7 +80,7 @@ export class LeadershipTransfer {
       if (this.named !== null && !this.areAllReady && nowMs < this.dueMs) return false;
       this.hasStoppedProposing = true;
       this.dueMs = nowMs + LIMIT_MS;
-      this.ctx.put({ type: 'lastProposal' });
+      this.ctx.put({ type: 'stopProposing' });
     }
     if (nowMs >= this.dueMs) return true;
     if (history.outstanding > 0) return false;

@@ -3,7 +3,7 @@
  * responded. There is one handler per connection. A learner that reconnects gets a new one, so
  * nothing from an old connection is ever counted.
  */
-import { MEMBER_SID_MAX } from '../../tree/sessions/session-id-generator.ts';
+import { APACHE_SID_MAX } from '../../tree/sessions/session-id-generator.ts';
 import type { Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
 import type { HistoryEntry } from '../history.ts';
@@ -187,8 +187,8 @@ export function learnerRejection(
     !verifier.isParticipant(id) && !verifier.observers.has(id);
   if (isUnlisted(info.sid)) {
     if (!info.isObserver) return `server ${info.sid} has no server line in this configuration`;
-    if (info.sid < 0 || info.sid > MEMBER_SID_MAX)
-      return `its server id is not in the range 0 to ${MEMBER_SID_MAX}`;
+    if (info.sid < 0 || info.sid > APACHE_SID_MAX)
+      return `its server id is not in the range 0 to ${APACHE_SID_MAX}`;
     const unlisted = [...learners].filter(
       (it) => it.isObserver && it.sid !== info.sid && isUnlisted(it.sid),
     );

@@ -15,8 +15,8 @@ class Server {
   readonly tree = new DataTree();
   private readonly preparer: Preparer;
 
-  constructor(hasQuotas = true) {
-    this.preparer = new Preparer(this.tree, { skipAcl: false, hasQuotas });
+  constructor(enforcesQuota = true) {
+    this.preparer = new Preparer(this.tree, { skipAcl: false, enforcesQuota });
   }
 
   write(request: WriteRequest): number {
