@@ -120,8 +120,8 @@ function loadRememberedVoters(disk: Disk, config: PeerConfig): readonly VoterLis
   const [server] = config.servers;
   const others = lists.find((list) => list !== String(server?.sid));
   if (config.mode === 'replicated' || server === undefined || others === undefined) return lists;
-  const history =
-    'this server last ran in an ensemble with other servers ' + `(${formatVoters(others)})`;
+  const otherSids = formatVoters(others);
+  const history = `this server last ran in an ensemble with other servers (${otherSids})`;
   const forgetAdvice = 'if the other servers are permanently lost, run picket members --forget';
   const remedy = `update zoo.cfg if it is outdated; ${forgetAdvice}`;
   throw new HaltError(

@@ -28,8 +28,8 @@ export function checkLiveServices(
       .filter(({ name, lastRenewalMs }) => answeredMs < lastRenewalMs && !names.includes(name))
       .map(({ name }) => `At ${formatRunTime(answeredMs)}, board ${board} did not list ${name}.`),
   );
-  const evidence =
-    `All ${pluralize(lookups.length, 'successful lookup')} listed every ` + 'live service.';
+  const allLookups = pluralize(lookups.length, 'successful lookup');
+  const evidence = `All ${allLookups} listed every live service.`;
   return { ...createFinding(lookups.length, violations, evidence), isAboutLoss: true };
 }
 

@@ -132,10 +132,10 @@ export function checkReplicas(
     }
   }
   const orderEvidence = `No two replicas differ in any of ${pluralize(reference.length, 'step')}.`;
-  const lossEvidence =
-    'Each replica has all ' + `${pluralize(acknowledged.length, 'acknowledged event')}.`;
-  const duplicateEvidence =
-    'No step was applied twice, with ' + `${pluralize(sent.resendCount, 'event')} resent.`;
+  const allEvents = pluralize(acknowledged.length, 'acknowledged event');
+  const lossEvidence = `Each replica has all ${allEvents}.`;
+  const resent = pluralize(sent.resendCount, 'event');
+  const duplicateEvidence = `No step was applied twice, with ${resent} resent.`;
   return {
     [SAME_ORDER]: createFinding(reference.length, differences, orderEvidence),
     [NO_LOST_EVENTS]: {

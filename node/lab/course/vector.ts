@@ -134,8 +134,8 @@ export function checkMoves(moves: Trial['moves'], last: readonly Cell[] | null):
     const isPresent = last.some((cell) => cell.path === path && cell.version > version);
     return isPresent ? [] : `${name} was acknowledged but is missing at the end.`;
   });
-  const heldEvidence =
-    'The coordinated vector holds all ' + `${pluralize(moves.length, 'acknowledged move')}.`;
+  const allMoves = pluralize(moves.length, 'acknowledged move');
+  const heldEvidence = `The coordinated vector holds all ${allMoves}.`;
   return createFinding(moves.length, violations, heldEvidence);
 }
 

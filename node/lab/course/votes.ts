@@ -35,8 +35,8 @@ export function checkWinner(election: ElectionRecord): Finding {
     violations.push(`Board ${leader} is the leader with only ${pluralize(voters.size, 'vote')}.`);
   }
   const names = [...voters].sort().join(', ');
-  const evidence =
-    `Boards ${names} voted ${formatVote(winner)}, and none of them sent a ` + 'better vote.';
+  const winningVote = formatVote(winner);
+  const evidence = `Boards ${names} voted ${winningVote}, and none of them sent a better vote.`;
   return createFinding(votes.length, [...new Set(violations)], evidence);
 }
 

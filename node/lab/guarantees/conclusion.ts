@@ -50,7 +50,7 @@ export function conclude(
       promises,
       outcome: 'not tried',
       summary:
-        `The scenario is meant to break ${notDemonstrated.join(', ')}, but this ` + 'run did not.',
+        `The scenario is meant to break ${notDemonstrated.join(', ')}, but this run did not.`,
     };
   const heldCount = selectGuarantees('held', 'held').length;
   const demonstratedCount = selectGuarantees('broken', 'broken').length;

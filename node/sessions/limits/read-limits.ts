@@ -44,8 +44,8 @@ export class ReadLimits {
       this.log.error(`${text}, so an error was sent instead; ${REMEDY}`, facts);
       return;
     }
-    const text =
-      `the reply to ${subject} for ${remote} is ${bytes} bytes, more than ` + 'jute.maxbuffer';
+    const reply = `the reply to ${subject} for ${remote}`;
+    const text = `${reply} is ${bytes} bytes, more than jute.maxbuffer`;
     this.log.warn(
       `${text} (${frameBytesMax}), which makes many clients disconnect; ${REMEDY}`,
       facts,

@@ -239,8 +239,8 @@ export class Leader {
 
   private checkQuorum(): void {
     if (this.phase !== 'broadcast' && this.heartbeat.blocksElection(this.handlers.values())) {
-      this.abandonReason ??=
-        `followers timed out during ${this.phase} while others look ` + 'for a leader';
+      const { phase } = this;
+      this.abandonReason ??= `followers timed out during ${phase} while others look for a leader`;
     }
     if (this.phase !== 'broadcast' || this.heartbeat.hasQuorum(this.handlers.values())) return;
     this.abandonReason ??= 'lost contact with a quorum of learners';
