@@ -1,4 +1,4 @@
-/** Adler-32 (RFC 1950), the checksum of ZooKeeper's files. Node does not expose zlib's version. */
+/** Adler-32 (RFC 1950), the checksum of ZooKeeper's files. Node's zlib does not expose it. */
 const BASE = 65_521;
 /** Maximum number of bytes to sum before a sum leaves V8's fast small-integer range. */
 const CHUNK_BYTES = 3800;

@@ -97,9 +97,9 @@ export class LogReplay {
   }
 
   /**
-   * ZooKeeper 3.8.0 fails to start with an empty log; later versions remove it. We cannot tell
-   * whether the file ever had a transaction: a gap is only visible if more transactions of the same
-   * epoch follow.
+   * Only warns, because we cannot tell whether the file ever had a transaction: a gap is visible
+   * only if more transactions of the same epoch follow. ZooKeeper 3.8.0 fails to start with an
+   * empty log; later versions remove it.
    */
   private warnAboutEmptyLog(file: string): void {
     const last = formatZxid(this.tree.lastZxid);
@@ -117,7 +117,7 @@ export class LogReplay {
       this.lastLoggedZxid = header.zxid;
       this.lastLoggedMs = header.timeMs;
     }
-    // A server may log the same transaction twice.
+    // Skip what the tree already has: a server may log the same transaction twice.
     if (header.zxid <= lastZxid) return;
     if (!isNext(lastZxid, header.zxid)) {
       const [from, to] = [formatZxid(lastZxid), formatZxid(header.zxid)];

@@ -2,7 +2,7 @@
  * Checks that the log contains everything the server stored. Nothing marks a log file as the last
  * one, but the snapshots and the epoch files show how far the server got. A log that ends earlier
  * can still be complete: when a leader stops, for example, the others start an epoch without a
- * write. The file timestamps decide in that case, or failing that the operator.
+ * write. The file timestamps then decide; if they cannot, the operator must pass --log-is-complete.
  */
 import fs from 'node:fs';
 import path from 'node:path';

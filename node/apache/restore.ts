@@ -49,7 +49,7 @@ export interface RestoredTree {
   /** Null when there was no snapshot and the log was complete. */
   readonly snapshot: string | null;
   readonly transactions: number;
-  /** Number of transactions whose digest matched the tree. */
+  /** Number of logged or snapshot digests that matched the tree. */
   readonly digestsMatched: number;
   /** The last zxid at which the tree was compared with a digest, or 0. */
   readonly lastComparedZxid: Zxid;

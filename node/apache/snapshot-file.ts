@@ -40,7 +40,7 @@ const FILE_HEADER_BYTES = 16;
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
 
-/** An Adler-32 as a long, and the string "/". */
+/** A seal is a checksum trailer: an Adler-32 as a long, and the string "/". */
 const SEAL_BYTES = 13;
 const DIGEST_BYTES = 20 + SEAL_BYTES;
 const LAST_ZXID_BYTES = 8 + SEAL_BYTES;

@@ -237,7 +237,7 @@ function addBenchOptions(command: Command): Command {
     .addHelpText('after', '\nExample:\n  picket bench read write --server board1:2181');
 }
 
-/** A closed pipe, as in `picket log dump … | head`, is not an error. Other output errors are. */
+/** Exits on an output error, with code 0 for a closed pipe, as in `picket log dump … | head`. */
 function exitOnClosedOutput(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {

@@ -25,7 +25,7 @@ export interface InvocationContext {
 export function ownCommand(context: InvocationContext = currentContext()): string {
   const program = realPath(context.program) ?? context.program;
   const folders = context.searchPath.split(path.delimiter).filter((it) => path.isAbsolute(it));
-  // npm prepends these folders to the PATH only while it runs a script.
+  // Ignore node_modules/.bin: npm adds it to the PATH only while it runs a script.
   const userFolders = folders.filter((it) => !it.endsWith(path.join('node_modules', '.bin')));
   const firstMatch = userFolders
     .map((it) => path.join(it, 'picket'))

@@ -83,7 +83,7 @@ export class Backups {
     throw new HttpError(403, `Not authorized: a backup requires ${requirement}`);
   }
 
-  /** Any client can add itself to the default ACL of /, which must not expose other znodes. */
+  /** Requires READ on every znode, because any client can add itself to the default ACL of /. */
   private checkAllReadable(exchange: Exchange): void {
     const { ids } = exchange.caller();
     const { config, replica } = this.runtime;

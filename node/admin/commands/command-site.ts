@@ -30,7 +30,7 @@ const SNAPSHOT: Command['names'] = ['snapshot', 'snap'];
 const RESTORE: Command['names'] = ['restore', 'rest'];
 export const COMMAND_NAMES = [...COMMANDS.map(({ names }) => names), SNAPSHOT, RESTORE];
 
-/** Replacing the tree of a running voter would break the promises recorded in its journal. */
+/** Replacing a running voter's tree would discard the epochs and writes it has acknowledged. */
 const RESTORE_UNSUPPORTED =
   'A running server cannot restore a backup. Stop all servers, move their data aside, and run ' +
   'on each board: picket import BACKUP --to zoo.cfg --sid N, where N is its server id. Then ' +
@@ -80,7 +80,7 @@ export class CommandSite implements Site {
 
   private async snapshot(exchange: Exchange): Promise<void> {
     try {
-      // With status 200, `curl --fail` would save the error as the backup.
+      // Fail with 503, not the usual 200, or `curl --fail` would save the error as the backup.
       if (!this.deps.view().isServing) throw new HttpError(503, NOT_SERVING);
       await this.backups.send(exchange);
     } catch (error) {

@@ -95,7 +95,7 @@ function observers(context: AdminCommandContext): JsonObject {
       remote_socket_address: stats.remote,
       sid,
       established: Math.round(Date.now() - stats.ageMs),
-      // Packets are encoded immediately, so the queue length is known only in bytes.
+      // Only queued bytes are tracked, so report one packet if any are queued.
       queued_packets: Math.min(1, stats.queuedBytes),
       queued_packets_size: stats.queuedBytes,
       packets_received: stats.counts.received,

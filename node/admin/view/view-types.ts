@@ -58,7 +58,7 @@ export interface SessionSetView {
   readonly ids: readonly SessionId[];
 }
 
-/** A leader or standalone server tracks session expiry; a learner has only the session list. */
+/** `tracked`: by expiry time, on a leader or standalone server. `known`: a learner's plain list. */
 export type GlobalSessionsView =
   | { readonly kind: 'tracked'; readonly sets: readonly SessionSetView[] }
   | {
@@ -158,14 +158,14 @@ export interface MemoryUsageView {
   readonly watchBytes: number;
   readonly watchBytesMax: number;
   readonly clientWatchBytesMax: number;
-  /** Null if there is no other server. */
+  /** Null if the server is standalone or has no leader. */
   readonly leader: { readonly sid: number; readonly host: string } | null;
 }
 
 export interface ServerView {
   /** `3.9.5-picket-0.1.0, built on …`: tools parse the prefix as a ZooKeeper version. */
   readonly version: string;
-  /** False without a leader or a role. Most four-letter words then return an error. */
+  /** True if serving clients, even read-only. Otherwise most four-letter words return an error. */
   readonly isServing: boolean;
   readonly mode: ServerMode;
   readonly latencyMs: MinAvgMax;

@@ -14,17 +14,17 @@ export interface CurrentUser {
 
 export interface BoardsResponse {
   readonly timeMs: number;
-  /** JSON key for the sid of the responding server. */
+  /** The sid of the responding server. */
   readonly askedSid: number;
   readonly leaderSid: number | null;
-  /** JSON key for the number of further failures that the quorum tolerates. */
+  /** The number of further failures that the quorum tolerates. */
   readonly mayFail: number | null;
-  /** JSON key for the reason why the server is not serving; null if it is. */
+  /** The reason why the server is not serving; null if it is. */
   readonly waitsFor: string | null;
   readonly boards: readonly BoardView[];
   /** Warnings about failure domains (racks, supplies, switches) that the quorum depends on. */
   readonly risks: readonly string[];
-  /** Wire names: without a quorum the tree is `old` (stale, read-only mode) or else `closed`. */
+  /** Without a quorum: `old` if read-only mode serves a stale tree, otherwise `closed`. */
   readonly tree: 'current' | 'old' | 'closed';
 }
 
@@ -117,11 +117,11 @@ export interface ChangeDetail extends Change {
   readonly isSuperseded: boolean;
   /** The version (or ACL version) of `now`. An undo is conditional on it. */
   readonly version: number;
-  /** JSON key for the number of descendants deleted with this znode, which an undo restores. */
+  /** The number of descendants deleted with this znode, which an undo restores. */
   readonly below: number;
   /** True if more descendants may have been deleted than the history retains. */
   readonly isPartial: boolean;
-  /** JSON key for the reason why the change cannot be undone; null if it can. */
+  /** The reason why the change cannot be undone; null if it can. */
   readonly obstacle: string | null;
 }
 
@@ -140,7 +140,7 @@ export interface ExportedZnode extends Content {
   /** Relative to the subtree root, whose path is the empty string. */
   readonly path: string;
   readonly isContainer?: boolean;
-  /** Omitted if both it and the parent's ACL are open. An import defaults to the parent's ACL. */
+  /** Omitted if this ACL and the parent's are both open. An import then inherits the parent's. */
   readonly acl?: readonly AclEntry[];
 }
 

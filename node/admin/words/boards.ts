@@ -26,7 +26,7 @@ export interface BoardsView extends EnsembleView {
   readonly waitsFor?: string;
   /** The leader or learners that use a different cluster key; absent if none. */
   readonly otherKeySids?: readonly number[];
-  /** The id of the ensemble that this server's data belongs to; absent until it is settled. */
+  /** The id of the ensemble that this server's data belongs to; absent until it is final. */
   readonly ensembleId?: string;
   /** Reachable servers whose data belongs to another ensemble; absent if none. */
   readonly foreignServers?: readonly Pick<ForeignServer, 'sid' | 'ensembleId'>[];
@@ -41,7 +41,7 @@ export interface VotersView {
   readonly own: VoterList;
   /** Servers that reported a different list. */
   readonly others: readonly { readonly sid: number; readonly voters: VoterList }[];
-  /** Earlier lists in which this server also needs a majority before it serves. */
+  /** Earlier voter lists. This server also needs a majority of each before it serves. */
   readonly remembered: readonly VoterList[];
 }
 

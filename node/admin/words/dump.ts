@@ -49,7 +49,7 @@ function* sessionsText({ local, global }: SessionsView): Generator<string> {
     for (const [id, timeoutMs] of sessions) yield `${id}\t${timeoutMs}ms\n`;
     return;
   }
-  // A leader labels the session kind only if both kinds exist.
+  // As in ZooKeeper, print "Global" only if local sessions are listed too.
   if (local !== null) yield 'Global ';
   yield* sessionSetsText(global.sets);
 }

@@ -124,7 +124,7 @@ function resetStatistics(_view: ServerView, control: ServerControl): string {
 
 const MASK_BYTES = 8;
 
-/** A signed 64-bit mask follows the word. Without it, ZooKeeper also closes the connection. */
+/** Reads the signed 64-bit mask after the word. If it is missing, disconnects as ZooKeeper does. */
 function setTraceMask({ control }: FourLetterServer, argument: Uint8Array): string | null {
   if (argument.length < MASK_BYTES) return null;
   const bytes = new DataView(argument.buffer, argument.byteOffset, MASK_BYTES);

@@ -72,7 +72,7 @@ async function measureAll(
   options: BenchOptions,
   abortSignal: AbortSignal,
 ): Promise<number> {
-  // Load on a server that accepts no session would only measure timeouts.
+  // Skip servers that accept no session: load on them would only measure timeouts.
   const reasons = await Promise.all(hosts.map(probeServer));
   const servers = hosts.filter((host, index) => {
     if (reasons[index] !== null) printError(`skipping ${formatHostPort(host)}: ${reasons[index]}`);

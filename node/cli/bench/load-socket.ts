@@ -67,7 +67,7 @@ export class LoadSocket {
     if (this.length === 0 || this.isClosed) return;
     this.socket.write(this.writeBuffer.subarray(0, this.length));
     this.length = 0;
-    // The unfinished write still references the old buffer.
+    // Allocate a new buffer if an unfinished write still references the old one.
     if (this.socket.writableLength > 0) this.writeBuffer = Buffer.allocUnsafe(WRITE_BYTES);
   }
 

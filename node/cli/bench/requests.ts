@@ -110,8 +110,8 @@ export function createWriteFactory(paths: readonly string[], dataBytes: number):
 }
 
 /**
- * Mixes reads and writes in random order. Every hundred requests contain exactly `readShare` (0 to
- * 1) reads; otherwise a run with fewer writes would make the servers look faster.
+ * Mixes reads and writes in random order. The fraction of reads is exactly `readShare` in every
+ * hundred requests; otherwise a run with fewer writes would make the servers look faster.
  */
 export function createMixedFactory(
   readShare: number,

@@ -23,7 +23,7 @@ export interface WatchLoadOptions {
   /** The connections are spread over these servers. */
   readonly servers: readonly HostPort[];
   readonly watchers: number;
-  /** One per outstanding request. Each ends in its index, which identifies it in notifications. */
+  /** One per outstanding request. Each ends in its index, to match notifications to znodes. */
   readonly paths: readonly string[];
   readonly dataBytes: number;
 }
@@ -139,7 +139,7 @@ export class WatchLoad implements LoadClient {
     if (this.pendingSetups === 0) this.events.ready();
   }
 
-  /** The rounds in progress cannot complete once any connection is lost. */
+  /** Closes all sessions, because the sets in progress cannot complete without one of them. */
   private onLost(reason: Error): void {
     this.close().catch(() => undefined);
     this.events.lost(reason);

@@ -24,10 +24,10 @@ export interface BoardInspection {
   /** `failed` means that no server can run on this board. */
   readonly health: Health;
   readonly model: string;
-  /** Signals trigger actions only on known board models. */
+  /** Whether Picket knows this model's limits. If not, signals trigger no actions. */
   readonly isKnown: boolean;
   readonly facts: BoardFacts;
-  /** The journal's disk, such as `mmcblk0`; null if unknown. */
+  /** The journal's disk, such as `mmcblk0`; null if unknown. `facts` has the hardware details. */
   readonly medium: string | null;
   /** A server cannot write to that disk. */
   readonly isReadOnly: boolean;
@@ -88,7 +88,7 @@ export async function inspectBoard(options: InspectionOptions): Promise<BoardIns
   };
 }
 
-/** Queries the service in `picket.ups`. The GPIO line is exclusive to the host agent. */
+/** Queries the UPS service in `picket.ups`. Only the host agent may read the mains GPIO line. */
 async function queryUps(supplies: SupplyConfig | undefined): Promise<HostReadings> {
   const host = new HostReadings(systemClock);
   if (supplies?.ups === undefined) return host;

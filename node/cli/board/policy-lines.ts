@@ -20,7 +20,7 @@ export async function formatPolicy(options: PolicyLinesOptions): Promise<string[
     ...location,
     rules,
     timers: systemClock,
-    // A server always measures these two itself.
+    // Stubs, so that these two signals are listed: a running server always measures them.
     longestPauseMs: () => 0,
     longestFlushMs: () => 0,
   });

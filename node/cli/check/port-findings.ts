@@ -84,7 +84,7 @@ export async function probePorts(
   }
 }
 
-/** A cloned SD card carries the myid of another board. */
+/** Hints at a cloned SD card if `myid` belongs to another board and this one has its own line. */
 function myIdHint({ servers, sid }: PeerConfig): string {
   const localHosts = localNames().filter((name) => !isLoopback(name));
   const other = servers.find((it) => it.sid !== sid && localHosts.includes(it.host));

@@ -28,7 +28,7 @@ export interface HostCommandOptions {
   readonly watch: boolean;
 }
 
-/** The server is not restarted after these exit codes. It can recover from a full disk. */
+/** Exit codes after which the server is not restarted. A full disk is not one: it may clear. */
 const NO_RESTART_CODES: ReadonlySet<number> = new Set([
   ExitCode.ok,
   ExitCode.invalidInvocation,
@@ -41,7 +41,7 @@ const NO_RESTART_CODES: ReadonlySet<number> = new Set([
 export async function runHost(file: string, { watch }: HostCommandOptions): Promise<number> {
   const log = setUpDaemon();
   if (log === null) return ExitCode.invalidInvocation;
-  // Node.js would print the stack without a priority, and not as JSON.
+  // Log it here, because Node.js would print the stack without a log level, and not as JSON.
   process.once('uncaughtException', (error) => {
     log.error(`the host agent exits after an unexpected error: ${error.stack ?? error}`);
     process.exit(ExitCode.unexpected);

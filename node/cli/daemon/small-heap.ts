@@ -8,7 +8,7 @@
 import process from 'node:process';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/** Both semi-spaces of the young generation. V8 shrinks it when the server is idle. */
+/** Target size of both semi-spaces together. V8 shrinks them when the server is idle. */
 const YOUNG_BYTES = 8 * 1024 * 1024;
 /** Same interval as the pause monitor. */
 const POLL_MS = 500;
@@ -19,7 +19,7 @@ const POLL_MS = 500;
  * code cache of Node's built-in modules, which would then take four times as long to load.
  */
 export function keepHeapSmall(): void {
-  // Load it before the flags change; the first `listen` would otherwise load it later.
+  // Load this module before the flags change; the first `listen` would load it too late.
   process.getBuiltinModule('node:cluster');
   // Collect the old generation when it has doubled since the last collection.
   setFlagsFromString('--heap-growing-percent=100');

@@ -113,7 +113,7 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
     }
     if (selected.length > 1) printLines(progressStream(options), '', ...formatTable(rows));
     if (outcomes.includes('broken')) return ExitCode.promiseBroken;
-    // With --all, some scenarios always need another kind of board or another program.
+    // With --all, skipping is normal: some scenarios need another kind of board or program.
     const isSkipped =
       outcomes.includes('aborted') || (outcomes.includes('not tried') && !options.all);
     return isSkipped ? ExitCode.notTried : ExitCode.ok;
@@ -155,7 +155,7 @@ async function runOne(
   return record;
 }
 
-/** The abort reason is the exit code. A second signal kills the process; the guardian cleans up. */
+/** Aborts with the exit code. A second signal kills this process; a helper process cleans up. */
 function createInterruptSignal(): AbortSignal {
   const controller = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)

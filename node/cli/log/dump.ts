@@ -69,7 +69,7 @@ function dumpRecords(segment: OpenedSegment, seal: Seal | null, emit: Emit): voi
   if (damage !== null) throw damage;
 }
 
-/** Records before the damage can still be read. */
+/** Returns the records before any damage, together with the error. */
 function readRecords(
   segment: OpenedSegment,
   seal: Seal | null,

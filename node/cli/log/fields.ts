@@ -18,7 +18,7 @@ export interface DumpFields {
 const NAMES = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
 /** Maximum length of a value in text output. */
 const TEXT_MAX = 80;
-/** A spreadsheet that splits at spaces, commas or semicolons would run this as a formula. */
+/** Matches what a spreadsheet would run as a formula after splitting at ` `, `,` or `;`. */
 const FORMULA_START = /(?<=[ ,;])[=+@-](?=[^,;]*[(|])/g;
 
 export function recordFields(record: JournalRecord): DumpFields {
@@ -101,7 +101,7 @@ function dataFields(data: Uint8Array | null): DumpFields {
   return { bytes: data.length, ...content };
 }
 
-/** A faulty clock may have written a timestamp outside the range of Date. */
+/** Prints raw milliseconds for a timestamp outside the range of Date, as from a faulty clock. */
 function formatTime(timeMs: number): string {
   const date = new Date(timeMs);
   return Number.isNaN(date.getTime()) ? `${timeMs} ms` : date.toISOString();

@@ -111,7 +111,7 @@ export function runWear(target: string, options: LogOptions): Promise<number> {
   });
 }
 
-/** `owner` is the result of `lockOwner`. */
+/** Warns if the directory is locked. `owner` is the holder's pid; null if it is not visible. */
 function printLockNote(owner: number | null | undefined): void {
   if (owner === undefined) return;
   const holder =

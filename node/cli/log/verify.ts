@@ -1,7 +1,7 @@
 /**
- * `picket log verify`: reads every byte as a starting server does, and reports each file as whole,
- * torn or damaged. Torn means that a crash interrupted a write. That write was never acknowledged,
- * and the server discards it automatically.
+ * `picket log verify`: reads every byte as a starting server does, and reports each file as whole
+ * (intact), torn or damaged. Torn means that a crash interrupted a write. That write was never
+ * acknowledged, and the server discards it automatically.
  */
 import path from 'node:path';
 import { ApacheDataDamagedError, NotApacheDataError } from '../../apache/errors.ts';
@@ -85,7 +85,7 @@ export function verifyData(directories: PicketDirectories): DataReport {
       expectNoSnapshot(disk, journal, snapshots);
       expectJournal(journal, snapshots);
     }
-    // A missing snapshot has no entry in `files`.
+    // Check the history too, because a missing snapshot has no entry in `files`.
     else if (reading.history.damagedSnapshots.length > 0) states.add('damaged');
   });
   if (problem !== null) states.add('damaged');

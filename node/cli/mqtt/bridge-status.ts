@@ -14,7 +14,7 @@ export function collectBridges(
   responses: ReadonlyMap<number, StatusResponse>,
   leaderSid: number | null,
 ): { mqtt?: Bridges } {
-  // Followers infer this from the cursor too, but later and without the cause.
+  // Report the pause here: followers notice it from the MQTT cursor only later, without a cause.
   const hasApacheLeader = leaderSid !== null && isApache(responses.get(leaderSid));
   const paused = {
     state: 'paused',
@@ -51,7 +51,7 @@ export function* bridgeNotes(
   }
 }
 
-/** Picket 0.1.0 responds like an Apache ZooKeeper server, except for its version string. */
+/** Checks the version string, because Picket 0.1.0 otherwise responds like ZooKeeper. */
 function isApache(response: StatusResponse | undefined): boolean {
   const [version = ''] = response?.kind === 'plain' ? response.lines : [];
   return version.startsWith('Zookeeper version') && !version.includes('picket');

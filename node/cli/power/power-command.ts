@@ -80,7 +80,7 @@ export async function runPower(
   let outcome: PowerOutcome;
   try {
     outcome = await sendToLocalAgent(config, command, (text, isProgress) => {
-      // With --json, programs treat the last line of standard error as the last step.
+      // With --json, omit progress: programs read the last line of standard error as the last step.
       if (!(isProgress && options.json)) printError(`${text}\n`);
     });
   } catch (error) {

@@ -10,7 +10,7 @@ export interface CliOutput {
 }
 
 export interface CommandContext extends CliOutput {
-  /** The client, which may still be connecting. Events of watches set with `true` are printed. */
+  /** May still be connecting. A watch that is set by passing `true` prints its events. */
   readonly client: ZooKeeperClient;
 }
 

@@ -58,7 +58,7 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
         }
       }
     } else if (option !== '-waitforconnection') {
-      // This CLI always waits for the connection, so zkCli's -waitforconnection has no effect.
+      // Accept -waitforconnection and ignore it, because this CLI always waits.
       return failure(`unknown option ${name}; usage: ${CLI_USAGE}`);
     }
   }

@@ -243,7 +243,7 @@ export class Shell {
       throw new CliError(`Command not found: Command not found ${name}`, EXIT_NOT_FOUND);
     }
     const { client, output } = this;
-    // Argument errors are reported without waiting for a server, even if none is reachable.
+    // A getter, so that argument errors are reported first, even if no server is reachable.
     await runCommand(
       command,
       {
@@ -267,7 +267,7 @@ export class Shell {
       onWatch: ({ type, path }) => this.printEvent('SyncConnected', type, path),
       onConnectFailure: (server, reason) => void this.reportFailure(server, reason),
     });
-    // Each command waits for the connection itself and reports a failure.
+    // Ignore a failure here: each command waits for the connection itself and reports it.
     client.connect().catch(() => undefined);
     return client;
   }

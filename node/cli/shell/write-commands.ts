@@ -47,7 +47,7 @@ const SET: Command = {
   operandsMin: 2,
   async run(context, flags) {
     const [path = '', data = ''] = flags.operands;
-    // zkCli before 3.5 accepted a version as the third operand.
+    // Warn about extra words, except a number: zkCli before 3.5 took a version there.
     if (/\D/.test(flags.operands.slice(2).join(' '))) {
       context.err(`Only the first word is stored. ${quotingHint('set', flags)}`);
     }

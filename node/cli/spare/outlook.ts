@@ -50,7 +50,7 @@ export function computeOutlook(sid: number, status: EnsembleStatus): Outlook {
   };
 }
 
-/** If several must fail, servers that share a power supply, rack or site are the most likely. */
+/** If it takes several failures, prefers servers that share a power supply, rack or site. */
 function findFatalFailure(
   left: readonly number[],
   tolerated: number,

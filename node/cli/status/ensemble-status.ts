@@ -26,9 +26,9 @@ export interface EnsembleStatus
     BrdsResponse,
     'waitsFor' | 'otherKeySids' | 'idConflicts' | 'ensembleId' | 'foreignServers'
   > {
-  /** `impaired`: the ensemble is serving, but a board is missing, degraded or unknown. */
+  /** `well`: all healthy. `impaired`: serving, but a board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
-  /** JSON field: the server whose view this is. It may differ from the queried server. */
+  /** The server whose view this is. It may differ from the queried server. */
   readonly toldBySid: number;
   readonly leaderSid: number | null;
   /** How many more failures of any boards the ensemble tolerates; null if unknown. */
@@ -69,7 +69,7 @@ export async function queryEnsembleStatus(
   const views = [...responses.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
   const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
   const { askedSid, waitsFor, otherKeySids, idConflicts } = first;
-  // An observer that has a leader receives no votes, so fall back to the direct responses.
+  // An observer that has a leader receives no votes, so look for foreign servers in `views`.
   const { ensembleId, foreignServers = findForeignServers(views, ensembleId) } = view;
   // The zoo.cfg of the other servers may not list the queried server.
   const isListed = view.boards.some(({ sid }) => sid === askedSid);
@@ -187,7 +187,10 @@ function isHealthy({ role, health }: BoardStatus): boolean {
   return SERVING_ROLES.has(role) && (health === 'sound' || health === null);
 }
 
-/** For leaders that do not report it (ZooKeeper, older Picket). Null for a hierarchical quorum. */
+/**
+ * Failures tolerated, for leaders that do not report it (ZooKeeper, older Picket). Null for a
+ * hierarchical quorum.
+ */
 function faultTolerance(boards: readonly BoardStatus[], hasGroups: boolean): number | null {
   const voters = boards.filter(({ isObserver }) => !isObserver);
   if (hasGroups || voters.length === 0) return null;

@@ -7,7 +7,7 @@ import { isSrvrResponse } from './srvr-response.ts';
 
 export type StatusResponse =
   | { readonly kind: 'boards'; readonly boards: BrdsResponse }
-  /** ZooKeeper or an older Picket, which lacks `brds`. `lines` is the response to `srvr`. */
+  /** ZooKeeper or an older Picket: no `brds`, so `lines` is from `srvr`. `silent`: no response. */
   | { readonly kind: 'plain'; readonly lines: readonly string[] }
   | { readonly kind: 'silent' };
 

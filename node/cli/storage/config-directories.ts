@@ -58,7 +58,7 @@ export function resolvePicketDirectories(
   logDir: string | undefined,
 ): PicketDirectories {
   const isConfig = isFile(location);
-  // Otherwise the data would be written to a new directory with that name.
+  // Reject a missing .cfg file, or the data would be written to a new directory with that name.
   if (!isConfig && location.endsWith('.cfg') && !fs.existsSync(location)) {
     const message = 'does not exist; specify an existing zoo.cfg or a directory';
     throw new ConfigError([{ ...WHOLE_FILE, file: location, message }]);

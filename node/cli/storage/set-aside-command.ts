@@ -42,14 +42,14 @@ function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
   const dataPath = (name: string): string => path.resolve(dataDir, name);
   const journal = path.resolve(dataLogDir, 'journal');
   const snapshots = dataPath('snapshots');
-  // A journal on an unmounted disk would later reappear without its ensemble id and be mistaken for
-  // a member's.
+  // Refuse if the journal is missing. On an unmounted disk, it would reappear without its ensemble
+  // id and pass for the journal of a member.
   if (holdsData(snapshots) && !holdsData(journal) && !wasSetAside(journal)) {
     throw new JournalMissingError(journal, snapshots);
   }
-  // The order ensures that an interrupted run cannot let the server vote with partial data. The
-  // server refuses to start with snapshots but no journal, and the marker would give an empty
-  // server a vote.
+  // In this order, an interrupted run cannot let the server vote with partial data. The bootstrap
+  // marker goes first because it would give an empty server a vote. The snapshots go last because
+  // the server refuses to start with snapshots but no journal.
   const sources = [
     dataPath(BOOTSTRAP_MARKER),
     journal,

@@ -97,7 +97,7 @@ function writeMarker(directory: string, lastPath: string): void {
   });
 }
 
-/** Node handles a signal that arrived during a blocking step two event-loop iterations later. */
+/** Waits two event-loop iterations, so that a signal received while blocked is handled. */
 async function handlePendingSignals(): Promise<void> {
   for (let tick = 0; tick < 2; tick += 1) await new Promise((resolve) => setImmediate(resolve));
 }

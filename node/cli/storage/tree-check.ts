@@ -33,7 +33,7 @@ export class TreeCheck {
   /** Call this when everything has been read. */
   finish(): void {
     if (this.sessions !== this.tree.sessions.size) this.throwMismatch('the number of sessions');
-    // The tree counts its root twice.
+    // As in ZooKeeper, `nodeCount` counts the root twice.
     if (this.nodes !== this.tree.nodeCount - 1) this.throwMismatch('the number of znodes');
   }
 

@@ -10,7 +10,7 @@ import { queryState } from './srvr.ts';
 
 const POLL_INTERVAL_MS = 500;
 const POLL_TIMEOUT_MS = 2000;
-/** Polls without a leader before that is reported. An election takes fewer. */
+/** Polls without a leader before reporting it. A normal election takes fewer. */
 const LEADERLESS_ROUNDS = 4;
 
 export interface PollResult {

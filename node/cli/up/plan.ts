@@ -174,7 +174,7 @@ function planServer(root: string, sid: number, isStandalone: boolean, add: AddPo
     quorumPort: isStandalone ? 0 : port('quorum', QUORUM_OFFSET),
     electionPort: isStandalone ? 0 : port('election', ELECTION_OFFSET),
     webUiPort: httpPort('page', WEB_UI_OFFSET + sid - 1),
-    // Counts downward, because the service registry examples use the ports above it.
+    // Count downward from 2058, because the service registry examples use the ports above it.
     registryPort: httpPort('registry', REGISTRY_OFFSET - sid + 1),
     dataDir: path.join(dir, 'data'),
     configFile: path.join(dir, 'zoo.cfg'),

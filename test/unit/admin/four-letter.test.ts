@@ -186,7 +186,7 @@ describe('envi', () => {
     assert.equal(first, `zookeeper.version=${APACHE_VERSION}`);
   });
 
-  it('can be filled from the process', () => {
+  it('lists each property of this process once, on one line', () => {
     const names = processEnvironment().map(([name, value]) => {
       assert.doesNotMatch(value, /\n/);
       return name;
@@ -206,7 +206,7 @@ describe('a server that is not serving', () => {
 });
 
 describe('ruok and isro', () => {
-  it('have no newline', () => {
+  it('respond without a trailing newline', () => {
     assert.equal(runWord('ruok', LEADER), capturedOutput('leader', 'ruok'));
     assert.equal(runWord('isro', LEADER), capturedOutput('leader', 'isro'));
     assert.equal(runWord('isro', { ...LEADER, mode: 'read-only' }), 'ro');

@@ -59,7 +59,7 @@ describe('a missing log', () => {
   });
   afterEach(() => fixture.remove());
 
-  it('is detected when there are only snapshots, unless declared complete', async () => {
+  it('is detected when there are only snapshots, unless --log-is-complete is set', async () => {
     fixture.write(create('/a')).snapshot();
     fs.rmSync(filePath('log.1'));
     const message = /version-2 contains no log: .* after 0x1 would be missing.*--log-is-complete/;
@@ -112,7 +112,7 @@ describe('a missing log', () => {
     await assertMissing('log', laterEpochMessage);
   });
 
-  it('may be in another directory if the transactions have no digests', async () => {
+  it('is assumed if a log without digests ends early, unless dataLogDir is given', async () => {
     fixture.remove();
     fixture = new ApacheFixture(false);
     fixture.writeAt(makeZxid(1, 1), create('/a'));

@@ -24,7 +24,7 @@ function open(clock: VirtualClock, events: LoadEvents, error: string | null): Lo
   };
 }
 
-/** Advances the clock by a second per event-loop iteration, until the result is called. */
+/** Advances the clock by a second per event-loop iteration. Returns a function to stop it. */
 function startClock(clock: VirtualClock): () => void {
   const tick = (): void => {
     clock.time.runFor(1000);
@@ -40,7 +40,7 @@ interface FakeKind {
   running: number;
 }
 
-/** `launchError` makes the launch fail, and `readError` the reads. */
+/** `launchError` makes the launch fail; `readError` makes every read fail. */
 function createFakeKind(
   name: string,
   failing: { launchError?: string; readError?: string } = {},
@@ -78,7 +78,7 @@ function createFakeKind(
   return fakeKind;
 }
 
-it('a failing kind of server loses only its own figures', async () => {
+it('a failure of one server product does not affect the results of the others', async () => {
   const kinds = [
     createFakeKind('Picket', { readError: 'NoNode' }),
     createFakeKind('ZooKeeper'),

@@ -33,7 +33,7 @@ describe('benchmark results', () => {
     assert.equal(medianOf([]), undefined);
   });
 
-  it('are compared in the direction that is better', () => {
+  it('give a speedup above 1 when Picket is better, whether higher or lower is better', () => {
     assert.equal(computeSpeedup(RESULTS, 'read'), 200 / 45);
     assert.equal(computeSpeedup(RESULTS, 'start'), 0.5);
     assert.equal(computeSpeedup(RESULTS, 'watch'), undefined);

@@ -10,7 +10,10 @@ interface Call {
   readonly message: string;
 }
 
-/** Prefix, then Protocol Buffers: field 1 the key, field 2 the value or 7 "serializable". */
+/**
+ * The gRPC prefix, then Protocol Buffers: key in field 1, value in field 2. Range has
+ * "serializable" in field 7.
+ */
 const PUT = '00000000080a036b6579120176';
 const EMPTY_MESSAGE = Buffer.from([0, 0, 0, 0, 0]);
 

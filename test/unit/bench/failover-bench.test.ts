@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { computeGap, type Gap } from '../../bench/failover-gap.ts';
 import { formatTable } from '../../bench/failover-table.ts';
 
-describe('the gap of a round', () => {
+describe('the write outage of a round', () => {
   it('is the longest time without any write, and the longest wait of one writer', () => {
     const writers = [
       { ackedAtMs: [10, 12, 14, 40, 41], errors: 0 },

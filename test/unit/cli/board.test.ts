@@ -60,7 +60,7 @@ describe('picket board', () => {
     assert.equal((await inspect(tree)).health, 'failed');
   });
 
-  it('reports a nearly empty UPS regardless of its charge, but not a calibration', async (t) => {
+  it('fails on a UPS low-battery flag at any charge, except during calibration', async (t) => {
     const service = await UpsServer.start({ 'ups.status': 'OB LB', 'battery.charge': '31' });
     t.after(() => service.stop());
     const supplies = { ups: service.ups, mainsLost: undefined };

@@ -52,7 +52,7 @@ test('--help lists the subcommands', () => {
     assert.match(stdout, new RegExp(`^  ${name} `, 'm'));
 });
 
-test('--help groups all commands, most used first', () => {
+test('--help puts every command in a group, and lists up first', () => {
   const { stdout } = runPicket('--help');
   assert.match(stdout, /^Getting started:\n {2}up /m);
   // Commander lists commands without a group under this heading.

@@ -76,7 +76,7 @@ describe('picket power', () => {
     );
   });
 
-  it('repeats a refused command as it was typed', () => {
+  it('prints the command that overrides a refusal, with the same options', () => {
     const powerCommand = { ...createCommand('off', 2), forMs: 600_000, isNow: true };
     const defaultText = formatOverrideCommand(powerCommand, 6881, {
       configFile: undefined,
@@ -110,7 +110,7 @@ describe('picket check', () => {
     assert.doesNotMatch(runPicket('check', config).text, /there is no program/);
   });
 
-  it('advises by-path for an LCUS, which has no serial number', () => {
+  it('advises /dev/serial/by-path for an LCUS relay, which has no serial number', () => {
     const lcus = (port: string): string => `picket.power.2=lcus,port=${port},relay=1,contact=nc`;
     for (const port of ['/dev/serial/by-id/usb-1a86_USB_Serial-if00-port0', '/dev/ttyUSB0']) {
       configure(lcus(port));

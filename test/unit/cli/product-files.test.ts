@@ -54,7 +54,7 @@ test('the server loads neither serialport nor systeminformation', () => {
 for (const name of ['main.js', 'server-command.js']) {
   test(`${name} loads only a few bundled files`, () => {
     const { files, bareImports } = collectStaticImports(new URL(name, COMMANDS));
-    // Not even Node's built-in modules: see `lazyBuiltins` in bundle.js.
+    // No bare imports, not even of Node's built-in modules: see `lazyBuiltins` in bundle.js.
     deepEqual(bareImports, []);
     ok(files.size <= FILES_MAX, `${files.size} files: was the bundling step skipped?`);
   });

@@ -1,4 +1,6 @@
-/** V8 flags apply to the whole process. Each test file runs in a separate process. */
+/**
+ * `keepHeapSmall` sets process-wide V8 flags, which is safe: each test file has its own process.
+ */
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';

@@ -156,7 +156,7 @@ test('the data of a running or diverged server is not read', async () => {
   read();
 });
 
-test('the comparison detects changed fields, missing znodes and missing sessions', () => {
+test('TreeCheck detects changed fields, missing znodes and missing sessions', () => {
   const { tree } = fixture;
   const nodes = [...tree.all()].map(recordOf);
   const check = (change: (record: (typeof nodes)[number]) => object): void => {

@@ -263,7 +263,7 @@ test('a child list that is too large for Java clients causes a warning with the 
   assert.match(warning, /CLIENT_JVMFLAGS=-Djute\.maxbuffer=2100200/);
 });
 
-test('a full tree is explained with the enforcing server, the usage and the key to raise', () => {
+test('the "tree is full" message names the leader, the usage and the key to raise', () => {
   const response = roomText({
     ...LEADER,
     memory: { ...LEADER.memory, treeBytes: 2 * 1024 * 1024 },

@@ -74,7 +74,7 @@ export async function request(
   });
   if (response.ok) return response;
   const { error } = await response.json().catch(() => ({}));
-  // Rejected credentials would fail every request, even those for the boards view.
+  // Log out, or the rejected credentials would fail every request, even for the boards view.
   if ([401, 429].includes(response.status) && login !== null && login === authorization.peek()) {
     logOut();
     logoutReason.value = response.status === 401 ? LOGIN_REVOKED : (error ?? '');

@@ -20,7 +20,7 @@ function App(): VNode {
   const main = useRef<HTMLElement>(null);
   useEffect(() => {
     document.title = `${path === '/' ? view.title : printable(path)} · Picket`;
-    // If the clicked link was removed, keyboard focus would restart at the top of the document.
+    // Focus the view if the clicked link is gone, or tabbing would restart at the top of the page.
     if (name !== '' && document.activeElement === document.body) main.current?.focus();
     scrollTo(0, 0);
   }, [view, path]);

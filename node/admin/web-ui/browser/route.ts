@@ -26,7 +26,7 @@ function tryDecode(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    // A manually typed URL can contain a bare percent sign.
+    // Keep the text as is: a manually typed URL can contain a bare percent sign.
     return text;
   }
 }

@@ -6,7 +6,7 @@ import { RegistryView } from './registry/registry-view.tsx';
 import { TreeView } from './tree/tree-view.tsx';
 
 export interface View {
-  /** Used in the URL: `#/NAME/PATH`. */
+  /** Used in the URL: `#/NAME/PATH`. The History view is `happened`. */
   readonly name: string;
   readonly title: string;
   readonly Body: FunctionComponent<{ readonly path: string }>;

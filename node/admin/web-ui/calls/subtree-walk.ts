@@ -10,7 +10,7 @@ import type { ApiCall } from './call.ts';
 
 const { subtreeZnodesMax, subtreeBytesMax } = WEB_UI_LIMITS;
 
-/** `visit` returns whether to descend. `remedy` ends the error for an oversized subtree. */
+/** `visit` returns whether to descend. `remedy` is the advice if the subtree is too large. */
 export function walkSubtree(
   call: ApiCall,
   remedy: string,

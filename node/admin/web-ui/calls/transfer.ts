@@ -29,7 +29,7 @@ export function exportSubtree(call: ApiCall): Promise<Export> {
   const prefixLength = childPath(call.path, '').length;
   const znodes: ExportedZnode[] = [];
   const skipped: string[] = [];
-  // Measured like an import body, so that every export can be imported.
+  // Count the bytes of the equivalent import request, so that every export can be imported.
   let bytes = JSON.stringify({ znodes }).length;
   return call.runLimited('subtrees', async () => {
     await walkSubtree(call, REMEDY, (node, isReadable) => {

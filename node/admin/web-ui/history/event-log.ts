@@ -22,7 +22,7 @@ export class EventLog {
   private readonly boardEvents: PeerEvent[] = [];
   private readonly warnings: PeerEvent[] = [];
   private leaderSid: number | null = null;
-  /** The last problem of each board seen so far; empty if healthy. */
+  /** The last problem of each board seen so far, by sid; an empty string if it is healthy. */
   private readonly problems = new Map<number, string>();
 
   constructor(wallMs: () => number = Date.now) {
@@ -54,7 +54,7 @@ export class EventLog {
     };
   }
 
-  /** Records this start, and the fault that halted the previous incarnation, if any. */
+  /** Records this start, and the fault that halted the server's previous run, if any. */
   recordStart(faults: FaultStore | undefined): void {
     const fault = faults?.read() ?? null;
     if (faults !== undefined && fault !== null) {

@@ -39,7 +39,7 @@ class PageCollector implements NameSink {
   private readonly after: string;
   private readonly count: number;
   private names: string[] = [];
-  /** Exclusive upper bound: enough names sort before it. No name contains U+FFFF. */
+  /** Names from here on cannot be on the page. Starts at U+FFFF, which no name contains. */
   private upperBound = '\uffff';
 
   constructor(after: string, count: number) {

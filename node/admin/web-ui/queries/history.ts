@@ -14,7 +14,7 @@ import type { AccessChecker } from './access-checker.ts';
 /** A path that has or had an ACL other than the open one. */
 interface AclBoundary {
   readonly pathLength: number;
-  /** Maps each ACL to the serial number of the change that ended it; Infinity if current. */
+  /** Each ACL with the serial number of the change that removed it; Infinity if it is current. */
   readonly acls: ReadonlyMap<AclList, number>;
   readonly parent: AclBoundary | null;
 }

@@ -46,7 +46,7 @@ export function* search(
 class ReachableSet {
   private readonly access: AccessChecker;
   private readonly rootRow: number | undefined;
-  /** By row: whether the znode and all its ancestors up to `root` can be listed. */
+  /** By row in the znode table: whether the znode and its ancestors up to `root` are listable. */
   private readonly listable = new Map([[0, false]]);
 
   constructor(root: Znode | undefined, access: AccessChecker) {

@@ -41,7 +41,7 @@ test('faults and elections are recorded once, and joining late is not a fault', 
   );
 });
 
-test('a flood of warnings is bounded and does not evict the previous halt', () => {
+test('a flood of warnings is bounded and does not evict the event of the last halt', () => {
   const events = new EventLog(() => 100_000);
   const faults = new FakeFaultStore(() => 70);
   faults.write({ cause: 'heat', reason: 'hot', atSeconds: 10, times: 1, returnedAtSeconds: null });

@@ -57,7 +57,7 @@ function BoardCard({ board, view }: { board: BoardView; view: BoardsResponse }):
   const { sid, host, role, reason, sinceMs, celsius, card, facts, behind } = board;
   const { tone, title } = stateOf(board, view);
   const { rejoinsAtMs } = board;
-  // Another server can be known to have failed only from its dying gasp.
+  // For another server that has failed, the reason comes from its dying gasp.
   const isHaltReason = board.health === 'failed' && sid !== view.askedSid && reason !== '';
   const explanation =
     (isHaltReason ? `halt reason: ${reason}` : reason) ||

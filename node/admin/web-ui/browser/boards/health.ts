@@ -12,7 +12,7 @@ export interface State {
   readonly title: string;
 }
 
-/** An Apache ZooKeeper leader does not report on other servers, so unknown state is no fault. */
+/** Unknown health is not a fault: a ZooKeeper leader does not report on other servers. */
 export function stateOf({ role, health }: BoardView, { leaderSid }: BoardsResponse): State {
   if (health === 'failed') return { tone: 'bad', title: 'Stopped' };
   if (role === 'offline') return { tone: 'bad', title: 'Offline' };

@@ -3,7 +3,7 @@ import type { Content } from '../../api-types.ts';
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 
-/** One megabyte of gzip can decompress to a gigabyte. */
+/** Guards against gzip bombs: one megabyte can decompress to a gigabyte. */
 const DECOMPRESSED_BYTES_MAX = 4 * 1024 * 1024;
 
 export function decodeContent({ text = '', base64 }: Content): Bytes {

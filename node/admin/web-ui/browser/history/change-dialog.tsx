@@ -21,7 +21,7 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
   const obstacle = isWritable ? change.obstacle : 'The web UI is read-only';
   const undo = async (): Promise<void> => {
     if (user === null) return promptLogin();
-    // Skip the count check for a partial undo: each write evicts an entry, so it would always fail.
+    // For a partial undo, skip the count check: every write evicts a change, so it would fail.
     const below = change.isPartial ? 0 : change.below;
     await put('undo', { id, path, version, below }).catch((error) => {
       refresh();

@@ -1,6 +1,4 @@
-/**
- * Shows whether the view is stale. It offers a reload, so content never changes while being read.
- */
+/** Offers a reload if the view is stale, so that content never changes while it is being read. */
 import type { VNode } from 'preact';
 import { refresh } from '../api.ts';
 import { boards, liveZnode, outage } from '../live.ts';

@@ -1,4 +1,4 @@
-/** Relative times, based on the server's clock: an offline board's date can be far off. */
+/** Relative times, by the server's clock: without internet, a board's date can be far off. */
 import type { VNode } from 'preact';
 import { formatAge } from '../../../../core/boards/board-format.ts';
 import { boards } from '../live.ts';

@@ -2,7 +2,7 @@
 import { nameOf, parentOf } from '../../../../core/tree/path.ts';
 import type { Instance, RegistryChange, RegistryElement } from '../../../../isos/api-types.ts';
 
-/** A system, a CES, a service or an instance. */
+/** One element of the registry path /ISoS/SYSTEM/CES/SERVICE/INSTANCE. */
 export interface Entry {
   readonly path: string;
   readonly isHidden: boolean;
