@@ -91,7 +91,7 @@ export class ClientCalls {
     const watcher = this.resolveWatcher(watch);
     const isChildWatch = type === OpCode.getChildren || type === OpCode.getChildren2;
     return this.call(request, path, decode, (err) => {
-      // The server sets the watch only for these results.
+      // The server sets the watch only on success, or if `exists` finds no znode.
       if (err === 0) this.watches.add(isChildWatch ? 'child' : 'data', serverPath, watcher);
       else if (err === ErrorCode.noNode && type === OpCode.exists) {
         this.watches.add('exist', serverPath, watcher);
@@ -123,7 +123,7 @@ export class ClientCalls {
     if (!this.watches.has(group, serverPath, watcher)) {
       throw new ZooKeeperError(ErrorCode.noWatcher, path);
     }
-    // The server has one watch per connection, shared by all of this client's watchers.
+    // The client's watchers share one server watch, so removing just one only checks the server's.
     const type = watcher === undefined ? OpCode.removeWatches : OpCode.checkWatches;
     const request = { type, path: serverPath, watcherType: WatcherType[group] } as const;
     const remove = (): void => this.removeWatchers(path, serverPath, group, watcher);
@@ -149,7 +149,7 @@ export class ClientCalls {
   /** The requests that restore all watches on a new connection. */
   buildSetWatches(relativeZxid: number): Request[] {
     return this.watches.batches(SET_WATCHES_BYTES_MAX).map((paths) => {
-      // Servers before 3.6 support only the one-shot lists.
+      // Use setWatches2 only for persistent watches, because servers before 3.6 lack it.
       const isOneShot = paths.persistentWatches.length + paths.recursiveWatches.length === 0;
       return { type: isOneShot ? OpCode.setWatches : OpCode.setWatches2, relativeZxid, ...paths };
     });

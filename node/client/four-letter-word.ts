@@ -29,7 +29,7 @@ export function sendFourLetterWord(
       response += chunk.toString('latin1');
       if (response.length > RESPONSE_BYTES_MAX) socket.destroy();
     });
-    // The `close` event follows an error and settles the promise.
+    // Ignore errors: a `close` event follows each one and settles the promise.
     socket.on('error', () => undefined);
     socket.on('close', () => {
       clearTimeout(timer);

@@ -79,7 +79,7 @@ interface Authentication {
 /** Limit on queued and in-flight requests. */
 const CALLS_MAX = 10_000;
 const XID_MAX = 0x7fffffff;
-/** Minimum attempts per session timeout, because a starting server may accept and not respond. */
+/** Attempts per session timeout, at least: a starting server may accept but never respond. */
 const ATTEMPTS_MIN = 3;
 /** Losing a connection that has lasted this long does not count as a failed attempt. */
 const STABLE_MS = 1_000;

@@ -29,7 +29,7 @@ function readMemoryFacts(): MemoryFacts {
   return { totalBytes: os.totalmem(), constrainedBytes, arch: process.arch, root: '/' };
 }
 
-/** Node.js reads only the process's own cgroup, but a slice or a pod above it limits it too. */
+/** Yields the limits of this process's cgroup and its ancestors. Node.js reads only the first. */
 function* cgroupLimits(root: string): Generator<number> {
   const groups = readOrEmpty(path.join(root, 'proc/self/cgroup'));
   for (const [, controllers = '', group = ''] of groups.matchAll(/^\d+:([^:]*):(\/.*)$/gm)) {

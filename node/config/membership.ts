@@ -33,7 +33,7 @@ export function readMembership(
     .filter((key) => key.startsWith('server.') && settings.isInvalid(key));
   const base = { servers, configVersion, isComplete: invalidKeys.length === 0, source: settings };
   checkPortsDiffer(settings, servers);
-  // Validating the ensemble without the invalid lines would report spurious errors.
+  // Skip the ensemble checks: without the invalid lines, they would report spurious errors.
   if (invalidKeys.length > 0) {
     const isReplicated = servers.length + invalidKeys.length > 1;
     return { ...base, groups: new Map(), weights: new Map(), isReplicated };

@@ -23,7 +23,7 @@ export interface Machine {
   readonly allowsRemoteCheck?: boolean;
 }
 
-/** `unknown` always comes with a recorded problem, and `elsewhere` with a warning. */
+/** `unknown`: a problem was recorded. `elsewhere`: this machine is not one of the servers. */
 export type OwnSid = number | 'unknown' | 'elsewhere';
 
 export function readOwnSid(
@@ -94,7 +94,7 @@ function deriveSid(
     settings.warn('dataDir', `${missing}; ${matchText}; ${remedy}`);
     return match.sid;
   }
-  // The invalid line may be this machine's.
+  // Report nothing more if a server line is invalid, because it may be this machine's.
   if (!isComplete) return 'unknown';
   const lines = matches.map(({ sid }) => `server.${sid}`).join(', ');
   const matchText = lines === '' ? 'no server line matches' : `${lines} match`;

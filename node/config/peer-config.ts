@@ -145,7 +145,7 @@ export interface PeerConfig extends Membership {
   readonly journal: JournalConfig;
   /** A flush that takes longer is logged. */
   readonly fsyncWarningMs: number;
-  /** db.autocreate: an empty server may start a new ensemble without the `initialize` file. */
+  /** db.autocreate: a server without data may start a new ensemble with no `initialize` file. */
   readonly mayStartEmpty: boolean;
   /** Memory limit for the tree. The leader rejects requests that would exceed it. */
   readonly treeBytesMax: number;

@@ -24,7 +24,7 @@ export function checkSecrets(
       if (warning !== undefined) settings.warn(kind.key, `${file} ${warning}`);
     } catch (error) {
       if (!(error instanceof SecretFileError)) throw error;
-      // Often only the server's user can read a secret, and another user runs the check.
+      // EACCES is only a warning: the check may run as a user other than the server's.
       if (isRemoteCheck || error.code === 'EACCES') settings.warn(kind.key, error.reason);
       else settings.problemWithTarget(kind.key, error.reason);
     }

@@ -171,7 +171,7 @@ export class Settings {
     return false;
   }
 
-  /** Returns the near miss in the key's line, if any. The caller must report it. */
+  /** Describes the near miss (see near-misses.ts) in the key's line, for the caller to report. */
   explain(key: string): string | undefined {
     const entry = this.#entries.get(key);
     this.#explained.add(key);

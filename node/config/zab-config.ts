@@ -8,7 +8,7 @@ import type { PeerConfig } from './peer-config.ts';
 /** As in ZooKeeper, how long an election waits for a better vote after a quorum agrees. */
 const FINALIZE_WAIT_MS = 200;
 
-/** `boot` is the random hexadecimal id of this incarnation. */
+/** `boot` is a random hexadecimal id of this run of the server process (its incarnation). */
 export function buildZabConfig(
   config: PeerConfig,
   boot: string,

@@ -1,6 +1,6 @@
 /** The state of one server's MQTT bridge, as `picket status` and the metrics show it. */
 
-/** The position of a state is its value in the metric `mqtt_bridge_state`: only append. */
+/** The metric `mqtt_bridge_state` reports the index in this list, so add new states at the end. */
 export const BRIDGE_STATES = [
   'publishing',
   /** Connected, but another server is the leader and publishes. */

@@ -1,8 +1,8 @@
 /**
  * Invariants: conditions that only a Picket bug or memory corruption can violate. The checks stay
- * enabled in production. A violation is never handled: the runtime prints the facts and exits with
- * a dedicated exit code, because a server that cannot trust its state must stop acknowledging
- * writes.
+ * enabled in production. A violation is never handled: the runtime prints its `facts` (the values
+ * involved) and exits with a dedicated exit code, because a server that cannot trust its state must
+ * stop acknowledging writes.
  */
 
 export type Facts = Readonly<Record<string, unknown>>;

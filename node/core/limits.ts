@@ -30,7 +30,7 @@ export interface Limits {
    * the request is rejected. ZooKeeper followers also accept twice jute.maxbuffer.
    */
   readonly txnBytesMax: number;
-  /** Paths in a closeSession. Above this, none are listed and each server uses its own tree. */
+  /** Size of a closeSession's path list. Above this, each server finds the ephemerals itself. */
   readonly closeSessionBytesMax: number;
   /**
    * Size of one packet or record from a leader. Its journal may hold transactions that predate
@@ -53,7 +53,7 @@ export interface Limits {
   readonly watchBytesMax: number;
   /** In-process clients, one per identity. Above this, an idle one is closed. */
   readonly inProcessClientsMax: number;
-  /** Closed sessions that a leader remembers, to distinguish late writes from local sessions. */
+  /** Closed sessions that a leader remembers, so as not to mistake them for local sessions. */
   readonly closedSessionsMax: number;
   /** Znodes that a snapshot writes in one time slice. */
   readonly snapshotSliceNodes: number;
@@ -118,7 +118,7 @@ export function limitsFor(
   memoryBytes = Number.POSITIVE_INFINITY,
 ): Limits {
   const scaleTotal = (fullBytes: number): number => bufferBytes(fullBytes, memoryBytes);
-  // Clients notice these limits, so they shrink later than the totals that they are part of.
+  // Clients notice the per-client limits, so these shrink only when the totals have halved.
   const scalePart = (fullBytes: number): number => Math.min(fullBytes, scaleTotal(2 * fullBytes));
   const txnBytesMax = 2 * frameBytesMax;
   const packetBytesMax = packetBytesMaxOf({ ...LIMITS, txnBytesMax }, frameBytesMax);
@@ -204,7 +204,7 @@ function checkTxnLimits(limits: Limits, frameBytesMax: number, packetBytesMax: n
     frameBytesMax,
     txnBytesMax,
   });
-  // A closeSession cannot be refused.
+  // Unlike other requests, a closeSession cannot be rejected for its size.
   invariant(
     txnBytesMax >= closeSessionBytesMax + PACKET_HEADER_BYTES,
     'a closeSession with its paths fits in a transaction',

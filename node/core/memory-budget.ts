@@ -7,7 +7,7 @@ const MIB = 1024 * 1024;
 /** Node.js, its code, and the garbage of a recovery. Measured: 56 MiB plus the code in use. */
 const RUNTIME_BYTES = 80 * MIB;
 const USABLE_BYTES_MIN = 16 * MIB;
-/** A server that receives the leader's snapshot holds two trees, and a tree has gaps. */
+/** Below half: a server holds two trees while it receives a snapshot, and each has unused gaps. */
 const TREE_SHARE = 0.4;
 /** A tree has 2^19 chunks (see byte-store.ts), and each znode over 4 KiB takes one. */
 const TREE_BYTES_MAX = 2048 * MIB;

@@ -22,7 +22,7 @@ import { UpError } from './up-error.ts';
 
 /** Alternative base ports to suggest when the requested ports are in use. */
 const BASE_PORTS = [12_181, 22_181, 32_181, 42_181, 52_181];
-/** This step preserves a port's last digit and skips the other servers' ports. */
+/** Ports are tried in steps of 10, which keeps the last digit and skips other servers' ports. */
 const STEP = 10;
 const STEPS_MAX = 200;
 /** The services in the service registry examples listen on these ports. */
@@ -58,7 +58,7 @@ export async function choosePorts(
   return makePlan(defaults.options, chosenPorts);
 }
 
-/** The directory must exist. */
+/** Saves the ports in DIR/ports.json, unless --base-port is set. The directory must exist. */
 export function savePorts(plan: UpPlan): void {
   if (plan.options.basePort !== undefined) return;
   const chosenPorts = Object.fromEntries(plan.ports.map(({ name, port }) => [name, port]));
@@ -90,7 +90,7 @@ export async function alternativeCommand({ peers }: UpPlan, dir: string): Promis
   return upCommand(options);
 }
 
-/** Clients connect to 2181 by default, so the user needs to know what is listening there. */
+/** A note on what is listening on 2181, because clients connect there by default. */
 async function defaultClientPortNote(): Promise<string> {
   const port = BASE_PORT_DEFAULT;
   const listener =
@@ -145,7 +145,7 @@ async function findUnavailablePorts(
   return unavailable;
 }
 
-/** A port also counts as in use if `localhost` would reach another program on it. */
+/** Why the port is unavailable, if it is. That includes another program on IPv6 `localhost`. */
 async function probePort(port: number): Promise<string | undefined> {
   const reason = await tryListen(port, '127.0.0.1');
   if (reason !== undefined) return reason;

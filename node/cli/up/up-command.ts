@@ -203,7 +203,7 @@ class StopSignals {
       this.kill = resolve;
     });
     for (const signal of this.signals) process.on(signal, this.onSignal);
-    // Without a handler, Node.js opens a debugger port.
+    // Ignore SIGUSR1, on which Node.js would otherwise open a debugger port.
     process.on('SIGUSR1', this.ignore);
     stop?.addEventListener('abort', this.onSignal, { once: true });
     kill?.addEventListener('abort', () => this.kill(), { once: true });

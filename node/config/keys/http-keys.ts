@@ -1,7 +1,7 @@
 /**
  * The HTTP keys: ZooKeeper's `admin.*`, the web UI and the service registry. An invalid `admin.*`
- * value is only a warning, because earlier versions accepted any value. It never exposes more than
- * the default does.
+ * value is only a warning, because earlier versions accepted any value. Its replacement never
+ * exposes more than the default does.
  */
 import { isIP } from 'node:net';
 import type { Settings } from '../settings.ts';
@@ -30,7 +30,9 @@ export interface AdminConfig {
   readonly page: PageMode;
 }
 
-/** `local`: loopback only. `read`: also on the network, read-only. `write`: also on the network. */
+/**
+ * Who can reach the web UI. `local`: loopback only. `read`, `write`: the network, with that access.
+ */
 export type PageMode = (typeof PAGE_MODES)[number];
 
 const PAGE_MODES = ['off', 'local', 'read', 'write'] as const;
@@ -96,7 +98,7 @@ function readAddress(settings: Settings): string | undefined {
   const key = 'admin.serverAddress';
   const address = settings.text(key)?.replace(/^\[(.*)\]$/, '$1');
   if (address === undefined || isIP(address) !== 0) return address;
-  // The resolver would interpret a number such as 0 as an address.
+  // Accept a host name, but not a number such as 0, which the resolver reads as an address.
   if (HOST_NAME.test(address) && !/^(0x|[\d.]+$)/i.test(address)) return address;
   settings.warn(key, 'is not an address or host name, so the commands are served on loopback only');
   return undefined;

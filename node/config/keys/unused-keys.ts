@@ -4,7 +4,7 @@ import { detectTemplate } from '../near-misses.ts';
 import type { Settings } from '../settings.ts';
 import { findKnownKey, nearestKnownKey } from './known-keys.ts';
 
-/** A file with more is probably not a zoo.cfg, and each spelling suggestion takes a millisecond. */
+/** Warn about at most this many unknown keys: more suggest a wrong file, and each takes 1 ms. */
 const UNKNOWN_KEYS_MAX = 50;
 
 /** Warns about keys that may need attention. Returns one line that lists any harmless ones. */
@@ -12,7 +12,7 @@ export function reportUnusedKeys(settings: Settings): string | undefined {
   const unneeded: string[] = [];
   let unknownCount = 0;
   for (const [key, { value }] of settings.entries()) {
-    // The second byte of a UTF-16 newline. The preceding line gets the warning.
+    // Skip the second byte of a UTF-16 newline. The preceding line gets the warning.
     if (key === '\0' && value === '') continue;
     const known = findKnownKey(key);
     if (known === undefined) {

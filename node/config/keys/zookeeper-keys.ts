@@ -40,7 +40,7 @@ export function readTimeouts(settings: Settings, isReplicated: boolean): Timeout
     );
   }
   const limit = (key: string, fallback: number): number => {
-    // A standalone ZooKeeper server ignores these limits.
+    // Only warn about invalid values, because a standalone ZooKeeper server ignores these limits.
     if (!isReplicated) return settings.lenientInteger(key, { ...TICKS, fallback }, 'ticks');
     if (settings.get(key) === undefined) {
       settings.warn(key, `is not set; ${fallback} ticks are assumed`);
@@ -111,7 +111,7 @@ export function readClientListener(
     const line = `server.${self?.sid} specifies ${self?.clientHost}:${linePort}`;
     if (port !== 0 && port !== linePort) settings.problem('clientPort', `${line}; they must match`);
     if (address !== undefined && !isAnyAddress(address) && address !== self?.clientHost) {
-      // ZooKeeper compares resolved addresses, and a name may resolve to the same one.
+      // Only warn for a host name: ZooKeeper compares resolved addresses, which may be equal.
       const lineHost = self?.clientHost ?? '';
       const mayResolveEqual =
         !isAnyAddress(lineHost) && (isIP(address) === 0 || isIP(lineHost) === 0);

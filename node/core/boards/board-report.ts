@@ -20,22 +20,22 @@ export interface BoardHalt {
 /** A server's report on its own board. */
 export interface BoardReport {
   readonly sid: number;
-  /** The id of the server's current incarnation (`boot` on the wire). */
+  /** The id of the server's incarnation, that is, the current run of its process. */
   readonly boot: string;
   readonly health: Health;
   /** A user-facing sentence; empty while the board is healthy. */
   readonly reason: string;
-  /** The time spent in this state. It is a duration because the boards' clocks may differ. */
+  /** Time in this health state. It is a duration because the boards' clocks may differ. */
   readonly forMs: number;
   readonly celsius: number | null;
-  /** The journal's disk (`card` on the wire), such as `mmcblk0, 3 % used`; empty if unknown. */
+  /** The disk that holds the journal, such as `mmcblk0, 3 % used`; empty if unknown. */
   readonly card: string;
   readonly facts: BoardFacts;
   /** The last transaction in its tree. */
   readonly zxid: Zxid;
-  /** The board requests permission to halt (`asksToGo` on the wire). */
+  /** The board is asking for permission to halt. */
   readonly asksToGo: boolean;
-  /** Dying gasps received here, which a new leader may have missed (`ends` on the wire). */
+  /** Halts that this server learned of from dying gasps, which a new leader may have missed. */
   readonly ends: readonly BoardHalt[];
 }
 
@@ -51,7 +51,7 @@ export const BOARD_ROLES = [
 ] as const;
 export type BoardRole = (typeof BOARD_ROLES)[number];
 
-/** The leader's report to its learners on one board. Null means unknown. */
+/** The status of one board, as the leader reports it to its learners. Null means unknown. */
 export interface BoardSummary {
   readonly sid: number;
   readonly role: BoardRole;

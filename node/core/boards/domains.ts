@@ -18,7 +18,7 @@ export interface CriticalDomain {
 }
 
 export interface DomainFindings {
-  /** Domains whose loss leaves no quorum (`lethal` in the JSON output). */
+  /** Domains whose loss leaves no quorum. */
   readonly lethal: readonly CriticalDomain[];
   /** Domains that contain every voter, such as the only site. Reported, but not as an error. */
   readonly shared: readonly string[];

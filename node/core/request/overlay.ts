@@ -46,7 +46,7 @@ interface Change {
   readonly view: NodeView | null;
   /** The previous change to this path, kept for rollback. */
   replaced: Change | undefined;
-  /** Replaces `path` for a bulk delete. None of these paths had a pending change. */
+  /** Used instead of `path` for a bulk delete. None of these paths had a pending change. */
   readonly paths?: readonly string[];
 }
 
@@ -129,7 +129,7 @@ export class Overlay {
       const change = this.changes[this.head];
       if (change === undefined || change.zxid > zxid) break;
       this.head += 1;
-      // Otherwise a constantly changing znode would keep all its earlier changes in memory.
+      // Unlink the older change, or a constantly changing znode would keep them all in memory.
       change.replaced = undefined;
       if (change.paths !== undefined) this.removeBulkChange(change, change.paths);
       else if (this.byPath.get(change.path) === change) {

@@ -125,7 +125,7 @@ export class DataTree {
     return this.startNameWalk(new ChildRows(this.table, node.row), node.numChildren);
   }
 
-  /** A point-in-time walk over the ephemeral paths of `session`. Close it likewise. */
+  /** A point-in-time walk over the ephemeral paths of `session`. Close it if you stop early. */
   listEphemerals(session: SessionId): NameWalk {
     const owned = this.owned.ephemeralsOf(session);
     return this.startNameWalk(new OwnedRows(this.table, owned), owned.size);
@@ -316,7 +316,7 @@ export class DataTree {
   }
 
   private childrenChanged(parent: Znode, pzxid: Zxid, cversion = parent.cversion): void {
-    // The same transaction already updated the parent when it deleted another child.
+    // Nothing to do if this transaction already updated the parent, by deleting another child.
     if (pzxid <= parent.pzxid && cversion === parent.cversion) return;
     this.beforeChange(parent);
     // A later pzxid comes from a fuzzy snapshot and must be kept. The later transaction is replayed
@@ -376,8 +376,8 @@ export class DataTree {
       const parent = this.get(parentOf(path));
       if (parent !== undefined) this.childrenChanged(parent, header.zxid);
     }
-    // There can be a hundred thousand, mostly under one parent. Looking up and disowning each one
-    // separately would be too slow.
+    // Take all ephemerals at once and reuse the parent. There can be a hundred thousand, mostly
+    // under one parent, and looking up and unregistering each one would be too slow.
     const owned = this.owned.takeEphemerals(header.session);
     let parent: Znode | null = null;
     for (const row of owned) {

@@ -35,7 +35,7 @@ export class FuzzyReplay {
       case OpCode.create2:
       case OpCode.createContainer:
       case OpCode.createTtl: {
-        // The parent is missing: later transactions delete this znode and then the parent.
+        // Skip the create if the parent is missing: later transactions delete both znodes anyway.
         if (this.tree.get(parentOf(txn.path)) === undefined) return;
         this.tree.dropSubtree(txn.path);
         break;
@@ -51,7 +51,7 @@ export class FuzzyReplay {
         break;
       }
       case OpCode.closeSession:
-        // A later transaction may have created another znode at the same path.
+        // Drop any children: a later transaction may have created a parent znode at the same path.
         for (const path of txn.paths ?? []) this.dropChildren(path);
         break;
       case OpCode.setData:

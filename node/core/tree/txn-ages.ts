@@ -26,7 +26,7 @@ export class TxnAges {
   /** Start of the last point's interval. */
   private spanStartMs = Number.NEGATIVE_INFINITY;
 
-  /** `points` are those of an earlier incarnation, in ascending order. */
+  /** `points` are the ones saved before a restart, in ascending order. */
   constructor(points: Iterable<AgePoint> = []) {
     for (const { zxid, atMs } of points) {
       this.zxids.push(zxid);

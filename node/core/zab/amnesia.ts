@@ -61,7 +61,7 @@ export class EpochQuorum {
   get isReached(): boolean {
     const { history, members } = this.ctx;
     if (members.isQuorum(this.voters, this.lists)) return true;
-    // First start: a peer with any transaction would not follow this one.
+    // On a first start, require every participant: one with data would not follow this peer.
     return history.last === 0 && this.missing.length === 0;
   }
 
@@ -85,7 +85,7 @@ export function takeFirstStartRecords(ctx: ZabContext): readonly JournalRecord[]
   return [{ type: 'vote', hasVote: true }];
 }
 
-/** Records what a departing learner of `epoch` acknowledged. It must still have that later. */
+/** Records what a departing learner of `epoch` acknowledged, to detect data loss on its return. */
 export function recordAcknowledged(
   { acknowledged, history }: ZabContext,
   { sid, ackedZxid }: { readonly sid: number; readonly ackedZxid: Zxid },

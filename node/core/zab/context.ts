@@ -31,7 +31,7 @@ export interface ZabConfig extends HeartbeatConfig {
   readonly finalizeWaitMs: number;
   /** A leader steps down when a journal write has stalled for this long. 0 disables this. */
   readonly stallLimitMs: number;
-  /** A random id for this incarnation. If it is empty, the peer sends no dying gasp. */
+  /** A random id for this run of the process (incarnation). If empty, no dying gasp is sent. */
   readonly boot: string;
   /** Committed transactions kept for learners. A learner that is further behind gets a snapshot. */
   readonly historyWindow: WindowLimits;
@@ -88,7 +88,7 @@ export function isOnlyVoter({ config }: ZabContext): boolean {
   return config.verifier.participants.size === 1;
 }
 
-/** Small compared with the journal's stall limit. */
+/** Appends within this interval share one entry in `appends`. Small next to `stallLimitMs`. */
 const COALESCE_MS = 5;
 
 export class ZabContext {
@@ -100,7 +100,7 @@ export class ZabContext {
   private outputs: Output[] = [];
   private lastToken = 0;
   private lastAttempt = 0;
-  /** The last successor that a leader named and to which this peer promised an epoch. */
+  /** The last successor named in a leadership transfer whose epoch this peer has accepted. */
   successor: Successor | null = null;
   /** The link to the successor during a leadership transfer. */
   successorLink: SuccessorLink | null = null;
@@ -140,7 +140,7 @@ export class ZabContext {
     this.assumesFirstStart = config.mayStartEmpty && !history.hasVote && history.last === 0;
   }
 
-  /** Whether this peer takes part in elections, and its promises may count. */
+  /** Whether this peer takes part in elections, and its promises (ACKEPOCH) may count. */
   get mayVote(): boolean {
     return this.history.hasVote || this.assumesFirstStart;
   }

@@ -1,7 +1,7 @@
 /**
  * A peer's history and epochs: what its journal holds or is about to hold. In-flight appends are
- * included, because the journal preserves their order; only a promise must wait for the `durable`
- * input.
+ * included, because the journal preserves their order; only a promise (a new acceptedEpoch) must
+ * wait for the `durable` input.
  *
  * The newest transactions are kept in memory, so that a slightly lagging learner gets a DIFF.
  * Anything before this window is only in the snapshot. Entries above `committed` are never evicted.

@@ -1,4 +1,4 @@
-/** Tracks each peer's current incarnation. A dying gasp from an earlier one may be a replay. */
+/** Tracks each peer's incarnation (process run), so that replayed dying gasps can be ignored. */
 import type { ZabConfig } from './context.ts';
 import type { ZabMessage } from './messages.ts';
 

@@ -29,9 +29,9 @@ export type Input =
   | { readonly type: 'message'; readonly link: number; readonly message: ZabMessage }
   /** The append with this token and all earlier ones are durable. */
   | { readonly type: 'durable'; readonly token: number }
-  /** The lists of the `storeVoters` with this token, or later ones, are durable. */
+  /** The voter lists of the `storeVoters` output with this token, or newer ones, are durable. */
   | { readonly type: 'kept'; readonly token: number }
-  /** The id of `storeId` with this token is durable. */
+  /** The ensemble id of the `storeId` output with this token is durable. */
   | { readonly type: 'idStored'; readonly token: number }
   /** The snapshot of `installSnapshot` is durable. */
   | { readonly type: 'snapshotInstalled'; readonly token: number }

@@ -77,7 +77,7 @@ test('a read-only session id is replaced by a real one on a read-write server', 
   assert.equal(client.sessionId, REAL_SESSION.toBigInt());
 });
 
-test('a real session keeps its id across a read-only server', async () => {
+test('a session from a read-write server keeps its id on a read-only server', async () => {
   const connecting = client.connect();
   const first = await firstServer.connection();
   await first.awaitConnectRequest();
@@ -95,7 +95,7 @@ test('a real session keeps its id across a read-only server', async () => {
   await waitForState('CONNECTED');
 });
 
-test('closing a read-only session stops the search', async () => {
+test('closing a read-only session stops the search for a read-write server', async () => {
   firstServer.isro = 'ro';
   secondServer.isro = 'ro';
   const connecting = client.connect();
@@ -172,7 +172,7 @@ test('a response that arrives after the search was stopped is ignored', async ()
   assert.deepEqual(found, []);
 });
 
-test('only the response rw indicates a read-write server', async () => {
+test('only the isro response "rw" indicates a read-write server', async () => {
   const [host] = parseConnectString(firstServer.address).hosts;
   assert.ok(host !== undefined);
   for (const [response, expected] of [

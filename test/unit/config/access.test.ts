@@ -54,7 +54,7 @@ describe('skipACL', () => {
 });
 
 describe('values that ZooKeeper compares with a single word', () => {
-  it('have no effect if they differ from it', () => {
+  it('have no effect unless they are exactly that word', () => {
     assert.equal(load('leaderServes=no').config.leaderServes, false);
     assert.deepEqual(load('leaderServes=yes\nforceSync=yes').warnings, []);
     for (const value of ['false', 'No', 'maybe']) {
@@ -68,7 +68,7 @@ describe('values that ZooKeeper compares with a single word', () => {
     }
   });
 
-  it('are true only for a case-insensitive true', () => {
+  it('enable a boolean key if they spell "true" in any case', () => {
     const { config, warnings } = load('enforceQuota=TRUE\nextendedTypesEnabled=yes');
     assert.deepEqual(
       [config.enforceQuota, config.extendedTypesEnabled, warnings],
@@ -128,7 +128,7 @@ describe('digest ids', () => {
     assertRejected(`${ALG}=SHA3_256`, /digestAlg=SHA3_256: must be/);
   });
 
-  it('with a different hash do not grant super user rights, as in ZooKeeper', () => {
+  it('do not match a superDigest made with another hash, as in ZooKeeper', () => {
     const sha1 = `super:${HASHES[0]?.[1]}`;
     const { config, warnings } = load(`${ALG}=SHA-256\n${SUPER}=${sha1}`);
     assert.match(warnings.join(), /superDigest: is not a SHA-256 hash, so there is no super user/);
@@ -151,7 +151,7 @@ describe('digest ids', () => {
   });
 });
 
-describe('unsupported protection', () => {
+describe('a security setting that Picket does not support', () => {
   it('prevents startup if ZooKeeper would reject some clients', () => {
     for (const key of ['sessionRequireClientSASLAuth', 'zookeeper.sessionRequireClientSASLAuth']) {
       assertRejected(
@@ -217,7 +217,7 @@ describe('unsupported protection', () => {
     }
   });
 
-  it('is explained for each provider', () => {
+  it('causes a specific warning for each authentication provider', () => {
     const provider = 'authProvider.1=org.apache.zookeeper.server.auth.';
     assert.equal(warningsOf(`${provider}IPAuthenticationProvider`), '');
     assert.match(warningsOf(`${provider}SASLAuthenticationProvider`), /sasl ACLs match no client/);

@@ -163,7 +163,7 @@ describe('local sessions', () => {
     assert.ok(!warnings.some((warning) => warning.includes('localSessions')));
   });
 
-  it('have no effect on a standalone server, and upgrading has none while they are off', () => {
+  it('are off on a standalone server, and the upgrade key alone has no effect', () => {
     const standalone = load(STANDALONE + on);
     assert.equal(standalone.config.localSessions, 'off');
     assert.match(standalone.warnings.join(), /localSessionsEnabled.* on a standalone server/);
@@ -206,7 +206,7 @@ describe('errors', () => {
     assert.equal(load(`${STANDALONE}${key}=${digest}`).config.superDigest, digest);
   });
 
-  it('do not include a client port that is 0 or unset, which disables the listener', () => {
+  it('are not raised for a client port that is 0 or unset (no listener)', () => {
     assert.deepEqual(load('dataDir=/d\nclientPort=0').warnings, []);
     assert.equal(load('dataDir=/d\nclientPort=0').config.clientPort, 0);
     assert.match(warnings('dataDir=/d').join(), /clientPort: is not set; no client can connect/);
@@ -243,7 +243,7 @@ metricsProvider.exportJvmInfo=false`;
     assert.match(problems(`${STANDALONE}${port}`).join(), /httpPort=0: must be a port from 1/);
   });
 
-  it('warn about keys without effect', () => {
+  it('cause a warning for each of their keys that has no effect', () => {
     const lines = warnings(`${STANDALONE}metricsProvider.httpPort=7000\n`);
     assert.match(lines.join(), /httpPort: has no effect without metricsProvider\.className=org/);
     const others = warnings(`${STANDALONE}${PROMETHEUS}\nmetricsProvider.maxQueueSize=5\n`);

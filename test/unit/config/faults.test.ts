@@ -78,7 +78,7 @@ describe('picket.fault', () => {
     );
   });
 
-  it('only observes every signal in trial mode', () => {
+  it('limits the action of every signal to observe with picket.trial', () => {
     const { faults: rules } = load('picket.trial=yes').config;
     const model = parseBoardModel('Raspberry Pi 5 Model B Rev 1.0');
     const { rows } = new FaultPolicy({ model, rules, criticalCelsius: 110 });

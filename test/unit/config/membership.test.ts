@@ -216,7 +216,7 @@ describe('a dynamic file', () => {
     assert.match(configText(config), /\nversion=10000001f$/);
   });
 
-  it('is named in its errors', () => {
+  it('is validated, with errors that name the file', () => {
     const key = `dynamicConfigFile=${file}\n`;
     assertRejected(key, /dynamicConfigFile=.*: does not exist/);
     assertRejected(`${key}${serverLines(1)}`, /server\.1=.*must be in the dynamic file/, {

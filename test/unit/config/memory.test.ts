@@ -52,7 +52,7 @@ test('the limit of a parent cgroup applies, in v1 and v2', (t) => {
   assert.equal(memoryMib(t, v1), 128);
 });
 
-test("a full tree fits twice during a restart, as needed to receive the leader's snapshot", (t) => {
+test("two full trees fit in memory, as needed to receive the leader's snapshot", (t) => {
   for (const mib of [128, 256, 1024]) {
     assert.ok(RECOVERY_BYTES + 2 * loadWith(t, mib).config.treeBytesMax < mib * MIB, `${mib} MiB`);
   }
@@ -87,7 +87,7 @@ test('a configured limit above the available memory is kept, with a warning', (t
   assert.match(warnings.join(), /picket\.watches\.bytesMax.*out of memory/);
 });
 
-test('the manual shows the defaults', (t) => {
+test('docs/configuration.md lists the actual default limits', (t) => {
   const rows = readFile('docs/configuration.md').text.match(/^\| \d+ MiB \|.*$/gm) ?? [];
   assert.ok(rows.length > 0);
   for (const row of rows) {

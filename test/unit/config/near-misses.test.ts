@@ -19,8 +19,8 @@ function read(lines: string, myid = '0', base = [...BASE, ...SERVERS]) {
   return { config, errors: findings.problems.map(formatProblem), warnings: findings.warnings };
 }
 
-describe('ids', () => {
-  it('start at 0, in every key that has one', () => {
+describe('server ids', () => {
+  it('may be 0, in every key that contains one', () => {
     const { config, errors } = read(
       'group.0=0:1:2\nweight.0=2\npicket.domain.0=rack=a\npicket.power.0=shelly,url=http://plug',
     );

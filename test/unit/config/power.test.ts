@@ -59,7 +59,7 @@ describe('picket.power.N', () => {
     });
   });
 
-  it('is empty by default', () => {
+  it('is unset by default', () => {
     const { config } = load();
     assert.equal(config.power.size, 0);
     assert.equal(config.supervisorPort, undefined);

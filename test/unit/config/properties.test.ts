@@ -52,7 +52,7 @@ describe('java.util.Properties syntax', () => {
     ]);
   });
 
-  it('stops a continuation at an empty line, and ignores # inside it', () => {
+  it('ends a continued line at an empty line, and does not treat # in it as a comment', () => {
     assert.deepEqual(read('a=1\\\n\nb=2\nc=3\\\n# 4'), [
       ['a', '1', 1],
       ['b', '2', 3],

@@ -80,7 +80,7 @@ test('accepts a dying gasp signed with the key as version 0.1.0 reads it from th
   const gasp = { sid: 0, boot: 'b', reason: 'r' };
   const binary = Buffer.from('9f0d00c3281be280a1ff7f0410fe33908877aa01', 'hex');
   const encodings = encodeInAllForms(`${KEY} \n`).set('binary', binary);
-  // That version rejects a blank first line.
+  // Skip this form, because 0.1.0 rejects a key file whose first line is blank.
   encodings.delete('blanks');
   for (const [encoding, bytes] of encodings) {
     const legacyKey = Buffer.from(bytes.toString().split(/\r?\n/)[0] ?? '');

@@ -14,7 +14,7 @@ const UNIT_BITS = 3;
 const POSITION_BITS = 13;
 const POSITION_MASK = (1 << POSITION_BITS) - 1;
 const CHUNKS_MAX = 1 << 19;
-/** Owner and length. */
+/** Each entry starts with its owner (a number that the caller chooses) and its length. */
 const HEADER_BYTES = 8;
 const NO_OWNER = -1;
 /** Compaction starts when the gaps exceed this plus a quarter of the bytes in use. */

@@ -111,7 +111,7 @@ export class ZnodeRows {
   }
 }
 
-/** A bitmap of the rows that a walk has covered. Rows from `end` on always count as covered. */
+/** A bitmap of the rows that a walk has visited or must skip. It skips all rows from `end` on. */
 export class CoveredRows {
   readonly end: number;
   private readonly bits: Uint8Array;

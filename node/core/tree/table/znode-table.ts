@@ -51,7 +51,9 @@ export class ZnodeTable {
   private readonly key: HashKey;
   private readonly index = new PathIndex(this.rows);
   private readonly bytes = new ByteStore((row, at) => this.rows.set(row, Field.at, at));
-  /** Slab for the copies that `dataOf` returns. An array each would outweigh most data. */
+  /**
+   * Shared buffer for the copies that `dataOf` returns. Separate arrays cost more than the data.
+   */
   private copies = new Uint8Array(0);
   private copiesEnd = 0;
 

@@ -208,7 +208,7 @@ export class WatchTable implements TreeListener {
   /** ACL changes do not fire watches. */
   aclChanged(): void {}
 
-  /** If the budget is exhausted, first purges closed connections: their clients may be back. */
+  /** If the budget is exhausted, frees the remaining watches of closed connections and retries. */
   private add(
     index: WatchIndex<Watcher>,
     path: string,

@@ -2,10 +2,10 @@
  * Tracks the ensemble id in the votes of the other servers, and decides which servers this one may
  * elect.
  *
- * A server with a different settled id is foreign and is ignored. A server without the id
- * (ZooKeeper, an earlier Picket version, or imported data) may or may not be a member. It is
- * elected only if necessary, because a quorum of voters that share the id already holds every
- * committed write.
+ * A server with a different settled (final: see identity.ts) id is foreign and is ignored. A server
+ * without the id (ZooKeeper, an earlier Picket version, or imported data) may or may not be a
+ * member. It is elected only if necessary, because a quorum of voters that share the id already
+ * holds every committed write.
  */
 
 import { areForeign, type EnsembleId, type EnsembleIdentity } from '../identity.ts';
@@ -71,11 +71,11 @@ export class Affiliations {
     return isForeign;
   }
 
-  /** The server may reconnect with different data. */
+  /** Stops counting the server as present. It may reconnect with different data. */
   disconnected(sid: number): void {
     const lastVote = this.lastVotes.get(sid);
     if (lastVote === undefined) return;
-    // Other peers may still forward votes for it, so remember a server that lacks the id.
+    // Forget a foreign server, but keep one without the id: others may still forward votes for it.
     if (this.isForeign(sid)) this.lastVotes.delete(sid);
     else this.lastVotes.set(sid, { ...lastVote, atMs: Number.NEGATIVE_INFINITY });
   }

@@ -54,7 +54,7 @@ export class Candidacy {
     return this.isDeclining && this.mayLead;
   }
 
-  /** When `hasBecomeEligible` turns true without input. Journal recovery is itself an input. */
+  /** When `hasBecomeEligible` turns true by time alone. The end of a journal stall is an input. */
   get dueMs(): number {
     const isWaiting = this.isDeclining && this.declinesUntilMs > this.ctx.nowMs;
     return isWaiting ? this.declinesUntilMs : Number.POSITIVE_INFINITY;
@@ -72,13 +72,13 @@ export class Candidacy {
     // neither side might reach a quorum.
     if (members.isNewVoter && !(this.isNeeded && members.isElectable(this.lost))) return false;
     if (!this.isBoardDegraded || this.isNeeded) return true;
-    // A peer that is a quorum by itself may never receive a notification that it is needed.
+    // Lead despite a degraded board if this peer alone is a quorum: nobody may tell it to.
     const { sid, verifier } = this.ctx.config;
     return verifier.containsQuorum(new Set([sid]));
   }
 }
 
-/** A refusal only counts when it is repeated. By then, any candidate's vote has arrived. */
+/** A peer counts as declining after this many such votes. By then, any candidate has voted. */
 const REFUSALS_MIN = 2;
 
 /**

@@ -50,7 +50,7 @@ export class Election {
   private readonly received = new Map<number, ReceivedVote>();
   /** Votes of peers that have left LOOKING. Never contains the vote of a LOOKING peer. */
   private readonly outOfElection = new Map<number, ReceivedVote>();
-  /** For each non-participant, the earliest time at which it gets another response. */
+  /** For each non-participant, the earliest time at which this peer responds to it again. */
   private readonly nonParticipantAtMs = new Map<number, number>();
   private resendIntervalMs: number;
   private resendAtMs: number;
@@ -59,7 +59,7 @@ export class Election {
   /** When the current quorum's vote becomes final; Infinity while there is no quorum. */
   private finalAtMs = Number.POSITIVE_INFINITY;
 
-  /** `round` is one more than the last. `own` is this peer's vote, or NO_VOTE for an observer. */
+  /** `round` is the previous round plus one. `own` is this peer's vote (observers: NO_VOTE). */
   constructor(
     config: ElectionConfig,
     round: number,
@@ -274,7 +274,7 @@ export class Election {
 
   private propose(vote: Vote): void {
     this.proposal = { leader: vote.leader, zxid: vote.zxid, peerEpoch: vote.peerEpoch };
-    // Any quorum that was about to become final agreed on a different vote.
+    // Restart the finalize wait: any quorum so far agreed on a different vote.
     this.finalAtMs = Number.POSITIVE_INFINITY;
     this.recordOwn();
     this.broadcast();

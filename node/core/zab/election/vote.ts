@@ -27,7 +27,7 @@ export interface Notification extends Vote {
   readonly ensemble?: EnsembleId;
   /** Set if the sender answers pings on the election port and sends heartbeats once elected. */
   readonly heartbeatMs?: number;
-  /** The sender's incarnation id. `boot` is its key in the wire format. */
+  /** Identifies the current run of the sender's process (its incarnation). */
   readonly boot?: string;
 }
 

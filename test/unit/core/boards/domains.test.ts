@@ -1,6 +1,6 @@
 /**
- * Checks which failure domains cost the quorum against an oracle on random ensembles, and that
- * following the advice removes all such domains.
+ * Compares the failure domains that cost the quorum with a brute-force result on random ensembles,
+ * and checks that the suggested moves leave no such domain.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -124,7 +124,7 @@ describe('failure domains', () => {
     });
   }
 
-  it('are not reported if any one of them can fail', () => {
+  it('are not reported if the quorum survives the loss of each', () => {
     const none = { lethal: [], shared: [] };
     assert.deepEqual(analyze(majorityQuorum(5), 'a a b b c'), none);
     assert.deepEqual(analyze(groupedQuorum([[1, 2], [3, 4], [5]], {}), 'a a b b c'), none);
@@ -144,7 +144,7 @@ describe('failure domains', () => {
     ]);
   });
 
-  it('match the oracle, and the advised moves fix all of them', () => {
+  it('match a brute-force result, and the suggested moves fix all of them', () => {
     const random = new Prng(SEED);
     const counts = { lethal: 0, moved: 0, abandoned: 0 };
     for (let round = 0; round < ROUNDS; round++) {

@@ -69,7 +69,7 @@ describe('the number of tolerated failures', () => {
     assert.deepEqual(counts, [0, 0, 1, 1, 2]);
   });
 
-  it('allows one of five boards to halt, but none of three', () => {
+  it('lets one of five boards halt with a failure to spare, but none of three', () => {
     const [three, five] = [majority(3), majority(5)];
     assert.equal(canHaltSafely(five, five.participants, 2), true);
     assert.equal(canHaltSafely(five, new Set([1, 2, 3, 4]), 2), false);

@@ -155,7 +155,7 @@ test('skipAcl skips permission checks but still validates ACLs', () => {
   assert.equal(errOf(driver.propose(setAcl('/locked', []))), ErrorCode.invalidAcl);
 });
 
-test('setData and setAcl state the version after the change', () => {
+test('setData and setAcl transactions carry the new version', () => {
   const driver = setUp();
   driver.write(setData('/open', '1', 0));
   const data = driver.propose(setData('/open', '2', 1));

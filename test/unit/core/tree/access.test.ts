@@ -83,7 +83,7 @@ for (const text of [
   '1:2:3:4:5:6:7::8',
 ]) {
   test(`${JSON.stringify(text)} is not a valid address`, () => {
-    // With eight groups, `::` has no group to represent.
+    // The last case is invalid because it has eight groups, which leaves none for `::`.
     assert.equal(rangeBits(text), null);
   });
 }

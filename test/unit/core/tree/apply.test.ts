@@ -129,7 +129,7 @@ test('an ACL is released with the last znode that uses it', () => {
   assert.equal(tree.aclListCount, initialCount);
 });
 
-test('ACLs that differ only in a string boundary are distinct', () => {
+test('two ACLs stay distinct even if their concatenated strings look alike', () => {
   const tree = new DataTree();
   const acl = (scheme: string, id: string) => [{ perms: 1, id: { scheme, id } }];
   tree.apply(header(1), { ...createTxn('/a', 1), acl: acl('x', '1,y') });
@@ -137,7 +137,7 @@ test('ACLs that differ only in a string boundary are distinct', () => {
   assert.notDeepEqual(tree.get('/a')?.acl, tree.get('/b')?.acl);
 });
 
-test('containers and TTL znodes do not show their markers', () => {
+test('the stat of a container or TTL znode hides the marker in its ephemeralOwner', () => {
   const tree = new DataTree();
   const body = { data: null, acl: OPEN_ACL_UNSAFE };
   const container = {
@@ -304,7 +304,7 @@ const DIVERGENT_TXNS: Readonly<Record<string, SingleTxn>> = {
   'sets the ACL of a missing znode': { type: OpCode.setAcl, path: '/x', acl: [], aversion: 1 },
 };
 for (const [label, txn] of Object.entries(DIVERGENT_TXNS)) {
-  test(`a transaction that ${label} is a divergence`, () => {
+  test(`a transaction that ${label} violates an invariant`, () => {
     const tree = new DataTree();
     tree.apply(header(1), createTxn('/a', 1));
     tree.apply(header(2), createTxn('/a/b', 1));

@@ -13,7 +13,7 @@ function findAncestors(members: ReadonlySet<string>, path: string): readonly str
   return ancestors;
 }
 
-test('above() matches a search through all ancestors', () => {
+test('ancestorsOf matches a search through all ancestors', () => {
   const prng = new Prng(7);
   const trie = new PathTrie();
   const members = new Set<string>();

@@ -120,7 +120,7 @@ test('a closed session does not expire', () => {
   assert.deepEqual([tracker.size, ids(tracker.takeExpired(60000))], [1, [`${B}`]]);
 });
 
-test('the first server to be checked owns the session, and others are rejected', () => {
+test('the first server that a session writes through owns it, and others are rejected', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 1000, 0);
   assert.equal(tracker.check(A, 1), ErrorCode.ok);

@@ -18,7 +18,7 @@ class Bench {
   private readonly ages = new TxnAges();
   private readonly preparer = new Preparer(this.tree, { skipAcl: false });
 
-  /** Uses a misleading wall-clock time, which must not affect the age. */
+  /** Gives the transaction a misleading wall-clock time, which must not affect the age. */
   write(request: WriteRequest, atMs = 0): number {
     const zxid = this.tree.lastZxid + 1;
     const session = NO_SESSION;

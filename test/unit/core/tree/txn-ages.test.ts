@@ -71,7 +71,7 @@ test('an unknown transaction has age 0', () => {
   assert.deepEqual(ages.points, [{ zxid: 3, atMs: 1000 }], 'existing points are unchanged');
 });
 
-test('a cut resets the age of later transactions and keeps earlier ones', () => {
+test('truncate resets the ages of later transactions and keeps those of earlier ones', () => {
   const ages = new TxnAges();
   for (const zxid of [10, 20, 30]) ages.applied(zxid, zxid * 100);
   ages.truncate(30);

@@ -77,7 +77,7 @@ test('a path that is too long to create cannot be watched', () => {
   assert.equal(watches.addData(`${longest}x`, createWatcher()), false);
 });
 
-test('a persistent watch is in both tables or in none', () => {
+test('a persistent watch is in both the data and the child table, or in neither', () => {
   const watches = createTable(3, 6);
   const client = createWatcher();
   assert.equal(watches.addData('/a', client), true);

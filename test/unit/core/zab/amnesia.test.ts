@@ -1,4 +1,4 @@
-/** An amnesiac peer: what it sends, what is counted, and how it regains its vote. */
+/** A peer that lost its data (amnesia.ts): what it sends, what counts, how it regains its vote. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
@@ -42,7 +42,7 @@ describe('a peer without a vote', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('sends a promise that is not counted', () => {
+  it('sends an ACKEPOCH with epoch -1, which the leader does not count', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
     assert.deepEqual(driver.promiseEpoch(2), ['send 5: ACKEPOCH current epoch -1, last 1.2']);
   });
@@ -78,7 +78,7 @@ describe('a peer without a vote', () => {
     assert.equal(driver.peer.history.hasVote, false);
   });
 
-  it('starts over with the next leader', () => {
+  it('stays without a vote if it loses its leader before that COMMIT', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
     driver.startServing(2);
     driver.receive(leaderMessage('PROPOSAL 2.1'));
@@ -101,7 +101,7 @@ describe('a peer whose disk lost acknowledged data', () => {
     return [...driver.receive(buildLeaderInfo(acknowledged)), ...driver.durable()];
   }
 
-  it('gives up its vote before it promises anything', () => {
+  it('gives up its vote before it accepts the new epoch', () => {
     const [first, ...others] = handshake('1.3');
     assert.equal(first, 'append #1: no vote (known committed: 0.0)');
     assert.doesNotMatch(others.join(), /promise|ACKEPOCH/);
@@ -109,7 +109,7 @@ describe('a peer whose disk lost acknowledged data', () => {
     assert.equal(handshake('2.0')[0], 'append #1: no vote (known committed: 0.0)');
   });
 
-  it('reports that to the leader before anything is counted', () => {
+  it('reports that it has no vote in its next FOLLOWERINFO', () => {
     const driver = new LearnerDriver({ log: '1.1-2' });
     driver.follow();
     driver.connect();
@@ -129,7 +129,7 @@ describe('a peer whose disk lost acknowledged data', () => {
     for (const acknowledged of ['1.2', '1.0']) assert.equal(handshake(acknowledged)[0], promise);
   });
 
-  it('is detected by a leader that remembers its ACKs, even in a second term', () => {
+  it('is told by the leader which committed zxid it had acknowledged', () => {
     const driver = new PeerDriver({ log: '1.1-2' });
     driver.establish();
     driver.propose('2.1');
@@ -255,7 +255,7 @@ describe('the first start', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('can be retried after an interruption that left a vote but no transactions', () => {
+  it('can be retried if it was interrupted after a peer got its vote, but no transaction', () => {
     const driver = new PeerDriver({ currentEpoch: 1 });
     driver.elect();
     driver.connectLearner(20, 2, 1, false, AMNESIAC);

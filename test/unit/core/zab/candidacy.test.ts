@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
-test('a lone peer on a degraded board leads again', () => {
+test('the only participant leads again after resigning, even on a degraded board', () => {
   const driver = new PeerDriver({ participants: 1 });
   driver.elect();
   driver.step({ type: 'boardDegraded', isDegraded: true });

@@ -13,7 +13,7 @@ import {
 
 const PICKET: Trailer = { isCumulative: true };
 
-it('support for cumulative ACKs is announced in the trailer', () => {
+it('support for cumulative ACKs is announced in the handshake trailer', () => {
   assert.deepEqual(decodeTrailer(encodeTrailer(PICKET)), PICKET);
   const malformed = encodeTrailer({ isCumulative: 1 } as unknown as Trailer);
   assert.deepEqual(decodeTrailer(malformed), {});

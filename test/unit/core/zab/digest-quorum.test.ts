@@ -12,13 +12,13 @@ const diverged = (sids: readonly number[], digest = 'a', zxid = 128) => [
   { type: 'diverged', zxid, digest, sids },
 ];
 
-describe('reports of one zxid', () => {
+describe('digest reports for one zxid', () => {
   it('produce no verdict if they agree', () => {
     const quorum = digestQuorum(3);
     for (const sid of [1, 2, 3]) assert.deepEqual(quorum.report(sid, 128, 'a'), []);
   });
 
-  it('produce a verdict once a quorum agrees, in any order', () => {
+  it('identify the diverged peer once a quorum agrees, in any order', () => {
     const outlierLast = digestQuorum(3);
     assert.deepEqual(outlierLast.report(1, 128, 'a'), []);
     assert.deepEqual(outlierLast.report(2, 128, 'a'), []);

@@ -83,7 +83,7 @@ describe('a peer whose tree may be corrupt', () => {
     return new LearnerDriver({ log: '1.1-6', committed: '1.6', mustResync: true });
   }
 
-  it('promises with its real history, but rejects a DIFF', () => {
+  it('reports its real history in ACKEPOCH, but rejects a DIFF and needs a snapshot', () => {
     const driver = createCorruptLearner();
     assert.deepEqual(driver.promiseEpoch(2), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
     assert.deepEqual(driver.receive(leaderMessage('DIFF 1.6')).slice(0, 1), [

@@ -108,7 +108,7 @@ describe('a vote from another LOOKING peer', () => {
     );
   });
 
-  it('is answered once with the better vote if it is worse', () => {
+  it("is answered once with this peer's vote if it is worse", () => {
     // The sender may have just entered LOOKING and missed the earlier vote.
     const driver = startLooking();
     assert.deepEqual(driver.receiveVote(2, worseVote), [`notify 2: ${OWN_VOTE}`]);
@@ -286,7 +286,7 @@ describe('votes of peers that have a leader', () => {
     assert.deepEqual(driver.receiveVote(3, leading), ['dial 3, attempt 1']);
   });
 
-  it('of observers never make a quorum', () => {
+  it('never make a quorum if they come from observers', () => {
     const driver = new PeerDriver({ observers: 2, log: '1.1-6' });
     driver.start();
     driver.receiveVote(4, { ...following, state: PeerState.observing });

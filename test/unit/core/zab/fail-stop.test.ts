@@ -35,7 +35,7 @@ describe('when its leader stops, a follower', () => {
     ]);
   });
 
-  it('elects without waiting for it', () => {
+  it("does not wait for the old leader's vote in the election", () => {
     const driver = startFollower();
     sendDyingGasp(driver, 2);
     driver.receiveVote(3, {
@@ -47,7 +47,7 @@ describe('when its leader stops, a follower', () => {
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
-  it('waits for it if it has voted since', () => {
+  it("waits for the old leader's agreement if that peer has voted since its gasp", () => {
     const driver = startFollower();
     sendDyingGasp(driver, 2);
     driver.receiveVote(2, { leader: 2, zxid: 0, peerEpoch: 0 });

@@ -69,7 +69,7 @@ describe('history', () => {
     assert.equal(zxidText(createHistory({ base: '3.7', log: '3.8 4.1-2' }).last), '4.2');
   });
 
-  it('finds contained zxids and floors', () => {
+  it('finds whether it contains a zxid, and the newest zxid at or below it', () => {
     const history = createHistory({ base: '1.2', log: '1.3-4 3.1' });
     const contained = ['1.2', '1.3', '1.4', '3.1'];
     for (const text of ['0.0', '1.1', '1.2', '1.3', '1.4', '1.5', '2.0', '3.0', '3.1', '3.2']) {

@@ -66,7 +66,7 @@ for (const hasDowngrades of [false, true]) {
   });
 }
 
-it('a leader infers lost writes only from its transactions and from non-empty epochs', () => {
+it('a leader detects lost writes from its history, or from the epochs that it joined', () => {
   const findLoss = (committed: string, options: DriverOptions): string | null => {
     const zxid = lastBeforeLoss(new History(buildHistoryState(options)), parseZxid(committed));
     return zxid === null ? null : zxidText(zxid);

@@ -35,7 +35,7 @@ describe('a proposal', () => {
     ]);
   });
 
-  it('takes the zxids of the epoch in order', () => {
+  it('must use the next zxid of the epoch', () => {
     const driver = startLeader();
     assert.equal(driver.peer.nextZxid(), parseZxid('2.1'));
     driver.propose('2.1');
@@ -62,7 +62,7 @@ describe('a proposal', () => {
 });
 
 describe('a proposal is committed', () => {
-  it("by the leader's journal and one follower of two", () => {
+  it("once it is in the leader's journal and one of two followers has acknowledged it", () => {
     const driver = startLeader();
     driver.propose('2.1');
     assert.deepEqual(driver.durable(), []);
@@ -293,7 +293,7 @@ describe('a leader that loses its quorum', () => {
     assert.equal(driver.advance(100)[1], 'close 40: lost contact with a quorum of learners');
   });
 
-  it('keeps its proposals and votes with them', () => {
+  it("keeps its uncommitted proposals, and votes with the last one's zxid", () => {
     const driver = startLeader();
     driver.propose('2.1');
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });

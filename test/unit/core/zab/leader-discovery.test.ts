@@ -1,4 +1,4 @@
-/** The leader in discovery: choosing the epoch, counting promises, and giving up. */
+/** The leader in discovery: choosing the epoch, counting promises (ACKEPOCH), and giving up. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { EPOCH_MAX } from '../../../../node/core/zxid.ts';
@@ -73,7 +73,7 @@ describe('a learner is rejected', () => {
     assert.deepEqual(electLeader().connectLearner(70, 7, 1), closeOutputs(70, reason));
   });
 
-  it('if it is the 33rd observer without a server line, none of which counts', () => {
+  it('if it is the 33rd observer without a server line (the first 32 are admitted)', () => {
     const driver = electLeader();
     for (let sid = 100; sid < 132; sid += 1)
       assert.deepEqual(driver.connectLearner(sid, sid, 9, true), []);
@@ -130,7 +130,7 @@ describe('a learner is rejected', () => {
 });
 
 describe('LEADERINFO', () => {
-  it("is sent only once the leader's own promise is durable", () => {
+  it("is sent only once the leader's own acceptedEpoch is durable", () => {
     const driver = electLeader();
     driver.connectLearner(20, 2, 1);
     assert.deepEqual(driver.connectLearner(30, 3, 1), [], 'a later learner also waits');
@@ -157,7 +157,7 @@ describe('LEADERINFO', () => {
     assert.deepEqual(driver.durable(), ['send 20: LEADERINFO epoch 5']);
   });
 
-  it('is not sent to a voter that promised a later epoch; a new election starts instead', () => {
+  it('is not sent to a voter that accepted a later epoch; a new election starts instead', () => {
     const driver = electLeader();
     driver.connectLearner(20, 2, 1);
     driver.durable();
@@ -181,7 +181,7 @@ describe('ACKEPOCH', () => {
     ]);
   });
 
-  it('is awaited from a quorum, even after the leader has promised', () => {
+  it('is awaited from a quorum, even after the leader has accepted the epoch', () => {
     const driver = electLeader({ participants: 5 });
     driver.connectLearner(20, 2, 1);
     driver.connectLearner(30, 3, 1);
@@ -189,7 +189,7 @@ describe('ACKEPOCH', () => {
     assert.deepEqual(driver.ackEpoch(20, 1, '1.6'), []);
   });
 
-  it('with epoch -1 (an earlier promise) is not counted', () => {
+  it('with epoch -1 (the learner had already accepted this epoch) is not counted', () => {
     const driver = electLeader();
     driver.connectLearner(20, 2, 1);
     driver.durable();
@@ -244,7 +244,7 @@ describe('ACKEPOCH', () => {
     ]);
   });
 
-  it('after discovery is not compared: the learner is synchronized to the leader', () => {
+  it('after discovery is not checked for a newer history; the learner is truncated', () => {
     const driver = electLeader();
     driver.connectLearner(20, 2, 1);
     driver.connectLearner(30, 3, 1);
@@ -273,7 +273,7 @@ describe('discovery is abandoned', () => {
     assert.deepEqual(driver.advance(0), [`close 20: ${reason}`, ...electionOutputs(2)]);
   });
 
-  it('without its epoch ever being reused', () => {
+  it('and the next attempt uses a new epoch', () => {
     const driver = electLeader();
     driver.connectLearner(20, 2, 1);
     driver.durable();
@@ -286,7 +286,7 @@ describe('discovery is abandoned', () => {
     ]);
   });
 
-  it('on request', () => {
+  it('on a resign input', () => {
     const driver = electLeader();
     driver.connectLearner(20, 2, 1);
     const outputs = driver.step({ type: 'resign', reason: 'the disk is slow' });
