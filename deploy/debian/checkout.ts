@@ -6,7 +6,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { PackagingError } from './tools.ts';
 
-/** This module runs from dist/deploy/debian. */
+/** The root of the checkout, relative to dist/deploy/debian, where this module runs. */
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 export function checkoutPath(name: string): string {

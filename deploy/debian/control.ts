@@ -6,7 +6,7 @@ import { checkoutPath } from './checkout.ts';
 import { MAINTAINER, type PackageTarget } from './package-target.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
 
-/** Every Debian system with apt and systemd has these, so `dpkg -i` needs no network. */
+/** Every system with apt and systemd has these packages, so `dpkg -i` needs no network. */
 const DEPENDS = ['libc6 (>= 2.28)', 'libgcc-s1', 'libstdc++6 (>= 8)', 'systemd | systemd-sysusers'];
 const DEBIAN_NODE = 'nodejs (>= 20.19)';
 

@@ -25,7 +25,7 @@ export interface AnnouncerOptions {
   readonly log: Log;
 }
 
-/** Datagrams can be lost, and there is no time for retransmission. */
+/** Each gasp is sent this many times: datagrams can be lost, and retries would be late. */
 const COPIES = 3;
 const REMEDY = 'set picket.cluster.keyFile on every board: see docs/failures.md, "Power failures"';
 
@@ -51,7 +51,7 @@ export class Announcer {
     this.port = await network.bindDatagrams({ host: '', port: 0 }, addresses, () => undefined);
   }
 
-  /** `process` is the name of the local server's process. */
+  /** `process` identifies the local server's process (`WatchedProcess.name`). */
   recordIncarnations(process: string, report: IncarnationReport): void {
     this.incarnations.record(this.options.timers.nowMs(), process, report);
   }

@@ -12,7 +12,7 @@ import type {
 export interface LocalServer {
   /** Its latest status message; null before the first one. */
   readonly message: ServerStateMessage | null;
-  /** If the server is unreachable, the message is sent when the link is up again. */
+  /** Sends sensor readings or the hardware description, now or once the link is up again. */
   send(message: ReadingsMessage | FactsMessage): void;
   /** This board is about to lose power: the server sends its dying gasp and halts. */
   notifyPowerFailure(reason: string): void;

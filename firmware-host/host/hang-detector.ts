@@ -8,10 +8,10 @@
 export const HANG_POLL_MS = 80;
 /** A longer gap between polls means that the host agent itself was stalled. */
 const STALL_MS = 200;
-/** Many times the estimated duration of a multi with 10,000 requests on a slow board. */
+/** Far longer than a slow board is estimated to need for a multi of 10,000 requests. */
 const HANG_TIMEOUT_MS = 10_000;
 
-/** The state of a process in `/proc/PID/stat`. */
+/** The state in `/proc/PID/stat` of a process that was stopped by a signal. */
 const STOPPED = 'T';
 /** Waiting for disk I/O, or stopped by a debugger. */
 const EXEMPT_STATES: ReadonlySet<string> = new Set(['D', 't']);
@@ -42,7 +42,7 @@ export class HangDetector {
   poll(nowMs: number, state: string): string | null {
     const wasStalled = nowMs - this.polledAtMs > STALL_MS;
     this.polledAtMs = nowMs;
-    // The same stall may have affected the server, and its responses may still be unread.
+    // Ignore the last poll after a stall: the server may have been paused along with this agent.
     const wasStoppedAtLastPoll = this.wasStopped && !wasStalled;
     this.wasStopped = state === STOPPED;
     if (this.wasStopped && wasStoppedAtLastPoll) return 'its process is stopped';

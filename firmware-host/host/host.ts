@@ -32,7 +32,7 @@ export interface HostAgentOptions {
   /** Exit codes after which the server is not restarted. */
   readonly noRestartExitCodes: ReadonlySet<number>;
   readonly network?: Network;
-  /** Creates the other components. They use `announcer` to report a board that has lost power. */
+  /** Creates the other components, which report a board's power loss to `announcer`. */
   readonly components?: (context: HostContext, announcer: Announcer) => readonly HostComponent[];
 }
 
@@ -107,7 +107,7 @@ export class HostAgent {
     this.server.notifyPowerFailure(reason);
   }
 
-  /** One failing component must not affect the others. */
+  /** Logs a failure instead of throwing, so that one component cannot affect the others. */
   private async runStep(description: string, step: () => Promise<void>): Promise<void> {
     try {
       await step();

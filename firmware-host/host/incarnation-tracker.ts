@@ -1,8 +1,7 @@
 /**
- * Tracks the incarnations for which the host agent may send a dying gasp. The other servers trust a
- * gasp, so it may only name an incarnation that cannot be alive: its process has exited, or its
- * board lost power after it started.
- *
+ * Tracks the incarnations (one per server start, identified by `boot`) for which the host agent may
+ * send a dying gasp. The other servers trust a gasp, so it may only name one that cannot be alive:
+ * its process has exited, or its board lost power after it started.
  * An outdated incarnation id is harmless, because gasps of earlier incarnations are ignored. An id
  * that is too recent could belong to a server that has restarted since.
  */
@@ -53,11 +52,11 @@ export class IncarnationTracker {
   }
 
   /**
-   * The board of server `sid` was just reported to have lost power. Returns the incarnation to
-   * announce, or null if no known incarnation must have died with it.
+   * Call when the board of server `sid` is reported to have lost power. Returns the incarnation to
+   * announce, or null if it is unknown or may have started after the power loss.
    */
   handlePowerLoss(nowMs: number, sid: number): Incarnation | null {
-    // This host agent runs on that board, so the report is wrong.
+    // Ignore the report: it must be wrong, because this host agent runs on that board.
     if (sid === this.local?.run.sid) return null;
     const run = this.known.get(sid);
     if (run === undefined || nowMs - run.sinceMs <= POWER_LOSS_AGE_MS_MAX) return null;

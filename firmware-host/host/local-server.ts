@@ -47,7 +47,7 @@ export class ManagedServer implements LocalServer {
   private hangDetector = new HangDetector();
   /** Whether the watched process is at the other end of the link; null while there is no link. */
   private isProcessConnected: boolean | null = null;
-  /** Until its first message, the process may be starting, or may not be a server at all. */
+  /** Hang detection waits for the first message: the process may be starting, or not a server. */
   private hasReported = false;
   private isStopping = false;
   private killed: { readonly reason: string; readonly atMs: number } | null = null;

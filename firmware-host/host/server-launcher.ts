@@ -27,7 +27,7 @@ export interface ServerLauncherOptions {
 
 interface LockHolder {
   readonly name: string;
-  /** An earlier incarnation of the host agent started it. */
+  /** A host agent started it, before the current host agent process began. */
   readonly isManaged: boolean;
   /** False for a tool that works on the data, such as `picket import`. */
   readonly isServer: boolean;
@@ -38,7 +38,7 @@ const EXTERNAL: Omit<LockHolder, 'name'> = { isManaged: false, isServer: true };
 
 /** Marks the server's environment, so that a restarted host agent recognizes its own server. */
 const ENV_MARKER = 'PICKET_STARTED_BY=host';
-/** These belong to the host agent's systemd unit; the server must not send notifications for it. */
+/** Removed from the server's environment, so it cannot notify the host agent's systemd unit. */
 const UNIT_VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
 /** These signals mean that the server was stopped on purpose. */
 const STOP_SIGNALS: ReadonlySet<string> = new Set(['SIGTERM', 'SIGINT', 'SIGHUP']);

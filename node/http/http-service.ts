@@ -60,14 +60,14 @@ export class HttpService {
       (request, response) => this.onRequest(request, response),
     );
     this.server.timeout = limits.idleTimeoutMs;
-    // This server never calls `listen`, and Node enforces timeouts only after this event.
+    // Emit the event by hand: this server never calls `listen`, and Node's timeouts depend on it.
     this.server.emit('listening');
   }
 
   accept(socket: net.Socket, keepAlive: boolean): void {
     const open = new Set<Exchange>();
     this.connections.set(socket, { keepAlive, exchanges: open });
-    // Node does not close a pipelined response that is queued behind another.
+    // Finish all exchanges: Node does not close a pipelined response that is queued behind another.
     socket.on('close', () => {
       for (const exchange of open) exchange.finish();
     });
@@ -93,7 +93,7 @@ export class HttpService {
       connection.exchanges.delete(exchange);
       exchange.finish();
     });
-    // A client that is waiting for a slow server to start responding is not idle.
+    // Keep the connection open if the client is only waiting for this server to start responding.
     response.on('timeout', () => {
       if (response.headersSent || !request.complete) request.socket.destroy();
     });

@@ -2,7 +2,7 @@
 const MIB = 1024 * 1024;
 
 export const HTTP_LIMITS = {
-  /** A single address may use half of them. */
+  /** Open connections. A single address may use half of them. */
   connectionsMax: 1024,
   /** Outstanding pipelined requests per connection. */
   pipelinedMax: 16,

@@ -63,7 +63,7 @@ export class Logins {
     if (digestAlgorithm === null) {
       throw new HttpError(401, 'Login is disabled: DigestAuthenticationProvider.enabled is off.');
     }
-    // Failed logins through a local proxy must not lock out local users.
+    // Key on isLoopback, so that failed logins through a local proxy cannot lock out local users.
     const origin = source.isLoopback ? 'loopback' : source.remote;
     this.checkRateLimit(origin, source.isProxied ? 'through this proxy' : 'from your address');
     const digest = computeAuthDigest(login, digestAlgorithm);

@@ -61,8 +61,8 @@ function parseHosts({ host, 'x-forwarded-host': forwarded }: IncomingHttpHeaders
 /** Browsers always send User-Agent and Accept-Language; a script can override one of them. */
 function isBrowser(headers: IncomingHttpHeaders): boolean {
   if ((headers['user-agent'] ?? '').startsWith('Mozilla/')) return true;
-  // Node's fetch also sends Accept-Language, but only the first of these two headers. Browsers send
-  // both or neither, and scripts cannot set them.
+  // Node's fetch also sends Accept-Language. It sends Sec-Fetch-Mode without Sec-Fetch-Site,
+  // whereas browsers send both or neither, and scripts cannot set them.
   const isNodeFetch = 'sec-fetch-mode' in headers && !('sec-fetch-site' in headers);
   return 'accept-language' in headers && !isNodeFetch;
 }
@@ -73,7 +73,7 @@ function normalizeHost(host: string): string {
   return name.replace(/^\[(.*)\]$/, '$1').replace(/\.$/, '');
 }
 
-/** `isos` in the board's domain, but never directly under a public top-level domain. */
+/** The registry's host name: `isos` in the board's domain, never directly under a public TLD. */
 function registryName(board: string): string {
   const isPublic = /^[^.]+\.(?!(local|lan|home|internal)$)[^.]+$/.test(board);
   return isPublic ? `isos.${board}` : board.replace(/^[^.]+/, 'isos');

@@ -1,12 +1,14 @@
 /** JSON response types of the service registry, shared with the web UI. */
 
-/** /ISoS, an ISystem, a CES or a service. Beyond the requested depth, only `path` is set. */
+/**
+ * /ISoS, a system, a CES (service group) or a service. Below the depth limit, only `path` is set.
+ */
 export interface RegistryElement {
   readonly path: string;
   readonly data?: unknown;
   readonly children?: RegistryElement[];
   readonly instances?: Instance[];
-  /** An ISystem without a CES, or a CES without a service. */
+  /** A system without a CES, or a CES without a service. */
   readonly incomplete?: true;
   /** An ACL denies the caller read access. */
   readonly hidden?: true;

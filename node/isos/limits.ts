@@ -7,7 +7,7 @@ export const REGISTRY_LIMITS = {
   nestingMax: 32,
   /** Znodes below /ISoS. */
   entriesMax: 100_000,
-  /** A learner lists all renewed sessions in one ping, and a ZooKeeper leader accepts 1 MiB. */
+  /** Sessions. A learner lists all renewed ones in one ping, and ZooKeeper accepts only 1 MiB. */
   sessionsMax: 50_000,
   /** Total size of names and data in one lookup. */
   responseBytesMax: 16 * 1024 * 1024,
@@ -15,7 +15,7 @@ export const REGISTRY_LIMITS = {
   openingMax: 16,
   /** Concurrent declarations and removals. Each occupies an in-process client. */
   changingMax: 16,
-  /** How long the tree counts as full unless it shrinks. The next leader may allow more. */
+  /** How long to cache "tree is full" unless the tree shrinks. The next leader may allow more. */
   fullTreeMs: 60_000,
   /** Znodes per lookup batch, and the number of concurrent batches. */
   batchEntries: 32,

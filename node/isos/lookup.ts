@@ -109,7 +109,7 @@ export class RegistryLookup {
     }
   }
 
-  /** Also queues, because there can be more callers than in-process clients. */
+  /** Single reads queue like batches, because there can be more callers than in-process clients. */
   private readOne(path: string, withChildren: boolean): Promise<Entry> {
     return this.batches.run(() => this.read(path, withChildren));
   }

@@ -67,7 +67,7 @@ export class RegistryWriter {
     return 'replaced';
   }
 
-  /** False if the lease does not exist. Bypasses the client, so it checks the ACL itself. */
+  /** Renews a lease; false if no identical one exists. Uses no client, so it checks the ACL. */
   renew(caller: Caller, lease: Lease): boolean {
     const { path, ttlMs } = lease;
     const node = this.tree.get(path);
@@ -76,7 +76,7 @@ export class RegistryWriter {
     this.checkPermission(caller, node, Perms.write);
     const owner = node.ephemeralOwner;
     const value = parseZnodeData(node.dataView);
-    // Only at version 0 is the lease marker known to come from the owner. Otherwise anyone could
+    // Trust the stored lease id only at version 0, as written by the owner. Otherwise anyone could
     // add one to a dead client's znode and keep its session, and its locks, alive forever.
     if (node.version !== 0 || leaseOf(value) !== String(owner)) return false;
     if (!isStored(value, lease, this.payloadClassFor(lease))) return false;
@@ -85,7 +85,7 @@ export class RegistryWriter {
     return true;
   }
 
-  /** `isNeeded` is checked after queuing: the caller may have moved to another server. */
+  /** `isNeeded` is checked again after queuing, because the caller may have disconnected. */
   async register(caller: Caller, lease: Lease, isNeeded: () => boolean): Promise<Outcome> {
     if (this.renew(caller, lease)) return 'unchanged';
     return await this.openSemaphore.run(async () => {
@@ -123,7 +123,7 @@ export class RegistryWriter {
     const client = this.inProcessClients.separateClient(caller, lease.ttlMs);
     try {
       await client.connect();
-      // An identical request may have won the race, such as the caller's own on a slow server.
+      // Check again: an identical request, such as the caller's retry elsewhere, may have won.
       if (this.renew(caller, lease)) return 'unchanged';
       const session = String(SessionId.fromBigInt(client.sessionId));
       const text = encodeInstance(path, lease, session, this.payloadClassFor(lease));

@@ -148,7 +148,7 @@ export class Registry implements Site {
   private write<T>(work: () => Promise<T>, isNeeded: () => boolean): Promise<T> {
     return this.withRetries(async () => {
       await this.leader.sync();
-      // A caller that gave up may since have written a newer value through another server.
+      // Drop the write if the caller gave up: it may since have written a newer value elsewhere.
       if (!isNeeded()) throw new HttpError(503, 'The client disconnected.');
       return await work();
     });

@@ -39,7 +39,7 @@ export function parseRegistration({ endpoint, ...data }: JsonObject): Registrati
     throw new HttpError(400, 'The endpoint needs a port, as in tcp://pi3.local:2060.');
   }
   const { payload = null, ttl, enabled } = data;
-  // Both fields would be stored as plain data and silently have no effect.
+  // Reject both fields: they would be stored as plain data and silently have no effect.
   if (ttl !== undefined) {
     throw new HttpError(400, 'The ttl belongs in the URL, as in ?ttl=15, not in the body.');
   }
@@ -89,7 +89,7 @@ export function encodeInstance(
   });
 }
 
-/** Also false if Curator's view would differ, as for endpoints that 0.2.0 stored unescaped. */
+/** Whether `value` is this registration as Curator would see it. 0.2.0 did not escape endpoints. */
 export function isStored(
   value: unknown,
   registration: Registration,
@@ -164,7 +164,7 @@ function buildEndpoint(fields: JsonObject): string {
 function isEndpoint(text: string): boolean {
   if (text.length > REGISTRY_LIMITS.endpointLengthMax || /[\s\p{C}]/u.test(text)) return false;
   if (!/^[a-z][\w+.-]*:\/\/[^/?#]/i.test(text)) return false;
-  // In Node 20, `URL.canParse` rejects hosts such as küche.local once it is JIT-optimized.
+  // Avoid `URL.canParse`: in Node 20 it rejects hosts such as küche.local once JIT-optimized.
   try {
     return new URL(text).protocol !== '';
   } catch {

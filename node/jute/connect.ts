@@ -35,7 +35,7 @@ export interface ConnectResponse {
   readonly hasReadOnly: boolean;
 }
 
-/** Like `decodeConnectResponse`, but ignores trailing bytes, as ZooKeeper does. */
+/** Decodes a frame without its length prefix. Ignores trailing bytes, as ZooKeeper does. */
 export function decodeConnectRequest(frame: Buffer): ConnectRequest {
   const reader = new JuteReader(frame);
   const protocolVersion = reader.int();

@@ -13,7 +13,7 @@ export class WriterFullError extends Error {
   }
 }
 
-/** The client may be newer, so it gets ErrorCode.unimplemented before its connection is closed. */
+/** An op code from a newer client, which gets ErrorCode.unimplemented and is then disconnected. */
 export class UnknownOpCodeError extends JuteError {
   readonly opCode: number;
 

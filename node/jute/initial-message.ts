@@ -37,8 +37,8 @@ export function encodeInitialMessage(sid: number, address: string): Buffer {
 }
 
 /**
- * Queries the incarnation of the listening process. ZooKeeper and earlier Picket versions treat it
- * as an observer without an id or address, so it replaces no existing connection.
+ * Asks the listener for the id of its current process. ZooKeeper and earlier Picket versions see an
+ * observer without an id or address, so the probe replaces no existing connection.
  */
 export function encodeProbe(): Buffer {
   const message = encodeInitialMessage(0, '0.0.0.0:0');
@@ -82,7 +82,7 @@ function parseAddress(text: string): ElectionAddress {
   return { host, port };
 }
 
-/** Read exactly: no other 64-bit value may round to Long.MAX_VALUE. */
+/** Reads all 64 bits, because as a double other values would round to Long.MAX_VALUE too. */
 function readSid(reader: JuteReader): number | null {
   const id = reader.session();
   if (id.hi === 0x7fffffff && id.lo === -1) return null;

@@ -199,7 +199,7 @@ function hasNoPaths(reader: JuteReader): boolean {
 
 /**
  * A failed multi has an ErrorTxn for the failed operation and each later one. A ZooKeeper leader
- * keeps the records of the earlier operations, but a single ErrorTxn voids them all.
+ * keeps the records of the earlier operations, but none of them takes effect.
  */
 function readMulti(reader: JuteReader): Txn {
   const count = reader.vectorLength(TXN_BYTES_MIN);
@@ -216,8 +216,8 @@ function readMulti(reader: JuteReader): Txn {
 }
 
 /**
- * When ZooKeeper applies a failed multi, it changes the type of the operations before the failed
- * one to error but keeps their records. It sends them in that form when it synchronizes a learner.
+ * Whether this is an operation that preceded the failure in a multi. On applying the multi,
+ * ZooKeeper changes its type to error but keeps its record, and later sends learners that form.
  */
 function isVoided(type: number, data: Buffer): boolean {
   // Every record that is allowed in a multi starts with its path.

@@ -49,7 +49,7 @@ export class JuteWriter {
     return this;
   }
 
-  /** Writes a 64-bit integer. 2^63 becomes Long.MAX_VALUE, which a double rounds up to it. */
+  /** Writes a 64-bit integer. 2^63, the nearest double to Long.MAX_VALUE, is written as that. */
   long(value: number): this {
     const at = this.reserve(8);
     const isMax = value >= LONG_MAX;

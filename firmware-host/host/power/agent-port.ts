@@ -129,7 +129,7 @@ export class AgentPort {
       if (!socket.destroyed) socket.write(signResponse(message, sequence++, mac, key));
     };
     await respondWithHeartbeats(timers, send, () => this.executeOrResume(command, socket, send));
-    // A sender that has lost power never closes its end, and must not keep its slot.
+    // Close from this side: a sender that has lost power would occupy its slot forever.
     socket.destroySoon();
   }
 

@@ -22,7 +22,7 @@ import { shutDown } from './shut-down.ts';
 import { formatDuration, pause, type SwitchContext } from './switch-context.ts';
 import { checkWiring, restartHint, switchOff } from './switch-off.ts';
 
-/** If the host agent dies during a power cycle, power is restored with this extra delay. */
+/** If the host agent dies during a power cycle, power returns this much later than planned. */
 const CYCLE_RESERVE_MS = 60_000;
 
 export class PowerDispatcher {
@@ -75,7 +75,7 @@ export class PowerDispatcher {
     requester: PowerRequester,
     report: ReportProgress,
   ): Promise<PowerOutcome> {
-    // A board cannot cut its own power once it is down.
+    // Never forward to the target board: it cannot cut its own power once it is down.
     const otherSids = this.power.agents.sids.filter((sid) => sid !== command.sid);
     const busySid = requester === 'host' ? undefined : await this.findBusyAgent(command, otherSids);
     const localOutcome = busySid === undefined ? await this.executeHere(command, report) : null;
@@ -97,7 +97,7 @@ export class PowerDispatcher {
     return outcome('failed', [...new Set(problems)].join(' '));
   }
 
-  /** Several host agents may reach one relay, but only the one running a command can cancel it. */
+  /** Finds the host agent that is already switching the board: only it can cancel that command. */
   private async findBusyAgent(
     command: PowerCommand,
     sids: readonly number[],
@@ -147,7 +147,7 @@ export class PowerDispatcher {
     if (deed !== 'on') return null;
     // The board has power and its server will not restart, so there is nothing to wait for.
     if (previous.isLeftRunning && earlier !== null) return outcome('done', earlier.text);
-    // After a shorter cut, a halted board might not start.
+    // Keep the power off for OFF_MS_MIN: after a shorter cut, a halted board might not start.
     const offForMs = this.power.scheduler.remainingTime(sid)?.offForMs ?? OFF_MS_MIN;
     await pause(this.power.clock, Math.max(0, OFF_MS_MIN - offForMs));
     return null;
@@ -175,7 +175,7 @@ export class PowerDispatcher {
     if (deed === 'off') return await switchOff(command, this.power, job);
     const fallbackOffMs = Math.min(forMs + CYCLE_RESERVE_MS, OFF_MS_MAX);
     const { timeouts, scheduler } = this.power;
-    // A cycle does not last longer just because the other servers have not noticed the outage yet.
+    // Limit the wait for the other servers to notice the outage, so it cannot prolong the cycle.
     const cycleTimeouts: SwitchContext['timeouts'] = {
       ...timeouts,
       detectionMsMax: Math.min(timeouts.detectionMsMax, forMs),
@@ -234,7 +234,7 @@ function formatUnknownState({ sid, deed, isNow }: PowerCommand): string {
   return `${statusHint} Board ${sid} may be halted with its power on; if so, ${restartHint(sid)}.`;
 }
 
-/** Prefers the report of the agent that switched the relay, then of any that reaches it. */
+/** Ranks reports of one board: best from the agent that switched it, then any without error. */
 function rankOf({ problem, returnsInMs }: PowerState): number {
   return (problem === '' ? 2 : 0) + (returnsInMs === null ? 0 : 1);
 }

@@ -22,7 +22,7 @@ export class PowerJob {
     this.report = report;
   }
 
-  /** Whether the given command preempts this one. `on` preempts `off` and `cycle`; `--now`, any. */
+  /** `on` preempts `off` and `cycle` of the same board, and `--now` preempts any action on it. */
   isPreemptedBy({ sid, deed, isNow }: PowerCommand): boolean {
     return sid === this.command.sid && (isNow || (deed === 'on' && this.command.deed !== 'on'));
   }

@@ -80,7 +80,7 @@ export class PowerControl implements HostComponent {
           });
   }
 
-  /** Overdue boards get their power back first, even if a later step fails. */
+  /** Starts the scheduler first, so overdue boards get power back even if a port fails to open. */
   async start(): Promise<void> {
     this.scheduler.start();
     await this.commandPort.start();

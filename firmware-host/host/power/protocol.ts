@@ -6,16 +6,16 @@ import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 import type { Fields } from '../../../node/net/local/local-link.ts';
 
-/** Agents only: `busy` asks which board is being switched, and `shutDown` precedes a cut. */
+/** Between agents only: `busy` asks which board is being switched; `shutDown` halts a board. */
 export const POWER_ACTIONS = ['status', 'on', 'off', 'cycle', 'busy', 'shutDown'] as const;
 export type PowerAction = (typeof POWER_ACTIONS)[number];
 
 /** The host agent's command socket, in the server's dataDir. */
 export const POWER_SOCKET = 'picket-power.sock';
 
-/** The maximum that the supervisor allows. */
+/** The longest off time, which is the maximum that the supervisor allows. */
 export const OFF_MS_MAX = 24 * 3_600_000;
-/** After a shorter cut, a board might not restart. */
+/** The shortest off time. After a shorter cut, a board might not restart. */
 export const OFF_MS_MIN = 5000;
 
 export interface PowerCommand {
@@ -49,7 +49,7 @@ export interface PowerState {
   readonly problem: string;
 }
 
-/** `needed`: not safe to take down. `notHere`: another host agent might reach the relay. */
+/** Values of `end`. `needed`: not safe to take down. `notHere`: try another agent's relay. */
 export const POWER_RESULTS = ['done', 'needed', 'failed', 'notHere'] as const;
 export type PowerResult = (typeof POWER_RESULTS)[number];
 

@@ -33,7 +33,7 @@ export interface RemoteAgentsOptions {
 /** Timeout for read-only queries, so that a board that is off does not delay the others. */
 const QUERY_TIMEOUT_MS = 2000;
 
-/** Per command. */
+/** The maximum number of reconnects per command. */
 const RECONNECTS_MAX = 3;
 
 const KEY_MISMATCH =
@@ -97,7 +97,7 @@ export class RemoteAgents {
         const resumed = await this.request(sid, { ...createCommand('busy'), id }, report).catch(
           () => null,
         );
-        // An empty text means that it restarted, never received the command, or runs version 0.2.0.
+        // Give up on an empty text: the agent restarted, never got the command, or runs 0.2.0.
         if (resumed?.text === '') break;
         if (resumed !== null) return resumed;
       }

@@ -47,10 +47,10 @@ export class RestoreScheduler {
     this.options = options;
   }
 
-  /** Resumes the timers of the previous incarnation. */
+  /** Resumes the timers that were stored before this host agent started. */
   start(): void {
     for (const period of this.read()) {
-      // After a boot, the clock of a board without a battery may be in the past.
+      // Clamp to 0: after a boot, the clock of a board without a battery may be in the past.
       const elapsedMs = Math.max(0, this.options.clock.wallMs() - period.sinceMs);
       this.schedule(period, Math.max(0, period.forMs - elapsedMs));
     }
@@ -75,7 +75,7 @@ export class RestoreScheduler {
     try {
       this.write(this.periods());
     } catch (error) {
-      // A stale entry is harmless: it only switches on a board that is already on.
+      // Only warn: a stale entry merely switches on a board that is already on.
       this.options.log.warn(`cannot write ${FILE}: ${errorMessage(error)}`);
     }
   }

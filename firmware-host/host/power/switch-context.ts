@@ -50,9 +50,9 @@ export interface PowerTimeouts {
   readonly pollMs: number;
   /** How long a board must be unreachable to count as halted. Allows for its last disk writes. */
   readonly haltMs: number;
-  /** systemd gives a service 90 seconds to stop. */
+  /** How long a shutdown may take. systemd alone gives a service 90 seconds to stop. */
   readonly shutdownMsMax: number;
-  /** How long the cut of a halted board is retried. */
+  /** How long to keep trying to cut the power to a halted board. */
   readonly cutMsMax: number;
   /** How long the ensemble may take to notice that a board is offline. */
   readonly detectionMsMax: number;

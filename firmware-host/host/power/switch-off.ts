@@ -64,7 +64,7 @@ class SwitchOffSteps {
     this.initialBoot = context.incarnationOf(command.sid);
   }
 
-  /** Two boards may each be safe to take down, but not both at once. */
+  /** Fails if another board is being switched: each may be safe to take down, but not both. */
   async checkNoOtherSwitch(): Promise<PowerOutcome | null> {
     // Include the target board's host agent: it may be switching the board that this one runs on.
     const { agents } = this.context;
@@ -141,7 +141,7 @@ class SwitchOffSteps {
     return outcome('failed', problem);
   }
 
-  /** Retries if the board is halted, because it would otherwise stay down. */
+  /** Cuts the power. Retries if the board is halted, because only a power cut restarts it. */
   async cut(): Promise<PowerOutcome | null> {
     const { clock, timeouts, scheduler } = this.context;
     const { sid, forMs } = this.command;
@@ -198,7 +198,7 @@ class SwitchOffSteps {
       }
       const remainingMs = Math.min(deadlineMs - clock.nowMs(), returnsInMs);
       if (probe.isResponding && remainingMs < NEXT_POLL_MS) return await this.handleNoEffect(probe);
-      // ZooKeeper servers can take up to syncLimit to notice the outage.
+      // Succeed without their confirmation: ZooKeeper servers can take syncLimit to notice.
       if (remainingMs <= 0) return this.offOutcome(probe, returnsInMs);
       await pause(clock, timeouts.pollMs);
     }
@@ -228,7 +228,7 @@ class SwitchOffSteps {
       const text = `${message}; board ${boards} went offline instead, and its power was restored.`;
       return outcome('failed', `${text} Correct the picket.power.N lines: they are swapped.`);
     }
-    // With inverted wiring, switching the relay on later would cut the power to a running board.
+    // Cancel the restore: with inverted wiring, switching on would cut a running board's power.
     scheduler.remove(sid);
     return outcome('failed', `${message}. ${invertedWiringText(sid)} The relay was left as it is.`);
   }
@@ -244,7 +244,7 @@ class SwitchOffSteps {
       if (end !== 'done') return `${text} ${NOT_CUT_HINT}`;
     } catch (error) {
       if (!(error instanceof AgentUnreachableError)) throw error;
-      // The host agent exits during the shutdown, possibly before it has responded.
+      // Go on if the request was sent: the agent may exit in the shutdown before it responds.
       if (error.isRefused) return `${error.message} Its power was not cut.`;
       if (!error.hasStarted) return `${error.message} ${NOT_CUT_HINT}`;
     }
@@ -255,7 +255,7 @@ class SwitchOffSteps {
       if (isUp) unreachableSinceMs = null;
       else unreachableSinceMs ??= nowMs;
       if (unreachableSinceMs !== null && nowMs - unreachableSinceMs >= timeouts.haltMs) return null;
-      // A board that stopped responding is halting, and needs the cut regardless of cancellation.
+      // Ignore cancellation once the board stops responding: it is halting and needs the cut.
       if (!isUp) continue;
       const text = `Board ${sid} was asked to shut down and is still running, without its server.`;
       const restart = `To restart it, even if it halts later, ${restartHint(sid)}.`;

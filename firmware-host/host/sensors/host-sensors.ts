@@ -63,7 +63,7 @@ export class HostSensors implements HostComponent {
     const readFirmware = await findFirmwareSensor(this.options.root, this.options.run);
     this.repeat(PROGRAM_INTERVAL_MS, async () => {
       server.send({ type: 'readings', readings: await readFirmware() });
-      // Resent on every poll, because the server may have restarted.
+      // Resend the hardware description (`facts`): the server may have restarted.
       server.send({ type: 'facts', facts: { ...this.facts } });
     });
     this.repeat(FACTS_INTERVAL_MS, () => this.refreshFacts());

@@ -4,7 +4,7 @@
  */
 import { type BoardFacts, parseBoardFacts } from '../../../node/core/boards/board-facts.ts';
 
-/** Applies to disks and to network interfaces separately. */
+/** The maximum number of disks, and of network interfaces, to list. */
 const ITEMS_MAX = 3;
 
 export async function readFacts(): Promise<BoardFacts> {
@@ -37,7 +37,7 @@ function formatGigabytes(bytes: number): string {
   return count < 10 ? count.toFixed(1) : String(Math.round(count));
 }
 
-/** An interface without a link reports -1, and a virtual one reports no speed. */
+/** Empty if the speed is unknown: -1 without a link, null for a virtual interface. */
 function formatSpeed(megabits: number | null): string {
   return megabits === null || megabits <= 0 ? '' : ` ${megabits} Mbit/s`;
 }

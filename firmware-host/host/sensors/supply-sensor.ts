@@ -70,7 +70,7 @@ export class SupplySensor {
     const { line, ups } = this;
     const lineReading = line?.reading;
     const mains = lineReading?.state === 'known' ? lineReading : (ups?.mains ?? lineReading);
-    // Only a UPS that reports its state can end an alarm. Otherwise the alarm expires.
+    // Report the alarm, or its end, only if the UPS state is known. Otherwise let it expire.
     const isReported = ups !== null && (ups.alarmReason !== null || ups.mains.state === 'known');
     const alarm = { reason: ups?.alarmReason ?? '', count: this.alarmCount };
     this.options.report([

@@ -15,7 +15,9 @@ interface HaltContext {
   halt(cause: 'lostWrites', text: string, facts: Facts): void;
 }
 
-/** A leader that just lost its quorum may wrongly reject a member as ahead, but not this often. */
+/**
+ * Rejections before halting. A leader that just lost its quorum may reject a member once or twice.
+ */
 const REFUSALS_MIN = 3;
 
 /**
@@ -44,7 +46,7 @@ export function formatLostWrites(after: Zxid, last: Zxid): string {
   return `${held}; list them on that board with: ${list}`;
 }
 
-/** Learner: halts and returns true if the leader would truncate confirmed transactions. */
+/** Learner: halts and returns true if the leader would truncate known committed transactions. */
 export function haltIfTruncatingConfirmed(ctx: HaltContext, zxid: Zxid): boolean {
   const { confirmed } = ctx.history;
   if (zxid >= confirmed) return false;
@@ -61,7 +63,7 @@ export class AheadOfLeader {
     this.ctx = ctx;
   }
 
-  /** Halts once the leader has lasted longer than it would take to notice a lost quorum. */
+  /** Halts if the same leader keeps rejecting for longer than it could last without a quorum. */
   recordRejection(epoch: number, after: Zxid): void {
     const { nowMs, syncLimitMs } = this.ctx;
     if (this.refusals?.epoch !== epoch) this.refusals = { epoch, sinceMs: nowMs, times: 0 };

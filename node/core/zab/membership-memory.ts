@@ -72,12 +72,13 @@ export class MembershipMemory {
   get verifier(): QuorumVerifier {
     const { configured, former } = this;
     const participants = new Set([...configured.participants, ...former.keys()]);
-    // During a change of lists, a leader may need only this peer to complete its majorities. An
-    // observer also counts the other former voters, or each would wait for the others to join.
+    // Count this peer while the lists change: the leader may need only it to complete its
+    // majorities. An observer also counts the other former voters, or each would wait for the
+    // others to join.
     const isChanging = this.lists.some((list) => list !== this.own);
     const others = configured.isParticipant(this.sid) ? [] : former.keys();
     const changing = isChanging ? [this.sid, ...others] : [];
-    // A leader with a shorter list may have too few followers for a majority of this peer's list.
+    // Also count it if lists differ: a leader with a shorter list may have too few followers.
     const joining = (): number[] => (this.differing.size > 0 ? [this.sid, ...changing] : changing);
     return {
       version: configured.version,
@@ -147,7 +148,9 @@ export class MembershipMemory {
     return unsatisfiedList === undefined;
   }
 
-  /** Returns and clears the remembered list that last blocked a majority of this peer's list. */
+  /**
+   * Returns and clears the remembered list that last lacked a majority while the own list had one.
+   */
   takeBlockingList(): VoterList | null {
     const { blockingList } = this;
     this.blockingList = null;
@@ -160,7 +163,7 @@ export class MembershipMemory {
       this.lists = [...this.lists, list];
       this.addingToken = this.keep(this.lists);
     }
-    // The list may also still be in flight from an earlier leader that has since failed.
+    // Also wait if a write of this list, started under a leader that has since failed, is pending.
     if (this.addingToken === null) onStored();
     else this.onStored = onStored;
   }

@@ -105,7 +105,7 @@ export interface LeaderInfoMessage extends Trailer {
 export interface AckEpochMessage {
   readonly type: 'ackEpoch';
   readonly lastZxid: Zxid;
-  /** -1 if the learner had already accepted this epoch: it may synchronize but makes no promise. */
+  /** -1 if the learner had already accepted this epoch: it may synchronize but is not counted. */
   readonly currentEpoch: number;
 }
 export interface DiffMessage {

@@ -1,7 +1,7 @@
 /**
  * All outputs of a Zab peer, as plain data. The runtime must execute them in order. An ACK or
  * ACKEPOCH is emitted only after the runtime has reported its write as durable, so the runtime
- * never has to delay an output for a write.
+ * never has to delay an output for a write. `facts` holds the structured fields of a log line.
  */
 import type { Facts } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
@@ -33,7 +33,7 @@ export type Output =
       readonly committed: Zxid;
       readonly token: number;
     }
-  /** Replace the voter lists on disk. Answered by `kept` with `token`. */
+  /** Replace the voter lists on disk. Answered by the input `kept` with `token` once durable. */
   | { readonly type: 'storeVoters'; readonly lists: readonly VoterList[]; readonly token: number }
   /** Replace the stored ensemble id. Answered by `idStored` with `token`. */
   | { readonly type: 'storeId'; readonly ensemble: EnsembleId; readonly token: number }
@@ -61,7 +61,7 @@ export type Output =
       readonly leader: number;
       readonly epoch: number;
     }
-  /** Leader: a REQUEST, REVALIDATE or PING (with sessions) from a learner. */
+  /** Leader: a REQUEST, REVALIDATE, PING (with touched sessions), digest or board report. */
   | {
       readonly type: 'fromLearner';
       readonly link: number;
@@ -70,7 +70,7 @@ export type Output =
     }
   /** Leader: this learner cannot join until an operator resolves the problem. */
   | { readonly type: 'learnerRefused'; readonly sid: number; readonly reason: string }
-  /** Learner: a response from the leader (revalidated, sync). */
+  /** Learner: a `revalidated`, `sync`, `diverged` or `boards` message from the leader. */
   | { readonly type: 'fromLeader'; readonly message: ZabMessage }
   /** Learner: answer this ping with the sessions touched since the last one. */
   | { readonly type: 'answerPing'; readonly link: number; readonly zxid: Zxid }

@@ -43,7 +43,7 @@ import type { Output } from './outputs.ts';
 import type { QuorumVerifier } from './quorum-verifier.ts';
 import { formatVoters, type VoterList } from './voter-list.ts';
 
-/** Delay before warning that a remembered list blocks the election. Most finish sooner. */
+/** Delay before warning that a remembered voter list blocks an election. Most finish sooner. */
 const BLOCKED_WARNING_MS = 3000;
 
 export class ZabPeer {
@@ -64,7 +64,7 @@ export class ZabPeer {
   private readonly lost = new Set<number>();
   private readonly candidacy: Candidacy;
   private readonly incarnations: PeerIncarnations;
-  /** Peers that reported in this election that they have no vote. */
+  /** Peers that reported in this election that they may have lost data and so cannot vote. */
   private readonly amnesiacs = new Set<number>();
   /** Remembered lists that have already been logged as blocking an election. */
   private readonly blockingLists = new Set<VoterList>();
@@ -313,8 +313,8 @@ export class ZabPeer {
 
   /**
    * Handles a dying gasp: elections stop waiting for the sender, and its followers start an
-   * election. Only a gasp from the sender's last known incarnation counts, because an older one
-   * could be a replay.
+   * election. Only a gasp with the id of the sender's latest known start (`boot`) counts, because
+   * an older one could be a replay.
    */
   private failStop(sid: number, boot: string, reason: string): void {
     if (!this.incarnations.end(sid, boot)) {
@@ -368,7 +368,7 @@ export class ZabPeer {
     this.notify(from, this.settledNotification());
   }
 
-  /** Responds only to report the ensemble id. The response is not LOOKING, so it gets no reply. */
+  /** Sends this peer's id to a server of another ensemble. Never LOOKING, so it gets no reply. */
   private handleForeignNotification(from: number, { state }: Notification): void {
     this.lost.add(from);
     this.reviewCandidates();
@@ -543,7 +543,8 @@ export class ZabPeer {
       // The elected peer failed to lead, perhaps because it lacks transactions that this peer has.
       // This peer therefore becomes a candidate again, even right after a leadership transfer.
       if (!isServing) this.candidacy.markNeeded();
-      // If the leader gave up during the backoff, a longer one would make it give up every time.
+      // Count a failure only after a dial: if the leader gave up during the backoff, a longer one
+      // is worse.
       this.dialBackoff.left(leader, !isServing && hasTried);
     }
     this.ctx.leaveRole();

@@ -1,7 +1,7 @@
 /**
  * The newest committed transactions, from which a slightly lagging learner gets its DIFF. They are
- * packed into blocks. An object per transaction would live just long enough to be copied by several
- * garbage collections, which cost more than all other work on the transaction.
+ * packed into blocks: an object per transaction would live just long enough to be copied by several
+ * garbage collections, and that copying cost more than all other work on it.
  */
 import type { Zxid } from '../zxid.ts';
 

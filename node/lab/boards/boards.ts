@@ -68,13 +68,13 @@ export interface BoardPlan {
   readonly config?: Readonly<Record<string, string>>;
 }
 
-/** `why` appears in the report. It explains what is missing or how the emulation differs. */
+/** How well the boards can inject a fault. `why` tells the report what is missing or different. */
 export type FaultSupport =
   | { readonly can: 'fully' }
   | { readonly can: 'partly' | 'not'; readonly why: string };
 
 export interface InjectionHandle extends FaultTiming {
-  /** Waits until a real board responds, but not until its server serves. Idempotent. */
+  /** Repairs the fault, once. Waits for a real board to respond, but not for its server. */
   undo(): Promise<FaultTiming>;
 }
 

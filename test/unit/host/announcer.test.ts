@@ -62,7 +62,7 @@ describe("the host agent's announcer", () => {
     );
   });
 
-  it('is accepted by servers that read the key file with its byte-order mark', async () => {
+  it("signs gasps also for servers that keep the key file's byte-order mark", async () => {
     await start(Object.assign(Buffer.from('the key without the mark'), { verbatim: KEY }));
     announcer.announceProcessExit('p1', 'it hung');
     await eventually('the dying gasp', () => received.includes('2 receives run of 1: it hung'));

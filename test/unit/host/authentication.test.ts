@@ -60,7 +60,7 @@ describe('an authenticated command', () => {
   });
 });
 
-describe('the command port', () => {
+describe('the TCP port for other host agents', () => {
   const cleanups: (() => Promise<unknown>)[] = [];
   const log = new RecordingLog();
   let executed: PowerCommand[] = [];

@@ -22,7 +22,7 @@ it('recognizes the board under another name or by its address', async () => {
   }
 });
 
-it('accepts a broker elsewhere or on loopback, and HTTP', async () => {
+it('finds no dependency with a broker elsewhere or on loopback, or with HTTP', async () => {
   assert.equal(await find('tasmota,topic=plug,broker=mqtt://board1'), null);
   assert.equal(await find('tasmota,topic=plug,broker=mqtt://127.0.0.1', '127.0.0.1'), null);
   assert.equal(await find('shelly,url=http://10.0.0.15'), null);

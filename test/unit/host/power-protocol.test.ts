@@ -42,7 +42,7 @@ describe('a power command', () => {
 });
 
 describe("a host agent's response", () => {
-  it('cannot control a terminal', () => {
+  it('has terminal control characters replaced', () => {
     const step = new Map([
       ['type', 'step'],
       ['text', 'off\u001b[2J\u202e'],

@@ -111,7 +111,7 @@ describe('a confirmation number', () => {
   const timers = new ManualTimers();
   const confirmations = new Confirmations(timers);
 
-  it('overrides once, for its board, within five minutes', () => {
+  it('overrides a refusal once, for its board, within five minutes', () => {
     const number = confirmations.issue(2);
     confirmations.issue(3);
     assert.equal(confirmations.redeem(1, number), false);

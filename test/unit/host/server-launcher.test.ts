@@ -8,7 +8,7 @@ import { ServerLauncher } from '../../../firmware-host/host/server-launcher.ts';
 import { KERNEL_LOCK_NAME, lockDirectory } from '../../../node/log/lock/lock-file.ts';
 import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
-describe('the server starter', () => {
+describe('the server launcher', () => {
   let directory: string;
   let timers: ManualTimers;
   let log: RecordingLog;

@@ -14,8 +14,8 @@ import { eventually, RawServer, RecordingLog } from '../../helpers/net/ports.ts'
 import { Program } from '../../helpers/system/processes.ts';
 
 /**
- * Returns the result, its text and the number of server stops. Without `poweroff`, the trial
- * default applies: no command.
+ * Returns the result, its text and the number of server stops. Without `poweroff`, there is no
+ * shutdown command, which is the default with picket.trial=true.
  */
 async function shutDownWith(
   poweroff?: string,
@@ -96,7 +96,7 @@ describe('shutting the board down', () => {
     }
   });
 
-  it('touches neither the machine nor the server in trial mode', async () => {
+  it('stops neither the machine nor the server with picket.trial=true', async () => {
     const [end, text, stops] = await shutDownWith();
     assert.deepEqual([end, stops], ['failed', 0]);
     assert.match(text, /picket\.host\.poweroff/);

@@ -183,7 +183,7 @@ describe('switching a board', () => {
     return start(createDispatcher(board), board, action, { forMs, isNow: true }).end();
   }
 
-  it('does not blame the wiring if the board is back before the others notice', async () => {
+  it('does not report a wiring error if the board is back before the others notice', async () => {
     const { end, text } = await runNow('off', 5000, new SwitchedBoard());
     assert.deepEqual(
       [end, text],
@@ -191,7 +191,7 @@ describe('switching a board', () => {
     );
   });
 
-  it('does not blame the wiring if the board was plugged in again by hand', async () => {
+  it('does not report a wiring error if the board was plugged in again by hand', async () => {
     const board = new SwitchedBoard();
     void pause(board.clock, 3000).then(() => board.setPower(true));
     const { end, text } = await runNow('off', 600_000, board);
@@ -199,7 +199,7 @@ describe('switching a board', () => {
     assert.match(text, /already has power again: its server has restarted/);
   });
 
-  it('detects an inverted contact before the off timer would cut the power', async () => {
+  it('detects an inverted contact, and cancels the restore that would cut the power', async () => {
     const board = new SwitchedBoard(true);
     const { end, text } = await runNow('off', 5000, board);
     assert.equal(end, 'failed');

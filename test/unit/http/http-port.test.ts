@@ -235,7 +235,7 @@ describe('an HTTP port', () => {
     await until('the port to accept requests again', 5000, () => status({}).catch(() => undefined));
   });
 
-  it('asks for a restart if its files were removed', async (t) => {
+  it("asks for a restart if the HTTP server's code cannot be loaded", async (t) => {
     const { json } = await start(t, {}, { open: () => Promise.reject(new Error('not found')) });
     assert.match((await json({})).error, /upgraded while this server was running, restart it/);
   });

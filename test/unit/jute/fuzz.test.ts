@@ -74,7 +74,7 @@ describe('decoders throw only JuteError for fuzzed', () => {
     }
   });
 
-  it('streams of frames, without holding more than arrived', () => {
+  it('streams of frames, and buffer no more than has arrived', () => {
     for (let seed = 1; seed <= 200; seed += 1) {
       const prng = new Prng(300 + seed);
       const parser = new FrameParser(64);

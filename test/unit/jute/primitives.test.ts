@@ -138,7 +138,7 @@ describe('jute primitives', () => {
     assert.equal(new JuteReader(hex('aabb'), 0, 1).skip(hex('aabb')), false);
   });
 
-  it('grows, patches, takes copies and can be reused', () => {
+  it('grows, patches, keeps taken bytes intact and can be reused', () => {
     const writer = new JuteWriter(1);
     const at = writer.reserveInt();
     writer.raw(Buffer.alloc(100, 7)).patchInt(at, writer.length - 4);

@@ -187,7 +187,7 @@ describe('the reply to a transaction', () => {
     }
   });
 
-  it('is a header for an error, but a failed multi succeeds with its results', () => {
+  it('is only a header for an error, but has err 0 and results for a failed multi', () => {
     assertSameReply({ ...baseResult, type: OpCode.error, err: -103 }, (w) =>
       replies.writeHeaderReply(w, 9, ZXID, -103),
     );

@@ -28,7 +28,7 @@ describe('successor packets', () => {
     }
   });
 
-  it('require the followsSuccessor flag in the trailer', () => {
+  it('are negotiated with a boolean followsSuccessor in the trailer', () => {
     const trailer = { followsSuccessor: true };
     assert.deepEqual(decodeTrailer(encodeTrailer(trailer)), trailer);
     assert.deepEqual(decodeTrailer(new Encoder().encode({ followsSuccessor: 1 })), {});

@@ -52,7 +52,7 @@ test('an old leader polled just after the new one is not a concurrent leader', (
   assert.deepEqual(leaderSummary?.details, ['1.0 s to 5.0 s: board 3', '5.0 s to 10.0 s: board 1']);
 });
 
-test('a gap spans two completed writes, while a client is waiting', () => {
+test('a write gap lies between completed writes, and only while a client waits', () => {
   assert.deepEqual(writeGaps([write(0, 10), write(5000, 10)]), []);
   const reader = write(20, 3000, { client: 'reader', type: 'read' });
   assert.deepEqual(writeGaps([write(0, 10), reader, write(5000, 10)]), []);
@@ -94,7 +94,7 @@ test('the report of a long run stays small, and that of an empty run has no inva
   assert.doesNotMatch(renderHtmlReport({ ...sampleRecord(), ...empty }), /NaN|undefined|Infinity/);
 });
 
-/** Each term is a board, the start and end of its leadership, and its epoch. */
+/** Each term is a board, the start and end of its leadership, and optionally its epoch. */
 function leaderAnswer(...terms: [number, number, number, number?][]): string | undefined {
   const events = terms.flatMap(([board, atMs, endMs, epoch]): RunEvent[] => [
     { type: 'board', board, atMs, state: 'leading', ...(epoch === undefined ? {} : { epoch }) },

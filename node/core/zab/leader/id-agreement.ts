@@ -1,15 +1,12 @@
 /**
  * Agrees on the ensemble id using single-decree Paxos, with epochs as ballots.
- *
  * A voter reports its id in FOLLOWERINFO, and its ACKEPOCH promises to accept no id from an earlier
  * leader. Once a quorum has reported, the leader proposes the reported id with the latest epoch, or
- * a new id if there is none. The proposal is settled once a quorum has stored it. Any two quorums
+ * a new id if there is none. The id is settled (final) once a quorum has stored it. Any two quorums
  * overlap, so every later leader proposes the same id.
- *
  * ZooKeeper servers and earlier Picket versions do not count, because a downgraded server may have
  * an id that it cannot report. Nor does a voter that has lost its data (amnesia.ts). An ensemble
  * serves without an id until enough other voters are online.
- *
  * A learner receives the id before its synchronization and stores it before it joins the epoch. The
  * id therefore stays with the history through disk replacements and membership changes.
  */
@@ -31,7 +28,7 @@ export class IdAgreement {
     this.handlers = handlers;
   }
 
-  /** Whether a learner with this id is foreign to this leader or to its voters. */
+  /** Whether a learner's settled id conflicts with this leader's id or with that of a voter. */
   excludes(ensemble: EnsembleId | null | undefined): boolean {
     if (ensemble?.isSettled !== true) return false;
     if (this.offer !== null) return this.offer.id !== ensemble.id;
@@ -75,7 +72,7 @@ export class IdAgreement {
     this.ctx.send(handler.link, { type: 'ensemble', ensemble: offer });
   }
 
-  /** A provisional id from an earlier epoch is only a report: another id may have been chosen. */
+  /** The id to send to learners. Never an unsettled one from an earlier epoch: it may have lost. */
   private get offer(): EnsembleId | null {
     const { current } = this.ctx.identity;
     return this.hasProposed || current?.isSettled === true ? current : null;

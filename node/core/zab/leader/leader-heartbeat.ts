@@ -1,8 +1,8 @@
 /**
  * The leader's heartbeats: when to ping each learner, and whether a quorum is responding. A
  * ZooKeeper learner is pinged twice per tick. A learner that supports heartbeats is pinged at the
- * interval that this peer announced, and times out sooner. A learner with early heartbeats is also
- * pinged during discovery.
+ * interval that this peer announced, and times out sooner. If it announced `earlyHeartbeats`, it is
+ * also pinged during discovery.
  */
 import type { ZabContext } from '../context.ts';
 import type { Notification } from '../election/vote.ts';
@@ -49,7 +49,7 @@ export class LeaderHeartbeat {
   /** Records a peer that is LOOKING while this leader is not serving yet. */
   recordLooking(sid: number, { electionEpoch }: Notification): void {
     const { config } = this.ctx;
-    // A leader probe uses round 0, and its sender would not take part in an election.
+    // Ignore round 0: its sender only asks who leads (leader-probe.ts) and would not vote.
     if (config.heartbeatMs === 0 || electionEpoch === 0) return;
     if (!config.verifier.isParticipant(sid)) return;
     this.looking.add(sid);
@@ -80,9 +80,9 @@ export class LeaderHeartbeat {
   /** Sends a ping with `zxid` to each learner that is due one. */
   sendPings(handlers: Iterable<LearnerHandler>, zxid: number): void {
     const { nowMs, config } = this.ctx;
-    // This process stalled and read nothing, so the silence of its learners is not evidence of
-    // failure. The cause, such as a large transaction, will also stall the learners for as long a
-    // little later.
+    // Restart the learners' timeouts if this process stalled: it read nothing, so their silence is
+    // not evidence of failure. The cause, such as a large transaction, will also stall the learners
+    // for as long a little later.
     if (nowMs - this.nextMs > config.heartbeatLimitMs / 2) this.lastStallMs = nowMs;
     this.nextMs = nowMs + this.maxIntervalMs;
     for (const handler of handlers) {

@@ -1,8 +1,8 @@
 /**
  * The leader role: discovery (choose an epoch that a quorum promises), synchronization (bring each
  * learner to this peer's history) and broadcast. Implements ZooKeeper's Zab 1.0 (Leader.java,
- * LearnerHandler.java), with one method per message.
- *
+ * LearnerHandler.java), with one method per message. To promise an epoch is to store it as
+ * acceptedEpoch, and so to reject all leaders of earlier epochs.
  * The leader must never propose before a quorum holds its initial history durably. It must count
  * only voters, each on its current connection.
  */
@@ -50,7 +50,7 @@ export class Leader {
   private lastProposed: Zxid = 0;
   private readonly syncs: PendingSyncs;
   private readonly ids: IdAgreement;
-  /** A quorum with this peer's ensemble id elected it, so other histories are irrelevant. */
+  /** A quorum with this peer's ensemble id elected it, so histories without that id are ignored. */
   private readonly isElectedByMembers: boolean;
   abandonReason: string | null = null;
 
@@ -75,7 +75,7 @@ export class Leader {
   get learners(): IterableIterator<LearnerHandler> {
     return this.handlers.values();
   }
-  /** Whether the learner responded recently. Its link stays open for longer after a power loss. */
+  /** Whether the learner responded recently. An open link proves nothing after a power loss. */
   isResponsive(learner: LearnerHandler): boolean {
     return this.heartbeat.isResponsive(learner);
   }
@@ -278,9 +278,9 @@ export class Leader {
   }
 
   /**
-   * A learner that has promised a later epoch normally forces a new one. But if it also joined a
-   * later epoch while this leader kept its quorum, its history is not this ensemble's, and it would
-   * win the election.
+   * Whether the learner's history is ahead of this leader's, so that it must be rejected. A learner
+   * that only promised a later epoch forces a new one. But if it also joined a later epoch while
+   * this leader kept its quorum, its history is not this ensemble's, yet would win an election.
    */
   private isAhead({ sid, acceptedEpoch, history, ensemble }: LearnerInfoMessage): boolean {
     if (this.epoch === 0 || acceptedEpoch <= this.epoch) return false;
@@ -313,7 +313,7 @@ export class Leader {
     const acknowledged = this.ctx.acknowledged.get(handler.sid);
     const info = buildLeaderInfo(this.ctx.config, this.epoch, acknowledged);
     if (!handler.isAhead || !this.isServing) return this.ctx.send(handler.link, info);
-    // Any learner leaves a leader whose epoch is older than the one that it promised.
+    // Send LEADERINFO anyway: the learner promised a later epoch, so it will leave by itself.
     const aheadOf = this.ctx.history.baseOfEpoch(this.epoch) ?? 0;
     this.ctx.send(handler.link, { ...info, aheadOf });
     const reason =
@@ -332,7 +332,7 @@ export class Leader {
     const isCounted = !handler.isObserver || handler.wasVoter;
     if (!isCounted || ack.currentEpoch === -1 || ack.lastZxid === -1) return;
     if (isMoreRecent(ack, this.initial)) {
-      // This learner could not replace this peer as leader.
+      // Keep leading: this learner could not replace this peer as leader.
       if (handler.isObserver || this.outranks(handler.ensemble)) return;
       this.abandonReason = `server ${handler.sid} has a more recent history`;
       return;
@@ -368,7 +368,7 @@ export class Leader {
     for (const handler of admitted) this.synchronize(handler);
   }
 
-  /** A snapshot would silently overwrite lost writes. A TRUNC makes the learner halt instead. */
+  /** Refuses a learner whose commits this leader lacks. TRUNC halts it; SNAP would erase them. */
   private refuseLostWrites({ link, sid, committedZxid }: LearnerHandler): boolean {
     const zxid = lastBeforeLoss(this.ctx.history, committedZxid);
     if (zxid === null) return false;
@@ -377,7 +377,7 @@ export class Leader {
     return true;
   }
 
-  /** Not during a leadership transfer: followers have reported their ids to the successor. */
+  /** Skipped in a leadership transfer: followers have reported their ids to the successor. */
   private agreeOnId(): void {
     if (this.phase !== 'discovery' && this.transfer === null) this.ids.advance(this.epoch);
   }
@@ -456,7 +456,7 @@ export class Leader {
     const { history } = this.ctx;
     if (this.phase !== 'broadcast' || history.outstanding === 0) return;
     const held = this.acks.heldAbove(history.committed);
-    // Pause at each sync: its session must get that response before the one to a later write.
+    // Commit up to each pending sync in turn, so that it is answered before any later write.
     while (history.committed < held) this.commit(Math.min(held, this.syncs.first));
     this.advanceTransfer();
   }
@@ -471,14 +471,14 @@ export class Leader {
   }
 
   private drop(handler: LearnerHandler, reason: string): void {
-    // Any host can connect repeatedly without a sid, so the port logs that with a rate limit.
+    // Do not log links without a sid: any host can open them, so the port logs them rate-limited.
     const { sid } = handler;
     if (sid !== -1) this.ctx.log('warn', `closing the link to learner ${sid}: ${reason}`);
     this.ctx.close(handler.link, reason);
     this.remove(handler);
   }
 
-  /** Records the learner's ACKs: commits may depend on them, so it must not lose that data. */
+  /** Remembers how far the learner acknowledged, to detect it if it returns without that data. */
   private remove(handler: LearnerHandler): void {
     this.handlers.delete(handler.link);
     if (handler.isCounted) recordAcknowledged(this.ctx, handler, this.epoch);

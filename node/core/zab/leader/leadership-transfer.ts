@@ -23,7 +23,7 @@ import type { LearnerHandler } from './learner-handler.ts';
 
 /** Time for followers to get ready. Waiting is harmless, because this peer keeps serving. */
 const PREPARE_MS = 250;
-/** The leader steps down after this in any case. A responsive follower has caught up by then. */
+/** The leader steps down this long after it stops proposing, even if no follower has caught up. */
 const LIMIT_MS = 1000;
 
 export class LeadershipTransfer {
@@ -32,9 +32,9 @@ export class LeadershipTransfer {
   private readonly handlers: ReadonlyMap<number, LearnerHandler>;
   /** The successor, or null if an election must choose the next leader. */
   private named: Successor | null;
-  /** This peer's promise is durable too, and it is ready to follow the successor. */
+  /** This peer's own promise is durable, and it is ready to follow the successor. */
   private hasPromised = false;
-  /** Followers that promised on their current link. One that reconnects may have lost that. */
+  /** Followers that promised on their current link. One that reconnects may have lost its data. */
   private readonly promised = new Set<LearnerHandler>();
   hasStoppedProposing = false;
   private dueMs: number;

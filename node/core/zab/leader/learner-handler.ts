@@ -30,7 +30,7 @@ export class LearnerHandler {
   readonly link: number;
   sid = -1;
   isObserver = false;
-  /** An observer that still counts for establishing an epoch, in lists that had it as a voter. */
+  /** An observer that is a voter in a remembered voter list, and so helps to establish an epoch. */
   wasVoter = false;
   /** The learner's incarnation id, if it sent one. */
   boot: string | null = null;
@@ -172,7 +172,7 @@ export function sendCommits(
   }
 }
 
-/** Maximum number of observers not listed in this zoo.cfg. Reserves the other quorum port slots. */
+/** Limits observers not listed in this zoo.cfg, so they cannot use up the quorum port's slots. */
 const UNLISTED_OBSERVERS_MAX = 32;
 
 /** The reason to reject a learner that sent `info`, or null. */
@@ -199,7 +199,7 @@ export function learnerRejection(
       );
     }
   }
-  // ZooKeeper servers with reconfigEnabled raise the version even if the members are unchanged.
+  // Accept a higher version with the same voters: ZooKeeper with reconfigEnabled raises it anyway.
   const hasOwnList =
     info.voters === undefined ? members.hasOwnList(info.sid) : info.voters === members.own;
   if (info.configVersion > verifier.version && !hasOwnList) {

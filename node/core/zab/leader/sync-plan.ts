@@ -76,7 +76,8 @@ export function sendDifference(
       handler.proposed(zxid, ctx.nowMs);
     }
   }
-  // A ZooKeeper learner with a higher version of this configuration would store it as stale.
+  // Send at least the learner's config version: a ZooKeeper learner would store a lower one as
+  // stale.
   const version = Math.max(ctx.config.verifier.version, handler.configVersion);
   const config = withVersion(ctx.config.configText, version);
   ctx.send(handler.link, { type: 'newLeader', epoch, config });

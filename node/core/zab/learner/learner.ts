@@ -57,11 +57,11 @@ export class Learner {
   private isFromTransfer = false;
   private isUpToDate = false;
   private leaderVoterList: VoterList;
-  /** The leader's ensemble id, held until this peer knows that it can accept its history. */
+  /** The leader's ensemble id, not stored until this peer knows that it can accept the history. */
   private offeredId: EnsembleId | null = null;
   /** The voters that elected the leader are not a quorum without this peer. */
   private readonly isNeeded: boolean;
-  /** The difference did not apply. Request a snapshot on the next link that needs no promise. */
+  /** The DIFF or TRUNC did not apply: request a snapshot in the next ACKEPOCH with epoch -1. */
   wantsSnapshot: boolean;
   /** A snapshot was requested on the current link. */
   private hasRequestedSnapshot = false;
@@ -237,7 +237,7 @@ export class Learner {
       return;
     }
     this.epoch = epoch;
-    // Do not repeat an earlier promise of this epoch: it must not be counted twice.
+    // Answer -1 if this epoch was already promised (accepted), so that it is not counted twice.
     if (epoch === acceptedEpoch) return this.ackEpoch(-1);
     this.ctx.promise(epoch, () => {
       this.ackEpoch(this.ctx.mayVote ? this.ctx.history.currentEpoch : -1);
@@ -246,8 +246,8 @@ export class Learner {
 
   private ackEpoch(currentEpoch: number): void {
     this.phase = 'synchronization';
-    // No leader's history contains zxid -1, so the leader responds with a snapshot. A promise must
-    // carry the real zxid, so that the leader can detect a more recent history.
+    // Request a snapshot by reporting zxid -1, which no history contains. An ACKEPOCH that promises
+    // the epoch must carry the real zxid, so that the leader can detect a more recent history.
     this.hasRequestedSnapshot = this.wantsSnapshot && currentEpoch === -1;
     const lastZxid = this.hasRequestedSnapshot ? -1 : this.ctx.history.last;
     this.ctx.send(this.link, { type: 'ackEpoch', lastZxid, currentEpoch });
@@ -443,7 +443,7 @@ export class Learner {
     this.wantsSnapshot = false;
     this.ctx.mustResync = false;
     history.confirm();
-    // A successor leads immediately, before a quorum remembers its list.
+    // After a transfer, keep the older voter lists: a quorum may not have stored the successor's.
     if (!this.isFromTransfer) this.ctx.members.serves(this.leaderVoterList);
     this.ctx.commitTo(this.commitZxid);
     invariant(this.link !== -1, 'UPTODATE arrives on an open link');

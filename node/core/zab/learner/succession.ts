@@ -11,9 +11,8 @@ import type { Successor } from '../messages.ts';
 import { SuccessorLink } from '../successor-link.ts';
 
 /**
- * Accepts the sender as leader if it is the known successor and is LEADING. A quorum has promised
- * it its epoch, so no further confirmation is needed. (The old leader's SUCCEED may have been
- * lost.)
+ * Accepts the sender as leader if it is the known successor and is LEADING, in case the old
+ * leader's SUCCEED was lost. No confirmation is needed: a quorum has promised the epoch.
  */
 export function detectSuccessor(
   { successor }: ZabContext,

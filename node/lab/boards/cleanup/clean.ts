@@ -1,7 +1,7 @@
 /**
- * Removes the leftovers of a run. Called at the normal end of a run, by its guardian, and by
- * `picket lab clean`. The kernel frees namespaces, mounts and loop devices when the run's last
- * process exits.
+ * Removes the leftovers of a run. Called at the normal end of a run, by its guardian (a process
+ * that cleans up after a crash), and by `picket lab clean`. The kernel frees namespaces, mounts and
+ * loop devices when the run's last process exits.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -40,7 +40,7 @@ export async function clearOwnRun(dir: string): Promise<void> {
 }
 
 async function clearRun(dir: string): Promise<CleanupReport> {
-  // On real boards, these are pending power commands, which must not switch off a restored board.
+  // Kill processes first: a pending power command could switch off a restored real board.
   const survivingPids = await killProcesses(path.basename(dir));
   const left = survivingPids.map(
     (pid) => `process ${pid} did not exit; run picket lab clean again later`,

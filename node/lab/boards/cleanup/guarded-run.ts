@@ -60,13 +60,13 @@ export class GuardedRun {
     });
   }
 
-  /** On failure, rejects with "cannot WHAT" followed by the program's stderr. */
+  /** Runs a command. On failure, rejects with "cannot <description>" and the program's stderr. */
   async execute(description: string, command: Command): Promise<void> {
     const { isOk, stderr } = await waitForExit(this.spawn(command, ['ignore', 'pipe', 'pipe']));
     if (!isOk) throw new BoardsError(`cannot ${description}: ${stderr.trim()}`);
   }
 
-  /** Like the guardian, prints any remaining manual steps to stderr. */
+  /** Cleans up and, like the guardian, prints any remaining manual steps to stderr. */
   close(): Promise<void> {
     this.closed ??= this.clear();
     return this.closed;

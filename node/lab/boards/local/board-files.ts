@@ -11,7 +11,7 @@ export interface BoardFiles {
   readonly image: string;
   readonly card: string;
   readonly dataDir: string;
-  /** The data that a forgetful card has really persisted. */
+  /** The data that really reached the disk during a `forgetfulCard` fault. */
   readonly persistedDataDir: string;
   /** Marker file that exists while the card is slow. */
   readonly slowMark: string;

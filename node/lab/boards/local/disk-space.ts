@@ -3,7 +3,7 @@ import { OsDisk } from '../../../log/os-disk.ts';
 import { BoardsError, DISK_REMEDY } from '../boards.ts';
 import { runsDirectory } from '../cleanup/trust.ts';
 
-/** Free megabytes required per board, to start a run (`start`) and to continue it. */
+/** Free megabytes required per board, to start a run and to keep it running. */
 const REQUIRED_MEGABYTES = { start: 40, running: 4 };
 
 export function checkDiskSpace(boards: number, purpose: keyof typeof REQUIRED_MEGABYTES): void {

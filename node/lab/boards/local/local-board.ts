@@ -116,7 +116,7 @@ export class LocalBoard implements Board {
     const { sid, files, program, servers } = this;
     const { run, hardware, options } = this.localEnv;
     const { layout, onVote, onEvent } = options;
-    // A halt that was in progress when the heat fault was repaired has been recorded since.
+    // Clear again: a server that was halting when the heat fault ended has since recorded the halt.
     if (this.hasCooled) this.clearRunDir();
     fs.writeFileSync(files.config, renderZooCfg({ sid, servers, layout, files, hardware }));
     const log = fs.openSync(files.log, 'a');

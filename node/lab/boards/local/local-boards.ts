@@ -149,7 +149,7 @@ export class LocalBoards implements Boards {
     if (fault.kind === 'stop') board.change(fault.change ?? {});
     if (SERVER_DOWN_FAULTS.includes(fault.kind)) this.startServer(board);
     if (fault.kind === 'heat' && !RECORDED_HALT_FAULTS.some((kind) => this.hasFault(board, kind))) {
-      // Otherwise the rejoin backoff after a halt for heat would exceed the lab's timeout.
+      // Erase the record of the halt, or the rejoin backoff would exceed the lab's timeout.
       board.hasCooled = true;
       board.clearRunDir();
     }
@@ -220,7 +220,7 @@ async function replaceDirectory(target: string, source: string, triesLeft = 3): 
     const filter = (file: string): boolean => !fs.lstatSync(file).isSocket();
     await fs.promises.cp(source, target, { recursive: true, filter });
   } catch (error) {
-    // A rename that the server started before it was suspended has completed during the copy.
+    // Retry on ENOENT: a rename that the server began before its suspension can finish mid-copy.
     if (errorCode(error) !== 'ENOENT' || triesLeft === 0) throw error;
     await replaceDirectory(target, source, triesLeft - 1);
   }

@@ -51,7 +51,7 @@ export function impairCard(setup: PreloadSetup, condition: () => BoardCondition)
   }
 }
 
-/** A blocked server cannot receive IPC messages, so it polls a marker file for the repair. */
+/** Blocks for `ms`, or until `slowMark` is removed: a blocked server cannot receive IPC. */
 function block(ms: number, slowMark: string): void {
   for (let remainingMs = ms; remainingMs > 0 && fs.existsSync(slowMark); remainingMs -= POLL_MS)
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Math.min(remainingMs, POLL_MS));

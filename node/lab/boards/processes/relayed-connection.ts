@@ -7,7 +7,7 @@ import type { NetAddress } from '../../../net/sockets.ts';
 
 /** Above this limit, the relay stops reading and applies backpressure to the sender. */
 const BUFFERED_BYTES_MAX = 256 * 1024;
-/** Grace period after a half-close: `nc` still expects a response, other callers have left. */
+/** Grace period after a half-close, because `nc` half-closes and still expects a response. */
 const HALF_CLOSE_GRACE_MS = 1000;
 
 export interface Route {

@@ -108,7 +108,7 @@ export class RelayedHardware implements Hardware {
     return listener.port;
   }
 
-  /** ZooKeeper connects back to the address in the initial message, so it must be a relay. */
+  /** Puts a relay's address in the initial message, because ZooKeeper connects back to it. */
   private rewriteCallbackAddress(head: Buffer, [from, to]: Link): Buffer | null {
     try {
       const initial = readInitialMessage(head);

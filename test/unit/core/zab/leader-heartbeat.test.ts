@@ -98,7 +98,7 @@ describe('a leader keeps serving', () => {
     ]);
   });
 
-  it('only until syncLimit, however often it stalls', () => {
+  it('no longer than syncLimit without a response, however often it stalls', () => {
     const driver = startLeader();
     for (let i = 0; i < 12; i += 1) driver.advance(80);
     assert.equal(driver.peer.isServing, true);

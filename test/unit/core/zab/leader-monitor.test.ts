@@ -82,7 +82,7 @@ describe('a leader that has announced heartbeats', () => {
     assert.deepEqual(driver.advance(1), timeoutOutputs(601));
   });
 
-  it('gets no extension beyond syncLimit', () => {
+  it('is abandoned after syncLimit even if this process has stalled', () => {
     assert.deepEqual(startFollower(20).advance(1001), timeoutOutputs(1001));
   });
 });

@@ -11,7 +11,7 @@ function startSynchronizingLeader(options: DriverOptions = {}): PeerDriver {
   return driver;
 }
 
-describe('the difference', () => {
+describe('the synchronization sent to a learner', () => {
   it('is everything the learner lacks, each with its COMMIT, then NEWLEADER', () => {
     assert.deepEqual(startSynchronizingLeader().ackEpoch(20, 1, '1.4'), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
@@ -107,7 +107,7 @@ describe('the history is established', () => {
     assert.deepEqual(driver.ack(20, '2.0'), establishedOutputs);
   });
 
-  it('and confirms an adopted snapshot, even if nothing new is committed', () => {
+  it('and marks an adopted snapshot as committed, even without a new commit', () => {
     const driver = new PeerDriver({ base: '1.6', confirmed: '1.2', currentEpoch: 1 });
     driver.establish();
     assert.equal(driver.peer.history.confirmed, parseZxid('1.6'));

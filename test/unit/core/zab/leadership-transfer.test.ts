@@ -176,7 +176,7 @@ describe('a leadership transfer to a successor', () => {
     driver.durable(3);
     completeDial(driver);
     for (const link of [20, 30]) driver.ack(link, '3.0');
-    // Its disk was replaced: it is synchronized, and could promise the epoch to any other peer.
+    // Peer 3 returns with a new disk: it has forgotten its promise and could repeat it to anyone.
     driver.step({ type: 'linkDown', link: 30, reason: 'reset' });
     driver.connectLearner(31, 3, 0, false, { ...SUPPORTS_TRANSFER, hasVote: false });
     driver.ackEpoch(31, -1, '0.0');
@@ -207,7 +207,7 @@ describe('a peer that has transferred leadership', () => {
     assert.equal(driver.peer.leaderSid, 3);
   });
 
-  it('brings a restarted candidate into its round', () => {
+  it('moves a restarted candidate up to its election round by voting for it', () => {
     const driver = startLeader();
     transfer(driver);
     const zxid = driver.peer.history.last;
@@ -215,7 +215,7 @@ describe('a peer that has transferred leadership', () => {
     const outputs = driver.receiveVote(3, { leader: 3, zxid, peerEpoch: 2, electionEpoch: 1 });
     const text = 'LOOKING votes for 3 at 1.6 of epoch 2, round 2';
     assert.deepEqual(outputs, [`notify 2: ${text}`, `notify 3: ${text}`]);
-    // A vote for a third peer does not show that that peer is online.
+    // A vote for peer 2 is not adopted, because it does not show that peer 2 is online.
     assert.deepEqual(driver.receiveVote(3, { leader: 2, zxid, peerEpoch: 2, electionEpoch: 1 }), [
       `notify 3: ${text}`,
     ]);

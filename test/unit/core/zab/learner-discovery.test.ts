@@ -64,7 +64,7 @@ describe('the dial', () => {
     assert.deepEqual(driver.advance(1), electionOutputs(2));
   });
 
-  it('of an earlier attempt or role is ignored', () => {
+  it('is ignored if it belongs to an earlier attempt or role', () => {
     const driver = createLearner();
     driver.follow();
     driver.step({ type: 'dialFailed', attempt: 1, reason: 'refused' });
@@ -145,7 +145,7 @@ describe('LEADERINFO', () => {
     ]);
   });
 
-  it('leads to a promise that holds even if the leader fails before it is durable', () => {
+  it('keeps its epoch promised even if the leader fails before that is durable', () => {
     const driver = connectLearner();
     driver.receive(leaderInfo(5));
     const token = driver.lastToken;

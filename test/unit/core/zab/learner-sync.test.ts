@@ -71,7 +71,7 @@ describe('DIFF', () => {
     assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-7', followingOutput]);
   });
 
-  it('from the same leader again logs no second epoch, but the ACK waits for the disk', () => {
+  it('in an epoch already joined: logs no second epoch, but the ACK waits for the disk', () => {
     const driver = new LearnerDriver({ log: '1.1-6', currentEpoch: 2 });
     driver.follow();
     driver.connect();
@@ -161,7 +161,7 @@ describe('TRUNC', () => {
   });
 });
 
-describe('a difference that does not apply', () => {
+describe('a DIFF or TRUNC that does not fit the history', () => {
   /** The snapshot 1.6 came from a leader that failed before UPTODATE; 1.2 was committed. */
   const unconfirmed: DriverOptions = {
     log: '',
@@ -186,7 +186,7 @@ describe('a difference that does not apply', () => {
     ]);
   });
 
-  it('includes a DIFF that lacks the transaction that it names', () => {
+  it('is detected if a DIFF lacks the transaction that it names', () => {
     for (const entries of [[], ['1.7'], ['2.1']]) {
       const driver = startSynchronizing();
       driver.receive(
@@ -204,21 +204,21 @@ describe('a difference that does not apply', () => {
     }
   });
 
-  it('does not include a DIFF that names the start of an epoch', () => {
+  it('is not assumed if a DIFF names the start of an epoch', () => {
     const driver = startSynchronizing();
     assert.deepEqual(driver.receive(leaderMessage('DIFF 2.0'), newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
   });
 
-  it('does not include a DIFF that names a zxid in the local snapshot', () => {
+  it('is not assumed if a DIFF names a zxid in the local snapshot', () => {
     const driver = startSynchronizing({ log: '1.5-6', base: '1.4', committed: '1.4' });
     assert.deepEqual(driver.receive(leaderMessage('DIFF 1.3'), newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
   });
 
-  it('does not change the history that a new promise reports', () => {
+  it('does not hide the real last zxid from the leader of a new epoch', () => {
     const driver = startSynchronizing(unconfirmed);
     driver.receive(leaderMessage('TRUNC 1.4'));
     driver.step({ type: 'resign', reason: 'test' });
@@ -229,7 +229,7 @@ describe('a difference that does not apply', () => {
     assert.deepEqual(driver.durable(), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
   });
 
-  it('includes a PROPOSAL that leaves a gap', () => {
+  it('is detected if a PROPOSAL leaves a gap', () => {
     const driver = startSynchronizing();
     driver.receive(leaderMessage('DIFF 1.9'));
     assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 1.8')), [
@@ -238,7 +238,7 @@ describe('a difference that does not apply', () => {
     assert.deepEqual(driver.advance(100), ['dial 2, attempt 2']);
   });
 
-  it('includes a DIFF after a snapshot was requested', () => {
+  it('is detected if a DIFF answers a request for a snapshot', () => {
     const driver = startSynchronizing(unconfirmed);
     driver.receive(leaderMessage('TRUNC 1.4'));
     driver.advance(100);
@@ -291,7 +291,7 @@ describe('SNAP', () => {
     assert.equal(zxidText(driver.peer.history.confirmed), '2.4');
   });
 
-  it('confirms nothing before UPTODATE, because the leader may fail', () => {
+  it('does not count as committed before UPTODATE, because the leader may fail', () => {
     const driver = startSynchronizing();
     receiveSnapshot(driver);
     driver.step({ type: 'snapshotInstalled', token: 2 });
@@ -445,7 +445,7 @@ describe('NEWLEADER', () => {
     assert.equal(startSynchronizing().receive(newLeader(2))[0], `close 5: ${reason}`);
   });
 
-  it('is not awaited after a second DIFF, which closes the link', () => {
+  it('is not awaited after a second DIFF: the link is closed', () => {
     const driver = startSynchronizing();
     driver.receive(leaderMessage('DIFF 1.6'));
     assert.equal(driver.receive(leaderMessage('DIFF 1.6'))[0], 'close 5: unexpected DIFF');

@@ -97,7 +97,7 @@ describe('a quorum while the lists change', () => {
   });
 });
 
-it("a learner reports its leader's lower version only if the voters are the same", () => {
+it("a learner sends its leader's lower config version only if the voters match", () => {
   const layout = { participants: [1, 2, 3], observers: [], groups: new Map(), weights: new Map() };
   const verifier = createQuorumVerifier({ ...layout, version: 0x100000000 });
   const members = new MembershipMemory(1, verifier, [], () => 0);

@@ -43,7 +43,7 @@ class Ensemble extends ZabCluster {
     for (const node of this.nodes.values()) node.voters = voters;
   }
 
-  /** The file omits boards with a sid above `highestListedSid`. */
+  /** Restarts with a zoo.cfg that has these voters and omits all sids above `highestListedSid`. */
   restart(sid: number, voters: readonly number[], highestListedSid = BOARDS): void {
     this.crash(sid);
     this.node(sid).voters = voters;
@@ -89,7 +89,9 @@ class Ensemble extends ZabCluster {
     }
   }
 
-  /** Replaces a leader that is about to lose its vote, which an earlier version could not find. */
+  /**
+   * Replaces a leader that is about to become an observer: an earlier version could not find it.
+   */
   private replaceLeader(voters: readonly number[], onlineSids: readonly number[]): void {
     const leader = this.leaderNode()?.sid;
     if (leader === undefined || voters.includes(leader)) return;
@@ -111,7 +113,7 @@ function randomAdjacentList({ prng }: Ensemble, list: readonly number[]): number
   return shouldGrow ? [...list, prng.pick(others)].sort() : without(list, prng.pick([...list]));
 }
 
-/** Crashes, partitions and restarts boards with files of any age, while clients write. */
+/** Crashes, partitions and restarts boards with current or outdated lists, while clients write. */
 function injectFaults(ensemble: Ensemble): void {
   const { prng, lists } = ensemble;
   const sids = [...ensemble.nodes.keys()];
@@ -121,7 +123,7 @@ function injectFaults(ensemble: Ensemble): void {
     const faultKind = prng.below(4);
     if (faultKind === 0) ensemble.crash(sid);
     else if (faultKind === 1) {
-      // Nothing protects the others from an earlier version with an outdated file.
+      // An earlier version always gets the current list: with an outdated one, it would be unsafe.
       const list = sid === ensemble.legacy ? ensemble.list : prng.pick(lists);
       const last = Math.max(sid, ...list);
       ensemble.restart(sid, list, prng.oneIn(2) ? last : BOARDS);
@@ -164,7 +166,7 @@ describe('voter lists', () => {
     }
   });
 
-  test('a voter with the older, longer list joins the two that serve without it', () => {
+  test('a voter with an older, longer list can join a leader that has a shorter one', () => {
     const ensemble = new Ensemble(1, [1, 2, 3, 4]);
     ensemble.crash(3);
     for (const sid of [1, 2, 4]) ensemble.restart(sid, [1, 3, 4]);
@@ -231,7 +233,7 @@ describe('voter lists', () => {
 });
 
 describe('a new voter with the highest sid does not block an election', () => {
-  test('when two voters become three and one file is still outdated', () => {
+  test('when two voters become three and one zoo.cfg is still outdated', () => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
       const ensemble = new Ensemble(seed, [1, 2]);
       ensemble.restart(3, [1, 2, 3]);

@@ -44,7 +44,7 @@ describe('during a leadership transfer, a follower', () => {
     assert.deepEqual(driver.ack(30, '3.0'), ['send 30: COMMIT 3.1', 'apply 3.1']);
   });
 
-  it('waits for the ACKEPOCH of a learner that connects later', () => {
+  it('as the successor, waits for the ACKEPOCH of a learner that connects later', () => {
     const driver = announceSuccessor(1);
     driver.durable();
     driver.receive(succeed('1.6'));
@@ -52,7 +52,7 @@ describe('during a leadership transfer, a follower', () => {
     assert.equal(driver.ackEpoch(30, -1, '1.4')[0], 'send 30: DIFF 1.6');
   });
 
-  it('gives its followers a grace period, and steps down if they do not join', () => {
+  it('as the successor, steps down if no follower joins within the grace period', () => {
     const driver = announceSuccessor(1);
     driver.durable();
     driver.receive(succeed('1.6'));

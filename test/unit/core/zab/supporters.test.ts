@@ -14,7 +14,7 @@ describe('a leader that is not established', () => {
     assert.equal(outputs[0], 'role: looking');
   });
 
-  it('gives up when they are LOOKING in a later round, even if they vote for it', () => {
+  it('gives up when its voters are LOOKING in a later round, even if they vote for it', () => {
     const driver = electLeader();
     driver.receiveVote(2, { leader: 1, electionEpoch: 2 });
     const outputs = driver.receiveVote(3, { leader: 1, electionEpoch: 2 });
@@ -30,7 +30,7 @@ describe('a leader that is not established', () => {
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
-  it('waits for one voter when it is enough', () => {
+  it('keeps waiting while one remaining voter would complete its quorum', () => {
     const driver = electLeader();
     for (let i = 0; i < 3; i += 1) driver.receiveVote(2, { leader: 3 });
     assert.equal(driver.peer.state, PeerState.leading);
