@@ -23,7 +23,7 @@ export interface RunRecord extends RunMetadata {
   readonly summary: string;
 }
 
-/** The part of the record that is known before the run starts. */
+/** The part of the record that is known before the run starts. `lesson` is its introduction. */
 export interface RunMetadata {
   readonly version: string;
   readonly scenario: {
@@ -62,7 +62,7 @@ export type BoardState =
   | 'stopped'
   | 'off';
 
-/** In order: start the boards, run the steps under load, repair all faults, check guarantees. */
+/** In order: start, run the steps, recover after all repairs (`settling`), check (`judging`). */
 export type Phase = 'starting' | 'running' | 'settling' | 'judging';
 
 export type EventBody =

@@ -107,7 +107,7 @@ function expectUsableFiles(journalDirectory: string, snapshotDirectory: string):
   expectJournal(journalDirectory, snapshotDirectory);
 }
 
-/** Creates it durably, so that power loss cannot remove a directory with acknowledged writes. */
+/** Creates a directory durably, so that power loss cannot remove it with acknowledged writes. */
 export function makeDirectory(disk: Disk, directory: string): void {
   try {
     disk.makeDirectorySync(directory);
@@ -125,9 +125,9 @@ function expectAccess(directory: string): void {
 }
 
 /**
- * Snapshots and start markers are written only after the journal exists. Finding one without a
- * journal means that the journal is lost, along with the server's acknowledgments and promises. The
- * exception is an interrupted import, which publishes the journal last. Throws JournalMissingError.
+ * Throws JournalMissingError if a snapshot or start marker exists without a journal. Both are
+ * written only after the journal, so it is lost, along with the server's acknowledgments and
+ * accepted epoch. The exception is an interrupted import, which publishes the journal last.
  */
 export function expectJournal(journalDirectory: string, snapshotDirectory: string): void {
   if (holdsJournal(journalDirectory)) return;

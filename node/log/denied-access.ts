@@ -42,7 +42,7 @@ export function deniedFilesRemedy(directory: string): string {
   return `Give ${describeUser()} full access to everything in it, for example: ${example}`;
 }
 
-/** One command that reclaims all data files owned by other users; null if there are none. */
+/** One `chown` command for data files owned by other users; null if none, or if it is unsafe. */
 export function ownershipRemedy(dataDirectories: readonly string[]): string | null {
   const existing = dataDirectories
     .flatMap((it) => [it, path.join(it, 'journal'), path.join(it, 'snapshots')])
@@ -57,7 +57,7 @@ export function ownershipRemedy(dataDirectories: readonly string[]): string | nu
   return `${cause}. Make ${describeUser()} their owner: ${command}`;
 }
 
-/** The directory if the file is missing (maybe temporary) or the call only alters the directory. */
+/** The path to blame: the directory if the file is missing or the call alters only that. */
 export function deniedPath(file: string, syscall: unknown): string {
   const directory = path.dirname(file);
   const isLinkCall = ['rename', 'link', 'unlink', 'rmdir'].includes(String(syscall));

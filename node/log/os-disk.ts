@@ -88,7 +88,7 @@ export class OsDisk implements Disk {
       // `bavail` excludes the blocks reserved for root. Some file systems report no block counts.
       if (blocks > 0) return (process.getuid?.() === 0 ? bfree : bavail) * bsize;
     } catch {
-      // The next write there reports the error.
+      // Assume that there is space. The next write to the directory reports the error.
     }
     return Number.POSITIVE_INFINITY;
   }

@@ -5,8 +5,8 @@ import { TEMPORARY_SUFFIX } from './journal/segment-pool.ts';
 
 /**
  * Calls `done` once the file is durable, or with an error if the old file is still in place. Calls
- * for one file must not overlap, and any temporary file from an earlier incarnation must be gone.
- * Once `isAbandoned` returns true, nothing more is written and `done` is not called.
+ * for one file must not overlap, and any temporary file from an earlier process must be gone. Once
+ * `isAbandoned` returns true, nothing more is written and `done` is not called.
  */
 export function replaceFile(
   disk: Disk,

@@ -56,7 +56,7 @@ export class BoardTopics {
     else this.publishAll();
   }
 
-  /** Call when the link is up and this ensemble owns the topic. */
+  /** Call when the broker is connected and no other ensemble publishes under the base topic. */
   resume(): void {
     this.canPublish = true;
     if (this.view === null) return;

@@ -1,5 +1,5 @@
 /**
- * Computes the state and lag of the bridge. A follower monitors its leader through the cursor at
+ * Computes the bridge's state and lag. A follower watches the cursor (the last published zxid) at
  * the broker, so it also detects a leader that has no bridge or cannot reach the broker.
  */
 import type { BridgeReport } from '../core/bridge-report.ts';

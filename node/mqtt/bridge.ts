@@ -100,7 +100,7 @@ export class MqttBridge {
   private previousPublisher: Publisher | undefined;
   private publishedTo: Zxid = 0;
   private resyncs = 0;
-  /** The topic ownership that the client id and last will were chosen for. */
+  /** Whether the base topic was ours or foreign when the client id and last will were chosen. */
   private connectionOwnership: Ownership = 'own';
 
   /** Throws an Error that names the configuration key and the remedy. */
@@ -255,7 +255,7 @@ export class MqttBridge {
     }
   }
 
-  /** Under a foreign topic, the default client id and last will topic belong to another server. */
+  /** Reconnects: under another ensemble's topic, the default client id and will would clash. */
   private reconnectAs(ownership: Ownership): void {
     this.connectionOwnership = ownership;
     this.outbox.clear();
@@ -282,7 +282,7 @@ export class MqttBridge {
     if (hasKnownCause) this.link.reconnect();
   }
 
-  /** The broker may accept only the default client id, or be restarting with different limits. */
+  /** Resets the client id and refused packets, in case the broker rejects the id or restarts. */
   private onUnreachable(reason: string): void {
     this.health.onFailure(reason);
     this.chooseClientId();

@@ -139,7 +139,7 @@ function couldProduce({ request, session }: Operation, txn: Txn): boolean {
   return txn.type === request.type && matchesPathAndData(request, txn);
 }
 
-/** The data is unique per request. */
+/** Whether `txn` came from `request`. Data is unique per request, so it identifies the sender. */
 function matchesPathAndData(request: Request | MultiOp, txn: Txn | undefined): boolean {
   if (txn === undefined) return false;
   if ('path' in txn && 'path' in request && !txn.path.startsWith(request.path)) return false;

@@ -42,7 +42,7 @@ export function findCommitted(journals: Iterable<Journal>, lastZxid: Zxid): Hist
   return completeJournal?.entries.filter(({ zxid }) => zxid <= lastZxid) ?? null;
 }
 
-/** ZooKeeper rewrites a failed multi when it applies it, and sends the new form in a DIFF. */
+/** Two failed multis of one request are equal: ZooKeeper rewrites them on apply, and in a DIFF. */
 function isSameTxn(a: HistoryEntry, b: HistoryEntry): boolean {
   if (Buffer.compare(a.txn, b.txn) === 0) return true;
   const [one, other] = [decodeCached(a), decodeCached(b)];

@@ -91,7 +91,7 @@ export class ResponseChecker {
     const { session, cxid } = header;
     const zxidText = (): string => formatZxid(header.zxid);
     if (this.options.isForeign?.(header)) return null;
-    // A non-voting server has requested a no-op transaction.
+    // Skip the no-op that a server with a new disk requests to regain its vote (see amnesia.ts).
     if (session.isNone && txn.type === OpCode.error) return null;
     if (txn.type === OpCode.deleteContainer) {
       const problem = this.model.expire(txn.path, header);

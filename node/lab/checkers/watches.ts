@@ -46,7 +46,7 @@ export function checkWatches(history: ClientHistory, results: ReplayResults): vo
 function checkConnection(log: ConnectionLog, results: ReplayResults): void {
   const { client, replies } = log;
   const expected = computeExpectedEvents(replies, results);
-  // setWatches is sent first. Without its response, the zxid at which it applied is unknown.
+  // Ignore the events of a setWatches that got no response: the zxid where it applied is unknown.
   const hasSetWatchesReply = replies.some(({ request }) => request.type === OpCode.setWatches);
   const events = hasSetWatchesReply ? log.events : log.events.filter(({ zxid }) => zxid !== -1);
   for (const [index, event] of events.entries()) {

@@ -106,7 +106,7 @@ class MixedClients implements RunningWorkload {
       const client = this.clients[entry % this.clients.length];
       if (client !== undefined && client.pending < PENDING_MAX)
         client.request(createRequest(OpCode.create2, `${LEDGER}/n`, `${entry}`, { flags }));
-      // The client itself checks only when a ping is due, which may be too late for its session.
+      // Leave a silent server now: the client checks only at pings, so its session could expire.
       if (client?.isServerUnresponsive) client.move();
       await this.context.sleep(LEDGER_INTERVAL_MS);
     }

@@ -23,7 +23,7 @@ export interface RandomRequestsOptions {
   readonly keepsSessions?: boolean;
 }
 
-/** Drops the version check, so that the tree shows which of two requests with one xid applied. */
+/** Drops the version check: if requests share an xid, the tree then shows which was applied. */
 function dropVersionCheck(request: Request): Request {
   return 'version' in request ? { ...request, version: -1 } : request;
 }
@@ -83,7 +83,7 @@ export class RandomRequests {
     );
   }
 
-  /** The returned requests are sent together, even if that exceeds the window. */
+  /** The next requests, which are all sent even if that exceeds `window`. */
   protected requests(prng: Prng): readonly Request[] {
     return [this.next(prng)];
   }

@@ -75,7 +75,7 @@ export class RecordingClient {
   private password = new Uint8Array(PASSWORD_BYTES);
   private isEstablished = false;
   private lastZxid: Zxid = 0;
-  /** Counts responses only: after one event, others of the same zxid may still be undelivered. */
+  /** The last zxid in a response. Events do not count: more of the same zxid may be undelivered. */
   private answeredZxid: Zxid = 0;
   private readonly watches = new ClientWatches();
   private readonly identity: ClientIdentity;

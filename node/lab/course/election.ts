@@ -78,7 +78,7 @@ class ElectionDriver {
     this.client = new CourseClient(context, 'client', [1]);
   }
 
-  /** Makes a minority miss a write, then leaves it alone with `board`, which has that write. */
+  /** Elects `board`: a minority misses a write, then only it and `board` are left running. */
   async makeLeader(board: number): Promise<void> {
     const { context } = this;
     if ((await this.awaitStableLeader()) === board) return;

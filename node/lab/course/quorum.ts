@@ -91,8 +91,8 @@ export const QUORUM: Workload = {
 };
 
 /**
- * Two sides that have never served together are separate ensembles and reject each other. The lab
- * therefore moves the data of board 1's side aside, as an operator would have to.
+ * Restarts all boards with the full server list. Sides that never served together reject each other
+ * as separate ensembles, so board 1's side has its data moved aside, as an operator would.
  */
 async function rejoinBoards(context: WorkloadContext): Promise<void> {
   const servers = context.boardIds;
@@ -122,7 +122,7 @@ function setAside(context: WorkloadContext, sid: number): void {
   context.note(`Board ${sid} has data from another ensemble, which is moved aside`);
 }
 
-/** Waits until the boards agree: a diverged board keeps serving until its digest is compared. */
+/** Finds the boards that lack each write. Rereads until they agree: divergence is found late. */
 async function traceWrites(
   context: WorkloadContext,
   writes: readonly Write[],
@@ -152,7 +152,7 @@ function checkLoss(writes: readonly TracedWrite[]): Finding {
   return { ...createFinding(stored.length, violations, evidence), isAboutLoss: true };
 }
 
-/** Ignores partitions that omit a board, because that board still reaches both sides. */
+/** The partitions between boards 1 and 2, unless they omit a board, which reaches both sides. */
 function cutsOf(context: WorkloadContext): Fault[] {
   return context
     .activeFaults()

@@ -33,7 +33,7 @@ export function checkLiveServices(
   return { ...createFinding(lookups.length, violations, evidence), isAboutLoss: true };
 }
 
-/** `electionsMs` holds the start time of each leader. A new leader restarts the TTL. */
+/** Checks that an unrenewed entry expires. Each new leader (`electionsMs`) restarts its TTL. */
 export function checkExpiry(
   { name, ttlMs, lastRenewalMs }: Service,
   lookups: readonly Lookup[],
@@ -71,7 +71,7 @@ export interface RenewalRound {
   readonly transactions: number;
 }
 
-/** One round without a transaction suffices, because other rounds may include unrelated writes. */
+/** Holds if any round had no transaction, because the others may include unrelated writes. */
 export function checkRenewals(rounds: readonly RenewalRound[]): Finding {
   const texts = rounds.map(({ renewals, transactions }) => {
     const transactionsText = pluralize(transactions, 'transaction');

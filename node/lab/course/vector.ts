@@ -29,7 +29,7 @@ const AMOUNT_MAX = 50;
 interface Trial {
   readonly name: string;
   readonly readings: { readonly atMs: number; readonly cells: readonly Cell[] }[];
-  /** The acknowledged moves: two cells each, with their new values and previous versions. */
+  /** Acknowledged transfers ("moves"): two cells each, with new values and previous versions. */
   readonly moves: (readonly Cell[])[];
   readFinal(): Promise<readonly Cell[] | null>;
 }

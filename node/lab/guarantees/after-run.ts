@@ -50,7 +50,7 @@ export async function checkRecovery(run: RunState): Promise<Finding> {
       clock.nowMs(),
     );
   }
-  // A leader that has not noticed the loss of its followers still reports itself as leader.
+  // Also open a session: a leader still claims to lead until it notices its followers are gone.
   for (const board of boards.all) {
     if (await clock.until(waitTimeoutMs, () => canOpenSession(board, clock.signal))) continue;
     const claim =
@@ -87,7 +87,7 @@ export async function checkBoardGuarantees(
         'snapshot, so try a shorter run';
   for (const [sid, journal] of await boards.journals()) {
     if ('reason' in journal) reason = journal.reason;
-    // A board that has not rejoined may legitimately hold uncommitted proposals.
+    // Skip boards that have not rejoined, which may legitimately hold uncommitted proposals.
     else if (trees.has(sid)) journals.set(sid, journal.value);
   }
   const leaderFirst = [...journals].sort(([a], [b]) => Number(b === leader) - Number(a === leader));

@@ -222,7 +222,7 @@ function votersOf({ layout }: RunObservations['scenario']): number[] {
   return layout.boards.flatMap(({ isObserver }, index) => (isObserver ? [] : [index + 1]));
 }
 
-/** A cut counts if it leaves the leader without a majority, whichever side the step lists first. */
+/** Whether a fault requires a new leader. A cut does if it leaves the leader without a majority. */
 function deposesLeader(
   { scenario, faults }: RunObservations,
   { fault, leader, fromMs }: InjectedFault,
@@ -245,8 +245,8 @@ function deposesLeader(
 type BoardChange = Extract<RunEvent, { type: 'board' }>;
 
 /**
- * A leader that stops gracefully has a successor before the fault is complete. A board that led
- * only until the last plug was pulled does not count as a successor.
+ * Finds the next leader, searching from the request for the fault: a graceful stop hands over
+ * early. A board that led only until the last plug was pulled does not count.
  */
 function findSuccessor(run: RunObservations, injected: InjectedFault): BoardChange | undefined {
   const { leader, requestedMs, confirmedMs, toMs } = injected;

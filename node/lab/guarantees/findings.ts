@@ -23,7 +23,7 @@ export function brokenFinding(evidence: readonly string[], atMs?: number): Findi
   return { verdict: 'broken', evidence: truncateEvidence(evidence), ...when };
 }
 
-/** The verdict for a list of violations. If no items were `checkedCount`, it is `not tried`. */
+/** The verdict for a list of violations. It is `not tried` if `checkedCount` is 0. */
 export function createFinding(
   checkedCount: number,
   violations: readonly string[],
@@ -38,7 +38,7 @@ export function createFinding(
   return { verdict: 'held', evidence: [evidence] };
 }
 
-/** Runs a checker. Returns a `brokenFinding` finding if it throws a Violation, else null. */
+/** Runs a checker. Returns a `broken` finding if it throws a Violation, else null. */
 export function catchViolation(check: () => void): Finding | null {
   try {
     check();

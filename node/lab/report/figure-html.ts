@@ -1,4 +1,4 @@
-/** Renders exhibits as HTML: tables, line charts and sequence diagrams. */
+/** Renders figures as HTML: tables, line charts and sequence diagrams. */
 import type { Curve, Figure, MessageStep, SequenceFigure } from './figure.ts';
 import { type Html, html, percent, table } from './html.ts';
 import { renderTimeAxis } from './time-axis.ts';

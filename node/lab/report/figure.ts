@@ -28,7 +28,7 @@ export interface Curve {
   readonly points: readonly (readonly [atMs: number, value: number])[];
 }
 
-/** A sequence diagram: a column for each party, a row for each step. */
+/** A sequence diagram: a column per party, a row per step. `isStressed` highlights a step. */
 export interface SequenceFigure extends Titled {
   readonly type: 'messages';
   readonly parties: readonly string[];

@@ -18,7 +18,7 @@ export const OUTCOME_LABELS: Readonly<Record<RunRecord['outcome'], string>> = {
   aborted: 'Aborted',
 };
 
-/** Selects a color. Color never carries information that the text lacks. */
+/** Selects a color; `open` means inconclusive. Color never carries information the text lacks. */
 export type Tone = 'good' | 'bad' | 'open' | 'plain';
 
 export const OUTCOME_TONES: Readonly<Record<RunRecord['outcome'], Tone>> = {

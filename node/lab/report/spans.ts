@@ -14,7 +14,7 @@ export type BoardSpan = EventOf<'board'> & Span;
 export type ClientSpan = EventOf<'client'> & Span;
 export type FaultSpan = EventOf<'fault'> & Span & { readonly isRepaired: boolean };
 
-/** A finished or running run. */
+/** The events of a run, finished or still in progress. */
 export interface History {
   readonly events: readonly RunEvent[];
   readonly durationMs: number;

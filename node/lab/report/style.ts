@@ -79,7 +79,7 @@ const PAGE = html`
   @media print { section { break-inside: avoid } fieldset { visibility: hidden } }
 `;
 
-/** Hides a label that is too wide: `::before` fills the first line, so it wraps away. */
+/** A label too wide for its bar is hidden: it wraps below `::before`, and is clipped. */
 const TIMELINE = html`
   fieldset { display: flex; justify-content: end; gap: .9rem; border: 0; padding: 0 0 .6rem;
     font-size: .85rem; color: var(--soft) }

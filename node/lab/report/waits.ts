@@ -104,7 +104,7 @@ export function writeGaps(
   return sortLongestFirst(parts.filter(isLong));
 }
 
-/** After a lost request, a client counts as waiting until its next request or state change. */
+/** After an unanswered request, a client is waiting until its next request or state change. */
 function waitingSpans(requests: readonly TimedRequest[], history: History, name: string): Span[] {
   const clientRequests = requests.filter(({ client }) => client === name);
   const states = clientSpans(history, name);

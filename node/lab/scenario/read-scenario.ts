@@ -60,7 +60,7 @@ const MINUTES_MAX = 30;
 /** The message is shown to the user and has one line per error. */
 export class ScenarioError extends Error {}
 
-/** Throws ScenarioError or WrittenFileError. */
+/** Throws ScenarioError or TextFileError. */
 export function readScenario(file: string): Scenario {
   return parseScenario(file, readTextFile(file, FILE_BYTES_MAX).text);
 }
@@ -192,7 +192,7 @@ function readGuarantees(
     ...(keys.has('must hold') ? held : expandGuarantees(DEFAULT_GUARANTEES, workload)),
     ...broken,
   ]);
-  // If a power cut is emulated by a kill, the report must show that this was not tested.
+  // Add the power-cut guarantee, so that the report says so if the cut was only emulated by a kill.
   const { durability: nothingLost } = ClientGuarantee;
   if (hasPowerCut && all.has(nothingLost) && !broken.includes(nothingLost))
     all.add(Guarantee.powerCut);

@@ -16,7 +16,7 @@ const REPAIR = /^(?:plug|replug|reconnect|start|resume|unfreeze|thaw|heal|restor
 
 interface FaultSentence {
   readonly example: string;
-  /** Named groups: `who` is the target, `other` the other side of a cut, `amount` for `read`. */
+  /** Named groups: `who` (the target), `other` (far side of a cut), `amount` (for `read`). */
   readonly pattern: RegExp;
   readonly read: (amount: string, boards: readonly BoardPlan[]) => FaultStep['createFault'];
   /** Repaired immediately, unless the sentence gives a duration. */

@@ -1,7 +1,7 @@
 /**
- * Lays out a batch: the MARK, then the records, zero-padded to whole blocks so that the kernel need
- * not read a block before writing it. The batch is copied into one buffer, because a buffer list
- * costs the kernel and Node several times as much as the copy, and a long list is flushed in
+ * Lays out a batch: a mark (its first record, see `Mark`), then the other records, zero-padded to
+ * whole blocks so that the kernel need not read a block before writing it. All are copied into one
+ * buffer: a buffer list costs several times as much as the copy, and a long one is flushed in
  * pieces.
  */
 import type { Zxid } from '../../core/zxid.ts';

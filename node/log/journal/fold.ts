@@ -20,7 +20,7 @@ export interface ZxidRange {
   readonly last: Zxid;
 }
 
-/** The state needed to validate later records. Each segment starts with a copy. */
+/** The state needed to validate later records; each segment starts with a copy of it. */
 export interface FoldState {
   readonly promisedEpoch: number;
   readonly currentEpoch: number;

@@ -1,7 +1,7 @@
 /**
  * Finds the segment files that make up the journal. The last segment with a begin record points to
- * its predecessor, and so on back to the oldest. All other files are void: never used, torn in
- * their first batch, or replaced by a recovery that was interrupted before it recycled them.
+ * its predecessor, and so on back to the oldest. All other files are "void" (not in the journal):
+ * never used, torn in their first batch, or replaced by a recovery that stopped before recycling.
  */
 
 import path from 'node:path';
@@ -21,7 +21,7 @@ type Head = Pick<OpenedSegment, 'path' | 'header' | 'begin'>;
 export interface JournalFiles {
   /** Sequence numbers, oldest first; the last segment is open. Empty if there is no journal. */
   readonly seqs: readonly number[];
-  /** The end of each segment except the last. */
+  /** By sequence number: where each segment but the last ends, according to its successor. */
   readonly seals: ReadonlyMap<number, Seal>;
   /** Segments that are not part of the journal. */
   readonly voidSeqs: readonly number[];
@@ -85,7 +85,7 @@ export function readSegment(disk: Disk, directory: string, seq: number): OpenedS
   return openSegment(file, disk.readFileSync(file));
 }
 
-/** Batches are written in order, so reading backwards never sees a hole before a later batch. */
+/** Reads the last block first. Batches are written in order, so none then follows a false hole. */
 function readBackwards(disk: Disk, path: string): Uint8Array {
   const bytes = Buffer.alloc(disk.readFileSync(path).length);
   const file = disk.openSync(path, 'read');
@@ -174,7 +174,7 @@ function validateHead(head: Head, seq: number, sid: number | null): Head {
   throw new JournalDamagedError(path, 0, `the header of segment ${seq}`);
 }
 
-/** Null if a running server has purged the segment. Rechecked after the read: files are reused. */
+/** Null if a running server has purged the segment. Checks after the read, as files are reused. */
 function readUnlessPurged<T>(disk: Disk, path: string, read: () => T): T | null {
   try {
     const result = read();

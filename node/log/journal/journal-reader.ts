@@ -161,7 +161,7 @@ function buildHistory(
   };
 }
 
-/** Needed before the replay, which discards the transactions below the newest snapshot. */
+/** The journal's current snapshots, found first so that the replay can skip what they contain. */
 function findCurrentSnapshots(last: OpenedSegment, { records }: ScannedSegment): readonly Zxid[] {
   const fold = new Fold(beginOf(last).state);
   for (const record of records) {
@@ -172,8 +172,8 @@ function findCurrentSnapshots(last: OpenedSegment, { records }: ScannedSegment):
 }
 
 /**
- * The last batch may exist only in the page cache. If it is the first in its segment, so may the
- * block that seals the previous segment. In that case the next segment replaces this one.
+ * Copies the last batch, which may exist only in the page cache. If it is its segment's first, the
+ * previous segment's seal may be unflushed too, so the next segment replaces this one.
  */
 function buildFirstBatch(
   segment: OpenedSegment,

@@ -1,12 +1,12 @@
 /**
- * The journal stores this server's acknowledged transactions and promises. `append` queues records,
- * and the `onDurable` callbacks run in order after the flush. One write is in flight at a time;
- * records appended meanwhile form the next batch. `recovery.ts` reads and opens the journal at
- * startup.
+ * The journal stores this server's acknowledged transactions and accepted epochs ("promises").
+ * `append` queues records, and the `onDurable` callbacks run in order after the flush. One write is
+ * in flight at a time; records appended meanwhile form the next batch. `recovery.ts` reads and
+ * opens the journal at startup.
  *
- * A promise to a peer must wait for `onDurable`. A failed write or flush is never retried, because
- * the kernel may have dropped the dirty pages and then report success. After the first failure,
- * `onFailed` is called once and the journal does nothing more.
+ * Acknowledging a record must wait for `onDurable`. A failed write or flush is never retried,
+ * because the kernel may have dropped the dirty pages and then report success. After the first
+ * failure, `onFailed` is called once and the journal does nothing more.
  */
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -158,7 +158,7 @@ export class Journal {
    * After a failure or `close`, this does nothing and `onDurable` never runs.
    */
   append(records: readonly JournalRecord[], committed: Zxid, onDurable: () => void): void {
-    // A snapshot may finish during shutdown, for example. Dropping its record breaks no promise.
+    // Drop late records, such as that of a snapshot finishing at shutdown. None is acknowledged.
     if (this.phase === 'failed' || this.phase === 'closed' || this.onClosed !== null) return;
     const bodies: RecordBody[] = [];
     let bytes = 0;
@@ -304,7 +304,7 @@ export class Journal {
         this.queue = [];
         this.queuedByteCount = 0;
         this.options.onFailed(explainDiskError(error, this.options.directory));
-        // A failed journal is closed, too.
+        // Complete a pending `close`: a failed journal counts as closed.
         this.onClosed?.();
         return;
       default:

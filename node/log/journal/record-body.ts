@@ -1,6 +1,6 @@
 /**
  * Journal record payloads. A transaction is stored as the bytes of its PROPOSAL, and protocol state
- * as CBOR. The MARK has a fixed binary layout, because every batch has one.
+ * as CBOR. The mark that starts a batch has a fixed binary layout, as every batch has one.
  */
 import { uint32At } from '../../core/int32.ts';
 import { assertNever, failInvariant } from '../../core/invariant.ts';

@@ -3,9 +3,9 @@
  * for appending.
  *
  * Readable data is not necessarily durable: after a failed flush or a killed process it may exist
- * only in the page cache. Recovery therefore copies the unproven part of the last segment into a
- * new segment and flushes the file and directory before it returns. Every startup writes such a
- * segment and reads it back from the device, so a server makes no promises on a card that drops
+ * only in the page cache. Recovery therefore copies the possibly unflushed end of the last segment
+ * into a new segment and flushes the file and directory before it returns. Every startup writes
+ * such a segment and reads it back from the device, so a server cannot start on a card that drops
  * writes.
  */
 
@@ -103,7 +103,7 @@ function continueJournal(options: JournalOptions, result: JournalReadResult): Re
   return { ...history, journal, isNew: false };
 }
 
-/** Durably creates the next segment, and only then recycles the void files. */
+/** Durably creates the next segment, and only then recycles the segments that it makes obsolete. */
 function startSegment(
   options: JournalOptions,
   seq: number,

@@ -111,9 +111,7 @@ export class Replay {
     return this.base.zxid >= this.completeAbove;
   }
 
-  /**
-   * The sink never has to undo, because truncating or resetting committed transactions is damage.
-   */
+  /** Passes on committed transactions, which are final: truncating or resetting them is damage. */
   private drainToSink(): void {
     if (this.sink === null || !this.isContiguous) return;
     const firstUncommitted = this.txns.findIndex(({ zxid }) => zxid > this.fold.committed);
@@ -160,7 +158,7 @@ export class Replay {
       this.markCommitted = decodePayload(path, placed, decodeMark).committed;
       return;
     }
-    // expectState has already checked its state.
+    // Skip the begin record: `expectState` has already checked the state in it.
     if (placed.type === RecordType.begin) return;
     const record = decodePayload(path, placed, () => decodeRecord(placed));
     const problem = this.fold.problem(record);

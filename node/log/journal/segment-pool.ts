@@ -38,7 +38,7 @@ type Step = (done: Done) => void;
 
 export class SegmentPool {
   private readonly options: SegmentPoolOptions;
-  /** File names. Each rename is durable, so no segment depends on these files. */
+  /** File names of the spares. Each was renamed durably, so no segment depends on it. */
   private readonly spares: string[];
   private isAbandoned = false;
   private activeOperations = 0;
@@ -81,7 +81,7 @@ export class SegmentPool {
     this.inSeries(steps, this.begin(done));
   }
 
-  /** Makes a segment a spare, or deletes it above `sparesMax`. `done` runs once that is durable. */
+  /** Makes a segment a spare, or deletes it if there are `sparesMax`. `done` runs once durable. */
   recycle(seq: number, sparesMax: number, done: Done): void {
     const { disk, directory } = this.options;
     const finish = this.begin(done);

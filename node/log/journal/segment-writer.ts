@@ -192,7 +192,7 @@ export class SegmentWriter {
    */
   sealForShutdown(state: FoldState, done: Done): void {
     const doneUnlessFull: Done = (error) => {
-      // A missing proof loses no data, so a full disk does not make the shutdown fail.
+      // Ignore a full disk: no data is lost without the next segment, so the shutdown succeeds.
       const explained = error === null ? null : explainDiskError(error, this.options.directory);
       done(explained instanceof DiskFullError ? null : error);
     };
@@ -272,8 +272,8 @@ export class SegmentWriter {
   }
 
   /**
-   * A growing file has no reserved space. This check lets the server shut down cleanly while there
-   * is still space for both that file and the open one; a failed write would stop it abruptly.
+   * Whether less than two segments fit on the disk. A growing file has no reserved space, so this
+   * lets the server shut down cleanly while both it and the open file fit, before a write fails.
    */
   private isNearlyFull(): boolean {
     const { disk, directory, segmentBytes } = this.options;

@@ -19,7 +19,7 @@ const timer = setInterval(() => {
       return;
     }
   } catch {
-    // The file server may be briefly unreachable. If it stays down, the journal fails too.
+    // Retry at the next beat: the file server may be back. If it stays down, the journal fails too.
     return;
   }
   clearInterval(timer);

@@ -42,7 +42,7 @@ export function startLockHeartbeat(options: HeartbeatOptions, onLost: () => void
   const program = new URL('log/lock/heartbeat-worker.js', COMPILED_DIR);
   const worker = new Worker(program, { workerData: options, execArgv: [] });
   worker.once('message', onLost);
-  // After `once`, because a listener keeps the process alive.
+  // Call `unref` after `once`, because adding a listener makes the worker keep the process alive.
   worker.unref();
   return () => {
     worker.off('message', onLost);

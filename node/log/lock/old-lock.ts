@@ -65,8 +65,8 @@ export function findOldLockOwner(directory: string): number | null | undefined {
 }
 
 /**
- * Later versions start the text with a 0. Version 0.1.0 looks the owner up in its own /proc, which
- * lacks the processes of other containers, but it treats pid 0 as always alive.
+ * Starts with a 0, which marks later versions. In a container the pid is 0, which 0.1.0 treats as
+ * always alive: it would not find the real pid in its own /proc.
  */
 function formatOldLock(owner: Owner): string {
   return isInRootPidNamespace() ? `0${formatLockOwner(owner)}\n` : `0 - ${owner.bootId}\n`;

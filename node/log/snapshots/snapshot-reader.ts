@@ -1,5 +1,5 @@
 /**
- * Reads a snapshot frame by frame, so that only one slice is in memory besides the tree. Startup
+ * Reads a snapshot frame by frame, so that only one frame is in memory besides the tree. Startup
  * reads it twice: first without a sink to verify it, then to build the tree.
  */
 
@@ -34,7 +34,7 @@ import {
 } from './snapshot-format.ts';
 import { unpackNodes } from './snapshot-nodes.ts';
 
-/** Output chunk size. Nearly all slices fit, which avoids concatenating chunks. */
+/** Chunk size for inflating. Nearly all frames fit, which avoids concatenating chunks. */
 const INFLATED_BYTES = 128 * 1024;
 
 /** Passes the contents to `sink`, if any. Throws SnapshotDamagedError, possibly midway. */
@@ -79,7 +79,7 @@ export function readSnapshotJournalEnd(disk: Disk, file: string): JournalEnd | n
     reader.readFrame();
     return reader.journal;
   } catch (error) {
-    // Damage is reported when the snapshot is needed.
+    // Ignore damage here. It is reported when the snapshot is loaded.
     if (error instanceof SnapshotDamagedError) return null;
     throw error;
   } finally {

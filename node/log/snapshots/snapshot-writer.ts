@@ -29,7 +29,7 @@ import { NodePacker } from './snapshot-nodes.ts';
  */
 const SLICE_NODES = 500;
 const SLICE_BYTES = 64 * 1024;
-/** A larger slice contains one large value, which is slow to deflate and often incompressible. */
+/** Larger slices are not deflated: they hold one large value, slow and often incompressible. */
 const DEFLATED_BYTES_MAX = 2 * SLICE_BYTES;
 /** Znodes fetched from the walk per step. Small, because each may hold a megabyte. */
 const WALK_STEP = 20;
@@ -169,7 +169,7 @@ class SnapshotWriter {
     const end = journal && { journal: { ...journal, seq: cborInteger(journal.seq) } };
     const zxid = cborInteger(this.source.zxid);
     yield { kind: 'header', version: SNAPSHOT_VERSION, sid, zxid, ...end };
-    // Taken before the first write completes, while the sessions are those of the zxid.
+    // Copy the sessions before the first write completes, while they still match the zxid.
     const sessions = Array.from(this.source.sessions(), ([id, timeoutMs]) => [
       id.hi,
       id.lo,

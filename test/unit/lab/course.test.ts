@@ -35,7 +35,7 @@ test('generals always agree if and only if there are more than 3 per traitor', (
   assert.equal(new Set(battles.map((it) => JSON.stringify(it))).size, 2 * (8 + 3 * 4));
 });
 
-test('a vector move is lost if its version is missing or reused', () => {
+test('an acknowledged transfer is lost if its znode version is missing or reused', () => {
   const cells = (version: number): Cell[] => [{ path: '/vector/0', value: 1, version }];
   assert.equal(checkMoves([cells(0), cells(1)], cells(2)).verdict, 'held');
   assert.equal(checkMoves([cells(0), cells(1)], cells(1)).verdict, 'broken');

@@ -104,7 +104,7 @@ test('a write counts only if it is sent and acknowledged during the fault', () =
   assert.equal(verdict(Guarantee.minority, [write(2000, 3)]), 'broken');
 });
 
-test('leader checks use board, time and epoch', () => {
+test('a new leader must be another board during the fault, in its own epoch', () => {
   assert.equal(verdict(Guarantee.newLeader, [leaderEvent(2000, 2, 2)]), 'held');
   assert.equal(
     verdict(Guarantee.newLeader, [
@@ -157,7 +157,7 @@ test('a new leader is required after a cut from the majority, but not after a cl
   assert.equal(requiresNewLeader({ kind: 'forgetfulCard', sids: [3] }), false);
 });
 
-test('a slow machine extends a fault, and its stalls break no guarantee', () => {
+test('a fault lasts until its guarantees are met, and lab stalls break none', () => {
   for (const guarantee of [Guarantee.writesContinue, Guarantee.newLeader]) {
     assert.equal(isGuaranteePending(createObservations(guarantee, []), CUT), true);
     assert.equal(

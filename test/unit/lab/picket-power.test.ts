@@ -66,7 +66,7 @@ async function startAgent(t: TestContext, sid: number, port: number, relays: Map
   };
 }
 
-test('on is retried after any refusal, and off only while a host agent is busy', async (t) => {
+test('power on is retried after any refusal, power off only if an agent is busy', async (t) => {
   let finishOn: (() => void) | undefined;
   const relay: Relay = {
     name: 'the test relay',

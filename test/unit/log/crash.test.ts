@@ -36,7 +36,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
   });
 }
 
-test('power loss at any operation of the recovery itself changes nothing', () => {
+test('power loss during recovery does not change what is recovered', () => {
   const { operations } = runWorkload(7, 0).disk;
   for (let crashAt = 3; crashAt <= operations; crashAt += 5) {
     const { disk, workload } = runWorkload(7, crashAt);

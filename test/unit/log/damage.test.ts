@@ -173,7 +173,7 @@ for (const runLength of [1, 8, 64, 512]) {
       const changed = [...before.subarray(from, to).keys()].filter((i) => before[from + i] !== 0);
       const [first, last] = [changed[0], changed.at(-1)];
       if (first === undefined || last === undefined) return;
-      // A range that reaches into the last batch leaves no later batch to prove the previous one.
+      // Skip ranges that span the last two batches: no later batch then proves the first durable.
       const isLast = path === intact.paths.at(-1);
       if (isLast && from < intact.lastBatch && to > intact.lastBatch) return;
       const recovered = recoverChanged(path, (content) => content.fill(0, from, to));
@@ -256,7 +256,7 @@ test('a batch whose sectors arrived in any order is a torn tail', () => {
   assert.deepEqual(zxidsOf(unmarked), intact.proven);
 });
 
-test('records that recovery copied are never a torn tail: they were flushed before the rename', () => {
+test('damage to records that recovery copied is never mistaken for a torn tail', () => {
   const disk = intact.disk.clone();
   recover(disk);
   const path = segmentPaths(disk).at(-1) ?? '';

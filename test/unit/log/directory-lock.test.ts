@@ -120,7 +120,7 @@ describe('the directory lock', () => {
     assert.deepEqual(fs.readdirSync(directory), [KERNEL_LOCK_NAME]);
   });
 
-  it('is retried, because a probe holds it briefly', async () => {
+  it('is retried while another process holds it briefly', async () => {
     const owner = run(`
       const lock = lockDirectory(directory);
       console.log('locked');
@@ -222,7 +222,7 @@ describe('a server of version 0.1.0', () => {
     }
   });
 
-  it('keeps its lock after taking over the directory', () => {
+  it('keeps the lock file that it took over when this process releases', () => {
     const file = path.join(directory, LOCK_NAME);
     const lock = lockDirectory(directory);
     fs.writeFileSync(file, '1 2 3\n');
@@ -281,7 +281,7 @@ describe('locking without a reliable kernel lock', () => {
     assert.equal(await owner.awaitSuccess(), '');
   });
 
-  it('terminates an owner that was presumed dead', async () => {
+  it('terminates an owner whose lock was taken over', async () => {
     const owner = await startLockHolder({ withoutFlock: true }, HEARTBEAT_OPTIONS);
     fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), '1 2 other-board 0000000000\n');
     await owner.waitFor(/stalled for so long that another one took over its lock/);

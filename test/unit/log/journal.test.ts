@@ -307,7 +307,7 @@ test('the snapshot trigger counts the bytes actually written, also after a resta
   assert.ok(last.writtenBytes <= 512 && last.allocatedBytes === 0);
 });
 
-test('a snapshot older than one from the leader has no effect', () => {
+test('a local snapshot older than the leader snapshot is ignored', () => {
   const harness = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
   harness.recovered = recover(harness.disk);
   appendNow(harness, txns(1, 1, 5), makeZxid(1, 5));

@@ -81,7 +81,7 @@ test('transactions are recovered byte for byte, with epochs and commits', () => 
   assert.equal(recovered.tornBytesDropped, 0);
 });
 
-test('a commit known before its transaction is durable counts once the transaction is', () => {
+test('a commit recorded in the same batch as its transaction is recovered', () => {
   const harness = openJournal();
   appendNow(harness, txns(1, 1, 2), at(1, 1));
   appendNow(harness, txns(1, 3, 3), at(1, 3));
@@ -214,7 +214,7 @@ test('a snapshot from the leader replaces the history', () => {
   assert.equal(recovered.currentEpoch, 9);
 });
 
-test('a missing reset snapshot is damage', () => {
+test('recovery reports damage if the snapshot from the leader is missing', () => {
   const harness = openJournal();
   appendNow(harness, txns(1, 1, 5), at(1, 2));
   snapshotNow(harness, at(8, 40), true);
@@ -296,10 +296,10 @@ test('purge removes nothing while there is only one snapshot', () => {
   assert.deepEqual(segmentPaths(harness.disk), before);
 });
 
-test('a purged segment may have contained a truncated branch', () => {
+test('recovery works after purging a segment with truncated transactions', () => {
   const harness = openJournal(300);
   for (let i = 1; i <= 9; i += 1) appendNow(harness, [txn(4, i)], at(4, 3));
-  // The open segment starts above (4,5), where the branch is truncated.
+  // The open segment starts above zxid (4,5), to which the history is truncated.
   appendNow(harness, [{ type: 'truncate', zxid: at(4, 5) }, ...txns(5, 1, 2)], at(4, 5));
   for (let i = 3; i <= 9; i += 1) appendNow(harness, [txn(5, i)], at(5, i - 1));
   snapshotNow(harness, at(5, 6));

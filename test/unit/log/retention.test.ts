@@ -31,7 +31,7 @@ test("snapshots of a constant-size tree add at most half of the journal's bytes"
   }
 });
 
-test('for a growing tree, new data is written once more', () => {
+test('snapshots of a growing tree write each new byte only once more', () => {
   for (const growth of [0.15, 0.6, 1]) {
     const ratio = measureOverhead((logBytes) => growth * logBytes);
     assert.ok(ratio <= 1 / SNAPSHOT_RATIO + growth, `${growth}: ${ratio}`);

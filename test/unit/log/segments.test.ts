@@ -68,7 +68,7 @@ test('rolling to the next segment adds no flush to a waiting write', () => {
     harness.recovered.journal.append([txn(1, i)], 0, () => {
       isDurable = true;
     });
-    // Only closing the old file may come before it.
+    // Allow one disk operation before the write: closing the old file.
     for (let n = 0; n < 2 && !isDurable; n += 1) disk.runNext();
     assert.ok(isDurable, `transaction ${i}`);
     assert.equal(disk.flushes - flushes, 1);

@@ -165,7 +165,7 @@ describe('the metrics', () => {
     assert.deepEqual([...readManualKinds()].sort(), [...actualKinds].sort());
   });
 
-  it('listed as missing are absent, and known to ZooKeeper or a dashboard', async () => {
+  it('listed as missing are not exported, and exist in ZooKeeper or a dashboard', async () => {
     const exported = new Set([
       ...parseKinds(mntrText(view())).keys(),
       ...parseSampleNames(await scrape()),

@@ -26,7 +26,7 @@ describe('peer metrics', () => {
     assert.deepEqual(nonZeroCounters(metrics), { looking_count: 1 });
   });
 
-  it('distinguish roles', () => {
+  it('record unavailability and synchronization time by role', () => {
     const { metrics, peerMetrics } = setUp();
     for (const name of ['leading', 'observing'] as const) {
       peerMetrics.onOutput(role('looking'), 0);

@@ -81,7 +81,7 @@ describe('a proposal', () => {
     peerMetrics.onInput(message({ type: 'ack', zxid: 5 }), clock.nowMs());
     advance(2);
     peerMetrics.onInput({ type: 'durable', token: 1 }, clock.nowMs());
-    // This leader proposed neither zxid, although both map to ring slots.
+    // Ignored: this leader proposed neither zxid, although each maps to a ring buffer slot.
     peerMetrics.onInput(message({ type: 'ack', zxid: 5 + 4096 }), clock.nowMs());
     peerMetrics.onInput(message({ type: 'ack', zxid: 2 ** 32 }), clock.nowMs());
     const { byKey } = metrics.peers.ack_latency;
@@ -233,7 +233,7 @@ describe('the queue of a session', () => {
     queue.push(readRequest('/big'));
     assert.equal(queue.weight, 1, 'a read that does not wait has weight 1');
     queue.shift();
-    // The queued write could create the missing znode.
+    // The read of the missing znode is weighted by the queued write, which could create it.
     for (const item of [
       { ...write, body: Buffer.alloc(512) },
       readRequest('/big'),

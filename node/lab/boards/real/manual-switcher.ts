@@ -79,7 +79,7 @@ export class ManualSwitcher implements Switcher {
       }
       hint = `The lab can still reach ${namesOf(reachable)}. `;
       if (wrongBoards.length === 0) continue;
-      // Wait for the wrong board to boot first, or two boards would be down.
+      // Have the wrong board restored and booted before retrying, or two boards would be down.
       await this.promptRestore(kind, wrongBoards, down, `${hint}That was the wrong board. `);
       hint = '';
     }
@@ -94,7 +94,7 @@ export class ManualSwitcher implements Switcher {
     const restorable = boards.filter(({ sid }) => !down.has(sid));
     const online = await Promise.all(restorable.map(isReachable));
     const earlyBoards = restorable.filter((_, index) => online[index]);
-    // The end time of this fault is unknown, so the run cannot be evaluated.
+    // Abort: a board came back before the prompt, so the end time of the fault is unknown.
     if (earlyBoards.length > 0) {
       const remedy = 'run the scenario again and wait for the prompt';
       throw new BoardsError(`${namesOf(earlyBoards)} came back online too early: ${remedy}`);
@@ -102,7 +102,7 @@ export class ManualSwitcher implements Switcher {
     return await this.promptRestore(kind, boards, down);
   }
 
-  /** The guardian prints these reminders if the run stops before the boards are restored. */
+  /** The cleanup process (guardian.ts) prints these if the run stops with boards still down. */
   private writeReminders(kind: Outage, boards: readonly Board[]): void {
     for (const board of boards) {
       const text = `${PROMPTS[kind].back(namesOf([board]))}, if you have not done so yet.`;
@@ -154,7 +154,7 @@ export class ManualSwitcher implements Switcher {
   }
 }
 
-/** Times are capped at Enter, because a booting board responds long after it was plugged in. */
+/** When each board was switched: at most the time of Enter, as booting delays its response. */
 function computeSwitchTimes(
   boards: readonly Board[],
   probes: readonly Reachability[],

@@ -43,7 +43,7 @@ export async function openReal({ real, layout }: BoardsOptions): Promise<Boards>
   }
 }
 
-/** A rack that is a minority of the scenario's boards could be a majority of fewer boards. */
+/** If the board count differs, requires the user's own domains: a rack could now be a majority. */
 function checkDomains(boards: readonly InspectedBoard[], layout: Layout): void {
   if (boards.length === layout.boards.length) return;
   const kinds = layout.boards.flatMap(({ domains }) => Object.keys(domains ?? {}));

@@ -12,7 +12,7 @@ const RETRY_MS = 1000;
 const ON_RETRIES = 5;
 /** A host agent switches one board at a time and stays busy until that board has started. */
 const BUSY_MS_MAX = POWER_TIMEOUTS.startMsMax + POWER_TIMEOUTS.detectionMsMax;
-/** Released host agents do not set `isBusy`, so their refusal is recognized by its text. */
+/** Older host agents do not set `isBusy`, so their refusal is recognized by its text. */
 const BUSY_TEXT = /Try again (after that|when that is done)/;
 
 export type Launch = (command: Command) => ChildProcess;

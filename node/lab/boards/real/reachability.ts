@@ -22,7 +22,7 @@ export async function pollReachability(
     const isLast = shouldStop(current);
     const requestedMs = performance.now();
     const isUp = await isReachable(board);
-    // One failed probe is inconclusive: a server drops connections when its leader wait times out.
+    // Require two failed probes: a live server drops connections when it gives up on a leader.
     const isConclusive = isUp || current?.isUp === false;
     if (current?.isUp !== isUp) {
       // It failed between two probes. Use the earlier time, so the fault precedes its effects.

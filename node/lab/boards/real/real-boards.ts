@@ -41,7 +41,7 @@ export class RealBoards implements Boards {
     this.abortController = abortController;
   }
 
-  /** The servers are already running. */
+  /** Does nothing, because the servers are already running. */
   async start(): Promise<void> {}
 
   support(fault: Fault): FaultSupport {

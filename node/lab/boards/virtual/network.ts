@@ -47,7 +47,7 @@ export function setCable(sid: number, isConnected: boolean): Command {
   return ['ip', 'link', 'set', `v${sid}`, isConnected ? 'up' : 'down'];
 }
 
-/** Atomically replaces all cuts. */
+/** Atomically replaces the rules that drop packets between boards (one cut per direction). */
 export function setCuts(cuts: readonly Cut[]): Command {
   const rules = [
     'add table bridge lab',

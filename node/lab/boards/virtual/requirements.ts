@@ -20,7 +20,7 @@ const PACKAGES = {
 };
 const FALLBACK_REMEDY = 'use --boards processes';
 
-/** Includes a remedy. Undefined if virtual boards work. */
+/** Why virtual boards cannot run here, with a remedy. Undefined if they can. */
 export function virtualUnavailableReason(): string | undefined {
   if (process.platform !== 'linux') return `virtual boards need Linux: ${FALLBACK_REMEDY}`;
   if (process.getuid?.() !== 0) return `virtual boards need root: try sudo, or ${FALLBACK_REMEDY}`;
