@@ -74,7 +74,7 @@ async function sendWithAuth(
   if (response.status !== 401) return response;
   const basic = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
   const retry = await send(device, request, digest.accept(response.challenge) ? header() : basic);
-  // Devices lock out clients after repeated failed logins, so do not resend this one unasked.
+  // Forget the challenge: devices lock out clients that keep sending a wrong login.
   if (retry.status === 401) digest.accept(undefined);
   return retry;
 }

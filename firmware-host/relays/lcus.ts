@@ -7,7 +7,7 @@ import type { RelayOutput } from './output.ts';
 import { withSerialDevice } from './serial-exchange.ts';
 
 const START = 0xa0;
-/** The bytes take 4 ms, then the contacts move. An immediate next command could be lost. */
+/** The bytes take 4 ms, then the contacts move. A command sent any sooner could be lost. */
 const SETTLE_MS = 100;
 
 export function createLcusOutput(port: string, relay: number, timers: Timers): RelayOutput {

@@ -17,7 +17,7 @@ export interface RelayOutput {
 }
 
 export function createRelay(output: RelayOutput, contact: Contact): Relay {
-  /** The output state in which the board has power. */
+  /** The output state that powers the board: on, for a normally open (`no`) contact. */
   const poweredState = contact === 'no';
   return {
     name: output.name,

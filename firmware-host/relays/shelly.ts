@@ -8,7 +8,7 @@ import { deviceAddress, type NetworkDevice } from './network-device.ts';
 import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';
 
-/** A timer configured on the device would cut the power soon after the board is switched on. */
+/** Otherwise a timer configured on the device would cut the power soon after switching on. */
 const TIMER_REMEDY =
   'will switch back by itself; disable its Auto-ON and Auto-OFF timers, then try again';
 

@@ -1,6 +1,7 @@
 /**
  * Encodes the host agent's messages and decodes the supervisor's, as specified in `hw/protocol.md`.
- * A message that violates the specification is rejected.
+ * A message that violates the specification is rejected. `boot` identifies one run (incarnation) of
+ * the supervisor, `now` is its clock, `hello` is a heartbeat, and `fell` reports a power loss.
  */
 import { decodeCbor, encodeCbor } from '../../node/formats/cbor.ts';
 

@@ -45,7 +45,7 @@ export class OpenPort {
     });
   }
 
-  /** With `discardsUnsent`, unsent bytes are discarded. */
+  /** Closes the port. With `discardsUnsent`, the kernel's buffered bytes are dropped first. */
   async close(discardsUnsent = false): Promise<void> {
     if (this.port.isOpen && discardsUnsent) {
       await new Promise<void>((resolve) => this.port.flush(() => resolve()));

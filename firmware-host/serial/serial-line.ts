@@ -5,7 +5,7 @@ import type { Log } from '../../node/core/log-sink.ts';
 import { errorMessage } from '../../node/core/system-error.ts';
 import { type OpenPort, openPort, type PortEvents } from './open-port.ts';
 
-/** The retry delay doubles up to the maximum. */
+/** Bounds of the retry delay, which doubles after each failure. */
 const BACKOFF_MS_MIN = 250;
 const BACKOFF_MS_MAX = 10_000;
 /** A connection that lasts this long resets the retry delay. */

@@ -31,7 +31,7 @@ export class SupervisorClock {
     return diffMs(timestamp, this.estimateAt(localMs));
   }
 
-  /** Makes a message the new reference if its delay is within the possible drift. */
+  /** Makes a message the new reference unless its delay exceeds what drift can explain. */
   observe(timestamp: number, localMs: number): void {
     if (this.delayOf(timestamp, localMs) > (localMs - this.referenceLocalMs) * DRIFT_MAX) return;
     this.referenceTimestamp = timestamp;

@@ -26,7 +26,7 @@ import { addMs } from './supervisor-clock.ts';
 const BAUD_RATE = 115_200;
 const HELLO_INTERVAL_MS = 500;
 const TIMEOUT_MS = 1500;
-/** Six hello intervals, because a hello may collide with the other host agent's. */
+/** Commands count as lost after six unanswered hellos, since a few may collide on the line. */
 const UNANSWERED_MS = 3000;
 /** A timer that fires this late means that this process was stalled, not the supervisor. */
 const STALL_MS = 100;
@@ -251,7 +251,7 @@ export class SupervisorLink {
     const isFresh = isHelloResponse && receivedAtMs - hello.atMs < FRESH_MS;
     for (const board of this.detector.handleStatus(status, receivedAtMs, isFresh))
       options.onPowerLoss(board);
-    // The status may be stale; the response to the next hello decides.
+    // Ignore a possibly stale status from an unknown incarnation; the next hello decides.
     if (this.detector.clock?.boot !== boot) return;
     this.state = { boot, errors, boards };
     this.options.onState?.(this.state);
@@ -262,7 +262,7 @@ export class SupervisorLink {
     this.cancelTimeout();
     const deadlineMs = timers.nowMs() + TIMEOUT_MS;
     this.cancelTimeout = timers.after(TIMEOUT_MS, () => {
-      // Messages that arrived during the stall have not been read yet.
+      // After a stall, wait again: messages that arrived meanwhile have not been read yet.
       if (timers.nowMs() - deadlineMs > STALL_MS) this.restartTimeout();
       else this.handleTimeout();
     });

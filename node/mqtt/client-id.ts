@@ -42,7 +42,7 @@ export class ClientId {
   /** Call on disconnect. `hasKnownCause` is true if an id conflict is not the likely cause. */
   onDisconnect(hasKnownCause: boolean): void {
     const nowMs = this.timers.nowMs();
-    // A competing client with this id would have reconnected sooner.
+    // Restart the count: a competing client with this id would have reconnected sooner.
     if (nowMs - this.disconnectedAtMs > 2 * this.limits.backoffMaxMs) this.disconnects = 0;
     this.disconnectedAtMs = nowMs;
     this.disconnects = hasKnownCause ? 0 : this.disconnects + 1;

@@ -1,4 +1,4 @@
-/** Recently deleted paths, which the sweep clears if the broker's listing is incomplete. */
+/** Recently deleted paths. The orphan sweep clears their topics if a listing is incomplete. */
 const BYTES_MAX = 1024 * 1024;
 /** Approximate overhead per entry, excluding its path. */
 const ENTRY_BYTES = 64;

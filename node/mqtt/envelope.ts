@@ -35,7 +35,7 @@ interface DataFields {
   readonly dataLength?: number;
 }
 
-/** Omits the length too, which would leak information about a password. */
+/** Private data omits its length too, which would leak information about a password. */
 const PRIVATE: DataFields = { data: null, dataOmitted: true, reason: 'acl' };
 
 /** A znode's retained state. `zxid` is that of its last change, matching its events. */

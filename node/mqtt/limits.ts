@@ -12,13 +12,13 @@ export interface BridgeLimits {
   readonly cursorEveryChanges: number;
   /** How long to wait for the retained cursor before assuming that there is none. */
   readonly cursorWaitMs: number;
-  /** Minimum pause after a leader sees a cursor from a later epoch. */
+  /** Minimum pause in publishing after a leader sees a cursor from a later epoch. */
   readonly reclaimWaitMs: number;
   /** A follower reports the bridge as paused if its leader writes no cursor within this time. */
   readonly claimWaitMs: number;
-  /** The orphan sweep ends after this long without a retained message. */
+  /** The sweep for deleted znodes' topics ends after this long without a retained message. */
   readonly sweepQuietMs: number;
-  /** Orphans collected per pass. If there are more, the sweep repeats. */
+  /** Topics of deleted znodes collected per pass. If there are more, the sweep repeats. */
   readonly sweepOrphansMax: number;
   /** A listing of this many retained messages may be truncated, as by mosquitto's queue limit. */
   readonly sweepListingMax: number;

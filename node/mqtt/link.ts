@@ -109,7 +109,7 @@ export class MqttLink implements BrokerLink {
     this.requests.add(request);
     this.runGuarded(() => {
       client.subscribe(filter, { qos }, (error) => {
-        // The library fails pending requests before it reports that the connection closed.
+        // Ignore requests that the library fails just before it reports a closed connection.
         if (this.client !== client || !client.connected) return;
         this.requests.delete(request);
         if (error) {
@@ -171,7 +171,7 @@ export class MqttLink implements BrokerLink {
     const wasUp = this.isConnected;
     this.resetConnection();
     await this.withCloseTimeout((done) => {
-      // Otherwise the library would wait for all acks, including those that the broker dropped.
+      // Discard pending acks, or the library would wait even for those that the broker dropped.
       for (const id of Object.keys(client.outgoing)) client.removeOutgoingMessage(Number(id));
       client.end(!wasUp, {}, () => done());
     });
@@ -229,11 +229,11 @@ export class MqttLink implements BrokerLink {
     client.on('connect', () => this.runGuarded(() => this.onConnected(client)));
     client.on('message', (topic, payload, packet) => {
       if (this.client !== client) return;
-      // The SUBACK can arrive after a long listing.
+      // Restart the request timeouts: the SUBACK can arrive after many retained messages.
       if (packet.retain) for (const request of this.requests) request.wait = 0;
       this.runGuarded(() => this.options.onMessage(topic, payload, packet.retain));
     });
-    // In case neither `error` nor `close` fires, as when a TLS handshake hangs.
+    // Time out the attempt in case neither `error` nor `close` fires, as in a hung TLS handshake.
     this.watchdogTimer = setTimeout(
       () => this.onConnectionLost(client, 'no response from the broker'),
       limits.connectTimeoutMs + limits.closeTimeoutMs,

@@ -1,9 +1,9 @@
 /**
- * Clears the retained state of deleted znodes. A broker retains a message until it is cleared, and
- * a deletion can happen while no server can publish it. The sweep lists the retained messages,
- * compares them with the tree, and yields the topics to clear. A message whose payload does not
- * contain its topic's path belongs to another application and is kept.
- * If the broker may have truncated a listing, the sweep continues subtree by subtree.
+ * Clears orphans: the retained state of deleted znodes. A broker retains a message until it is
+ * cleared, and a deletion can happen while no server can publish it. The sweep lists the retained
+ * messages, compares them with the tree, and yields the topics to clear. A message whose payload
+ * does not contain its topic's path belongs to another application and is kept. If the broker may
+ * have truncated a listing, the sweep continues subtree by subtree.
  */
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -121,7 +121,7 @@ export class OrphanSweep {
   onMessage(topic: string, payload: Uint8Array, isRetained: boolean): void {
     if (this.listing === undefined) return;
     if (!isRetained) {
-      // Other live messages are echoes of this server's publications.
+      // Only an empty live message matters; the others are echoes of this server's publications.
       if (payload.length === 0) this.onCleared(topic);
       return;
     }
@@ -150,7 +150,7 @@ export class OrphanSweep {
     }
   }
 
-  /** An MQTT browser clears topics one by one, and may continue after it has cleared the cursor. */
+  /** Notes a topic cleared by an MQTT browser, which may go on after clearing the cursor. */
   private onCleared(topic: string): void {
     const path = topicToPath(this.options.base, topic);
     if (path === undefined || !this.exists(path) || this.options.deleted.has(path)) return;
@@ -171,7 +171,7 @@ export class OrphanSweep {
     if (!this.mayBeTruncated(all) || all.existing >= znodes) return;
     yield* this.sweepBelow(stateTopic(base, '/'));
     if (this.truncatedTopic === undefined) return;
-    // No filter can select a subset of a topic's children.
+    // No filter can select a subset of a topic's children, so clear all recently deleted paths.
     this.orphans = this.orphans.concat(deleted.all());
     log.info(
       "MQTT bridge: the broker's listing of this topic may be incomplete. If deleted znodes " +

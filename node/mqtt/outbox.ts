@@ -1,7 +1,8 @@
 /**
  * Sends the bridge's packets to the link in order, and works around packets that make the broker
- * disconnect. A suspect packet is sent alone, an oversized message is sent without its data, and a
- * packet refused in every form counts as acknowledged. No packet can block the others for long.
+ * disconnect. A packet that was in flight at a disconnect (a suspect) is resent with nothing else
+ * in flight, an oversized message is sent without its data, and a packet refused in every form
+ * counts as acknowledged. No packet can block the others for long.
  */
 import type { Timers } from '../core/clock.ts';
 import type { BrokerLink } from './broker-link.ts';
@@ -136,7 +137,7 @@ export class Outbox {
     });
   }
 
-  /** The UNSUBACK also settles earlier subscriptions, whose SUBACK a full broker drops. */
+  /** The UNSUBACK also settles earlier subscriptions, whose SUBACK an overloaded broker drops. */
   private sendUnsubscribe(packet: Packet): void {
     const pendingSubscriptions = [...this.inFlight].filter(({ kind }) => kind === 'subscribe');
     packet.send(() => {

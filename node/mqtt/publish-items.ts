@@ -138,7 +138,7 @@ export class PublishItems {
     return this.buildEventItem(change, ring.at(this.next)?.zxid !== change.zxid);
   }
 
-  /** The walk does not visit a deleted znode, and the broker's listing may omit it. */
+  /** Whether the tree walk publishes this change's state. It does not for a deleted znode. */
   private isCoveredByWalk({ zxid, kind, path }: CommittedChange): boolean {
     return zxid <= this.walkCoversTo && (kind !== 'deleted' || this.options.source.has(path));
   }

@@ -17,7 +17,7 @@ import { type PublishItem, PublishItems, type PublishItemsOptions } from './publ
 import { cursorTopic } from './topics.ts';
 import { Window } from './window.ts';
 
-/** Under continuous load, the sweep runs one listing after this many messages. */
+/** Under continuous load, the orphan sweep lists one topic filter after this many messages. */
 const ITEMS_BETWEEN_LISTINGS = 1024;
 const TAKEN_OVER = 'the topic was taken over';
 const NO_ECHO =
@@ -57,7 +57,7 @@ export class Publisher {
   private isStopped = false;
   /** False until the cursor is read or the wait for it times out. */
   private isPositioned = false;
-  /** The first listing runs before the walk, which would only make it longer. */
+  /** Starts at the limit, so the sweep lists once before the tree walk adds more topics. */
   private sentSinceListing = ITEMS_BETWEEN_LISTINGS;
   private ackedTo: Zxid = 0;
   private ackedSinceCursor = 0;
@@ -177,12 +177,12 @@ export class Publisher {
     if (this.displacement !== undefined) return;
     this.endEchoWait();
     if (this.isEchoMissing) this.resyncNow('the broker has discarded messages');
-    // Not an echo: the next leader would skip the changes up to this cursor.
+    // This leader did not write that cursor. Overwrite it, or the next leader would skip changes.
     else if (cursor.zxid > this.ackedTo) this.claim();
     this.isEchoMissing = false;
   }
 
-  /** A PUBACK does not prove delivery: mosquitto also acknowledges messages that its ACL drops. */
+  /** Expects the cursor back, because mosquitto also acknowledges messages that its ACL drops. */
   private awaitEcho(): void {
     const { clock, limits, log } = this.options;
     const onEchoTimeout = (): void => {
@@ -204,9 +204,9 @@ export class Publisher {
   }
 
   /**
-   * Anyone can write a cursor, so it does not prove that a later leader exists. A deposed leader
-   * either steps down during the wait or commits nothing more. A leader that does neither reclaims
-   * the topic.
+   * Pauses publishing because the cursor names a later leader. Anyone can write a cursor, so it may
+   * be forged. A deposed leader either steps down during the pause or commits nothing more; a
+   * leader that does commit resumes publishing and overwrites the cursor.
    */
   private yieldTo(by: Cursor): void {
     if (this.displacement !== undefined) return;
@@ -237,7 +237,7 @@ export class Publisher {
     this.cancelReclaimWait?.();
     this.displacement = undefined;
     this.hasNotifiedSuccessor = false;
-    // List first, so that the sweep detects state that is cleared behind the walk.
+    // List first, so that the sweep notices topics that are cleared after the walk sent them.
     this.sentSinceListing = ITEMS_BETWEEN_LISTINGS;
     this.resync(reason, this.ackedTo, this.ackedTo);
   }
@@ -260,7 +260,7 @@ export class Publisher {
     this.isPositioned = true;
     const { ring, leadership, publishedTo, appliesAcls, log } = this.options;
     const coveredZxid = ring.coveredAfter ?? leadership.zxid;
-    // No cursor of this history can be newer, but one from before a restore can.
+    // The newest zxid that a valid cursor can have. One from before a restore may be newer.
     const newest = Math.max(leadership.zxid, publishedTo);
     if (cursor !== undefined && isTakeOver(cursor))
       return this.resync(TAKEN_OVER, undefined, newest);

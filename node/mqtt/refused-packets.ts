@@ -1,8 +1,9 @@
 /**
  * Learns which packets make the broker disconnect (too large, not authorized). Every packet in
- * flight at a disconnect becomes a suspect and is then sent alone. After `STRIKES_MAX` more
- * disconnects it counts as refused. If the same message succeeds without its data, the cause was a
- * size limit, which then applies to all topics. Otherwise the topic is skipped.
+ * flight at a disconnect becomes a suspect and is resent with nothing else in flight. After
+ * `STRIKES_MAX` more disconnects (strikes) it counts as refused. If the same message succeeds
+ * without its data, the cause was a size limit, which then applies to all topics. Otherwise the
+ * topic is skipped.
  */
 import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -45,7 +46,7 @@ export class RefusedPackets {
     return bytes >= Math.min(this.refusedBytes, this.topics.get(topic) ?? this.refusedBytes);
   }
 
-  /** True if the packet must be sent alone. */
+  /** True if the packet must be sent with nothing else in flight. */
   isSuspect(attempt: Attempt): boolean {
     if (this.hasUntriedSize(attempt)) return true;
     return this.strikes.size > 0 && this.strikes.has(keyOf(attempt));

@@ -71,7 +71,7 @@ export class RetainedListing {
     if (this.isStopped) return;
     const remainingMs = Math.round(this.lastMessageAtMs + quietMs - timers.nowMs());
     if (remainingMs > 0) {
-      // After a process pause, messages can sit unread in the socket.
+      // Read the socket first: after a process pause, messages can sit there unread.
       this.cancel = timers.after(remainingMs, () =>
         timers.afterIteration(() => this.endWhenIdle()),
       );

@@ -118,7 +118,7 @@ export class TopicOwner {
     const { clock } = this.options;
     this.cancelWait?.();
     let isCancelled = false;
-    // After a process pause, a cursor can sit unread in the socket.
+    // Read the socket first: after a process pause, a cursor can sit there unread.
     const cancel = clock.after(delayMs, () => clock.afterIteration(() => isCancelled || action()));
     this.cancelWait = () => {
       isCancelled = true;

@@ -1,6 +1,6 @@
 /**
  * Host name resolution. A lookup returns all addresses, IPv4 first, because Java listens on and
- * connects to only that address and Picket must interoperate with ZooKeeper servers.
+ * connects to only the IPv4 address, and Picket must interoperate with ZooKeeper servers.
  */
 import dns from 'node:dns/promises';
 import net from 'node:net';

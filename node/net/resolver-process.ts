@@ -22,7 +22,7 @@ process.on('disconnect', end).on('error', end).on('message', ({ id, host, option
     (error) => process.send({ id, error: { ...error, message: error.message } }),
   );
 });`;
-/** Lookups use half of the threads. Names of offline boards must not block the others. */
+/** The child's thread count. Lookups use half; names of offline boards must not block the rest. */
 const THREADS = 16;
 const IDLE_MS = 30_000;
 
@@ -74,7 +74,7 @@ class Resolver {
 
   async lookup(host: string, options: LookupOptions): Promise<LookupResult> {
     const reply = await this.request(host, options).catch(() => null);
-    // A slow exit is better than a server that cannot find its peers.
+    // If the child failed, look up here: a slow exit is better than not finding the peers.
     if (reply === null) return await this.fallback(host, options);
     if ('found' in reply) return reply.found;
     throw Object.assign(new Error(reply.error.message), reply.error);

@@ -240,7 +240,7 @@ export class LeaderService implements Upstream {
 
   /** Runs `action` now, or after all earlier requests once the proposal window has space. */
   private enqueue(origin: RequestOrigin, bytes: number, action: () => void): void {
-    // A sync that follows a dropped write would be answered out of order.
+    // Once stopped, drop syncs too: one that follows a dropped write would be out of order.
     if (this.isStopped) return;
     if (this.window.admit(origin, bytes, action)) {
       action();
@@ -286,7 +286,7 @@ export class LeaderService implements Upstream {
     this.proposeRequest(session, cxid, request, ids, verdict);
   }
 
-  /** Proposes an error transaction for an error code. Returns null if proposing has stopped. */
+  /** Proposes `request`, or an error transaction if it is an error code. Null once stopped. */
   private proposeRequest(
     session: SessionId,
     cxid: number,
@@ -324,7 +324,7 @@ export class LeaderService implements Upstream {
         this.tracker.setOwner(session, owner);
         return UNCHECKED;
       case OpCode.closeSession:
-        // Nothing can follow in this session, and expiry closes it without being its owner.
+        // No check: nothing follows in this session, and expiry closes it without being its owner.
         return UNCHECKED;
       default:
         return this.gate.check(session, owner);
@@ -370,7 +370,7 @@ export class LeaderService implements Upstream {
 
   private expire(scheduledAtMs: number): void {
     if (this.isStopped) return;
-    // Learners report active sessions in response to pings, and a paused leader sent none.
+    // Extend sessions by a pause: learners report them only when pinged, and no ping was sent.
     const pausedMs = this.nowMs() - scheduledAtMs;
     if (pausedMs > this.options.tickTimeMs) this.tracker.postpone(pausedMs);
     const expired = this.tracker.takeExpired(this.nowMs());

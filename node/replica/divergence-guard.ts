@@ -84,7 +84,7 @@ export class DivergenceGuard {
     if (message.type !== 'digest' || this.role !== 'leading') return;
     const { zxid, digest } = message;
     const localDigest = this.options.replica.digests.at(zxid);
-    // The zxid is too old: the leader no longer has its own digest to compare with.
+    // Ignore the report if the leader has no digest of its own for that zxid.
     if (localDigest === undefined) return;
     this.links.set(sid, link);
     this.handleVerdicts(this.digestQuorum.report(this.options.sid, zxid, localDigest));
@@ -167,7 +167,7 @@ export class DivergenceGuard {
       this.schedulePoll();
       const isIdle = tree.lastZxid === this.lastPolledZxid;
       this.lastPolledZxid = tree.lastZxid;
-      // With few writes, the next 128th zxid may be days away.
+      // Report when idle: with few writes, the next 128th zxid may be days away.
       if (isIdle && tree.lastZxid !== this.reportedZxid) this.reportDigest(tree.lastZxid);
     });
   }

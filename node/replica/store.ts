@@ -191,7 +191,7 @@ export class Store {
     return freeBytes < 2 * this.snapshotBytes + SPARE_SEGMENTS * journal.segmentBytes;
   }
 
-  /** Ignores the rate limit and holds. `done` runs once durable, unless the store closes first. */
+  /** Snapshots `tree` despite rate limit and holds. `done` runs once durable, unless closed. */
   writeTree(tree: DataTree, done: (error: Error | null) => void): { readonly zxid: Zxid } {
     const walk = tree.startWalk();
     this.writeWalk(walk, {}, (error) => {

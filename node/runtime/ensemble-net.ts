@@ -216,7 +216,7 @@ export class EnsembleNet {
     return [this.election, this.gasps, this.quorum].flatMap((port) => port?.listener ?? []);
   }
 
-  /** Runs after the election port is open: a process that holds that port also holds these. */
+  /** Runs after the election port is open, so a second process fails on that port first. */
   private async startRemainingPorts(): Promise<void> {
     if (this.gasps !== null) await startPort(ExitCode.electionPort, this.gasps.start());
     await startPort(ExitCode.quorumPort, this.quorum.start());
@@ -232,7 +232,7 @@ export class EnsembleNet {
     });
   }
 
-  /** The leader would mistake a clone of a learner for a reconnect of that learner. */
+  /** Rejects a clone of a learner, which the leader would mistake for a reconnect. */
   private rejectIfDuplicate(link: number, message: ZabMessage): boolean {
     if (message.type !== 'learnerInfo') return false;
     const { sid, boot } = message;

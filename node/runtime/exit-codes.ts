@@ -30,7 +30,7 @@ export const ExitCode = {
   impaired: 30,
   /** Returned by `picket status`. */
   noQuorum: 31,
-  /** Returned by `picket status` and `picket spare`. */
+  /** No server reported its status. Returned by `picket status` and `picket spare`. */
   notAsked: 32,
   /** Returned by `picket board`. */
   boardDegraded: 33,
@@ -40,9 +40,9 @@ export const ExitCode = {
   boardNeeded: 35,
   /** Returned by `picket power`. */
   notSwitched: 36,
-  /** Returned by `picket lab`. */
+  /** A guarantee was violated. Returned by `picket lab`. */
   promiseBroken: 37,
-  /** Returned by `picket lab`. */
+  /** The scenario could not be run. Returned by `picket lab`. */
   notTried: 38,
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];

@@ -97,7 +97,7 @@ function getStderrOutput(format: Format): LogOutput {
   return stderr;
 }
 
-/** The variable alone proves nothing: a child process with a redirected stderr inherits it. */
+/** Compares JOURNAL_STREAM with stderr: a child with a redirected stderr inherits it too. */
 function isStderrJournal(): boolean {
   const { JOURNAL_STREAM: stream } = process.env;
   if (stream === undefined) return false;
@@ -134,7 +134,7 @@ function redactedPaths(): string[] {
   return SECRETS.flatMap((name) => [name, `*.${name}`, `*.*.${name}`]);
 }
 
-/** An Error has no enumerable properties, so JSON would show it as {}. */
+/** Serializes Errors, which have no enumerable properties and would appear as {} in JSON. */
 function withPlainErrors(facts: Record<string, unknown>): Record<string, unknown> {
   const entries = Object.entries(facts).map(([name, value]) => {
     return [name, value instanceof Error ? pino.stdSerializers.err(value) : value];

@@ -18,7 +18,7 @@ import type { RejoinTimeouts } from './board/rejoin-backoff.ts';
 import type { ExitCode } from './exit-codes.ts';
 
 export interface PeerHooks {
-  /** Handles a four-letter word. Respond with `connection.answer`, which closes the connection. */
+  /** Handles a four-letter word. Reply with `connection.respond`, which closes the connection. */
   readonly onFourLetterWord: (connection: ClientConnection, word: string, argument: Buffer) => void;
   readonly onRole?: (role: Role, leader: number, epoch: number) => void;
   readonly onChange?: ChangeListener;
@@ -44,7 +44,7 @@ export interface PeerRuntimeOptions {
   readonly newSeed?: () => number;
   /** Minimum journal bytes before a snapshot is taken. Default: LOG_BYTES_MIN. */
   readonly snapshotLogBytesMin?: number;
-  /** Transactions retained for lagging learners. Default: WINDOW. */
+  /** Transactions retained for lagging learners. Default: DEFAULT_WINDOW_LIMITS. */
   readonly historyWindow?: WindowLimits;
   /** Maximum client connections that the open file limit allows. Default: no limit. */
   readonly openFilesForClients?: number;
@@ -54,7 +54,7 @@ export interface PeerRuntimeOptions {
   readonly boardClock?: Clock;
   /** A human-readable description of the journal's disk. */
   readonly card?: () => string;
-  /** Human-readable facts about this board. */
+  /** Human-readable descriptions of this board, such as its model and memory. */
   readonly facts?: () => BoardFacts;
   /** Remembers why the server last stopped. If omitted, there is no rejoin backoff. */
   readonly faults?: FaultStore;

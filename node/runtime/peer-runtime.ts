@@ -279,8 +279,8 @@ export class PeerRuntime {
   }
 
   /**
-   * A server without its address must not vote: no peer could follow it, and a cloned SD card would
-   * vote under another board's sid.
+   * Joins the election once the ports are open. Without its address a server must not vote: no peer
+   * could follow it, and a cloned SD card would vote under another board's sid.
    */
   private joinIfPortsOpen(): void {
     if (!this.awaitsPorts || this.isHalted) return;
@@ -377,7 +377,7 @@ export class PeerRuntime {
 
   private scheduleTick(): void {
     const deadlineMs = this.zab.deadlineMs;
-    // An early tick is harmless and schedules the next one.
+    // Keep a tick that is scheduled earlier: it is harmless and schedules the next one.
     if (deadlineMs >= this.tickAtMs || this.isHalted) return;
     this.cancelTick?.();
     this.cancelTick = null;

@@ -37,7 +37,7 @@ export class UnlistedVoters {
           `${remedy}`,
       );
     }
-    // A real server lists at least itself.
+    // Disconnect a sender that does not even list itself: it is not a real server.
     if (ownLine === undefined) this.port.disconnect(from);
     else if (state === PeerState.looking) this.sendServerList(from);
     return true;

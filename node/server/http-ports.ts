@@ -77,7 +77,7 @@ export class HttpPorts {
     }
     if (admin.page !== 'off') runtime.replica.recorders.push(changes);
     if (host !== ALL_ADDRESSES && !isLocal(host)) {
-      // The super user logs in over loopback only.
+      // Also listen on loopback, the only address on which the super user may log in.
       await port.listen({ ...at, host: LOOPBACK, port: number }).catch((error: unknown) => {
         log.warn(errorMessage(error));
       });

@@ -262,7 +262,7 @@ async function serveLocked(
   return exitCode;
 }
 
-/** A failed SD card may work for a while and then fail again. */
+/** Refuses to start after a disk failure: a failed SD card may work briefly, then fail again. */
 function refuseFailedDisk(fault: Fault | null): void {
   if (fault?.cause !== 'card') return;
   const remedy = 'Replace it, or if it is in fact healthy, run: picket board --clear';

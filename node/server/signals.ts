@@ -13,9 +13,9 @@ export function surviveSignals(log: Log): void {
   if (!isOnTerminal()) process.on('SIGHUP', () => log.info('SIGHUP ignored'));
   // Without a handler, Node.js opens a debugger port through which any local user can run code.
   process.on('SIGUSR1', () => log.info('SIGUSR1 ignored'));
-  // A request for a leadership transfer may reach the host agent, or a server that is loading.
+  // Ignore a request for a leadership transfer in the host agent, or in a server that is loading.
   process.on('SIGUSR2', () => undefined);
-  // Operators send it to a JVM to get a thread dump.
+  // Log the process state, since operators send SIGQUIT to a JVM to get a thread dump.
   process.on('SIGQUIT', () => {
     log.info('SIGQUIT: process state', {
       uptimeSeconds: Math.floor(process.uptime()),

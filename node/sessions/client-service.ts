@@ -182,7 +182,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     connection.close(reason);
   }
 
-  /** A snapshot does not show which pending requests were committed or which events were missed. */
+  /** Disconnects paused clients: a snapshot hides their committed writes and missed events. */
   onTreeReplaced(): void {
     if (this.pause.isActive) this.end('the tree was replaced by a snapshot from the leader');
   }
@@ -196,7 +196,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.disconnectClients(reason, () => true);
   }
 
-  /** A client may stay only if it has requested nothing but its session; other state is cleared. */
+  /** Clears all session state, so the clients that stay must only be waiting for a session. */
   private disconnectClients(reason: string, shouldDisconnect: (client: Client) => boolean): void {
     for (const [id, client] of [...this.clients]) {
       if (!shouldDisconnect(client)) continue;
@@ -217,7 +217,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.localSessions?.begin((id) => this.replica.tree.sessions.has(id));
     const clients = [...this.clients.values()];
     const establishedClients = clients.filter(({ held }) => held === null);
-    // Start with the held clients, because a client that has reconnected closes its old connection.
+    // Waiting handshakes go first, because a client that has reconnected closes its old connection.
     for (const client of clients) this.connectHeld(client);
     let resentCount = 0;
     for (const client of establishedClients) {

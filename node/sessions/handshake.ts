@@ -115,7 +115,7 @@ export class Handshake {
     else this.resumeSession(client, request);
   }
 
-  /** For a session request that neither the previous leader nor the new history has resolved. */
+  /** Resends a createSession or revalidation that was lost with the previous leader. */
   resendRequest({ connect, requestedSession, timeoutMs }: Client): void {
     const { upstream } = this.host;
     if (upstream === null || connect === null) return;
@@ -137,13 +137,13 @@ export class Handshake {
         hasReadOnly: request?.hasReadOnly ?? false,
       }),
     );
-    // An observer receives a transaction only after it is committed.
+    // Include the leader's zxid: an observer receives a transaction only after it is committed.
     client.sinceZxid = Math.max(this.options.lastLogged(), lastZxid);
     client.session.establish(id, client.timeoutMs);
     if (request?.session.isNone === true) this.recordCreated(client);
   }
 
-  /** A timeout of 0 means that the session has expired. */
+  /** Responds with a timeout of 0, which tells the client that its session has expired. */
   refuse(client: Client): void {
     const { connection } = client.session;
     const hasReadOnly = client.connect?.hasReadOnly ?? false;
@@ -194,7 +194,7 @@ export class Handshake {
     }
   }
 
-  /** A board without a real-time clock may start twice with the same timestamp. */
+  /** Skips ids in use: a board without a real-time clock may reuse its startup timestamp. */
   private newId(): SessionId {
     let id = this.ids.next();
     while (this.host.replica.tree.sessions.has(id)) id = this.ids.next();

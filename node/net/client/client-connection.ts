@@ -357,7 +357,7 @@ export class ClientConnection {
     else this.socket.resume();
   }
 
-  /** Delivers buffered frames first: many clients send closeSession and disconnect immediately. */
+  /** Closes after the buffered frames: many clients send closeSession and disconnect at once. */
   private handleHalfClose(): void {
     if (!this.isOpen || this.mode === 'word') return;
     const isSuspended = this.isPaused || this.isBackpressured || this.isDeferred;

@@ -39,7 +39,7 @@ export interface HostReading {
   readonly text: string;
 }
 
-/** Human-readable board facts: `model`, `memory`, `disk`, `network`. */
+/** Human-readable descriptions of the board, keyed by `model`, `memory`, `disk`, `network`. */
 export interface FactsMessage {
   readonly type: 'facts';
   readonly facts: Readonly<Record<string, string>>;
@@ -107,7 +107,7 @@ function parseReading(item: unknown): HostReading[] {
   const { signal, state, value, text } = toRecord(item);
   const validState = STATES.find((each) => each === state);
   if (typeof signal !== 'string' || validState === undefined) return [];
-  // A missing value would default to 0, which for the mains signal means power loss.
+  // Drop a reading without a value: its default, 0, means power loss for the mains signal.
   if (validState === 'known' && !Number.isFinite(value)) return [];
   return [{ signal, state: validState, value: toNumber(value), text: toText(text) }];
 }

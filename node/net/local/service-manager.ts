@@ -9,7 +9,7 @@ import type { Writable } from 'node:stream';
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 
-/** systemd signals every process of a service. The shell ignores that to send the last lines. */
+/** The shell ignores the signals that systemd sends the service, so it can send the last lines. */
 const SHELL = `trap '' TERM INT HUP QUIT PWR USR1 USR2;
 command -v systemd-notify >/dev/null || exit 127;
 while read -r line; do systemd-notify "$line"; done;

@@ -96,7 +96,7 @@ class PairEnd extends Duplex implements Socket {
   }
 
   override _destroy(error: Error | null, done: WriteCallback): void {
-    // Data sent by this end is still delivered. The other end loses its data and gets a reset.
+    // This end's writes are still delivered. The other end's are lost, which resets that end.
     this.sendEnd();
     this.other?.scheduleDelivery();
     done(error);

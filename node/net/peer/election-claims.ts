@@ -1,7 +1,7 @@
 /**
- * Holds election connections from unexpected addresses until their identity is verified. Such a
- * connection replaces no link and delivers nothing until its first vote has been checked
- * (election-identity.ts), so a clone of a server cannot displace the real one.
+ * Holds election connections from unexpected addresses (claimants) until their identity is
+ * verified. Such a connection replaces no link and delivers nothing until its first vote has been
+ * checked (election-identity.ts), so a clone of a server cannot displace the real one.
  */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Notification } from '../../core/zab/election/vote.ts';
@@ -25,7 +25,7 @@ export interface Claimant extends Omit<Claim, 'boot'> {
   onClosed(): void;
 }
 
-/** A peer that connects back on request may have no vote to send until it receives ours. */
+/** Our vote is sent after this delay: a peer that calls back may have none until it gets ours. */
 const PROMPT_MS = 100;
 const CLAIMS_MAX = 64;
 

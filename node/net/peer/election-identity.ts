@@ -12,8 +12,8 @@ import type { Network, Socket } from '../network.ts';
 import { formatAddress, type NetAddress } from '../sockets.ts';
 
 /**
- * What the probe found at the configured address: the claimant, another process, a port that
- * accepts but does not respond (a frozen or older server), or nothing.
+ * What the probe found at the configured address: the claimant (`genuine`), another process
+ * (`duplicate`), an open but silent port (`mute`: a frozen or older server), or nothing.
  */
 export type IdentityVerdict = 'genuine' | 'duplicate' | 'mute' | 'unreachable';
 

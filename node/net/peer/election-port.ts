@@ -96,7 +96,7 @@ interface PeerSlot {
   lastNotification: Buffer | null;
   backoffMs: number;
   nextDialAtMs: number;
-  /** Until this time, the current connection may still be overtaken by the one it replaced. */
+  /** Until this time, the peer may accept our last two dials out of order: `dialIfCrossed`. */
   mayCrossUntilMs: number;
   cancelRetry: Cancel | null;
   hasFailed: boolean;
@@ -209,7 +209,7 @@ export class ElectionPort {
     if (limits === undefined || this.cancelMonitor !== null || this.isClosed) return;
     for (const slot of this.slots.values()) {
       slot.link?.expectResponse();
-      // Observers only get a new vote on request, and must not be sent the previous leader.
+      // Forget the last vote sent to an observer, so that it is not sent the previous leader.
       if (!sids.has(slot.sid)) slot.lastNotification = null;
     }
     const intervalMs = Math.min(limits.pingTimeoutMs / PINGS_PER_LIMIT, DIAL_BACKOFF_MAX_MS);
@@ -272,7 +272,7 @@ export class ElectionPort {
     if (slot.link !== null) {
       const mayPing = limits.heartbeatMs > 0 && !slot.lacksPings;
       if (slot.link.hasPonged) slot.hasTimedOut = false;
-      // The first response on a connection needs a round trip, which may be what timed out.
+      // Allow twice as long after a timeout: the round trip itself may be what was too slow.
       const pingTimeoutMs = slot.hasTimedOut ? 2 * limits.pingTimeoutMs : limits.pingTimeoutMs;
       const limitMs = mayPing ? pingTimeoutMs : limits.syncLimitMs;
       if (slot.link.check(mayPing) <= Math.round(limitMs / intervalMs)) return;
@@ -359,8 +359,8 @@ export class ElectionPort {
         // unreachable.
         const isFree =
           slot.link === null || (verdict === 'unreachable' && slot.link === previousLink);
-        // A larger sid would have to dial the claimant, and so could never see or join a quorum
-        // that includes it.
+        // Refuse an unverified voter if a larger sid exists: that server would have to dial it, and
+        // so could never see or join a quorum that includes it.
         const isUnreachableByOthers = this.voters.has(sid) && sid < Math.max(...this.voters);
         const isAdmitted =
           verdict === 'genuine' || (verdict !== 'duplicate' && isFree && !isUnreachableByOthers);
@@ -377,7 +377,7 @@ export class ElectionPort {
     });
   }
 
-  /** The name may later resolve to a server that has moved, or the real server may return. */
+  /** Probes again later: the name may come to resolve to a moved server, or the real one return. */
   private scheduleRecheck(
     slot: PeerSlot,
     link: ElectionLink,
@@ -388,7 +388,7 @@ export class ElectionPort {
       const claim = { sid: slot.sid, from: claimant.from, boot: link.lastVote?.boot };
       slot.cancelRecheck = this.identity.verify(claim, claimant.address, (verdict) => {
         slot.cancelRecheck = null;
-        // The server that now responds there reconnects, and its vote then counts in full.
+        // Drop the link: the server at that address reconnects, and its vote then counts in full.
         if (verdict === 'genuine' || verdict === 'duplicate') this.dropLink(slot);
         else
           this.scheduleRecheck(slot, link, claimant, Math.min(2 * backoffMs, RESOLVE_INTERVAL_MS));
@@ -401,7 +401,7 @@ export class ElectionPort {
     this.options.log.debug(`server ${slot.sid} requested a callback`);
     if (slot.link !== null) slot.mayCrossUntilMs = this.timers.nowMs() + DIAL_BACKOFF_MIN_MS;
     this.dropLink(slot);
-    // A dial that started while the peer was offline would never complete.
+    // Cancel older dials: one that started while the peer was offline would never complete.
     cancelDials(slot);
     this.dial(slot);
   }
@@ -550,7 +550,7 @@ export class ElectionPort {
         slot.backoffMs = DIAL_BACKOFF_MIN_MS;
         slot.lacksPings = vote.heartbeatMs === undefined;
         if (slot.lacksPings) slot.hasTimedOut = false;
-        // Followers could not dial such a leader. It can still vote for others and follow.
+        // Ignore the self-vote of a peer that cannot be dialed. It can still back others.
         const isIneligible = slot.cancelRecheck !== null && vote.leader === slot.sid;
         const effectiveVote = isIneligible ? { ...vote, leader: NO_VOTE.leader } : vote;
         this.options.handlers.onNotification(slot.sid, effectiveVote);
@@ -579,7 +579,7 @@ export class ElectionPort {
     return sid >= 0 && !this.options.peers.has(sid);
   }
 
-  /** A guest that sends no vote must not keep its slot. */
+  /** Refuses a guest that sends no vote in time, so that it does not keep its slot. */
   private awaitVote(sid: number, socket: Socket): Cancel {
     const cancel = this.timers.after(this.options.cnxTimeoutMs, () => {
       this.refuse(socket, `server.${sid} is not listed in zoo.cfg, and it sent no vote`);

@@ -218,7 +218,7 @@ export class QuorumPort {
     this.options.handlers.onAccept(link.id);
   }
 
-  /** An idle connection must not lock a learner out. */
+  /** Evicts the oldest unidentified connection, so that it cannot lock a learner out. */
   private evictOldest(): boolean {
     const [oldest] = this.unidentified;
     if (oldest === undefined) return false;

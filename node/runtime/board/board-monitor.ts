@@ -40,7 +40,7 @@ export interface BoardSource {
   poll(): Promise<BoardState>;
   /** True if the server may start without waiting for `poll`: no reading can be critical. */
   readonly isClear: boolean;
-  /** The server had halted for this signal, so it counts as bad until it has stayed good. */
+  /** The server had halted for this signal: treat it as bad until it has been good for a while. */
   resume(signal: SignalName, reason: string): void;
 }
 
@@ -137,7 +137,7 @@ export class BoardMonitor {
     const atSeconds = faults.upSeconds();
     const times = consecutiveHalts(faults.read(), atSeconds, rejoinTimes);
     const fault = { cause, reason, atSeconds, times, returnedAtSeconds: null };
-    // SIGPWR carries no reason, but the host agent has usually reported one just before it.
+    // SIGPWR carries no reason, so use the critical reading that usually comes just before it.
     const critical = this.state?.critical;
     const isCritical = critical?.signal === (cause === 'power' ? 'battery' : cause);
     faults.write(
@@ -175,7 +175,7 @@ export class BoardMonitor {
     this.logFindings(findings);
     const shouldHold = findings.some(({ holdsSnapshots }) => holdsSnapshots);
     this.setSnapshotHold(shouldHold && !store.isLowOnSpace);
-    // Check all findings: a more severe one that outlasted its cause must not hide a current one.
+    // Check all findings: a more severe one whose cause has passed must not hide a current one.
     const urgent = findings.find((it) => it.action === 'halt' && this.haltsImmediately(it));
     if (urgent !== undefined) return server.failStop(urgent.reason, urgent.signal);
     const halt = findings.find(requiresHalt);
@@ -249,7 +249,7 @@ export class BoardMonitor {
   }
 }
 
-/** Undervoltage is intermittent, so it also counts between bursts. Critical readings do not. */
+/** A finding that needs permission (undervoltage) also counts between bursts; others do not. */
 function requiresHalt({ action, asksFirst, endsInMs }: Finding): boolean {
   return action === 'halt' && (asksFirst || endsInMs === undefined);
 }

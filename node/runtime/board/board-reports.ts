@@ -46,7 +46,7 @@ export interface BoardReportsOptions {
   readonly boot: string;
   readonly clock: Clock;
   readonly lastZxid: () => Zxid;
-  /** Describes the journal's disk. */
+  /** Describes the disk that holds the journal. */
   readonly card: () => string;
   readonly facts: () => BoardFacts;
   readonly toLeader: (message: ZabMessage) => void;
@@ -62,7 +62,7 @@ const LOOKING_MS = 10_000;
 const ONLINE_ROLES: ReadonlySet<BoardRole> = new Set(['leading', 'following', 'observing']);
 /** The maximum assumed delay of a message. */
 const MESSAGE_DELAY_MS_MAX = 1000;
-/** Exceeds any count of shared domains: a degraded board leads only if all are degraded. */
+/** Rank penalty above any count of shared failure domains, so degraded boards rank last. */
 const DEGRADED_RANK = 1000;
 
 const HEALTHY: LocalBoardState = {
@@ -154,7 +154,7 @@ export class BoardReports {
     );
   }
 
-  /** Ranks the candidates for a leadership transfer; lower is better. */
+  /** Ranks transfer candidates by health and shared failure domains; lower is better. */
   ranks(): ReadonlyMap<number, number> {
     const { domains, servers, sid: ownSid } = this.options.config;
     const sids = servers.map((server) => server.sid);
@@ -215,7 +215,7 @@ export class BoardReports {
     this.refresh();
   }
 
-  /** As leader: the reason is reported until the server joins. Returns whether it is new. */
+  /** As leader: reports why a server was rejected until it joins. True if the reason is new. */
   recordRejection(sid: number, reason: string): boolean {
     if (this.haltNotices.get(sid)?.reason === reason) return false;
     this.haltNotices.set(sid, { reason, atMs: this.nowMs, link: undefined });
@@ -226,7 +226,7 @@ export class BoardReports {
 
   private handleNotification(sid: number, { state, electionEpoch }: Notification): void {
     if (state !== PeerState.looking) return;
-    // A notification sent before the dying gasp may arrive after it.
+    // Ignore a notification just after a dying gasp: it may have been sent before the gasp.
     const haltedMs = this.haltNotices.get(sid)?.atMs ?? Number.NEGATIVE_INFINITY;
     if (this.nowMs - haltedMs < MESSAGE_DELAY_MS_MAX) return;
     const role = electionEpoch === 0 ? 'waiting' : 'looking';
@@ -329,7 +329,7 @@ export class BoardReports {
     }
     const learners = new Map(this.learners().map((learner) => [learner.sid, learner]));
     for (const { sid, link } of learners.values()) {
-      // The server has reconnected since it halted. Other versions may never send a health report.
+      // A new link clears the halt notice, since other versions may never send a health report.
       if (this.haltNotices.get(sid)?.link !== link) this.haltNotices.delete(sid);
     }
     const onlineVoters = this.onlineVoters();
@@ -382,7 +382,7 @@ export class BoardReports {
     return { sid, role, ...state, celsius, card, facts, behind };
   }
 
-  /** Durations are relative to `atMs`, like the rest of the message from that time. */
+  /** Summarizes an offline board. Durations are relative to `atMs`, the time of the view. */
   private summarizeMissing(sid: number, atMs = this.nowMs): ReportedSummary {
     const entry = this.haltNotices.get(sid);
     const lastOnlineMs = entry?.atMs ?? this.lastOnlineMs.get(sid);

@@ -70,7 +70,7 @@ test('a deposed leader sends one cursor after its in-flight messages', () => {
   assert.equal(fixture.finalCursors, 1);
 });
 
-test('a leader that stepped down sends that cursor when it sees the new leader', () => {
+test('a leader that stepped down sends a final cursor when it sees the new leader', () => {
   const fixture = new Fixture();
   fixture.bridge.stopLeading();
   assert.equal(fixture.finalCursors, 0);

@@ -65,7 +65,7 @@ test('a znode that is recreated before its topic is cleared keeps its state', ()
   const fixture = new Fixture();
   fixture.receiveState('/a');
   fixture.receiveState('/c');
-  // Its new state is published before the orphans are taken, so clearing would erase it.
+  // Recreate /a. Its new state is published first, so clearing its topic would erase that state.
   fixture.znodes.add('/a');
   assert.deepEqual(
     [fixture.sweep.takeOrphan(), fixture.sweep.takeOrphan()],

@@ -9,7 +9,7 @@ import { SimMachine } from '../../sim/world/sim-machine.ts';
 
 clockContract('real clock', () => ({ clock: systemClock, until: eventually }));
 
-/** Returns an `createUntil` function that runs virtual-time events until the condition holds. */
+/** Returns an `until` function that runs virtual-time events until the condition holds. */
 function createUntil(time: VirtualTime): ClockUnderTest['until'] {
   return async (what, condition) => {
     while (!condition()) {

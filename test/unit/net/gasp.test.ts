@@ -106,7 +106,7 @@ describe('the gasp port', () => {
     ]);
   });
 
-  test('does not warn about the copies for older peers, in whichever order they arrive', async () => {
+  test('does not warn about copies signed for older peers, in any order of arrival', async () => {
     const lan = new Lan();
     await lan.port(1);
     await lan.port(2);

@@ -126,7 +126,7 @@ test('a port in use is retried only as often as configured', async (t) => {
   await eventually('the port to open', () => unlimited.listener.isOpen);
 });
 
-test("the listen address depends on the name and on the other servers' hosts", async () => {
+test("the listen address depends on the host name and on the other servers' hosts", async () => {
   const names = createResolver({
     debian: ['127.0.1.1'],
     localhost: ['127.0.0.1'],
@@ -184,7 +184,7 @@ test("datagrams are sent to a name's new address, even in the other address fami
   }
 });
 
-test('a dial tries IPv4 first, and cached addresses while the name server fails', async (t) => {
+test('a dial tries IPv4 first, and uses cached addresses while DNS fails', async (t) => {
   const addresses = [
     { address: '::1', family: 6 },
     { address: '127.0.0.1', family: 4 },

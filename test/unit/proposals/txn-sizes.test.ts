@@ -93,7 +93,7 @@ function closeSession(harness: TxnHarness): Txn {
   return txn;
 }
 
-test('a closeSession deletes the same znodes with or without its list', () => {
+test('a closeSession deletes the same znodes whether or not it lists its ephemerals', () => {
   const [listed, unlisted] = [new TxnHarness(), new TxnHarness(0)];
   const [long, short] = [closeSession(listed), closeSession(unlisted)];
   assert.ok(long.type === OpCode.closeSession && short.type === OpCode.closeSession);
@@ -105,7 +105,7 @@ test('a closeSession deletes the same znodes with or without its list', () => {
   assert.equal(unlisted.preparer.pendingChanges, 0);
 });
 
-test('the list is omitted exactly when it could exceed its limit', () => {
+test('a closeSession omits its ephemerals exactly when the list could exceed its limit', () => {
   for (const [closeSessionBytesMax, isListed] of [
     [10, true],
     [9, false],

@@ -13,7 +13,7 @@ import { buildHistoryState } from '../../helpers/zab/zab-driver.ts';
 const ONE = 'server.1=a:2888:3888\n';
 const THREE = `${ONE}server.2=b:2888:3888\nserver.3=c:2888:3888\n`;
 
-/** Returns the records logged and whether the server has a vote. */
+/** Returns the records logged, and whether the server may vote. */
 function bootstrap(servers: string, disk = new SimDisk(), hasVote = false) {
   const { config } = loadConfig(`dataDir=/data\nclientPort=2181\n${servers}`, {
     file: 'zoo.cfg',

@@ -110,7 +110,7 @@ describe('the digest check on a leader', () => {
     assert.deepEqual(leader.halts, []);
   });
 
-  it('halts if it differs from a quorum', () => {
+  it('halts if its own tree differs from that of a quorum', () => {
     const leader = createLeader();
     const digest = 'f'.repeat(16);
     for (const sid of [2, 3])

@@ -114,7 +114,7 @@ test('a hold aborts a running snapshot, which is taken again after the release',
   assert.match(server.snapshots.join(), /^[0-9a-f]{16}\.snap$/);
 });
 
-test('the next snapshot is due based on the size of the one just written', () => {
+test('the size of the last snapshot determines when the next one is due', () => {
   const server = new TestServer({ snapshotLogBytesMin: 1 });
   server.log(1, 100);
   server.commit();

@@ -14,7 +14,7 @@ function collect(level: LogLevel, isPretty = false): { log: Log; lines: string[]
 }
 
 describe('a log line', () => {
-  it('is JSON with level, time, message and facts', () => {
+  it('is JSON with level, time, message and extra fields', () => {
     const { log, lines } = collect('info');
     log.warn('journal is slow', { flushMs: 812, zxid: 0x100000001 });
     assert.equal(lines.length, 1);
@@ -90,7 +90,7 @@ describe('a log line', () => {
 });
 
 describe('the level', () => {
-  it('is one of five', () => {
+  it('is case-insensitive, and an unknown one is rejected', () => {
     assert.equal(parseLogLevel('DEBUG'), 'debug');
     assert.throws(() => parseLogLevel('loud'), /PICKET_LOG_LEVEL=loud: must be one of debug, info/);
   });

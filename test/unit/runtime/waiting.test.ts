@@ -78,7 +78,7 @@ test('an isolated server warns after three seconds, then every ten minutes, and 
   assert.deepEqual([monitor.reason, counts.redials], [null, 601]);
 });
 
-test('a server without its address logs that it is not serving, even if a port has warned', () => {
+test('a server that is waiting for its address logs that as its reason for not serving', () => {
   const { time, log } = startWaiting({}, '1:2:3', 'waiting for an address');
   time.runFor(60_000);
   assert.deepEqual(log.lines, ['warn: not serving: waiting for an address']);

@@ -55,7 +55,7 @@ describe('a power loss', () => {
     assert.deepEqual(detector.handleStatus(status(800, 'unknown'), 801), []);
   });
 
-  it('is not reported late, unless the board is still without power', () => {
+  it('is ignored if its message is late, unless the board is still without power', () => {
     assert.equal(detector.handlePowerLoss(powerLoss(100), 5000), false);
     assert.equal(detector.needsConfirmation, true);
     assert.deepEqual(detector.handleStatus(status(200, 'fallen'), 5000), []);
@@ -89,7 +89,7 @@ describe('a power loss', () => {
 });
 
 describe("the supervisor's clock", () => {
-  it('follows the fastest messages, and tracks a slow or fast clock', () => {
+  it('is estimated from the least delayed messages, even if it runs slow or fast', () => {
     for (const speed of [0.995, 1.005]) {
       const clock = new SupervisorClock(BOOT, START, 0);
       for (let atMs = 500; atMs < 600_000; atMs += 500) {

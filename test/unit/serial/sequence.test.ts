@@ -8,7 +8,7 @@ import { encodeHello } from '../../../firmware-host/serial/messages.ts';
 import { SupervisorLink } from '../../../firmware-host/serial/supervisor-link.ts';
 import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
-test('the host agent of server 0 skips sequence number 0, which marks a report', async () => {
+test('the host agent of server 0 skips sequence number 0, as in unsolicited reports', async () => {
   const sent: Uint8Array[] = [];
   const port = { send: (bytes: Uint8Array) => sent.push(bytes) > 0, close: async () => undefined };
   const link = new SupervisorLink({

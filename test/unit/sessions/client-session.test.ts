@@ -270,7 +270,7 @@ test('an idle client pings, and leaves a server that does not respond', async ()
   assert.ok((await second.awaitConnectRequest()).session.equals(SESSION));
 });
 
-test('close closes the session on the server, after earlier requests', async () => {
+test('close() ends the session on the server, after earlier requests', async () => {
   const { client, connection } = await connectClient();
   const before = client.delete('/a');
   const closing = client.close();

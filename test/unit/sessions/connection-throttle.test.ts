@@ -26,7 +26,7 @@ function countAdmitted(throttle: ConnectionThrottle, count: number, nowMs: numbe
   return sum;
 }
 
-test('without tokens there is no throttle', () => {
+test('a bucket size of 0 disables the throttle', () => {
   const throttle = new ConnectionThrottle({ ...RULES, tokens: 0 }, 0, unusedRandom);
   assert.equal(countAdmitted(throttle, 1000, 0), 1000);
   assert.equal(throttle.deficit, 0);
@@ -49,7 +49,7 @@ test('a refill adds several tokens', () => {
   assert.equal(countAdmitted(throttle, 20, 150), 6);
 });
 
-test('kinds of handshakes have weights', () => {
+test('global, local and renewed sessions each cost their configured weight', () => {
   const weights = { global: 3, local: 1, renew: 2 };
   const throttle = new ConnectionThrottle({ ...RULES, tokens: 6, weights }, 0, unusedRandom);
   assert.equal(throttle.admit('global', 0), true);
@@ -67,7 +67,7 @@ test('BLUE: the drop chance grows while the bucket stays empty', () => {
   assert.equal(throttle.dropChance, 0);
   throttle.admit('global', 51);
   assert.equal(throttle.dropChance, 0.4);
-  // Frozen: a refusal for lack of tokens restarts the freeze time.
+  // No increase yet: a refusal for lack of tokens restarts the freeze time.
   throttle.admit('global', 101);
   assert.equal(throttle.dropChance, 0.4);
   throttle.admit('global', 152);

@@ -52,7 +52,7 @@ test('a write in flight during two leader failures is not sent to a third leader
   assert.equal(harness.clients.outstanding, 2);
 });
 
-test('a write from an earlier connection through another server completes no request', () => {
+test('a write sent earlier through another server does not complete a new request', () => {
   for (const isObserver of [false, true]) {
     const harness = new ClientServiceHarness();
     const previous = harness.client();
@@ -98,7 +98,7 @@ test('no replies are sent without a leader, and all are sent in order afterwards
   assert.deepEqual(testClient.replies(), ['2@3', '3@3']);
 });
 
-test('a sync before a committed write completes, with the state before the write', () => {
+test('a sync queued before a committed write completes first, without seeing the write', () => {
   const harness = new ClientServiceHarness();
   const testClient = harness.client();
   testClient.send(1, SYNC);
@@ -111,7 +111,7 @@ test('a sync before a committed write completes, with the state before the write
   assert.deepEqual(harness.forwarded, []);
 });
 
-test('in the same epoch a sync is sent first, because proposals may still be in flight', () => {
+test('after reconnecting to the same leader, a sync is awaited before writes are resent', () => {
   const harness = new ClientServiceHarness();
   const testClient = harness.client();
   for (const xid of [1, 2]) testClient.send(xid, SET);
@@ -156,7 +156,7 @@ test('writes are not resent for a session that has moved to another server', () 
   assert.deepEqual(harness.forwarded, ['5:5']);
 });
 
-test('a closeSession is found in the history, resent, or caused by expiry', () => {
+test('a committed closeSession gets a reply, a lost one is resent, and expiry disconnects', () => {
   const harness = new ClientServiceHarness();
   const [committed, lost, expired] = [harness.client(), harness.client(), harness.client()];
   for (const testClient of [committed, lost]) testClient.send(1, CLOSE);

@@ -69,7 +69,7 @@ function makeBusy(client: InProcessClient): void {
   client.exists('/').catch(() => undefined);
 }
 
-test('one identity has one client, and no two share one', () => {
+test('each identity gets its own client, which is reused', () => {
   const identities = [
     identityAt('10.0.0.7'),
     identityAt('10.0.0.8'),
@@ -105,7 +105,7 @@ test('a client connects from the address that it acts for', async () => {
   assert.deepEqual(port.from, ['10.0.0.7', '10.0.0.8', 'fe80::1']);
 });
 
-test('without an address there is no client', () => {
+test('an identity without a valid IP address is rejected', () => {
   for (const address of ['', 'localhost', '10.0.0', '10.0.0.7:80']) {
     assert.throws(
       () => pool.clientFor(identityAt(address)),

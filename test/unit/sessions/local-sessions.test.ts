@@ -39,7 +39,7 @@ function setUp(): Fixture {
 
 const nothingIsGlobal = (): boolean => false;
 
-test('a local session expires in the bucket after its timeout, unless it is renewed', () => {
+test('a local session expires at the first tick after its timeout, unless it is renewed', () => {
   const { time, sessions, expired } = setUp();
   sessions.begin(nothingIsGlobal);
   sessions.open(A, 2500);
@@ -165,7 +165,7 @@ test('only an ephemeral create in a local session triggers an upgrade', () => {
   }
 });
 
-test('without upgrading, an ephemeral create is rejected, in a multi at its position', () => {
+test('without upgrading, an ephemeral create is rejected, also as part of a multi', () => {
   for (const request of EPHEMERAL) {
     const { sent, result, isLocal } = admit(false, A, request);
     assert.deepEqual([sent, isLocal], [[], true]);

@@ -94,7 +94,7 @@ describe('the board monitor', () => {
     assert.equal(fixture.halts.length, 1);
   });
 
-  it('halts for a current fault even if a more severe finding has outlasted its cause', async () => {
+  it('halts for a current fault even if a more severe, past fault is still listed', async () => {
     const fixture = new Fixture();
     const pastFinding = { action: 'halt', isBadNow: false, endsInMs: 50_000 } as const;
     await fixture.poll(pastFinding);
