@@ -117,7 +117,7 @@ export class BoardSensors {
   }
 
   /**
-   * Reads the sensors that are due, sequentially, so that at most one thread is busy. Call every
+   * Reads the sensors that are due, one at a time, so that at most one thread is busy. Call every
    * `SENSOR_POLL_MS`, but only after the previous call has resolved.
    */
   async poll(): Promise<BoardState> {
@@ -136,7 +136,7 @@ export class BoardSensors {
     return { readings, findings, critical: this.policy.critical(nowMs), awaitsHost };
   }
 
-  /** The sensors have just been read, no reading is critical, and none is outstanding. */
+  /** True if the sensors have just been read, none is critical, and no agent report is awaited. */
   get isClear(): boolean {
     const nowMs = this.timers.nowMs();
     if (nowMs - this.polledAtMs > SENSOR_POLL_MS || this.host?.isPending === true) return false;
@@ -148,7 +148,7 @@ export class BoardSensors {
     this.policy.resume(signal, reason, this.timers.nowMs());
   }
 
-  /** Returns all readings, with the host agent's where this board's own are not known. */
+  /** Returns all readings. Values from the host agent fill in where no local value is known. */
   private mergeHostReadings(newReadings: Map<SignalName, Reading>): Map<SignalName, Reading> {
     const readings = new Map(this.readings);
     for (const signal of HOST_SIGNALS) {
@@ -157,7 +157,7 @@ export class BoardSensors {
       if (reported === undefined || localState === 'known') continue;
       if (localState === 'unknown' && reported.state === 'unsupported') continue;
       readings.set(signal, reported);
-      // Otherwise one bad reading would count again at every poll.
+      // Evaluate each reported value only once, or one bad reading would count at every poll.
       if (reported.state === 'known' && this.evaluated.has(reported)) newReadings.delete(signal);
       else newReadings.set(signal, reported);
       this.evaluated.add(reported);

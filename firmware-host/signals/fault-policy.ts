@@ -1,7 +1,8 @@
 /**
- * Applies the rules of `fault-table.ts` to a board's readings. A single bad reading never triggers
- * a rule: at least three are needed. An unknown reading neither starts nor clears a finding. The
- * caller supplies the timestamps, so servers, the host agent and simulations can all use it.
+ * Applies the rules of `fault-table.ts` to a board's readings. A rule that triggers produces a
+ * finding: a confirmed fault and its action. That takes at least three readings, never just one. An
+ * unknown reading neither starts nor clears a finding. The caller supplies the timestamps, so
+ * servers, the host agent and simulations can all use it.
  */
 import { ACTIONS, mayHalt } from './fault-rules.ts';
 import { buildFaultTable, type FaultRow, LIMITS, type PolicyOptions } from './fault-table.ts';
@@ -19,7 +20,7 @@ type Readings = ReadonlyMap<SignalName, Reading>;
 export class FaultPolicy {
   readonly rows: readonly FaultRow[];
   private readonly states: readonly RuleState[];
-  /** An alarm does not depend on the model's limits, so it also applies on unknown boards. */
+  /** Whether a UPS alarm halts the server. It uses no model limits, so it works on any board. */
   private readonly honorsAlarms: boolean;
   private readonly lastKnown = new Map<SignalName, { reading: Reading; atMs: number }>();
   private alarm: Finding | undefined;
@@ -46,7 +47,7 @@ export class FaultPolicy {
     ]);
   }
 
-  /** Returns any single current reading that, if it persisted, would halt without permission. */
+  /** Reports a current reading that, if sustained, would halt without the leader's permission. */
   critical(nowMs: number): Finding | undefined {
     const current = this.current(nowMs);
     const row = this.rows.find(
@@ -59,7 +60,7 @@ export class FaultPolicy {
 
   /**
    * Call when the server restarts after halting for this signal. The signal counts as bad until it
-   * has been good for long enough. By itself, this only degrades the board.
+   * has been good for long enough, which by itself only degrades the board and does not halt it.
    */
   resume(signal: SignalName, reason: string, nowMs: number): void {
     const state = this.states.find(({ row }) => row.signal === signal && row.action === 'degrade');
@@ -208,7 +209,7 @@ function mergeFindings(findings: readonly Finding[]): Finding[] {
   return [...bySignal.values()].sort((a, b) => severity(b) - severity(a));
 }
 
-/** Halting without permission is more severe than halting with it. */
+/** A halt that needs no permission from the leader is more severe than one that does. */
 function severity({ action, asksFirst }: Finding): number {
   return ACTIONS.indexOf(action) + (action === 'halt' && !asksFirst ? 1 : 0);
 }

@@ -2,7 +2,7 @@
 import type { FaultAction, SignalName } from './signal.ts';
 
 export interface FaultRules {
-  /** Several servers share one machine's sensors, so signals must not trigger actions. */
+  /** `picket.trial`: servers share one machine's sensors, so signals must not trigger actions. */
   readonly isTrial: boolean;
   /** The most severe action allowed for each signal; `off` ignores the signal. */
   readonly maxActions: ReadonlyMap<SignalName, FaultAction | 'off'>;

@@ -54,7 +54,7 @@ interface Rule {
   readonly reason: (text: string, limit: string) => string;
 }
 
-/** A finding outlasts its cause. These texts avoid describing a past cause as current. */
+/** Reasons to show when the signal has recovered but its finding has not cleared yet. */
 const RECOVERED_REASONS: Readonly<Partial<Record<SignalName, (text: string) => string>>> = {
   heat: (text) => `the processor was too hot, and is now at ${text}`,
   mains: () => 'mains power is back after an outage',
@@ -222,7 +222,7 @@ export function buildFaultTable({ model, rules, criticalCelsius }: PolicyOptions
     const configuredAction = rules.maxActions.get(signal) ?? 'halt';
     if (configuredAction === 'off' || (usesCriticalTrip && criticalCelsius === null)) continue;
     const action = milderAction(rule.action, milderAction(configuredAction, maxAction));
-    // A severe rule that is capped to the action of a milder one is redundant.
+    // Skip a rule that was capped to the same action as a milder rule for this signal.
     if (rows.some((it) => it.signal === signal && it.action === action && action !== rule.action))
       continue;
     const { bad, hysteresis, unit, range, limit: defaultLimit } = LIMITS[signal];

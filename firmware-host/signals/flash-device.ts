@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 const SECTOR_BYTES = 512;
-/** Fields of /sys/block/<device>/stat. */
+/** The index of the "sectors written" field in /sys/block/<device>/stat. */
 const SECTORS_WRITTEN = 6;
 
 export interface FlashDevice {

@@ -41,7 +41,7 @@ const DAY_MS = 86_400_000;
 /** How long the display text is cached. */
 const TEXT_CACHE_MS = 60_000;
 
-/** A longer estimate only means that little is written. */
+/** A longer life estimate is shown as `hardly used`: it only means that little is written. */
 const ESTIMATE_DAYS_MAX = 36_500;
 
 export class FlashMonitor {

@@ -32,7 +32,7 @@ const SUPPLY_LABELS: readonly (readonly [signal: SignalName, word: string])[] = 
   ['poe', 'PoE'],
 ];
 
-/** For example `voltage good, battery 80 %`. Empty if the board has no such sensor. */
+/** The `supply` status text, such as `voltage good, battery 80 %`; absent without such sensors. */
 export function supplyFact(state: BoardState | null): BoardFacts {
   const parts = SUPPLY_LABELS.flatMap(([signal, label]) => {
     const reading = state?.readings.get(signal);

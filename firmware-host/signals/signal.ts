@@ -66,13 +66,13 @@ export interface Finding {
   readonly action: FaultAction;
   /** For `halt`: the leader must permit it. Without permission, the board is only degraded. */
   readonly asksFirst: boolean;
-  /** Writing a snapshot would make the fault worse. */
+  /** Snapshots are postponed, because writing one would make the fault worse. */
   readonly holdsSnapshots: boolean;
   /** A sentence without a final period: `the processor was at 86 °C, over its limit of 80 °C`. */
   readonly reason: string;
   /** When it started, on the monotonic clock. */
   readonly sinceMs: number;
-  /** The last reading was still beyond the limit. A finding outlasts the signal's recovery. */
+  /** Whether the last reading was still bad. A finding lasts for a while after recovery. */
   readonly isBadNow: boolean;
   /** The time until the finding clears; absent unless the signal is good now. */
   readonly endsInMs?: number;
@@ -82,7 +82,7 @@ export interface BoardState {
   readonly readings: ReadonlyMap<SignalName, Reading>;
   /** The most severe first. */
   readonly findings: readonly Finding[];
-  /** A current reading with which no server may join, even to restore a quorum. */
+  /** A current reading so bad that the server may not join, even to restore a quorum. */
   readonly critical?: Finding | undefined;
   /** A power supply is configured, and the host agent has not reported on it yet. */
   readonly awaitsHost?: boolean;

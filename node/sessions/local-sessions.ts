@@ -42,7 +42,7 @@ export class LocalSessions {
     return this.timeouts.size;
   }
 
-  /** For `dump`: the next to expire first. */
+  /** The expiry buckets for the `dump` command, the next to expire first. */
   get sets(): readonly SessionSet[] {
     return buildSessionSets(this.tracker, this.options.clock);
   }

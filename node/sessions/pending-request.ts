@@ -27,7 +27,7 @@ export type Pending =
       readonly xid: number;
       readonly request: ReadRequest;
       readonly startMs: number;
-      /** Set by the queue, see `readWeight`. */
+      /** How many requests this read counts as. Set by the queue: see `readWeight`. */
       weight?: number;
     }
   | { readonly kind: 'ping'; readonly xid: number; readonly startMs: number }

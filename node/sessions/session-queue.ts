@@ -15,9 +15,9 @@ export class SessionQueue {
   private readonly replica: Pick<Replica, 'tree' | 'metrics'>;
   private readonly metrics: MetricsRegistry;
   private writeCount = 0;
-  /** The largest write since the queue last had no writes. */
+  /** The size of the largest write queued since the queue last held no writes. */
   private largestWriteBytes = 0;
-  /** The total weight of the queued reads beyond one request each. */
+  /** The sum of `weight - 1` over the queued reads. */
   private extraWeight = 0;
   private isDisconnected = false;
 
@@ -88,7 +88,7 @@ export class SessionQueue {
     summaries.requests_in_session_queue.record(this.length);
   }
 
-  /** `latencyMs` is the time from the write to its commit, plus microseconds for the reply. */
+  /** `latencyMs` is the time from the request to its commit; the reply adds only microseconds. */
   recordWrite(latencyMs: number): void {
     this.metrics.detailed.write_commitproc_time_ms.record(latencyMs);
   }

@@ -25,7 +25,7 @@ export class Bystander {
 
   private constructor(worker: Worker) {
     this.worker = worker;
-    // A worker error means that the server has stopped, which the caller reports.
+    // Ignore worker errors: they mean that the server has stopped, which the caller reports.
     worker.on('error', () => undefined);
   }
 

@@ -18,7 +18,7 @@ import {
 import { withUnit } from './table.ts';
 import { type BenchContext, measureDevice, TESTS, warmUp } from './tests.ts';
 
-/** Selected like other tests, but these start their own servers. */
+/** Tests that are selected by name like those in TESTS, but start their own servers. */
 export const START = 'start';
 export const DEVICE = 'device';
 export const TEST_NAMES: readonly string[] = [START, ...Object.keys(TESTS), DEVICE];

@@ -28,7 +28,7 @@ of a single writer; "before" is the median of the longest earlier gap (backgroun
 
 const PICKET = 'Picket';
 const APACHE = 'ZooKeeper';
-/** ZooKeeper's defaults; the test helpers use shorter timeouts. */
+/** ZooKeeper's defaults, which override the test helpers' shorter timeouts. */
 const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5 };
 
 const { values } = parseArgs({

@@ -7,7 +7,7 @@ import path from 'node:path';
 export function useScratchDirectory(): string {
   const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bench-'));
   Object.assign(process.env, { TMPDIR: scratch });
-  // Servers that were killed a moment ago may still be writing.
+  // Retry, because servers that were killed a moment ago may still be writing.
   process.on('exit', () => fs.rmSync(scratch, { recursive: true, force: true, maxRetries: 5 }));
   return scratch;
 }

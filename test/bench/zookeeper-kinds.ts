@@ -14,7 +14,7 @@ import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, picketSkipReason } from '../helpers/servers/picket.ts';
 import { type RunningServers, SERVERS, type ServerKind } from './server-kind.ts';
 
-/** The test helpers use shorter timeouts. */
+/** ZooKeeper's defaults, which override the test helpers' shorter timeouts. */
 export const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5, wait: false };
 /** A realistic heap for a board with 1 GB. */
 const HEAP = '-Xmx256m';
@@ -24,7 +24,7 @@ export const picket: ServerKind = {
   name: 'Picket',
   skipReason: picketSkipReason,
   launch: async (options) => {
-    // The web UI is enabled by default, and records every change.
+    // Enable the admin port, because by default the web UI runs and records every change.
     const configOf = () => ['admin.enableServer=true', 'admin.serverPort=0'];
     const ensembleOptions = { ...DEFAULTS, ...options, nodeFlags: [], configOf };
     return toRunningServers(await PicketEnsemble.start(SERVERS, ensembleOptions), () =>

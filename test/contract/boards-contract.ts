@@ -19,7 +19,7 @@ const sids = [3];
 
 /** `whileOff` runs additional checks while board 3 has no power. */
 export function boardsContract(getBoards: () => Boards, whileOff?: () => Promise<void>): void {
-  it('a power cut disconnects a board without closing sockets, until the last undo', async () => {
+  it('a power cut silences a board, closing no socket, until all cuts are undone', async () => {
     const boards = getBoards();
     await awaitLeader(boards);
     const idleSocket = new RawSocket(net.connect(boardOf(boards, 3).client));

@@ -143,7 +143,7 @@ function boardContract(kind: Kind): void {
     assert.equal(hasSurvived, kind === 'processes');
   });
 
-  it('loses only the writes made while the card was forgetful', async () => {
+  it('loses only the writes made while the card was silently dropping them', async () => {
     await create('/kept');
     await withFault(boards, { kind: 'forgetfulCard', sids }, async () => {
       await create('/forgotten');

@@ -31,7 +31,9 @@ export class Comparison {
   /** Counts of responses by error code, and of events. */
   readonly outcomeCounts = new Map<string, number>();
   private readonly pair: Pair;
-  /** Slots that have not been compared since a session was closed. */
+  /**
+   * Slots (client sessions) whose next events may be in any order, because a session was closed.
+   */
   private readonly unordered = new Set<number>();
 
   constructor(pair: Pair) {

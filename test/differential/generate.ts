@@ -52,8 +52,8 @@ function randomStep(prng: Prng, enforcesQuota: boolean): Step {
 }
 
 /**
- * Whether a request must be sent alone. Requests that follow one that closes the connection may or
- * may not run, and ZooKeeper checks the old ACL while a setACL is in flight.
+ * Whether a request must not be pipelined with others. Requests that follow one that closes the
+ * connection may or may not run, and ZooKeeper checks the old ACL while a setACL is in flight.
  */
 function mustBeSentAlone(request: Request): boolean {
   const isMalformed = request.xid !== undefined || request.cutAt !== undefined;
@@ -226,7 +226,8 @@ function multiOpFields(prng: Prng, op: number, index: number): Field[] {
     case Op.createTtl:
       return createFields(prng, op);
     default: {
-      // ZooKeeper fails on a TTL mode here without rolling back the earlier operations.
+      // Allow a TTL mode only in the first operation: ZooKeeper fails on it without rolling back
+      // the earlier ones.
       const isTtlMode = ([kind, value]: Field): boolean => kind === 'int' && value >= 5;
       const fields = createFields(prng, op);
       return index === 0 ? fields : fields.map((it) => (isTtlMode(it) ? ['int', 4] : it));

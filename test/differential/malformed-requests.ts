@@ -13,16 +13,16 @@ const NULL_TOLERANT: ReadonlySet<number> = new Set([
   ...[Op.create, Op.create2, Op.createContainer, Op.createTtl],
 ]);
 const UNKNOWN_OPS = [0, 10, 23, 99, 108, 1000, -1, -2];
-/** -1 marks an event. */
+/** Unusual xids. -1 is left out, because it marks a watch event. */
 const XIDS = [0, -2, -4, -8, -100, 1, 7, 2 ** 31 - 1, -(2 ** 31)];
 const INVALID_UTF8 = ['2f742fff', '2f742fc3', '2f74c080', '2fff', '2f742f61e6bc'];
 /** `jute.maxbuffer`. */
 const FRAME_BYTES_MAX = 1_048_575;
 
-/** Most are a corrupted `validRequest` request. */
+/** Most results are a request from `validRequest` with one defect. */
 export function malformedRequest(prng: Prng, validRequest: (prng: Prng) => Request): Request {
   const request = validRequest(prng);
-  // A ZooKeeper leader never answers a malformed reconfig that a follower forwards.
+  // Leave a reconfig intact: a ZooKeeper leader never answers a malformed, forwarded one.
   if (request.op === Op.reconfig) return request;
   switch (prng.below(8)) {
     case 0:
@@ -57,7 +57,7 @@ function withBadLength(prng: Prng, request: Request): Request {
         return ['raw', prng.pick(BAD_LENGTHS)];
       case 'acl':
       case 'texts':
-        // ZooKeeper treats a negative count as an empty list.
+        // Use only the excessive lengths: ZooKeeper treats a negative count as an empty list.
         return ['raw', prng.pick(BAD_LENGTHS.slice(0, 2))];
       case 'int':
         return ['int', prng.pick([2 ** 31 - 1, -(2 ** 31)])];

@@ -84,7 +84,7 @@ export class Session {
     this.pair = null;
   }
 
-  /** Each server of an ensemble writes the config znode locally, with its own ports and time. */
+  /** In an ensemble, skip steps on the config znode: each server writes its own ports and time. */
   private isComparable(step: Step): boolean {
     return this.options.servers === 1 || !stepText(step).includes(`"${CONFIG_PATH}"`);
   }

@@ -24,7 +24,11 @@ export type Step =
       /** The last byte of a connect request, which old clients do not send. */
       readonly readOnlyHex: '' | '00' | '01';
     }
-  /** Another client tries to resume the session. */
+  /**
+   * Another client tries to resume the session and must be rejected: it has a wrong password
+   * (`password`), an unknown session id (`unknown`), or a zxid that the server has not reached
+   * (`ahead`).
+   */
   | {
       readonly kind: 'impostor';
       readonly slot: number;

@@ -136,7 +136,7 @@ export class Target implements IdNormalizer {
     });
     const staleLines = (await this.exchange(old, [write()])).map((line) => `stray ${line}`);
     old.client.drop();
-    // No client saw the stray request's zxid; this write reveals the next one.
+    // The request on the old connection may have used a zxid; a second write reveals that.
     return [...lines, ...staleLines, ...(await this.exchange(slot, [write()]))];
   }
 

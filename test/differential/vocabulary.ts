@@ -123,7 +123,7 @@ export function path(prng: Prng): string {
   return prng.oneIn(6) ? `${result}000000000${prng.below(8)}` : result;
 }
 
-/** ZooKeeper fails on a watch whose path has no leading slash. */
+/** A path with a leading slash: ZooKeeper fails on a watch whose path has none. */
 export function rootedPath(prng: Prng): string {
   const znodePath = path(prng);
   return znodePath.startsWith('/') ? znodePath : TOP;

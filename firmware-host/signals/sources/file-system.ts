@@ -27,7 +27,7 @@ export async function findFileSystem(
       const count = await readNumber(path.join(counters, 'errors_count'));
       const readOnly = await isReadOnly(root, disk);
       if (count === null || readOnly === null) return unknown();
-      // fsck resets the counter.
+      // Clamp at 0, because fsck resets the counter.
       const errors = Math.max(0, count - baseline);
       const countText = errors === 1 ? '1 new error' : `${errors || 'no'} new errors`;
       const text = `${partition}, ${countText}`;

@@ -27,7 +27,7 @@ export async function findHeat(root: string): Promise<HeatSource | Unsupported> 
   };
 }
 
-/** The other trip points only start fans or throttle the processor. */
+/** Finds the `critical` trip point. The others only start fans or throttle the processor. */
 async function readCriticalTrip(zone: string): Promise<number | null> {
   for (let index = 0; ; index += 1) {
     const trip = path.join(zone, `trip_point_${index}`);

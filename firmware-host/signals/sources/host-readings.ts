@@ -18,7 +18,7 @@ export interface AgentReading {
   readonly text: string;
 }
 
-/** Sent like a signal, so that earlier versions skip it. Its value is `UpsAlarm.count`. */
+/** A UPS alarm is sent as a pseudo-signal, which earlier versions skip. Value: `UpsAlarm.count`. */
 const ALARM = 'upsAlarm';
 
 const EXPIRED = unknown('the host agent has stopped reporting it');

@@ -17,7 +17,7 @@ export async function findLink(root: string): Promise<SourceLookup> {
     read: async () => {
       const states: string[] = [];
       for (const name of interfaces) {
-        // `carrier` is unreadable while an interface is down.
+        // Use `operstate`, because `carrier` is unreadable while an interface is down.
         const state = await readText(path.join(directory, name, 'operstate'));
         if (state !== null) states.push(`${name} ${state}`);
       }

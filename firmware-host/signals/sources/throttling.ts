@@ -6,7 +6,7 @@ import type { BoardModel } from '../board-model.ts';
 import { known, type SourceLookup, unsupported } from './source.ts';
 import { createVcgencmd, NO_RESPONSE, PROGRAM_INTERVAL_MS, type RunProgram } from './vcgencmd.ts';
 
-/** An additional argument would clear the firmware's flags, which other programs read too. */
+/** Pass nothing else: a further argument clears firmware flags that other programs read too. */
 const ARGS = ['get_throttled'];
 /** The frequency is currently capped, or the processor is currently throttled. */
 const THROTTLED = 0x2 | 0x4;

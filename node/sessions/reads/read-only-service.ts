@@ -15,7 +15,7 @@ const SERVED: ReadonlySet<number> = new Set<number>([
   ...[OpCode.ping, OpCode.auth, OpCode.closeSession],
 ]);
 
-/** Rejected with NotReadOnly like writes, although a leader would also reject them. */
+/** Clients may not send these, but here they get NotReadOnly like any other write. */
 const INTERNAL_WRITES: ReadonlySet<number> = new Set<OpCode>([
   ...[OpCode.check, OpCode.deleteContainer],
 ]);

@@ -116,7 +116,7 @@ function serveExists(
 ): void {
   const { replica, watcher } = reader;
   const zxid = replica.tree.lastZxid;
-  // ZooKeeper refuses such a path only in exists, the only read that could watch it.
+  // ZooKeeper rejects a path with a NUL only in exists, the one read that could watch it.
   if (request.path.includes('\0')) {
     return writeHeaderReply(writer, xid, zxid, ErrorCode.badArguments);
   }

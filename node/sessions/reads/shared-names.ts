@@ -62,7 +62,7 @@ export class SharedNames {
 
   /** Reuses the latest list if it is for this znode and the children are unchanged. */
   acquire(tree: DataTree, node: Znode): EncodedNames {
-    // A recreated znode has a different czxid.
+    // The cache key includes czxid, which tells a recreated znode from the original.
     const of = [node.row, node.czxid, node.pzxid, node.numChildren].join();
     if (this.cached?.acquire !== of) {
       this.cached = { acquire: of, names: new EncodedNames(tree, node, this.bytesMax) };

@@ -29,7 +29,7 @@ export class SlicedReadJob implements SlicedJob {
     this.options = options;
   }
 
-  /** At least an eighth of the size, because copying and sending the reply also takes time. */
+  /** The remaining work: at least an eighth of the size, to cover copying and sending the reply. */
   get remaining(): number {
     const { size } = this.options;
     return Math.max(this.read?.remaining ?? size, size / 8);

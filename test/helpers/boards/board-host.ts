@@ -20,7 +20,7 @@ export function startHost(
 
 /** Starts a watch-only host agent for each running server. Returns them by sid. */
 export async function startHosts(ensemble: Ensemble): Promise<ReadonlyMap<number, Program>> {
-  // On separate boards, they would all use the same port.
+  // The agents share this machine, so each needs its own port.
   const ports = await claimPorts(ensemble.servers.length);
   for (const [i, { dir }] of ensemble.servers.entries()) {
     fs.appendFileSync(path.join(dir, 'zoo.cfg'), `picket.host.port=${ports[i]}\n`);

@@ -9,7 +9,7 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { FOLLOWER, RecordingControl } from '../admin/server-view.ts';
 import { CLIENT_BOUNDS, RecordingLog } from '../net/ports.ts';
 
-/** A healthy follower, unless `overrides` overrides it. */
+/** A healthy follower, with `overrides` applied. */
 export function board(sid: number, overrides: Partial<BoardView> = {}): BoardView {
   return {
     sid,
@@ -51,11 +51,11 @@ export function boardsView(view: EnsembleView, overrides: Partial<BoardsView> = 
 
 /** A loopback client port that only answers four-letter words. */
 export class FourLetterStub {
-  /** The data for its responses; tests may change it. */
+  /** The server state that responses are built from; tests may change it. */
   view: ServerView;
   private readonly port: ClientPort;
 
-  /** Without `brds`, it behaves like ZooKeeper or an earlier Picket. */
+  /** With `supportsBrds` false, it behaves like ZooKeeper or an earlier Picket. */
   static async start(view: Partial<ServerView>, supportsBrds = true): Promise<FourLetterStub> {
     const server = new FourLetterStub({ ...FOLLOWER, ...view }, supportsBrds);
     await server.port.start();

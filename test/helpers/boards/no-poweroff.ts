@@ -7,7 +7,7 @@ import fs from 'node:fs';
  */
 export function assertNoPoweroff(configFile: string): void {
   const text = fs.existsSync(configFile) ? fs.readFileSync(configFile, 'utf8') : '';
-  // Without a cluster key, the agent accepts no shutdown request.
+  // Without a cluster key there is no risk: the agent accepts no shutdown request.
   if (!/^picket\.cluster\.keyFile=/m.test(text)) return;
   const command = /^picket\.host\.poweroff=(.*)/m.exec(text)?.[1];
   const isHarmless =

@@ -33,7 +33,7 @@ export class PlugRelay implements Relay {
     this.hasTimer = options.hasTimer ?? false;
     this.isInverted = options.isInverted ?? false;
     this.reportsState = options.reportsState ?? true;
-    // The board has power.
+    // Start with the board powered.
     this.isClosed = !this.isInverted;
   }
 

@@ -40,7 +40,7 @@ export interface HostOptions {
   readonly key?: Uint8Array | undefined;
   readonly timeouts?: Partial<PowerTimeouts>;
   readonly clock?: Clock;
-  /** Its shutdown command succeeds, but the board does not halt. */
+  /** If true, the agent's shutdown command succeeds, but the board does not halt. */
   readonly keepsRunning?: boolean;
 }
 

@@ -26,7 +26,10 @@ export interface BoardOptions {
   readonly firmware?: string | null;
 }
 
-/** A message from the supervisor. Times are microseconds since the chip started. */
+/**
+ * A message from the supervisor, which the simulator reports in a `said` line. Times are
+ * microseconds since the chip started.
+ */
 export interface SupervisorOutput {
   /** The start and end of its transmission. */
   readonly fromUs: number;
@@ -129,7 +132,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
     return boards.map((board) => this.relayOf(board));
   }
 
-  /** Sends a message, or with `send` raw bytes, as host agent 1 or 2. */
+  /** Sends a message as host agent 1 or 2. `send` does the same for raw bytes. */
   sendMessage(host: number, ...items: readonly number[]): void {
     this.command(`say ${host} ${items.join(' ')}`);
   }

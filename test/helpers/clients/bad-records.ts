@@ -165,7 +165,7 @@ export class BadClient {
     this.port = port;
   }
 
-  /** The response's error code, and `awaitClosed` if the server closed the connection. */
+  /** The response's error code, with `closed` if the server closed the connection. */
   async outcome({ request }: BadRecord): Promise<string> {
     // Use a new session so that watches do not carry over to the next operation.
     if (request.op !== this.op) await this.close();

@@ -135,7 +135,7 @@ export class TestClient {
     this.socket.emit('data', Buffer.from(writer.take()));
   }
 
-  /** `xid@counter of the zxid` of each reply since the last call. */
+  /** The replies since the last call, each as `XID@COUNTER`, where COUNTER is that of its zxid. */
   replies(): string[] {
     this.connection.flush();
     const replies: string[] = [];

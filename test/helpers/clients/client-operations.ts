@@ -104,7 +104,7 @@ export async function checkPersistentWatches(server: StandaloneServer): Promise<
     );
     await server.kill(1);
     await server.restart(1);
-    // The response confirms that the watches have been restored.
+    // Wait for a response, which confirms that the watches have been restored.
     await client.getData('/p');
     await modifyZnodes(other, 'second');
     await persistent.expect('NodeDataChanged /p', 'NodeChildrenChanged /p');

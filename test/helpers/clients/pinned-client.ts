@@ -75,7 +75,7 @@ export class PinnedClient {
         continue;
       }
       assert.equal(reply.xid, this.pendingXids.shift(), `${this.name}: responses arrive in order`);
-      // The watched path does not exist.
+      // NoNode (-101) is expected, because the watched path does not exist yet.
       assert.ok(reply.err === 0 || reply.err === -101, `${this.name}: error ${reply.err}`);
       this.answered += 1;
     }
@@ -118,7 +118,7 @@ export async function killLeaderUnderLoad(
   const triggerPath = `${parent}-gate`;
   for (const client of clients) client.watch(triggerPath);
   await Promise.all(clients.map((client) => client.awaitProgress()));
-  // This client sends no pings, and an election disconnects clients that have long been idle.
+  // Touch the session: this client sends no pings, and an election disconnects idle clients.
   await admin.call(2, { type: OpCode.sync, path: parent });
   await ensemble.kill(leader, 'SIGKILL');
   await Promise.all(clients.map((client) => client.awaitProgress()));

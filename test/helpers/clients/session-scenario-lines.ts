@@ -25,7 +25,7 @@ export function linesWithoutUpgrading(
   );
 }
 
-/** `ephemerals` is the part that differs. */
+/** `ephemerals` holds the lines that depend on whether upgrading is enabled. */
 function buildLines(ephemerals: readonly string[]): readonly string[] {
   return [
     'a new session creates a transaction: false',

@@ -110,7 +110,7 @@ export class Writer {
     }
   }
 
-  /** After the sync, no earlier request is still in flight. */
+  /** Whether the last write was applied. Syncs first, so that it cannot still be in flight. */
   private async isDone(isSet: boolean): Promise<boolean> {
     await this.client.sync(this.root);
     if (!isSet) return (await this.client.exists(this.nextPath)) !== null;

@@ -17,7 +17,7 @@ export interface ServerContent {
   readonly znodes: Readonly<Record<string, PlainZnode>>;
 }
 
-/** The remaining fields are compared but never accessed. */
+/** A znode as JSON. Its other fields are only compared, so they are not declared. */
 export interface PlainZnode {
   readonly ephemeralOwner: string;
   readonly data: string | null;

@@ -18,7 +18,9 @@ export const JOURNAL = '/j';
 export const SNAPSHOTS = '/s';
 export const SID = 3;
 
-/** Seeds never repeat, so that stale records in recycled segments do not validate. */
+/**
+ * Checksum seeds. They never repeat, so that stale records in recycled segments do not validate.
+ */
 const seeds = new Prng(17);
 
 export function options(disk: SimDisk, overrides: Partial<JournalOptions> = {}): JournalOptions {

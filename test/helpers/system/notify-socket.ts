@@ -6,7 +6,8 @@ import path from 'node:path';
 import { Program } from './processes.ts';
 
 /**
- * Perl, because Node.js has no Unix datagram sockets. Passed descriptors are closed, as by systemd.
+ * The listener is in Perl, because Node.js has no Unix datagram sockets. Like systemd, it closes
+ * any file descriptors passed to it.
  */
 const LISTENER = `use Socket;
 $| = 1;

@@ -249,7 +249,7 @@ function claim(port: number): boolean {
   }
 }
 
-/** 0 for a claim that another test is writing or removing at this moment. */
+/** The pid in a claim file; 0 if another test is writing or removing it at this moment. */
 function ownerOf(file: string): number {
   try {
     return Number(fs.readFileSync(file, 'utf8'));

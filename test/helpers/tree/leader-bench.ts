@@ -49,7 +49,7 @@ export class LeaderHarness {
     this.tree.apply(header, { type: OpCode.createSession, timeoutMs });
   }
 
-  /** Commits a proposal of a stuck leader, by default the last one. */
+  /** Commits a proposal that `holdsProposals` held back, by default the last one. */
   commit({ header, txn } = this.last()): void {
     this.tree.apply(header, txn);
     this.service?.applied(header, txn);

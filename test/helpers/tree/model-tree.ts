@@ -48,7 +48,7 @@ export class ModelTree {
       return 0;
     }
     if (request.type === OpCode.multi || request.type === OpCode.createSession) return 0;
-    // The driver never sends these: only the leader issues one, and the other is always rejected.
+    // The driver sends neither: only a leader issues deleteContainer, and reconfig is rejected.
     if (request.type === OpCode.deleteContainer || request.type === OpCode.reconfig) return 0;
     const node = this.nodes.get(request.path);
     const parent = this.nodes.get(parentPath(request.path));

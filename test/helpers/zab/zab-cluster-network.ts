@@ -107,7 +107,7 @@ export class ClusterNetwork {
     if (link !== undefined) this.break(link, reason, node.sid);
   }
 
-  /** Runs after `min` to `min + spread` ms, unless the node has lost power by then. */
+  /** Calls `run` after `min` to `min + jitterMs` ms, unless the node has lost power by then. */
   schedule(node: ClusterNode, min: number, jitterMs: number, run: () => void): void {
     const { incarnation } = node;
     const { time, prng } = this.host;

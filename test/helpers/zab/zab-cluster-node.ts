@@ -40,7 +40,7 @@ export class ClusterNode {
   pendingEnsemble: EnsembleId | null = null;
   /** The voters in its configuration; null to use the cluster's options. */
   voters: readonly number[] | null = null;
-  /** Its configuration omits servers with a higher sid; null if it lists all servers. */
+  /** The highest sid that its configuration lists; null if it lists all servers. */
   highestListedSid: number | null = null;
   staged: { token: number; tree: HistoryEntry[] } | null = null;
   halted: string | null = null;

@@ -49,7 +49,7 @@ export function zabConfig(options: ZabConfigOptions): ZabConfig {
     boot: '',
     historyWindow: DEFAULT_WINDOW_LIMITS,
     mayStartEmpty: true,
-    // A remembered majority would override the custom rule.
+    // With a custom rule, disable stored voter lists: their majorities would override the rule.
     isStandalone: containsQuorum !== undefined,
   };
 }

@@ -27,7 +27,7 @@ export interface DriverOptions {
   readonly ancestry?: HistoryState['ancestry'];
   /** Default: true. */
   readonly hasVote?: boolean;
-  /** The tree may be corrupt. */
+  /** The tree may be corrupt, so a snapshot must replace it before the peer serves. */
   readonly mustResync?: boolean;
   /** Overrides for the default test configuration. */
   readonly config?: Partial<ZabConfig>;
@@ -39,7 +39,7 @@ export class PeerDriver {
   private readonly participants: number;
   nowMs = 1000;
   protected hasStarted = false;
-  /** The last token seen in an append or an installation. */
+  /** The token of the last `append` or `installSnapshot` output. */
   lastToken = 0;
 
   constructor(options: DriverOptions = {}) {
@@ -97,7 +97,10 @@ export class PeerDriver {
     return this.step({ type: 'propose', ...entry(zxid) });
   }
 
-  /** A learner connects and sends FOLLOWERINFO (or OBSERVERINFO) with Picket's `trailer`. */
+  /**
+   * A learner connects and sends FOLLOWERINFO (or OBSERVERINFO). `trailer` holds the extra fields
+   * that Picket appends to the message.
+   */
   connectLearner(
     link: number,
     sid: number,
@@ -131,7 +134,9 @@ export class PeerDriver {
     return outputs;
   }
 
-  /** Elects this peer and connects peer 2, up to the durable promise and LEADERINFO. */
+  /**
+   * Elects this peer and connects peer 2, until acceptedEpoch is durable and LEADERINFO is sent.
+   */
   runDiscovery(
     followerAcceptedEpoch = this.peer.history.acceptedEpoch,
     trailer: Trailer = {},

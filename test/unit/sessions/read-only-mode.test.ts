@@ -80,7 +80,7 @@ test('a tree that may hold uncommitted data is not served', () => {
   assert.equal(log.count(/may hold uncommitted data/), 1);
 });
 
-test('every operation is served or rejected, and unknown op codes keep their own error', () => {
+test('read-only mode rejects writes and sync, and leaves unknown op codes their own error', () => {
   const refused = Object.entries(OpCode)
     .filter(([, opCode]) => isRefusedReadOnly(opCode))
     .map(([name]) => name)

@@ -73,7 +73,7 @@ test('the empty path is an alias of the root', () => {
   const results = replyTo({ type: OpCode.multiRead, ops });
   decodeReplyHeader(results);
   assert.equal(results.int(), OpCode.getData);
-  // A watch on it is counted and never fires.
+  // A watch on the empty path is counted, although it never fires.
   assert.equal(errorCodeFor({ type: OpCode.getData, path: '', watch: true }), ErrorCode.ok);
   assert.equal(replica.watches.count, 1);
 });

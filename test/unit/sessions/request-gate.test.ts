@@ -120,7 +120,7 @@ test('throttled_op_wait_time rejects late requests, except ping and closeSession
   }
   gate.admit(request(sender, OpCode.create, 2), BUSY);
   const verdicts = Array.from({ length: 5 }, () => gate.next(IDLE, 51)?.verdict);
-  // The last has waited for 49 ms only.
+  // The last request is not throttled: it has waited for only 49 ms.
   assert.deepEqual(verdicts, ['throttle', 'throttle', 'begin', 'begin', 'begin']);
 });
 

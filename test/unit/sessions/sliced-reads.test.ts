@@ -103,7 +103,7 @@ test('a long list takes several iterations, during which other clients are serve
 test('a long list shows the state at its zxid, and later events follow the reply', () => {
   const harness = withChildren(MANY);
   const testClient = harness.client();
-  // Free some rows for later creates to reuse.
+  // Free some rows of the tree's znode table for later creates to reuse.
   for (const path of ['/b', '/c']) create(harness, path);
   for (const path of ['/b', '/c']) remove(harness, path);
   const { lastZxid } = harness.replica.tree;
@@ -228,7 +228,7 @@ test('setWatches with thousands of paths sets or fires every watch', () => {
   create(harness, '/w4999');
   const all: Reply[] = [];
   while (all.length < 3) all.push(...awaitReplies(harness, testClient).replies);
-  // One had already been created when its slice ran; the other fired after the reply.
+  // /w4999 existed when its slice ran, so it fired before the reply; /w0 fired after it.
   assert.deepEqual(
     all.map(({ xid }) => xid),
     [Xid.notification, Xid.setWatches, Xid.notification],

@@ -391,7 +391,7 @@ describe('a signal with two sources', () => {
   }
 
   for (const phase of [0, 1]) {
-    it(`uses the GPIO line if the kernel has no reading, in phase ${phase}`, async () => {
+    it(`uses the GPIO line if the kernel has no reading (offset ${phase} s)`, async () => {
       const { board, host } = await createX728('5');
       for (let second = 0; second < 8; second += 1) {
         if (second % 2 === phase) host.update([LOST]);

@@ -294,7 +294,7 @@ describe('a board', () => {
 describe('the policy', () => {
   const faultyValues: Values = { heat: 106, voltage: 1, mains: 0, battery: 3, memory: 50 };
 
-  it('only observes on an unknown board, or on one that several servers share', () => {
+  it('only observes, and never acts, on an unknown board or one shared by servers', () => {
     for (const policy of [
       createPolicy({ isTrial: true }),
       createPolicy({}, parseBoardModel('Orange Pi 5')),

@@ -35,7 +35,7 @@ class Fixture {
   }
 }
 
-test('attributes by the response, or by the request if there was none', () => {
+test('matches a transaction to a write by its response, or else by its request', () => {
   const fixture = new Fixture();
   const [lost, answered, late] = [
     fixture.addRequest(setDataRequest('1')),
@@ -52,7 +52,7 @@ test('attributes by the response, or by the request if there was none', () => {
   assert.equal(writes.get(zxidOf(1)), late);
 });
 
-test('does not attribute a failure that matches several writes', () => {
+test('a failed transaction that matches several writes is ambiguous', () => {
   const fixture = new Fixture();
   fixture.addRequest(setDataRequest('1'));
   fixture.builder.commit(fixture.session, 1, FAILED);

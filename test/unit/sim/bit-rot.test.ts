@@ -43,7 +43,7 @@ function recover(disk: SimDisk, { config }: SimBoard) {
   return { promisedEpoch, currentEpoch, committed, snapshotZxid, bytes };
 }
 
-test('recovery rejects bit rot, or loses nothing to it', async () => {
+test('recovery either reports bit rot or returns the intact history', async () => {
   const board = await createBoardWithHistory();
   const intact = recover(board.drive.disk.durableView(), board);
   assert.ok(intact.bytes.length > 5);

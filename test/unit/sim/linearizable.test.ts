@@ -9,7 +9,10 @@ import { type Interval, linearize } from '../../sim/checkers/wing-gong.ts';
 
 const STATES_MAX = 10_000;
 
-/** An operation from `from` to `to`; `?` means that no response arrived. */
+/**
+ * An operation from `from` to `to`, where `?` means that no response arrived. `text` is the type,
+ * the expected version and the result: `ok`, the new version or an error code.
+ */
 function op(from: number, to: number | '?', text: string): Interval<RegisterOp> {
   const [type = '', version = '-1', result = 'ok'] = text.split(' ');
   const isUnknown = to === '?';
@@ -38,7 +41,7 @@ test('finds a linearization, even if calls overlap', () => {
   assert.equal(verdict(op(0, 9, 'set -1 1'), op(1, 8, 'create')), 'ok');
 });
 
-test('detects two sets that win the same version', () => {
+test('detects two conditional sets that both succeed on the same version', () => {
   const both = [op(2, 5, 'set 0 1'), op(3, 6, 'set 0 1')];
   assert.equal(verdict(op(0, 1, 'create'), ...both), 'violated');
 });

@@ -80,7 +80,7 @@ test('digests: detects a tree that differs at one zxid', async () => {
   assert.throws(() => live.digests.finish(), /at 0x100000001 board \d has/);
 });
 
-test('silence: detects a send after a halt, by that process only', () => {
+test('silence: detects a halted process that sends, and ignores other processes', () => {
   const { scene } = new HistoryBuilder();
   const checker = new Silence();
   const { host } = scene.ensemble.board(1);
