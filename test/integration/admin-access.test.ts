@@ -9,7 +9,10 @@ import { ADMIN_CONFIG, awaitAdminPort, SUPER_LOGIN } from '../helpers/admin/admi
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
 
-/** The address of Home Assistant's supervisor. Connections to it also use it as their source. */
+/**
+ * The address of Home Assistant's supervisor, used as the non-loopback address. Local connections
+ * to it also have it as their source address, so they look remote.
+ */
 const REMOTE = '172.30.32.2';
 const LOCAL = '127.0.0.1';
 const SET_UP = `ip link set lo up && ip address add ${REMOTE}/32 dev lo && exec "$@"`;
@@ -37,7 +40,7 @@ async function start(t: TestContext, ...lines: string[]) {
 }
 
 describe('the commands and the web UI', { skip }, () => {
-  it('listen on loopback by default, and the web UI rejects proxies', async (t) => {
+  it('listen on loopback by default, where the web UI rejects proxied requests', async (t) => {
     const { reach: probe, status, log } = await start(t);
     assert.deepEqual([...probe(LOCAL), ...probe(REMOTE)], [200, 200, CLOSED, CLOSED]);
     assert.equal(status(LOCAL, '/', '-H', 'Via: 1.1 proxy'), 404);

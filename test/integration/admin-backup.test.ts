@@ -116,7 +116,7 @@ describe('a backup over HTTP', () => {
     await assert.rejects(buffer(response));
   });
 
-  it('taken under load restores to an ensemble with the digest from its header', async (t) => {
+  it('taken under load restores an ensemble whose digest matches the HTTP header', async (t) => {
     await createLarge();
     await client.create(LOAD, 'before');
     const writer = new Writer('ü', source.connectString);

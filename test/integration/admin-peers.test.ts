@@ -135,7 +135,7 @@ describe('four-letter words on three servers', () => {
       assert.equal(metric(leaderMetrics, `cnt_${stage}`), txns, stage);
       assert.equal(metric(followerMetrics, `cnt_${stage}`), 0, stage);
     }
-    // A sync is queued too.
+    // Sync requests are queued too, so the count may exceed the number of transactions.
     const preparedCount = metric(leaderMetrics, 'cnt_prep_processor_queue_time_ms');
     assert.ok(preparedCount >= txns);
     assert.equal(metric(leaderMetrics, 'prep_processor_request_queued'), preparedCount);

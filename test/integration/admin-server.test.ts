@@ -60,7 +60,7 @@ describe('the AdminServer', () => {
     assert.match(await text('srvr'), /"fsync_threshold_exceed_count" : [1-9]/);
   });
 
-  it('explains the alternative to restore', async () => {
+  it('responds to restore by pointing to picket import', async () => {
     const response = await httpRequest(port, '/zk/restore', { method: 'POST', body: 'ZKSN' });
     assert.equal(response.status, 503);
     assert.match(response.text, /picket import/);

@@ -132,7 +132,8 @@ test('the leader survives a learner that sends garbage after its handshake', asy
   assert.equal(String(tree.get('/kept')?.data), `seed ${IMPOSTORS}`);
   for (const { sid } of ensemble.servers) {
     const errors = ensemble.log(sid, 100_000).match(/.*"level":"error".*/g) ?? [];
-    // The impostors acknowledged transactions under this sid that the real server never had.
+    // Expect one error: the impostors used this sid to acknowledge transactions that the real
+    // server never had, so it appears to have lost them.
     const others = errors.filter(
       (line) => sid !== stoppedSid || !/lost acknowledged data/.test(line),
     );

@@ -109,7 +109,8 @@ test('idle connections do not lock a peer out', async () => {
   const leader = await awaitLeader(ensemble);
   const follower = SIDS.find((sid) => sid !== leader) ?? 0;
   await ensemble.kill(follower);
-  // Fill its slot too, so that the leader's quorum port is full when it restarts.
+  // Take the killed follower's connection slot too, so that the leader's quorum port is full when
+  // the follower restarts.
   const quorumPort = `quorum port of ${leader}`;
   await connectAll(
     ports().filter(([name]) => name === quorumPort),

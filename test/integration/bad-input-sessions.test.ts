@@ -178,7 +178,7 @@ test('a client that does not read its replies is paused, and closed when its ses
       for (let xid = 1; xid <= 1000; xid += 1) {
         connection.sendRaw(request(xid, OpCode.getData, read));
       }
-      // Any pings would be queued behind the paused requests.
+      // The session expires because any pings would be queued behind the paused requests.
       const hasExpired = new RegExp(`session ${session} has expired|have expired: .*${session}\\b`);
       await until('its session to expire', WAIT_MS, () =>
         hasExpired.test(ensemble.log(leader, 10_000)),

@@ -30,9 +30,9 @@ const SIDS = [1, 2, 3];
 const PROGRAM = path.resolve(import.meta.dirname, '../helpers/boards/quick-board.js');
 const BATTERY = 'sys/class/power_supply/battery';
 const PRESSURE_FILE = 'proc/pressure/memory';
-/** Longer than the limit for a flush or a pause. */
+/** Longer than a flush or a process pause may take before it counts as slow. */
 const STALL_MS = 1200;
-/** Two pauses are enough, except on a busy machine. */
+/** The maximum number of pauses to inject. Two are enough, except on a busy machine. */
 const PAUSES_MAX = 10;
 const NO_PRESSURE = !fs.existsSync(`/${PRESSURE_FILE}`) && 'this kernel does not measure pressure';
 
@@ -162,7 +162,7 @@ const OBSERVED: readonly SignalFault[] = [
   },
 ];
 
-/** Returns the reason that a server logged for the action `action`. */
+/** Returns the fault's reason from a log line of the form `REASON: this server ACTION`. */
 function loggedReason(sid: number, { reason }: SignalFault, action: string): string | undefined {
   const lines = logOf(sid)
     .split('\n')
@@ -214,7 +214,10 @@ describe('board signals on real servers', { skip: skipReason() }, () => {
   /** Maps each signal to the board on which it was injected. */
   const injectedOn = new Map<string, number>();
 
-  /** Also runs if the test is aborted, because a frozen file system would outlive it. */
+  /**
+   * Cleans up the boards and disks. Also runs if the test is aborted, because a file system would
+   * otherwise stay frozen.
+   */
   const removeAll = (): void => {
     for (const { card } of disks.values()) tryCommand('fsfreeze', '--unfreeze', card);
     for (const board of boards.values()) board.remove();
@@ -309,7 +312,7 @@ describe('board signals on real servers', { skip: skipReason() }, () => {
     assert.match(logOf(sid), /this server is rejoining the ensemble: the board has recovered/);
   });
 
-  it('findings clear when the board recovers', async () => {
+  it('the faults clear when the boards recover', async () => {
     for (const [signal, sid] of injectedOn) await awaitRecovery(sid, signal);
     for (const sid of SIDS) await awaitHealth(sid, 'sound', /^$/);
   });

@@ -80,7 +80,7 @@ test('--json prints errors on stdout and keeps the exit code', () => {
   }
 });
 
-test('reports that there is no client port', () => {
+test('says so if no client port is configured', () => {
   const command = [MAIN, 'check', write('zoo.cfg', `dataDir=${home.dataDir}`)];
   assert.match(spawnSync(process.execPath, command).stdout.toString(), /sid 1, no client port,/);
 });
@@ -91,7 +91,7 @@ test('accepts a valid file without creating anything', async () => {
   assert.deepEqual(fs.readdirSync(home.dir), ['zoo.cfg']);
 });
 
-test("only warns while the server is running, and rejects another server's journal", async () => {
+test("only warns about a running server, and rejects another server's journal", async () => {
   await check();
   const server = await home.serve();
   try {
@@ -115,7 +115,7 @@ test('warns once about an address that is not available yet', async () => {
   assert.match(warnings, /^.*server\.1: .* is not an address of this machine.*would wait for it$/);
 });
 
-test('suspects a wrong myid if its address is missing and another line names this machine', async () => {
+test("warns of a wrong myid if its address is not local but another server's is", async () => {
   write('data/myid', '1');
   const localLine = `server.4=${os.hostname()}:2888:3888`;
   assert.match(

@@ -140,7 +140,7 @@ test('the client with the largest backlog is closed when the total exceeds the l
   assert.equal(stalled[0]?.[1].isUsable, true);
 });
 
-test('connections are refused before they use the reserved open files', async () => {
+test('connections are refused if they would use up the reserved file descriptors', async () => {
   const port = await startPort({ openFilesForClients: 2 });
   const first = await connect(port);
   await connect(port);

@@ -138,7 +138,7 @@ for (const [what, send] of [
   });
 }
 
-test('a delayed response reaches a client that has half-closed', async () => {
+test('a delayed response reaches a client that has half-closed its connection', async () => {
   const server = await startPort({
     handlers: {
       onFrame: () => undefined,
@@ -178,7 +178,7 @@ test('data after a four-letter word does not reset the connection', async () => 
   assert.equal(raw.received.toString(), 'you said stat');
 });
 
-test('a client that stays connected after its response is disconnected', async () => {
+test('a client that stays connected after a four-letter word is disconnected', async () => {
   const server = await startPort();
   const raw = await server.connect(true);
   raw.write('stat');

@@ -99,7 +99,7 @@ test('a client gets no watch events for znodes that it cannot read', async () =>
   writer.drop();
 });
 
-test('without SASL, a token gets an immediate reply with no token and no zxid', async () => {
+test('without SASL, a SASL request gets an immediate reply with no token or zxid', async () => {
   const connection = await openSession();
   connection.sendRaw(rawRequest(3, OpCode.sasl, '00000002abcd'));
   const reply = await connection.reply();

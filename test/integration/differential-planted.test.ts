@@ -17,7 +17,7 @@ const EVENT_XID = -1;
 const NO_NODE = -101;
 const BAD_VERSION = -103;
 
-/** The failure that the comparison reports, or null. */
+/** Runs the comparison through the tampering proxy. Returns the failure found, or null. */
 async function runWithInjectedBug(tamper: () => Tamper): Promise<Failure | null> {
   const proxies: TamperingProxy[] = [];
   const start = async (): Promise<Pair> => {

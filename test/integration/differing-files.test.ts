@@ -68,7 +68,7 @@ test('observers listed only in their own zoo.cfg join, and do not count toward a
     const own = members.filter((it) => it.sid === sid).map((it) => ({ ...it, observer: true }));
     return start(t, sid, [...voters, ...serverLines(own)]);
   };
-  // The voters have to dial the smaller sid back.
+  // Observer 1 has a smaller sid than the voters, so they have to dial it back.
   const [low, high] = [await startGuest(1), await startGuest(4)];
   await serving(two, three, low, high);
   await cli(low, 'create /guest');
@@ -83,7 +83,7 @@ test('observers listed only in their own zoo.cfg join, and do not count toward a
 });
 
 for (const hasClientPorts of [true, false]) {
-  test(`a voter missing from an older server list reports that; client ports known: ${hasClientPorts}`, async (t) => {
+  test(`a voter that the others do not list says so; client ports known: ${hasClientPorts}`, async (t) => {
     const ports = await claimPorts(3);
     const members = (await claimMembers(3)).map(
       (it, i): ServerLine => ({ ...it, clientPort: ports[i] ?? 0 }),

@@ -120,7 +120,7 @@ for (const [answer, leader, conflicts] of [
   ['other\n', undefined, [true]],
   ['', -(2 ** 63), [false]],
 ] as const) {
-  test(`a server behind NAT, when the probe of its address returns ${JSON.stringify(answer)}`, async (t) => {
+  test(`a vote from behind NAT is verified by a probe, which returns ${JSON.stringify(answer)}`, async (t) => {
     const { port, neighbor, received, connect } = await startPort(t);
     const raw = await connect({ ...VOTE, boot: 'three' }, 1);
     await eventually('the probe', () => (neighbor.accepted[0]?.received.length ?? 0) > 0);

@@ -156,7 +156,7 @@ test('a smaller sid that dials is dialed back, even if it appeared connected', a
   assert.deepEqual(peer.events, ['up 1', 'down 1', 'up 1']);
 });
 
-test('a connection that the smaller sid has lost is dropped immediately', async () => {
+test('when the smaller sid redials, its old connection is closed immediately', async () => {
   const [peer, neighbor] = await startSinglePeer();
   peer.port.send(1, vote(1));
   await eventually('the link to come up', () => peer.port.isUp(1));
@@ -298,7 +298,7 @@ test('the number of connections awaiting their initial message is limited', asyn
   for (const { socket } of waiting) socket.destroy();
 });
 
-test('dials to an offline peer back off, and each send causes at most one', async () => {
+test('dials to an offline peer back off, and each send causes at most one dial', async () => {
   const timers = new ManualTimers();
   const [peer, neighbor] = await startSinglePeer(timers);
   const offline = await RawServer.listen();

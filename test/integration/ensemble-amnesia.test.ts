@@ -51,7 +51,7 @@ test('no write is lost when a disk is replaced under load and then another serve
     fs.rmSync(path.join(ensemble.server(sid).dir, 'peer.log'));
     await ensemble.restart(sid, false);
     await until(`the vote of ${sid}`, WAIT_MS, () => REGAINED.test(ensemble.log(sid, 1000)));
-    // From here on, it must form a quorum with the other follower.
+    // Kill the leader, so that the repaired server must form a quorum with the other follower.
     await ensemble.kill(leader);
     await awaitMoreWrites();
     await ensemble.restart(leader);
@@ -63,7 +63,7 @@ test('no write is lost when a disk is replaced under load and then another serve
   for (const writer of writers) writer.assertAllApplied(tree);
 });
 
-test('with two of three disks replaced, the ensemble waits for a bootstrap marker', async (context) => {
+test('with two of three disks replaced, the ensemble waits for an initialize file', async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
   const client = await connectClient(ensemble, [1, 2, 3]);

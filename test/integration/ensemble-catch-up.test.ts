@@ -70,7 +70,7 @@ test('a follower catches up by DIFF if slightly behind, and by SNAP if far behin
   assert.equal(lastSyncMode(ensemble, leader, follower), 'DIFF');
 
   await ensemble.kill(follower);
-  // More than the 4 MiB that a leader keeps in memory for this.
+  // Write more than the 4 MiB of transactions that a leader keeps in memory for a DIFF.
   await fill(ensemble, [leader], '/missed-much', 45, BIG_BYTES);
   await ensemble.restart(follower);
   await assertEqualTrees(ensemble);
@@ -137,7 +137,7 @@ test('the uncommitted tail of a deposed leader is truncated when it rejoins', as
   assert.ok(tree.has('/later/4'));
 });
 
-test('an uncommitted tail is kept by all if its owner takes part in the election', async (context) => {
+test('an uncommitted tail is committed if the server that has it joins the election', async (context) => {
   const ensemble = await startEnsemble((cleanup) => context.after(cleanup), { tickTimeMs: 2000 });
   const [leader] = await findLeaderAndFollower(ensemble);
   const client = await connectClient(ensemble, [leader]);

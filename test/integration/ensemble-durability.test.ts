@@ -142,8 +142,8 @@ test('a frozen leader that was replaced becomes a follower when it resumes', asy
   const client = await connectClient(ensemble, others);
   await client.create(LOAD, '');
   await ensemble.kill(leader, 'SIGSTOP');
-  // These wait in its sockets, and it must not acknowledge them as the old leader. Either the new
-  // leader commits them, or the client gets a connection loss.
+  // These writes wait in the frozen leader's sockets, and it must not acknowledge them as the old
+  // leader. Either the new leader commits them, or the client gets a connection loss.
   const pendingWrites = [0, 1, 2].map((i) =>
     stale.create(`${LOAD}/stale-${i}`, '').then(
       () => 'acknowledged',

@@ -1,5 +1,5 @@
 /**
- * Clients that all use their full allowance at the same time. The ensemble slows down but keeps
+ * Many clients send as much as their limits allow, all at once. The ensemble slows down but keeps
  * serving: no election, no closed link, no exit and no memory growth.
  */
 import assert from 'node:assert/strict';
@@ -43,7 +43,7 @@ function countElections(cluster: PicketEnsemble): number {
 }
 
 test('large writes from many clients with slow followers cause no election', async () => {
-  // Simulate slow followers: with heartbeats, the stopped processes would count as dead.
+  // SIGSTOP simulates slow followers. Disable heartbeats, or they would count as dead.
   const config = ['maxSessionTimeout=60000', 'picket.heartbeat.intervalMs=0'];
   // On a shared disk, writing 84 MB to three journals may exceed the leader's stall limit.
   config.push('picket.leader.stallLimitMs=0');

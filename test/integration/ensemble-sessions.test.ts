@@ -18,7 +18,7 @@ import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 const TICK_MS = 200;
-/** The last is an observer. */
+/** The last server is an observer. */
 const SIDS = [1, 2, 3, 4];
 const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 const PING: Request = { type: OpCode.ping };

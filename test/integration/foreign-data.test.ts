@@ -1,5 +1,6 @@
 /**
- * Real servers with foreign data or writes that the ensemble lost, and the commands they suggest.
+ * Real servers whose disk holds another ensemble's data, or writes that their own ensemble lost.
+ * Also runs the commands that their logs suggest.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -108,7 +109,7 @@ test('a disk from another ensemble is refused, and the server joins after set-as
   assert.match(dump.text, /\/foreign/);
 });
 
-test('the only server with lost writes exits with code 29 and can list them', async (context) => {
+test('a server with writes that the others lost exits with 29 and lists them', async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
   await create(ensemble, 3, '/kept');
@@ -121,7 +122,8 @@ test('the only server with lost writes exits with code 29 and can list them', as
   const lostEpoch = epochOf(await create(ensemble, 1, '/lost'));
   await Promise.all([ensemble.kill(1), ensemble.kill(2)]);
   copyData(copy, dataDir(ensemble, 2));
-  // In the epoch of the lost write they would reuse its zxid, which is divergence (exit code 27).
+  // Restart servers 2 and 3 until they are past the lost write's epoch. Within that epoch they
+  // would reuse its zxid, which counts as divergence (exit code 27).
   for (let epoch = 0; epoch <= lostEpoch; ) {
     for (const sid of [2, 3]) await ensemble.kill(sid);
     for (const sid of [2, 3]) await ensemble.restart(sid, false);

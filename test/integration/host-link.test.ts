@@ -20,7 +20,7 @@ const key = Buffer.from('the key of these two boards');
 const OFF: PowerCommand = { ...createCommand('off', 3), forMs: 60_000 };
 const host = '127.0.0.1';
 
-/** The host agent of board 2. An `off` lasts until `finish` is called. */
+/** Starts the host agent of board 2. An `off` command runs until `finish` is called. */
 async function startAgent(test: TestContext) {
   const [port = 0] = await claimPorts(1);
   const actions: string[] = [];
@@ -95,7 +95,7 @@ it('reconnects after a timeout and resumes the command without repeating it', as
   assert.deepEqual(actions, ['off']);
 });
 
-it('reports the timeout if the agent does not know the command, as with 0.2.0', async (test) => {
+it('reports the timeout if the agent cannot resume the command, as in 0.2.0', async (test) => {
   const [first, second] = [await startAgent(test), await startAgent(test)];
   const { result } = await startInterruptedCommand(test, first.port, second.port);
   await assert.rejects(result, { hasStarted: true, message: /has stopped responding/ });

@@ -70,7 +70,7 @@ describe('the socket for the host agent', () => {
     }
   });
 
-  it("reports the server's id and the latest incarnation of each server", async () => {
+  it("reports the server's id, and a run id for each server that changes on restart", async () => {
     const agent = new AgentStub(first);
     const { sid, runs } = await agent.awaitStatus(
       (message) => message.runs.size === 3 && message.leaderSid !== null,

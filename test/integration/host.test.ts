@@ -48,7 +48,7 @@ describe('a host agent that starts its server', () => {
   });
 
   after(async () => {
-    // This also stops its server.
+    // Stopping the host agent also stops its server.
     await host.stop('SIGTERM');
     for (const pid of serverPids) if (isRunning(pid)) process.kill(pid, 'SIGKILL');
     home.remove();
@@ -68,7 +68,7 @@ describe('a host agent that starts its server', () => {
 
   it('leaves the server running when it dies; its successor adopts and stops it', async () => {
     const [pid = 0] = [...serverPids].slice(-1);
-    // Its output stays open, because the server also writes to it.
+    // Poll for the exit: the agent's output stays open, because the server also writes to it.
     const killedPid = host.pid;
     process.kill(killedPid, 'SIGKILL');
     await until('the process to exit', WAIT_MS, () => !isRunning(killedPid));

@@ -35,7 +35,8 @@ before(async () => {
   ensemble = await PicketEnsemble.start(3, {
     clientAddresses: true,
     commandPrefix: (sid) => boardOf(sid).commandPrefix,
-    // The directory can be shared, because each server's fault record has a unique name.
+    // All servers use board 1's runtime directory. That is safe because each server's fault record
+    // has a unique name.
     env: boardOf(1).env,
   });
   const first = new Writer('first', ensemble.connectString);
@@ -50,7 +51,7 @@ after(async () => {
   for (const board of boards.values()) board.remove();
 });
 
-/** Writes through the healthy boards while a fault is injected on the other. */
+/** Writes through the healthy boards while `action` injects a fault on board `faultySid`. */
 async function whileWriting(faultySid: number, action: () => Promise<void>): Promise<void> {
   const healthySids = SIDS.filter((sid) => sid !== faultySid);
   rounds += 1;

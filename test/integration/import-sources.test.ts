@@ -141,7 +141,7 @@ test('a file that is not a configuration is refused', () => {
   assertRefused(args, /none\.cfg: file: does not exist; specify an existing zoo\.cfg/);
 });
 
-test('an export needs no log until ZooKeeper has run on it', () => {
+test('an export can be imported without a log, until ZooKeeper has run on it', () => {
   const picketConfig = writeConfig(
     path.join(home.dir, 'peer.cfg'),
     'dataDir=peer',

@@ -1,6 +1,6 @@
 /**
- * In-process clients have the same permissions as their requester would have over the network,
- * write nothing when they only read, and close with the server.
+ * In-process clients have the same permissions as the caller they act for would have over the
+ * network. They write nothing when they only read, and close with the server.
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';

@@ -1,4 +1,7 @@
-/** Tests the lab's guardian process, and what `picket lab clean` removes and keeps. */
+/**
+ * Tests the guardian, a process that cleans up after a killed lab run, and what `picket lab clean`
+ * removes and keeps.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -24,7 +27,7 @@ describe('picket lab clean', () => {
     scratch.remove();
   });
 
-  /** The name of a dead run whose pid has been reused by this process. */
+  /** The name of a finished lab run whose pid now belongs to this process. */
   const deadName = (): string => newRunName().replace(/(?<=^picket-lab-\d+-)\d+/, (it) => `${it}0`);
 
   function makeRunDir(name: string): string {

@@ -91,7 +91,7 @@ describe('picket lab', () => {
     }
   });
 
-  it('reports the writes that a forgetful card loses on a single board', async () => {
+  it('reports the writes lost by a single board whose disk ignores flushes', async () => {
     const steps = 'make the card of board 1 forgetful, wait 500ms, unplug board 1';
     const lab = new Lab('run mine.yaml --json', `boards: 1\nsteps: [${steps}]`);
     const {
@@ -192,7 +192,7 @@ describe('picket lab', () => {
     );
   });
 
-  it('explains why a fault is extended', async () => {
+  it('explains why a fault lasts longer than the scenario says', async () => {
     const lab = new Lab(
       'run mine.yaml --json',
       'boards: 1\nsteps: kill board 1 for 1ms\nmust hold: another board takes the lead',

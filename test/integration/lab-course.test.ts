@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import type { RunRecord } from '../../node/lab/record.ts';
 import { runCourse } from '../helpers/lab/lab-course.ts';
 
-/** Removes all kills except the leader's. */
+/** Shortens a scenario by removing all kills except the leader's, and cutting the first wait. */
 function shortenScenario(text: string): string {
   return text.replace(/ {2}- 3 times:\n(?: {6}.*\n)+/, '').replace('wait 1s to 2s', 'wait 0.5s');
 }
@@ -14,7 +14,7 @@ function verdictsOf({ promises }: RunRecord): string {
 }
 
 describe('course scenarios', { concurrency: 2, timeout: 600_000 }, () => {
-  it('the vector keeps its sum only with coordination', async () => {
+  it('the sum of the vector stays constant only for coordinated writers', async () => {
     const run = await runCourse('vector', 'as expected', shortenScenario);
     assert.equal(verdictsOf(run), 'held, held, held, broken');
   });
@@ -39,7 +39,7 @@ describe('course scenarios', { concurrency: 2, timeout: 600_000 }, () => {
     assert.equal(verdictsOf(run), 'held, not tried, held');
   });
 
-  it('a corrupted value is checked after the digest comparison, and is not a crash', async () => {
+  it('a server that halts on a digest mismatch does not count as a crash', async () => {
     const run = await runCourse(
       'digests',
       'as expected',

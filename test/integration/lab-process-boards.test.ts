@@ -38,7 +38,7 @@ describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
     return { near: clientSocket, far: serverSocket };
   }
 
-  it('buffer megabytes of data and the FIN during a cut, then deliver everything', async (t) => {
+  it('buffer megabytes and the FIN during a partition, then deliver everything', async (t) => {
     const hardware = await buildRelays(t);
     const { near: clientSocket, far: serverSocket } = await connectThroughRelay(
       hardware,
@@ -71,7 +71,7 @@ describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
     ]);
   });
 
-  it('forward datagrams, and drop them during a cut', async (t) => {
+  it('forward datagrams, and drop them during a partition', async (t) => {
     const hardware = await buildRelays(t);
     const udp = dgram.createSocket('udp4').bind(hardware.peerAddress(2, 2).electionPort, LOOPBACK);
     t.after(() => udp.close());

@@ -153,7 +153,7 @@ describe('real boards, by hand', () => {
 
   boardsContract(() => boards);
 
-  it('detects the wrong board, and timestamps a fault by probing instead of by Enter', async () => {
+  it('detects a wrong board, and timestamps a fault by probing, not by the Enter key', async () => {
     const prompts: string[] = [];
     let [wrongMs, enterMs] = [0, 0];
     operator = async (prompt) => {

@@ -76,7 +76,10 @@ test('without upgrading, a local session cannot create an ephemeral but stays us
     }
   }));
 
-/** Moves from the leader, a follower and the observer, each to a different server. */
+/**
+ * Pairs of servers for a session to move between. It starts once each on the leader, a follower and
+ * the observer.
+ */
 function routes(leader: number, others: readonly number[]): Array<readonly [number, number]> {
   const [follower = 0] = others;
   const observer = others.at(-1) ?? 0;
@@ -87,7 +90,7 @@ function routes(leader: number, others: readonly number[]): Array<readonly [numb
   ];
 }
 
-/** The leader expires an upgraded session although it did not create it. */
+/** Checks that the leader expires an upgraded session, although another server created it. */
 async function assertDeadClientExpires(ensemble: PicketEnsemble, homeSid: number): Promise<void> {
   const before = await sessionCounts(ensemble, homeSid);
   const { connection } = await newSession(ensemble, homeSid, 2 * TICK_MS);

@@ -113,7 +113,7 @@ test('a client over the watch limit gets errors, and other clients are unaffecte
   const other = await openSession();
   assert.equal((await other.call(1, { ...existingWatch, path: '/mine' }))?.err, ErrorCode.noNode);
   assert.equal(await watchCount(), watchesSet + 1);
-  // Clients ignore errors from setWatches, so this one must be disconnected.
+  // Clients ignore errors from setWatches, so the server must disconnect this client instead.
   heavyClient.send(Xid.setWatches, setWatches([longPath(9998)]));
   await heavyClient.awaitClosed();
   assert.match(server.log(1), /closed the connection from \S+: watches use too much memory/);

@@ -25,7 +25,7 @@ class ManualClock extends ManualTimers implements Clock {
   }
 }
 
-/** Longer than the leader's grace period for an offline board. */
+/** Longer than the leader waits before it reports a board as offline. */
 const LONG_MS = 10_000;
 const OFFLINE: Partial<BoardView> = {
   ...{ role: 'offline', health: null, celsius: null, card: null, behind: null },
@@ -174,7 +174,7 @@ describe('the board topic', () => {
     await topics.expectMessages(3, [healthy, { state: 'offline', sid: 3, by: 2 }, healthy]);
   });
 
-  it('is cleared when a ZooKeeper server returns, because it never reports its health', async () => {
+  it('is cleared when a ZooKeeper server, which reports no health, is back online', async () => {
     const topics = await BoardListener.open();
     const clock = new ManualClock();
     const leader = await topics.startServerBridge(2, clock);

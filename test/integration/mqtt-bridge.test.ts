@@ -1,4 +1,7 @@
-/** The MQTT bridge against aedes on loopback: published messages and leader changes. */
+/**
+ * The MQTT bridge against the aedes broker on loopback: published messages and leader changes. The
+ * ring is the bridge's buffer of recent changes. A resync republishes every znode.
+ */
 import assert from 'node:assert/strict';
 import { after, beforeEach, describe, test } from 'node:test';
 import mqtt from 'mqtt';
@@ -133,12 +136,12 @@ describe('MQTT bridge', () => {
     }
     await awaitCursor(broker.url, tree.zxid);
     await assertRetainedEquals(broker.url, tree);
-    // Each resync skips the older half of the ring.
+    // Each resync skips the older half of the ring, which bounds their number.
     const resyncsMax = (rounds * 20) / (ringCountMax / 2) + 2;
     assert.ok(bridge1.status().resyncs <= resyncsMax, `${bridge1.status().resyncs} resyncs`);
   });
 
-  test('the retained state is correct even if the ring overruns a resync and the stream', async () => {
+  test('the retained state is correct even if the ring overflows during a resync', async () => {
     const broker = await startAedes();
     const bridge1 = startBridge(broker.url, tree, 1, { limits: { ringCountMax: 16 } });
     for (let i = 0; i < 500; i += 1) tree.create(`/n${i}`, 'old');
@@ -171,7 +174,7 @@ describe('MQTT bridge', () => {
     await assertRetainedEquals(broker.url, tree);
   });
 
-  test('a deposed leader stops when it sees the cursor of the new one, which repairs the state', async () => {
+  test('a deposed leader stops on seeing a newer cursor, and the state is repaired', async () => {
     const broker = await startAedes();
     const oldLeader = startBridge(broker.url, tree, 1);
     oldLeader.lead(1, tree.zxid);
@@ -196,7 +199,7 @@ describe('MQTT bridge', () => {
     bridge1.lead(2, tree.zxid);
     tree.create('/a', 'new');
     await awaitCursor(broker.url, tree.zxid);
-    // Messages that were still buffered in a leader that froze for a while.
+    // Simulate late messages from an old leader that was frozen with them in its buffer.
     const client = await mqtt.connectAsync(broker.url);
     const staleCursor = JSON.stringify({ zxid: '0x100000009', epoch: 1, sid: 3 });
     await client.publishAsync('picket/state/a', '{"path":"/a","data":"old"}', {
@@ -232,7 +235,8 @@ describe('MQTT bridge', () => {
     );
     await bridge1.stop('halted: voltage');
     await listener.until('the shutdown message', () => /offline/.test(lastStatus(1) ?? ''));
-    // Anything that server 1 published after its shutdown message arrives before this.
+    // Use a status from server 2 as a barrier: anything that server 1 published after its shutdown
+    // message arrives before it.
     bridge2.setRole('leading');
     await listener.until('the next status', () => lastStatus(2) === '{"state":"leading","sid":2}');
     bridge2.setRole('following');

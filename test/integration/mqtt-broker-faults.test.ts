@@ -92,7 +92,7 @@ describe('MQTT bridge with a faulty broker', () => {
     assert.deepEqual(listener.zxids(), []);
   });
 
-  test('an outage that outlasts the ring causes a resync, which clears orphans', async () => {
+  test('an outage that overflows the buffer causes a resync that clears stale topics', async () => {
     const broker = await startAedes();
     const bridge = startBridge(broker.url, tree, 1, { limits: { ringCountMax: 20 } });
     bridge.lead(1, tree.zxid);
@@ -138,7 +138,7 @@ describe('MQTT bridge with a faulty broker', () => {
     await assertRetainedEquals(broker.url, tree);
   });
 
-  test('status topics and subscriptions that make it disconnect do not block the stream', async () => {
+  test('a broker that rejects status topics and subscriptions does not block the stream', async () => {
     const broker = await startAedes();
     const errorIf = (isRefused: boolean) => (isRefused ? new Error('not authorised') : null);
     broker.aedes.authorizePublish = (_client, { topic }, done) => done(errorIf(/peer/.test(topic)));

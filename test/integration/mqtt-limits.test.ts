@@ -65,7 +65,11 @@ describe('a broker that drops packets when its queue is full', {
 }, () => {
   const QUEUE_MAX = 30;
 
-  /** The broker retains `paths`; the ring has missed the deletion of `deletedPaths`. */
+  /**
+   * Checks a new leader's resync when the broker retains `paths`, but `deletedPaths` no longer
+   * exist. `isObserved` says whether the leader saw the deletions; they are not in its change
+   * buffer either way.
+   */
   async function resync(
     paths: string[],
     deletedPaths: string[],
@@ -94,7 +98,7 @@ describe('a broker that drops packets when its queue is full', {
     return [parent, ...Array.from({ length: children }, (_, i) => `${parent}/${i}`)];
   }
 
-  test('the sweep lists subtrees and finds the orphans that a truncated listing omits', async () => {
+  test('a resync finds stale topics that a truncated listing omits, by listing subtrees', async () => {
     const paths = [
       '/app',
       ...['a', 'b', 'c', 'd'].flatMap((it) => parentWithChildren(`/app/${it}`, 20)),

@@ -45,7 +45,7 @@ async function startServer(
 describe('a shared broker', { skip: mosquittoSkipReason() }, () => {
   afterEach(cleanUp);
 
-  test('of two servers with the same configuration, the second needs take-over', async () => {
+  test('of two servers on one topic, the second publishes only after take-over', async () => {
     const { url } = await startTestMosquitto();
     const awaitOnlyRetained = (path: string) =>
       until(`only ${path}`, WAIT_MS, async () => {
@@ -116,7 +116,7 @@ describe('a shared broker', { skip: mosquittoSkipReason() }, () => {
     await assertRetainedEquals(url, winner.tree);
   });
 
-  test('a cursor without an ensemble id is adopted, except by an ensemble that was refused', async () => {
+  test('a cursor without an ensemble id is adopted, unless the topic was seen as foreign', async () => {
     const { url } = await startTestMosquitto();
     const tree = createTree('/a');
     const cursorWithoutId = '{"zxid":"0x100000001","epoch":1,"sid":3}';
@@ -156,7 +156,7 @@ describe('a shared broker', { skip: mosquittoSkipReason() }, () => {
     await assertRetainedEquals(url, restored);
   });
 
-  test('the sweep keeps the messages of a nested ensemble and of other programs', async () => {
+  test('a resync keeps the messages of a nested ensemble and of other programs', async () => {
     const { url } = await startTestMosquitto();
     const log = new RecordingLog();
     await startLeadingBridge(url, createTree('/inner'), { base: 'home/state', log });

@@ -54,7 +54,7 @@ describe('the state of the MQTT bridge', () => {
     await awaitStatus(address, /^Healthy(?!.*needs attention).*publishing, lag 0 changes\. $/);
   });
 
-  test('any server shows the bridge of the leader, or paused if it has none', async () => {
+  test('any server shows the leader\'s bridge state, or "paused" if it has no bridge', async () => {
     const { url } = await startAedes();
     const configOf = (sid: number) => (sid === 3 ? [] : [`picket.mqtt.url=${url}`]);
     const ensemble = await PicketEnsemble.start(3, { configOf, clientAddresses: true });

@@ -71,7 +71,10 @@ test('ZooKeeper handles every opcode as docs/compatibility.md states', {
 
 const PINGS = 30;
 
-/** Sends each opcode on a separate connection; undefined expects anything but Unimplemented. */
+/**
+ * Sends each opcode on a separate connection and checks the response against its table row. If
+ * `expected` returns undefined, any response except Unimplemented is accepted.
+ */
 async function checkAll(
   ensemble: Ensemble,
   expected: (claim: Claim) => Claim | undefined,

@@ -56,7 +56,9 @@ function relayCommands(): string[] {
   return fs.readFileSync(relay, 'utf8').split('\n').filter(Boolean);
 }
 
-/** No server can confirm that the board is safe to take down, so this overrides the refusal. */
+/**
+ * Switches a board off with `--anyway`, because no server is running to confirm that this is safe.
+ */
 async function switchOff(sid: number, board: number): Promise<StatusOutput> {
   const off = ['off', board, '--now', '--for', '3h'] as const;
   const refusal = await runPicketPower(configOf(sid), ...off);
@@ -73,7 +75,7 @@ function advanceTime(ms: number): void {
   fs.writeFileSync(file, JSON.stringify(shifted));
 }
 
-it('a killed host agent restores overdue power when it restarts', async () => {
+it('a killed host agent restores power on restart if the off time has passed', async () => {
   const first = await startHost(1, 2);
   const { code, text } = await switchOff(1, 2);
   assert.equal(code, 0, text);

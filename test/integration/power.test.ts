@@ -46,7 +46,7 @@ describe('picket power', () => {
     return outcome.answer.isSpare && outcome.answer.left.length >= othersMin;
   }
 
-  /** Kills a server and waits until `sid` is no longer safe to take down. */
+  /** Kills server `killedSid`, and waits until server `sid` is no longer safe to take down. */
   async function killServer(killedSid: number, sid: number, entrySid: number): Promise<void> {
     await boards.ensemble.kill(killedSid);
     await until(
@@ -94,7 +94,7 @@ describe('picket power', () => {
     );
   });
 
-  it('forwards the command to the board that has the LCUS', { skip: NO_SOCAT }, async (test) => {
+  it('forwards the command to the board with the LCUS relay', { skip: NO_SOCAT }, async (test) => {
     const [relaySid, entrySid, targetSid] = await findRoles();
     const device = await UsbDevice.start('lcus');
     test.after(() => device.stop());
@@ -115,7 +115,7 @@ describe('picket power', () => {
     await until('the power to be cut', WAIT_MS, () => !device.isOn);
   });
 
-  it('cancels a command from a second board that can reach the relay, and forwards progress', async () => {
+  it('forwards progress, and lets a second board with relay access cancel the command', async () => {
     const [, entrySid, targetSid] = await findRoles();
     const [thirdSid = 0] = [1, 2, 3].filter((sid) => sid !== entrySid && sid !== targetSid);
     const relay = createRelay(targetSid);
@@ -135,7 +135,8 @@ describe('picket power', () => {
     await until('a progress report', WAIT_MS, () =>
       /^After \d+ s: waiting .* To cancel/m.test(output),
     );
-    // The board forwards its own command to the first other board.
+    // The target forwarded its `off` to the other board with the lower sid, so cancel through the
+    // one with the higher sid.
     const on = await boards.power(Math.max(entrySid, thirdSid), 'on', targetSid);
     assert.equal(on.code, 0, on.text);
     assert.equal(await off, 36);
@@ -172,8 +173,8 @@ describe('picket power', () => {
       0,
     );
     assert.deepEqual(relay.commands, ['off 600000', 'off 3600000']);
-    // Simulates the relay's button: the host agent assumes the board is off, but must still repeat
-    // the safety check.
+    // Simulate a press of the relay's button. The host agent still assumes that the board is off,
+    // but must repeat the safety check.
     await relay.on();
     await boards.ensemble.awaitServing([targetSid]);
     await killServer(killedSid, targetSid, entrySid);
@@ -206,7 +207,7 @@ describe('picket power', () => {
     const { code, text } = await boards.power(entrySid, 'off', targetSid, { now: true, for: 5000 });
     assert.equal(code, 36);
     assert.match(text, /its server still responds\. The relay contact is inverted/);
-    // Switching on after the off time would have cut its power.
+    // No switch-on is scheduled: with an inverted contact, it would cut the board's power.
     assert.match((await boards.power(entrySid, 'status')).text, /unknown +– +– /);
     assert.deepEqual(relay.commands, ['off 5000']);
   });
@@ -324,7 +325,7 @@ describe('picket power', () => {
   it('never switches two boards off at the same time', async () => {
     const [leader, first, second] = await findRoles();
     const [firstRelay, secondRelay] = [createRelay(first), createRelay(second)];
-    // Each is safe to take down, and each one's relay is attached to the other board.
+    // Either board alone is safe to take down, and each one's relay is attached to the other.
     await boards.startHost(first, { relays: new Map([[second, secondRelay]]) });
     await boards.startHost(second, { relays: new Map([[first, firstRelay]]) });
     await boards.startHost(leader);

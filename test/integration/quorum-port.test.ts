@@ -244,7 +244,7 @@ test('a port that stops accepting refuses new learners and keeps existing ones',
   assert.deepEqual(leader.events, ['accept']);
 });
 
-test('closed unidentified connections are logged by address, once per burst', async () => {
+test('closing a connection that has not identified itself is logged once per burst', async () => {
   const leader = new Peer();
   await leader.port.start();
   leader.port.accepting = true;

@@ -214,7 +214,7 @@ test('a subscriber gets the tree, then changes, and nothing that it may not list
   await awaitText('/ISoS/Shy/C/secret');
 });
 
-test('the session of a dead client is not kept alive, even with a forged lease marker', async () => {
+test("renewals do not keep a dead client's session alive, even if it forges a lease", async () => {
   await registryOf(1).put('/ISoS/Dead/C/S/real?ttl=2', { endpoint });
   await client.sync('/');
   const template = JSON.parse(String((await client.getData('/ISoS/Dead/C/S/real')).data));
@@ -316,7 +316,8 @@ test('a registration without an instance id gets a hint', async () => {
   const fetchHint = async (path: string, body: object) =>
     (await registryOf(1).put(path, body)).body.hint;
   const service = '/ISoS/Hint/C/S';
-  // A loop repeats the request, and an empty variable leaves a trailing slash.
+  // Send the request twice, as a loop would, and with the trailing slash that an empty id variable
+  // leaves.
   for (const path of [service, service, `${service}/`]) {
     assert.match(
       await fetchHint(path, { endpoint }),
@@ -357,7 +358,7 @@ test('a lookup explains why a live instance is unusable', async () => {
   assert.match(await rejection(), /i is protected by an ACL/);
 });
 
-test('ISystem0 lists every registry, and is recreated if deleted', async () => {
+test('every server registers itself under ISystem0, which is recreated if deleted', async () => {
   const own = await registryOf(1).get(`${OWN_SERVICE}/server2`);
   assert.equal(own.body.endpoint, `http://127.0.0.1:${registryOf(2).port}/ISoS`);
   const paths = [1, 2, 3].map((sid) => `${OWN_SERVICE}/server${sid}`);

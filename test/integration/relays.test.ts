@@ -34,7 +34,7 @@ const context: RelayContext = {
 /** Shortens the timeouts for responses that never arrive. */
 const fastTimeout: Timers['after'] = (ms, action) => systemTimers.after(ms / 100, action);
 
-/** Drops commands that change nothing. A board starts with power. */
+/** Filters out the commands that leave the power state unchanged. A board starts with power. */
 function stateChanges(commands: readonly boolean[]): boolean[] {
   return commands.filter((hasPower, index) => hasPower !== (commands[index - 1] ?? true));
 }
@@ -84,7 +84,7 @@ describe('USB relays', { skip: NO_SOCAT }, () => {
     }
   });
 
-  it('leave the port without HUPCL', async (test) => {
+  it('clear HUPCL (hang up on close) on the serial port', async (test) => {
     const device = await UsbDevice.start('numato');
     test.after(() => device.stop());
     const { path: port } = device.cable;

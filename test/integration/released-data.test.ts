@@ -44,7 +44,7 @@ async function connectClient(port: number): Promise<ZooKeeperClient> {
   return client;
 }
 
-test('the voters and the ages that 0.2.0 stored are read', () => {
+test('the voter list and the transaction ages stored by 0.2.0 are read', () => {
   const disk = new OsDisk();
   const dataOf = (name: string): string => path.join(FIXTURES, 'released-0.2.0', name, 'data');
   assert.deepEqual(readVoters(disk, dataOf('after-stop')), ['1:2:3']);
@@ -55,11 +55,12 @@ test('the voters and the ages that 0.2.0 stored are read', () => {
 });
 
 for (const { version } of RELEASES) {
-  test(`a member of ${version} passes its data on to two empty servers`, async (context) => {
+  test(`a server with data from ${version} replicates it to two empty servers`, async (context) => {
     const folder = `released-${version}/after-kill`;
     const homes = [new ServerHome(), new ServerHome(), createHomeFromFixture(folder)];
     const dataDirs = homes.map(({ dataDir }) => dataDir);
-    // The member needs one more vote for a quorum.
+    // An `initialize` file lets one empty server vote, which gives the server with the data a
+    // quorum.
     const [first = ''] = dataDirs;
     fs.mkdirSync(first);
     fs.writeFileSync(path.join(first, 'initialize'), '');

@@ -62,7 +62,7 @@ describe('two host agents on one supervisor', {
     assert.deepEqual(await board.readRelays(4, 5, 6), ['on', 'on', 'on']);
   });
 
-  it('find all boards on after the supervisor restarts', async () => {
+  it('find all boards powered on after the supervisor restarts', async () => {
     const [firstLink] = links;
     await firstLink?.off(4, 60_000);
     const boot = firstLink?.state?.boot;

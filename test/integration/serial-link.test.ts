@@ -28,7 +28,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
 
   const awaitLink = () => until('the supervisor to respond', WAIT_MS, () => link.state !== null);
   const isSilent = () => until('the link to time out', WAIT_MS, () => link.state === null);
-  /** Once a command is answered, everything sent earlier has been read. */
+  /** Waits for a command's response, which proves that everything sent earlier has been read. */
   const roundTrip = () => link.on(6);
 
   beforeEach(async () => {
@@ -72,7 +72,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
 
   it('retransmits a command until it is answered, and eventually gives up', async () => {
     supervisor.commandsToIgnore = 3;
-    // A command expires no later than its off time, and the retries take a while.
+    // Use a long off time: the command expires no later than that, and the retries take a while.
     await link.off(1, 60_000);
     const [first, ...others] = supervisor.commands;
     assert.ok(others.length >= 3);
@@ -109,7 +109,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.deepEqual(lostBoards, [4]);
   });
 
-  it('requests a status immediately when an unknown incarnation reports a power loss', async () => {
+  it('requests a status immediately when a restarted supervisor reports a power loss', async () => {
     supervisor.restart();
     supervisor.reportPowerLoss(3);
     await until('the power loss', WAIT_MS, () => lostBoards.length > 0);
@@ -120,7 +120,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.ok(Math.min(...intervals) < 400, `${intervals}`);
   });
 
-  it('ignores a report from another incarnation', async () => {
+  it('ignores a power loss report from an earlier boot of the supervisor', async () => {
     const stateCount = states.length;
     supervisor.send([1, 17, supervisor.boot - 1, 0, 5, supervisor.now]);
     await until('another status', WAIT_MS, () => states.length > stateCount);

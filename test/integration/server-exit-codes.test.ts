@@ -130,7 +130,7 @@ test('a lock that is not a file is reported', async () => {
   assertExit(await home.runToExit(), ExitCode.dataDir, /picket\.lock is not a regular file/);
 });
 
-test('a wildcard client port that is in use is reported as on all addresses', async () => {
+test('a busy wildcard client port is reported as in use "on all addresses"', async () => {
   await withPortInUse(clientPort, async () => {
     home.configure(clientPort);
     const text = fs.readFileSync(home.configFile, 'utf8');
@@ -240,7 +240,7 @@ test('a permission error names the inaccessible path, at any level', async () =>
 test('read-only journal files are reported before the server starts serving', async () => {
   home.configure(clientPort);
   await (await home.serve()).stop('SIGTERM');
-  // Spare segments are not read at startup, but the journal needs them later.
+  // Preallocated (`.spare`) segments are not read at startup, but the journal needs them later.
   const journal = path.join(home.dataDir, 'journal');
   const spares = ['00000000000000aa.spare', '00000000000000ab.spare'];
   for (const name of spares) fs.writeFileSync(path.join(journal, name), '');

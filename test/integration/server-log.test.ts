@@ -121,7 +121,7 @@ test('a redirected log gets no priorities from an inherited JOURNAL_STREAM', { s
   for (const line of await logOfFailedStart({ JOURNAL_STREAM: '1:1' })) JSON.parse(line);
 });
 
-test('the helper for systemd has a short command line', {
+test('the systemd-notify helper process has a short command line', {
   skip: notifySkipReason() ?? false,
 }, async (t) => {
   const socket = await NotifySocket.listen();

@@ -53,7 +53,7 @@ describe('a service user', { skip: process.getuid?.() !== 0 && 'needs root' }, (
     await followRemedy();
   });
 
-  it('starts after one chown when root has created two directories with odd names', async () => {
+  it('starts after one chown when root created directories with spaces and quotes', async () => {
     const dataLogDir = path.join(home.dir, "the pi's log");
     home.configure(port, [NO_ADMIN, `dataLogDir=${dataLogDir}`], path.join(home.dir, 'my data'));
     await (await home.serve()).stop('SIGKILL');

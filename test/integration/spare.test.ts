@@ -1,6 +1,6 @@
 /**
- * `picket spare` as a process: against fake servers with given views, and against three real
- * servers that are killed in turn.
+ * `picket spare` as a process: against fake servers that report a fixed ensemble state (a view),
+ * and against three real servers that are killed in turn.
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
@@ -18,7 +18,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** Starts a fake server with this view; null makes it a server without board views. */
+/** Starts a fake server that reports this view. With null, it does not support `brds`. */
 async function startServer(view: EnsembleView | null, overrides = {}): Promise<FourLetterStub> {
   const boards = view === null ? {} : { boards: boardsView(view) };
   const stub = await FourLetterStub.start({ ...boards, ...overrides }, view !== null);

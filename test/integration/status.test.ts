@@ -1,6 +1,6 @@
 /**
- * `picket status` over real sockets: first against stub servers with fixed views, then against
- * three real servers that lose their leader and their quorum.
+ * `picket status` over real sockets: first against stub servers that report a fixed ensemble state
+ * (a view), then against three real servers that lose their leader and their quorum.
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
@@ -64,7 +64,7 @@ describe('picket status', () => {
     const second = await startStub(ensemble({ ...leaderless, askedSid: 2, boards: [own] }));
     const boards = [
       board(1, { role: 'looking' }),
-      // Its dying gasp is out of date.
+      // This entry comes from server 2's dying gasp, and is out of date.
       board(2, { role: 'looking', health: 'failed', clientPort: second.clientPort }),
       board(3, { ...UNKNOWN, role: 'looking', clientPort: await unresponsivePort() }),
     ];
@@ -115,7 +115,7 @@ describe('picket status', () => {
     const boards = [
       board(1),
       board(2, { ...UNKNOWN, clientPort: leader.clientPort }),
-      // The view still shows it as looking.
+      // Server 1's view still shows this follower as looking.
       board(3, { ...UNKNOWN, role: 'looking', clientPort: follower.clientPort }),
     ];
     const view = ensemble({ boards, mayFail: null });

@@ -24,7 +24,7 @@ let seq = 0;
 const filterByKind = (kind: number, messages: readonly SupervisorOutput[]) =>
   messages.filter(({ items }) => items[1] === kind);
 
-/** Sends a hello and returns the supervisor's response. */
+/** Sends a heartbeat and returns the status that the supervisor responds with. */
 async function requestStatus(host = 1) {
   seq += 1;
   supervisor.sendMessage(host, 1, 1, host, seq);
@@ -49,7 +49,7 @@ async function readState(board: number) {
 interface Command {
   readonly host?: number;
   readonly boot?: number;
-  /** Relative to now. */
+  /** When the command expires, relative to now. */
   readonly untilMs?: number;
   readonly board?: number;
   readonly isOff?: number;
@@ -127,7 +127,8 @@ describe('the supervisor firmware', { skip: supervisorSkipReason('board') }, () 
   });
 
   it('ignores a short dip, and does not count flickering power as restored', async () => {
-    // Shorter than the interval between two readings of one board, and at varying phases.
+    // Each dip is shorter than the interval between two readings of one board, and starts at a
+    // different point in that interval.
     for (let dip = 0; dip < 20; dip += 1) {
       supervisor.setVoltage(3, 3000);
       await supervisor.run(0.3);
@@ -174,7 +175,7 @@ describe('the supervisor firmware', { skip: supervisorSkipReason('board') }, () 
     for (const picofarad of [100, 500, 2000]) {
       for (const microampere of [0, 10, 40, 200]) {
         const label = `${picofarad} pF, ${microampere} µA`;
-        // At a different mains phase each time.
+        // Start each case at a different phase of the AC mains cycle.
         await supervisor.run(1.7);
         supervisor.disconnectGround(1, picofarad, microampere);
         supervisor.disconnectGround(2, picofarad, microampere);
@@ -269,7 +270,7 @@ describe('the supervisor firmware', { skip: supervisorSkipReason('board') }, () 
     assert.equal(relayStates(), ALL_ON);
   });
 
-  it('rejects late, out-of-range and wrong-incarnation commands, with a reason', async () => {
+  it('rejects late, out-of-range and pre-reset commands, with a reason', async () => {
     const { boot } = await requestStatus();
     const rejectionReason = async (overrides: Command) => {
       const { kind, reason } = await command(overrides);
@@ -318,14 +319,14 @@ describe('the supervisor firmware', { skip: supervisorSkipReason('board') }, () 
     assert.equal(relayStates(), ALL_ON);
   });
 
-  it('has a different id in every incarnation', async () => {
+  it('has a different boot id after every reset', async () => {
     const incarnationIds = new Set([(await requestStatus()).boot]);
     for (let run = 0; run < 5; run += 1) {
       supervisor.pressReset();
       await supervisor.run(10);
       incarnationIds.add((await requestStatus()).boot);
     }
-    // A new chip, or one whose counter was erased.
+    // A new chip, or one whose boot counter was erased, must get a new id too.
     await supervisor.stop();
     supervisor = await SupervisorBoard.start({ isStopped: true });
     await supervisor.run(10);

@@ -48,13 +48,13 @@ after(async () => {
 });
 
 test("the supervisor's report of a power loss reaches the other servers", { skip }, async () => {
-  // Only one board is connected to the serial line here, and its server survives.
+  // Only board 1 is connected to the serial line, and it keeps its power.
   fs.symlinkSync(supervisor.ports[0] ?? '', path.join(home.dir, 'port'));
   const host = startHost(path.join(ensemble.server(1).dir, 'zoo.cfg'), ['--watch']);
   hosts.push(host);
   await host.waitFor(/the host agent is up/);
-  // The host agent only announces incarnations that it has known for a while, so repeat the power
-  // loss until it does.
+  // The host agent sends a dying gasp only for a server process that it has known for a while, so
+  // repeat the power loss until it does.
   await until('the dying gasp', WAIT_MS, () => {
     const isDown = Math.floor(performance.now() / CHANGE_MS) % 2 === 0;
     supervisor.setVoltage(3, isDown ? 0 : 5100);

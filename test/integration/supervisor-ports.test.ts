@@ -8,7 +8,10 @@ import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
 import { supervisorSkipReason } from '../helpers/boards/supervisor-programs.ts';
 import { until } from '../helpers/system/processes.ts';
 
-/** The messages `[1, 1, 2, 7]` and `[1, 17, …]`, from hw/vectors.json. */
+/**
+ * A heartbeat `[1, 1, 2, 7]` and the start of a power loss report `[1, 17, …]`, from
+ * hw/vectors.json.
+ */
 const HELLO = Buffer.from('00088401010207eddb00', 'hex');
 const POWER_LOSS_PREFIX = Buffer.from('8601111a', 'hex');
 

@@ -47,7 +47,8 @@ it('prints what the manual shows at each step of the bench test', {
     for (const board of [1, 2, 3, 4, 5, 6]) {
       await program.waitFor(new RegExp(`board ${board}: not connected`));
     }
-    // A periodic status may arrive before or after the response to the hello.
+    // Wait for the response to the script's heartbeat; a periodic status may arrive before or after
+    // it.
     await until('the response', 30_000, () =>
       program.output.includes('the supervisor receives our messages'),
     );

@@ -227,7 +227,7 @@ for (const dropsStale of [true, false]) {
     const client = await server.openSession();
     const count = 300;
     for (let xid = 1; xid <= count; xid += 1) client.send(xid, create(`/n${xid}`));
-    // The first has started; the rest are still queued when the connection closes.
+    // The first request has started; the rest are still queued when the connection closes.
     assert.equal((await client.reply())?.xid, 1);
     client.drop();
     const name = dropsStale ? 'stale_requests_dropped' : 'stale_requests';

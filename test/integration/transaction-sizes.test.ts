@@ -112,7 +112,7 @@ test('auth ACLs that would expand to an oversized transaction are rejected', asy
   await assertHealthy();
 });
 
-test('too many or too large ids close the connection', async () => {
+test('too many or too large auth ids close the connection', async () => {
   const { clientPort } = ensemble.server(follower);
   const bystander = await openSession(follower);
   const failures = async (): Promise<number> => {

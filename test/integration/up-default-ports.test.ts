@@ -12,7 +12,7 @@ import { Program } from '../helpers/system/processes.ts';
 const hasNamespaces = spawnSync('unshare', ['-n', 'ip', 'link']).status === 0;
 const skip = mosquittoSkipReason() || (!hasNamespaces && 'needs root and iproute2');
 
-test('starts next to a running mosquitto and another ensemble', { skip }, async (context) => {
+test('starts although a mosquitto and another ensemble are running', { skip }, async (context) => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-up-'));
   const broker = new Program('unshare', [
     '-n',

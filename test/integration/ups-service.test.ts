@@ -73,7 +73,7 @@ describe('a UPS', () => {
     }
   });
 
-  it('halts the server once, after two consecutive reports that it is nearly empty', async () => {
+  it('halts the server once, after two consecutive low-battery reports', async () => {
     await pollWithStatus('OB LB');
     await pollWithStatus('OB');
     await pollWithStatus('OB LB');
@@ -83,7 +83,7 @@ describe('a UPS', () => {
     assert.deepEqual(reasons, ['mains power is lost, and the UPS is nearly empty']);
   });
 
-  it('does not halt the server while it is charging or calibrating', async () => {
+  it('does not halt the server while charging or calibrating', async () => {
     for (const text of ['OL LB', 'OL CHRG LB', 'OB OL LB', 'OB CAL LB', 'LB']) {
       await pollWithStatus(text);
       await pollWithStatus(text);

@@ -99,7 +99,7 @@ test('writes need a login, and errors name the invalid input', async () => {
   assert.equal(await lastZxid(), zxid);
 });
 
-test('a new znode inherits the ACL of its parent, and hashes need ADMIN', async () => {
+test("a new znode inherits its parent's ACL, and only ADMIN reveals password hashes", async () => {
   await ana.put('znode?path=/ana/new', { text: 'x' });
   assert.deepEqual((await client.getAcl('/ana/new')).acl, ONLY_ANA);
   await client.create('/shared', '');
@@ -173,7 +173,7 @@ test('a recursive delete removes only counted znodes, and never part of a subtre
   assert.equal(await client.getAllChildrenNumber('/d'), 2);
 });
 
-test('a stream sends paths but never data, and stops while an ACL denies its subscriber', async (t) => {
+test('a stream sends paths but never data, and pauses while an ACL denies access', async (t) => {
   await client.create('/live', '');
   const stream = await anonymous.live('/live');
   t.after(stream.close);
@@ -224,7 +224,7 @@ test('an undo does not restore an ACL that would lock the caller out', async () 
   assert.match(error, /lock you out/);
 });
 
-test('a delete that exceeds the history is flagged, both before and after', async () => {
+test('a delete too large for the undo history is flagged, before and after it runs', async () => {
   await client.create('/many', '');
   await Promise.all(Array.from({ length: 2100 }, (_, i) => client.create(`/many/${i}`, '')));
   assert.equal((await ana.get('count?path=/many')).isUndoable, false);
@@ -237,7 +237,7 @@ test('a delete that exceeds the history is flagged, both before and after', asyn
   assert.equal(await client.exists('/many'), null);
 });
 
-test('a count reports if a delete would invalidate the login or could not be undone', async () => {
+test('the count before a delete warns if it would end the login or cannot be undone', async () => {
   const id = { scheme: 'digest', id: computeAuthDigest('dora:x', 'sha1') };
   const acl = [{ perms: Perms.all, id }];
   const dora = new WebUiClient(port, withLogin('dora:x'));

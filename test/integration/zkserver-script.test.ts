@@ -49,7 +49,7 @@ function recordedPid(): number {
   return Number(fs.readFileSync(pidFile(), 'utf8'));
 }
 
-/** An exited process remains a zombie until its new parent reaps it. */
+/** Counts zombies as dead: an exited process remains one until its new parent reaps it. */
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);

@@ -76,7 +76,10 @@ async function withBoth(count: number, body: (apache: Target, picket: Target) =>
   });
 }
 
-/** Both servers get a client with an ephemeral, a watch and enough writes for a digest. */
+/**
+ * Compares the two servers that are in `mode`. Each first gets a client with an ephemeral, a watch
+ * and enough writes for a digest.
+ */
 async function compareAs(mode: string, apache: Target, picket: Target): Promise<void> {
   const clients: ZooKeeperClient[] = [];
   const prepare = async ({ ensemble, ports }: Target): Promise<number> => {

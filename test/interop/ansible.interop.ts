@@ -17,7 +17,7 @@ interface Result {
   readonly stat?: { readonly dataLength: number; readonly version: number };
 }
 
-/** Results by task name. The named ones get further assertions. */
+/** Results by task name. `got` and `listed` have additional assertions. */
 interface Results {
   readonly [name: string]: Result;
   readonly got: Result;

@@ -50,8 +50,8 @@ export const DIFFERENCES: readonly Difference[] = [
 ];
 
 /**
- * Not sent to ZooKeeper: it never answers a null scheme, and can never close a connection with a
- * watch on the null path.
+ * Records that are not sent to ZooKeeper: it never answers a null scheme, and can never close a
+ * connection with a watch on the null path.
  */
 export function isSkipped({ place, what }: BadRecord): boolean {
   return what === 'null' && (place === 'auth scheme' || place === 'addWatch path');

@@ -12,7 +12,7 @@ import { filesIn } from '../tidy/source-files.ts';
 import { interopTest, withTempDir } from './harness.ts';
 
 const TIMEOUT_MS = 240_000;
-/** No server listens there, so the collection must install without downloads. */
+/** A Galaxy address where nothing listens, so the collection must install without downloads. */
 const NO_GALAXY = { ANSIBLE_GALAXY_SERVER: 'http://127.0.0.1:9' };
 
 interopTest('the collection passes ansible-lint and yamllint', ['ansible', 'ansibleLint'], () =>

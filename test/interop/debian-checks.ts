@@ -17,7 +17,10 @@ export async function unpack(file: string): Promise<string> {
   return root;
 }
 
-/** `node` holds the `qemu` arguments that run Node.js for the package unpacked in `root`. */
+/**
+ * Checks that the package unpacked in `root` serves under emulation. `node` holds the arguments
+ * that make `qemu` run Node.js.
+ */
 export async function assertServesEmulated(
   root: string,
   qemu: string,

@@ -31,7 +31,7 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
   test('for arm64 passes lintian and serves under emulation', () =>
     withTempDir(async (out) => {
       const file = await buildPackage({ out, arch: 'arm64' });
-      // The tag is about zstd, which only quick builds use.
+      // The suppressed tag complains about zstd compression, which only quick builds use.
       await assertLintianIsClean(file, '--suppress-tags=malformed-deb-archive');
       const root = await unpack(file);
       const node = ['-L', '/usr/aarch64-linux-gnu', `${root}/usr/lib/picket/bin/node`];
@@ -76,7 +76,7 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
   });
 });
 
-/** The completions that bash offers for `picket TYPED`. */
+/** The completions that bash offers after `picket` followed by `input`. */
 async function completions(root: string, input: string): Promise<string[]> {
   const script = `. "$0"; COMP_WORDS=(picket "$@") COMP_CWORD=$#; _picket; echo "\${COMPREPLY[@]}"`;
   const file = `${root}/usr/share/bash-completion/completions/picket`;

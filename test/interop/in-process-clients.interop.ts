@@ -46,7 +46,8 @@ async function checkReadsAndWrites(
   const zxid = async (): Promise<number> => {
     return parseSrvr(await apache.fourLetterWord(leader, 'srvr'))?.zxid ?? -1;
   };
-  // A new follower serves before it has persisted its right to vote.
+  // Wait for the journal to settle: a new follower serves before it has persisted its right to
+  // vote.
   await until(
     'the follower to become a voter',
     WAIT_MS,

@@ -58,7 +58,8 @@ killsTest('Curator', ['curator'], CURATOR_OPTIONS, async (ensemble) => {
   const args = [ensemble.connectString, '/under-kills'];
   const program = await startCurator('UnderKills', args, ['-DsessionMs=20000']);
   const [output = ''] = await runWithLeaderKills(ensemble, [new ProgramLoad(program)]);
-  // Clients of a follower stay connected through a failover, so one kill may go unnoticed.
+  // Clients of a follower stay connected through a failover, so check for a suspended client only
+  // when there are several kills.
   if (KILLS > 0) assert.match(output, /^suspended: [1-9]/m, 'at least one client was suspended');
   assert.ok(parseChecks(output).length >= CURATOR_LOADS, output);
 });

@@ -14,7 +14,7 @@ const PROJECTOR = { width: 1920, height: 1080 };
 let browser: Browser | undefined;
 after(() => browser?.close());
 
-/** Bypasses the report's content security policy, which would hide escaping bugs. */
+/** Opens a report without its content security policy, which would hide escaping bugs. */
 async function open(html: string, viewport = PROJECTOR): Promise<Page> {
   browser ??= await openBrowser();
   const page = await browser.newPage({ viewport, bypassCSP: true });

@@ -46,7 +46,7 @@ describe('boards that need root', {
   it('physical boards can be controlled through relays', {
     skip: skipReason(supervisorMissing()),
   }, async () => {
-    // With this variable set, the child would report in the test runner's binary format.
+    // Unset NODE_TEST_CONTEXT, or the child would report in the test runner's binary format.
     const args = ['-u', 'NODE_TEST_CONTEXT', process.execPath, RELAY_SUITE];
     assert.match(await run('env', args, { timeoutMs: 300_000 }), /fail 0/);
   });

@@ -173,7 +173,10 @@ function serve(board: LateBoard): Program {
   return board.picket(['server', board.home.configFile]);
 }
 
-/** A slow lookup is a separate reason, which may precede the one that the test set up. */
+/**
+ * Asserts that each process logs each reason for waiting at most once. A slow lookup is a separate
+ * reason, which may precede the one that the test set up.
+ */
 function assertWarnsOncePerReason({ output }: Program, processes: number): void {
   const reasons = output.match(/is waiting: [^;]*/g) ?? [];
   assert.ok(reasons.length >= processes, output);

@@ -52,7 +52,7 @@ export class ProgramLoad implements Load {
     return await this.program.awaitSuccess(LOAD_TIMEOUT_MS);
   }
 
-  /** The harness kills the program when the test ends. */
+  /** Only closes the input; the harness kills the program when the test ends. */
   abort(): void {
     this.program.closeInput();
   }

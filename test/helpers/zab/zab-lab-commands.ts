@@ -77,7 +77,10 @@ export class LabCommands {
   }
 }
 
-/** `3 participants`, `3 participants, 1 observer`, `5 participants, quorum of any 2`. */
+/**
+ * Parses arguments such as `3 participants`, `3 participants, 1 observer` or `5 participants,
+ * quorum of any 2`.
+ */
 function createLab(args: string): ZabLab {
   const match = /^(\d+) participants?(?:, (\d+) observers?)?(?:, quorum of any (\d+))?$/.exec(args);
   assert.ok(match, `"${args}" does not match "5 participants, 1 observer, quorum of any 2"`);
@@ -92,7 +95,11 @@ function createLab(args: string): ZabLab {
   });
 }
 
-/** `1: promise 1, epoch 1 from 0.0, 1.1-6, snapshot 1.8 of 1.1-8, known 1.4` */
+/**
+ * Fills disks from text such as `1: promise 1, epoch 1 from 0.0, 1.1-6, known 1.4` or `1: snapshot
+ * 1.8 of 1.1-8`. `promise` is the accepted epoch, and `known` is the last zxid known to be
+ * committed.
+ */
 function loadJournal(lab: ZabLab, args: string): void {
   const [sids = '', list = ''] = args.split(': ');
   for (const sid of parseSids(sids)) {
@@ -119,13 +126,13 @@ function parseRecords(item: string): JournalRecord[] {
   return entries(item).map(({ zxid, txn }) => ({ type: 'txn', zxid, txn }));
 }
 
-/** `2`, or `2 keeping 1` to keep one of its in-flight journal records. */
+/** Crashes peers: `2`, or `2 keeping 1` to let one in-flight journal record reach the disk. */
 function crash(lab: ZabLab, args: string): void {
   const [sids = '', keptRecords = '0'] = args.split(' keeping ');
   for (const sid of parseSids(sids)) lab.crash(sid, Number(keptRecords));
 }
 
-/** `1->2 COMMIT 1.7` */
+/** Injects a packet that was never sent, given as `1->2 COMMIT 1.7`. */
 function forge(lab: ZabLab, args: string): void {
   const match = /^(\d+)->(\d+) (.*)$/.exec(args);
   assert.ok(match, 'forge 1->2 COMMIT 1.7');

@@ -33,7 +33,10 @@ export function findViolation(
   return null;
 }
 
-/** Checks the ACK of a transaction or, with counter 0, of a joined or promised epoch. */
+/**
+ * Checks that the acknowledged transaction is on disk. An ACK with counter 0 refers to an epoch,
+ * which must be stored as the current or the accepted one.
+ */
 function findAckViolation(state: HistoryState, zxid: Zxid): string | null {
   const isDurable =
     counterOf(zxid) === 0

@@ -57,7 +57,7 @@ export class ZabLab {
   readonly violations: string[] = [];
   /** Violations of the rules in zab-lab-rules.ts. */
   readonly brokenRules: string[] = [];
-  /** Acknowledged to clients. */
+  /** The transactions that a leader has acknowledged to clients. */
   readonly acknowledged: HistoryEntry[] = [];
   private readonly agreed: { by: number; entry: HistoryEntry }[] = [];
   private queue: Event[] = [];
@@ -130,7 +130,10 @@ export class ZabLab {
     }
   }
 
-  /** `1->2` holds all packets from 1 to 2; `1->2 NEWLEADER` starts at the first of that type. */
+  /**
+   * Holds events back: `1->2` holds all packets from 1 to 2, and `1->2 NEWLEADER` holds them from
+   * the first NEWLEADER on.
+   */
   hold(pattern: string): void {
     this.held.add(pattern);
   }

@@ -21,7 +21,7 @@ export function zxidText(zxid: Zxid): string {
   return zxid < 0 ? 'none' : `${epochOf(zxid)}.${counterOf(zxid)}`;
 }
 
-/** `epoch.counter`, or `none` for -1. */
+/** Parses `epoch.counter`, or `none` as -1. */
 export function parseZxid(text: string): Zxid {
   if (text === 'none') return -1;
   const match = /^(\d+)\.(\d+)$/.exec(text);
@@ -35,7 +35,7 @@ export function entry(zxid: Zxid | string, text?: string): HistoryEntry {
   return { zxid: number, txn: new TextEncoder().encode(text ?? zxidText(number)) };
 }
 
-/** `1.1-3 2.1` is 1.1, 1.2, 1.3, 2.1. */
+/** Expands a list of zxids into transactions: `1.1-3 2.1` gives 1.1, 1.2, 1.3 and 2.1. */
 export function entries(text: string): HistoryEntry[] {
   const parts = text.split(/[ ,]+/).filter((part) => part !== '');
   return parts.flatMap((part) => {
