@@ -9,7 +9,9 @@ import { TESTS_DIR } from './helpers/runner/test-files.ts';
 
 interface Suite {
   readonly about: string;
-  /** Programs below `test`, with arguments. They run in order; the last gets the user's, too. */
+  /**
+   * Programs below `test`, with arguments, run in order. The last also gets the user's arguments.
+   */
   readonly steps: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -111,7 +113,8 @@ function runSuite({ steps, env }: Suite, userArgs: readonly string[]): number {
   for (const [index, step] of steps.entries()) {
     const [program, ...args] = step.split(/\s+/);
     if (index === steps.length - 1) args.push(...userArgs);
-    // Source maps slow down every process that a test or benchmark starts.
+    // Enable source maps only for these programs, because they slow down every process that a test
+    // or benchmark starts.
     const flags = /^(sim|lab|differential|provisioning)\//.test(step)
       ? ['--enable-source-maps']
       : [];

@@ -171,7 +171,7 @@ async function testUncommittedWrite(
   await program.awaitSuccess();
   await Promise.all(rest.map((sid) => ensemble.restart(sid)));
   await proceed(rest);
-  // A Picket leader may have stepped down without logging the write.
+  // Accept any kind of sync here: a Picket leader may step down without logging the write.
   await restartAndCheckSync(run, leader, onApache ? syncPattern : ANY_SYNC);
   await run.writeRound([leader]);
   const tree = await assertEqualTrees(ensemble, `after ${leader} came back with an orphaned write`);

@@ -160,7 +160,7 @@ interopTest(
   ['zookeeper', 'kazoo', 'mosquitto'],
   () =>
     withTempDir(async (dir) => {
-      // ZooKeeper has no bridge to compare with.
+      // Skip this test on ZooKeeper, which has no MQTT bridge.
       if (onApache) return;
       const port = await startBroker(dir);
       const allSubscriber = await subscribe(port, '#');

@@ -14,8 +14,8 @@ import { closeAllNodeClients, decodeZxid, NodeClient } from './node-client.ts';
 interopTestOnEach('node-zookeeper-client', [], async (ensemble) => {
   try {
     await testAllMethods(ensemble.connectString);
-    // A starting ZooKeeper server fails to close a connection made before its tree is loaded (an
-    // NPE in NIOServerCnxn.close of 3.8.0), and this client then waits forever.
+    // Skip the kill test on ZooKeeper. A starting server fails to close a connection made before
+    // its tree is loaded (an NPE in NIOServerCnxn.close of 3.8.0), and this client then hangs.
     if (!(ensemble instanceof ApacheEnsemble)) await testKilledServer(ensemble);
   } finally {
     closeAllNodeClients();
@@ -72,7 +72,7 @@ async function testZnodes(one: NodeClient, two: NodeClient): Promise<void> {
   assert.equal(await one.exists('/n/none'), null);
   await assertFails(Exception.NOT_EMPTY, one.remove('/n/a'));
   await assertFails(Exception.NO_NODE, one.remove('/n/none'));
-  // Its removeRecursive handles only one level of children.
+  // Remove /n/a first: the client's removeRecursive handles only one level of children.
   await one.removeRecursive('/n/a');
   await one.removeRecursive('/n');
   assert.equal(await one.exists('/n'), null);
@@ -131,7 +131,8 @@ async function testAccessControl(one: NodeClient, two: NodeClient, hosts: string
     acls.map(({ id }) => [id.scheme, id.id.slice(0, 5)]),
     [['digest', 'user:']],
   );
-  // Whether exists requires READ depends on the ZooKeeper version, so wait for another znode.
+  // Wait for replication with a later, open znode: whether `exists` on /private requires READ
+  // depends on the ZooKeeper version.
   await one.create('/behind');
   await two.awaitZnode('/behind');
   await assertFails(Exception.NO_AUTH, two.getData('/private'));

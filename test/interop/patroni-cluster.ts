@@ -12,7 +12,10 @@ import { PATRONI, PATRONICTL, postgresBinDir } from './software.ts';
 const PASSWORD = 'of-this-test-only';
 /** The maximum session timeout with a tick of 500 ms. */
 const TTL_S = 10;
-/** Avoids a demotion during a ZooKeeper election, which takes about 4 s on a busy machine. */
+/**
+ * Long enough that Patroni does not demote its primary during a ZooKeeper election, which takes
+ * about 4 s on a busy machine.
+ */
 const RETRY_TIMEOUT_S = 8;
 const LOOP_WAIT_S = 1;
 const RESPONSE_TIMEOUT_MS = 5_000;
@@ -197,7 +200,7 @@ export class PatroniCluster {
     return node;
   }
 
-  /** Waits until one node leads, other than `except`. */
+  /** Waits until a node other than `except` is the leader. */
   async leader(timeoutMs: number, except?: PatroniNode): Promise<PatroniNode> {
     return await until('a database leader', timeoutMs, async () => {
       for (const node of this.nodes) {

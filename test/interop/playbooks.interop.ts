@@ -1,4 +1,7 @@
-/** The short playbook trials. `npm run suite -- provisioning` also runs the long ones. */
+/**
+ * Runs the short playbook tests from test/provisioning/trials. `npm run suite -- provisioning` also
+ * runs the long ones.
+ */
 import { describe, test } from 'node:test';
 import { rigSkipReason, runTrial } from '../provisioning/rig/run-trial.ts';
 

@@ -195,7 +195,7 @@ test(
       () => new TreeImage(),
       async (wire, ensemble) => {
         await ensemble.awaitServing();
-        // Both servers connect back to us, because their sids are smaller.
+        // Our sid is the highest, so both servers keep our election connections and reply on them.
         await until('the votes of a leader and its follower', TIMEOUT_MS, () => {
           for (const sid of [1, 2]) wire.election.send(sid, lookingVote(3, 0, 1));
           return (
@@ -373,7 +373,7 @@ test(
         };
         await connectClient(client);
         const acl = decodeGetAclReply(await client.read(OpCode.getAcl, '/a'));
-        // A client without ADMIN is not shown the digest's hash.
+        // Compare only the permissions: a client without ADMIN is not shown the digest's hash.
         assert.deepEqual(
           acl.acl.map(({ perms }) => perms),
           READ_ACL.map(({ perms }) => perms),

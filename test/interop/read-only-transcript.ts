@@ -242,7 +242,7 @@ function normalize(line: string): string {
     line
       .replace(/^Zookeeper version: .*/, 'Zookeeper version: VERSION')
       .replace(/^Latency min\/avg\/max: .*/, 'Latency min/avg/max: LATENCY')
-      // ZooKeeper counts rejected requests as outstanding forever.
+      // Hide the counters: ZooKeeper counts rejected requests as outstanding forever.
       .replace(/^(Received|Sent|Connections|Outstanding): \d+/, '$1: N')
       .replace(/^Zxid: 0x.*/, 'Zxid: ZXID')
       .replace(/^ \/127\.0\.0\.1:\d+\[\d\]\(.*\)$/, ' CONNECTION')

@@ -13,7 +13,7 @@ import { ZkCliSession } from './zkcli-session.ts';
 /** Without local sessions, ZooKeeper sends a new read-only client a truncated response. */
 const LOCAL_SESSIONS = ['localSessionsEnabled=true', 'localSessionsUpgradingEnabled=true'];
 
-/** ZooKeeper reads this key from a system property only. */
+/** ZooKeeper reads `readonlymode.enabled` only from a system property, not from zoo.cfg. */
 function startApache(): Promise<Ensemble> {
   const jvmFlags = ['-Dreadonlymode.enabled=true'];
   return ApacheEnsemble.start(3, { jvmFlags, config: LOCAL_SESSIONS });

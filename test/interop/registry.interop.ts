@@ -1,7 +1,7 @@
 /**
  * Runs the shell, Python and Java examples from the manual's service registry page verbatim,
- * alongside Curator's discovery. A ZooKeeper server leads, the manual's board 1 is a follower, and
- * its other boards map to an observer.
+ * alongside Curator's discovery. A ZooKeeper server leads. In the examples, board1 is mapped to a
+ * Picket follower and the other boards to a Picket observer.
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
@@ -77,7 +77,7 @@ interopTest(
       await user.awaitSuccess();
     });
 
-    await t.test('no accepted registration stops Curator from listing the service', async () => {
+    await t.test('Curator lists every accepted registration, however unusual', async () => {
       const specialChars = [...'!"#$%&\'()*+,:;<=>?@[\\]^`{|}~ä'];
       const endpoints = specialChars.flatMap((it) => [
         `http://u${it}@[::1]:80/${it}{id}?${it}#${it}`,

@@ -33,8 +33,9 @@ for (const release of RELEASES) {
       await writer.client.connect();
       await writer.client.create(LOAD, '');
       await writer.start();
-      // A hot board does become leader if the other candidate has just transferred leadership or
-      // lacks a proposal. So kill leaders instead of transferring, and write nothing meanwhile.
+      // Change leaders by killing them, and write nothing meanwhile. Server 2 must later win an
+      // election against the hot server 1, but would lose it if it had just transferred leadership
+      // or lacked a proposal.
       await until('the released version to lead', WAIT_MS, async () => {
         const leader = await awaitLeader(ensemble);
         if (leader === OLD_SID) return true;

@@ -61,7 +61,8 @@ describe('a misbehaving network', { skip }, () => {
       ip route replace 10.99.0.0/24 dev eth0 src 10.99.0.33`);
     const servers = boards.map(serve);
     await awaitAllServing(boards);
-    // With equal histories the highest id wins, unless another was elected without it.
+    // Server 3 should lead. With equal histories the highest id wins, but another server may have
+    // been elected before 3 was up. If so, stop that server.
     for (const [index, board] of boards.slice(0, 2).entries()) {
       if (/Mode: leader/.test(await board.sendFourLetterWord('srvr'))) await servers[index]?.stop();
     }

@@ -15,7 +15,7 @@ export interface Znode {
   readonly stat: Readonly<Record<string, number>>;
 }
 
-/** Each server writes this znode locally at startup, so its Stat differs. */
+/** Each server writes this znode locally at startup, so its Stat differs and is not compared. */
 const CONFIG_PATH = '/zookeeper/config';
 
 export async function dumpTrees(ensemble: Ensemble, sids: readonly number[]): Promise<Tree[]> {

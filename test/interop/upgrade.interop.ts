@@ -25,7 +25,7 @@ function awaitEnsembleId(ensemble: PicketEnsemble, sid: number): Promise<string>
 
 for (const release of RELEASES) {
   const skip = releaseSkipReason(release) ?? false;
-  describe(`from ${release.version} and back`, { skip, concurrency: true }, () => {
+  describe(`upgrade from ${release.version} and rollback`, { skip, concurrency: true }, () => {
     test('every acknowledged write and the session survive, even with a kill', async (t) => {
       const old = buildReleased(release).main;
       const main = new Map(SIDS.map((sid) => [sid, old]));

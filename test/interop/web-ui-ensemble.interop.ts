@@ -38,7 +38,7 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
     },
   );
 
-  await t.test('offers no changes in read-only mode', async (t) => {
+  await t.test('has no edit buttons with picket.page=read', async (t) => {
     const reader = await BrowserUser.open(t, browser, await baseUrlOf(2));
     await reader.expectText('Tolerates 1 failure.');
     await reader.expectText('If rack=a fails');
@@ -83,7 +83,8 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
       await newUser.expectText('Tolerates 0 failures.');
       await newUser.expectText('the power is failing', 'article:first-child');
       await newUser.expectText('unknown', 'article:first-child');
-      // Lease expiries are changes too. Hide them, so that the bad write is the newest change.
+      // Lease expiries are changes too. Hide them with an ACL on /ISoS, so that the bad write below
+      // is the newest visible change.
       await client.setAcl('/ISoS', [{ perms: 16, id: { scheme: 'auth', id: '' } }]);
       await client.setData('/heating', '{"target":210}');
       await newUser.link('History').tap();

@@ -49,7 +49,7 @@ export class BrowserUser {
     await this.page.goto(`${this.base}#/${route}`);
   }
 
-  /** The last match is the one in the topmost dialog. */
+  /** Returns the last matching button, which is the one in the topmost dialog. */
   button(name: string | RegExp): Locator {
     return this.page.getByRole('button', { name, exact: true }).last();
   }
@@ -77,7 +77,7 @@ export class BrowserUser {
     await this.page.getByText(text).first().waitFor({ state: 'detached' });
   }
 
-  /** The login dialog must be open. */
+  /** Logs in as ana. The login dialog must already be open. */
   async logIn(password = ANAS_PASSWORD): Promise<void> {
     await this.fill('User', 'ana');
     await this.fill('Password', password);

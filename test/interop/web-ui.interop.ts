@@ -24,7 +24,10 @@ import { BrowserUser, PHONE, proxyTo, serveSite } from './web-ui-user.ts';
 let browser: Browser;
 let client: ZooKeeperClient;
 let port: number;
-/** Uses a host name, as on a LAN, so the browser has no secure context or `Sec-Fetch-*` headers. */
+/**
+ * The web UI's URL. It has a host name, as on a LAN, so the browser has no secure context and sends
+ * no `Sec-Fetch-*` headers.
+ */
 let base: string;
 
 interopTest('the web UI of one server', ['chromium'], async (t) => {
@@ -47,7 +50,7 @@ interopTest('the web UI of one server', ['chromium'], async (t) => {
     testRewrittenHost,
   );
   await t.test(
-    'changes are marked without moving content, and a new ACL clears the screen',
+    'changes are marked in place, and data is hidden once an ACL denies it',
     testChangeMarkers,
   );
   await t.test('hostile names and data are rendered as text', testHostileData);

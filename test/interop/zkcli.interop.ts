@@ -35,7 +35,7 @@ async function recordTranscript(ensemble: Ensemble): Promise<Transcript> {
 
 interopTest('zkCli: a session prints the same as on ZooKeeper', ['zookeeper'], async () => {
   let expected: Transcript = { lines: [], events: [] };
-  // Enabled by default in Picket, but not in ZooKeeper.
+  // TTL znodes and hard quotas are enabled by default in Picket, but not in ZooKeeper.
   const config = ['extendedTypesEnabled=true', 'enforceQuota=true'];
   await withEnsemble(ApacheEnsemble.start(3, { config }), async (apache) => {
     expected = await recordTranscript(apache);

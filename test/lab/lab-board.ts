@@ -15,7 +15,10 @@ const RESPONSE_TIMEOUT_MS = 1000;
 const BLOCK_BYTES = 4096;
 const REQUESTED_EXITS: readonly ExitStatus[] = [Exit.ok, 'SIGTERM', 'SIGKILL'];
 const DISK_EXITS = [Exit.journalIo, Exit.snapshotIo, Exit.dataDir, Exit.cardFailed];
-/** SIGPWR kills a server that has not installed its signal handlers yet. */
+/**
+ * The exits that each fault may cause. SIGPWR itself kills a server that has not installed its
+ * signal handlers yet.
+ */
 const EXPECTED_EXITS: Partial<Record<LabFault['kind'], readonly ExitStatus[]>> = {
   failStop: [Exit.failStop, 'SIGPWR'],
   fullDisk: DISK_EXITS,

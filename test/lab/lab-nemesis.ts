@@ -95,7 +95,7 @@ export class LabNemesis {
       return null;
     }
     if (DISK_KINDS.has(fault.kind) && board.has('fullDisk', 'readOnlyDisk')) return null;
-    // The stop would wait for the hang to be undone, which is queued behind it.
+    // Skip stopping a hung server: the stop would wait for the hang's repair, queued behind it.
     if (fault.kind === 'stop' && board.has('hang')) return null;
     note(`${fault.kind} on server ${board.sid}`);
     board.onFaultStart(fault);

@@ -30,7 +30,7 @@ until echo srvr | nc localhost 2181 2>/dev/null | grep -q Mode; do
   readlink /proc/$!/exe >/dev/null || { cat /var/log/picket.log; exit 1; }
   sleep 0.05
 done`,
-  // Everything is already built and installed.
+  // Only `npm start` does anything, because everything is already built and installed.
   npm: '[ "$1" = start ] && exec picket up; exit 0',
   npx: 'exec "$@"',
   nc: `exec node -e '

@@ -39,7 +39,7 @@ const withCommands = pages()
     return blocksOf(page).some(({ language, note }) => language === 'sh' && !/^not run/.test(note));
   })
   .map(({ name }) => name);
-/** Pages that assume a running ensemble share one. */
+/** The pages that assume a running ensemble. They run in one test, on the same ensemble. */
 const together = withCommands.filter((name) => !SETTING_UP.includes(name));
 
 /** Each test has its own ensemble and mostly waits, so two can run concurrently. */

@@ -1,7 +1,7 @@
 /**
- * `npm run suite -- provisioning`: runs the files in `trials/` on virtual boards that boot systemd.
- * `-- NAME…` selects trials, and `--only PATTERN` selects tests in them. `-- --boards N
- * [--zookeeper] --hold` boots boards and keeps them running for manual experiments.
+ * `npm run suite -- provisioning`: runs the trials (the test files in `trials/`) on virtual boards
+ * that boot systemd. `-- NAME…` selects trials, and `--only PATTERN` selects tests in them. `--
+ * --boards N [--zookeeper] --hold` boots boards and keeps them running for manual experiments.
  */
 
 import fs from 'node:fs';
@@ -24,7 +24,7 @@ function print(text: string): void {
 async function runProgramInLab(program: readonly string[], ...args: string[]): Promise<boolean> {
   const skipReason = rigSkipReason();
   if (skipReason !== undefined) throw new Error(`no virtual boards on this machine: ${skipReason}`);
-  // The lab cannot reach the Debian mirror, so build the image before entering it.
+  // Build the image first: the lab is an isolated network and cannot reach the Debian mirror.
   await buildCardImage(false);
   // The lab cannot reach the npm registry either.
   await fetchNodeForPackage();

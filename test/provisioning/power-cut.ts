@@ -7,13 +7,16 @@ import { type Site, WAIT_MS } from './site.ts';
 export interface PowerCut {
   readonly playbook: string;
   readonly args?: readonly string[];
-  /** The rolling step to interrupt, counted from 1. */
+  /** Which board loses power: 1 is the first board that the playbook takes down. */
   readonly turn: number;
   /** Also cut the power of the leader among boards 1 to 5. */
   readonly withLeader?: boolean;
 }
 
-/** The run must fail with the ensemble still serving, and the next run must succeed. */
+/**
+ * Runs a playbook and cuts the power midway. That run must fail with the ensemble still serving,
+ * and the next run must succeed.
+ */
 export async function playThroughPowerCut(site: Site, load: Load, cut: PowerCut): Promise<void> {
   const { playbook, args = [], turn, withLeader = false } = cut;
   const play = site.startPlay(playbook, [...args, '-e', 'picket_timeout=25']);

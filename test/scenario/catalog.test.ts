@@ -15,14 +15,14 @@ interface Row {
 const readme = readFileSync(new URL('README.md', FOLDER), 'utf8');
 const rows = readme.split('\n').flatMap(parseRow);
 
-/** A row whose last column names tests. */
+/** Parses a table row. Returns an empty list unless its last column names tests. */
 function parseRow(line: string): Row[] {
   const [, tickets = '', , tests = ''] = line.split('|');
   const files = Array.from(tests.matchAll(/`([^`]+\.(?:txt|ts))`/g), ([, file = '']) => file);
   return files.length > 0 ? [{ tickets, files }] : [];
 }
 
-/** `# ZOOKEEPER-1291, 1343. What went wrong.` */
+/** Reads the ticket numbers from a first line like `# ZOOKEEPER-1291, 1343. What went wrong.` */
 function readTickets(transcript: string): string[] {
   const text = readFileSync(new URL(`transcripts/${transcript}`, FOLDER), 'utf8');
   const [, list = ''] = /^# .*?ZOOKEEPER-([\d, ]+(?:and \d+)?)/.exec(text) ?? [];

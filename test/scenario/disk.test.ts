@@ -81,7 +81,7 @@ function prepareDisk(scenario: (context: JournalContext) => void): SimDisk {
 test('a crash between the two epoch writes neither prevents a start nor lowers an epoch', () => {
   // ZOOKEEPER-1653, 2307, 2354, 4269 and ClickHouse Keeper 113654. The epochs were stored in two
   // files, each replaced by a rename or by delete and rewrite. A crash left them inconsistent or
-  // missing.
+  // missing. Here, a `promise` record stores acceptedEpoch and an `epoch` record currentEpoch.
   const disk = prepareDisk((context) => {
     appendNow(context, [
       { type: 'promise', epoch: 1 },

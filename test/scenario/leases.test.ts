@@ -143,7 +143,7 @@ test('a TTL longer than a day expires on a board that is switched off every nigh
   await lease.assertDeletedBy(3.5 * dayMs + 3 * nightMs + 3 * SECOND + TOLERANCE_MS);
 });
 
-test('a power cut extends a TTL by at most the time served since the ages were saved', async () => {
+test('a power cut extends a TTL by at most the uptime since its age was last saved', async () => {
   const { boards, client } = await start(1);
   const board = boards.ensemble.board(1);
   const lease = new Lease(boards, client, 1, 200 * SECOND);
@@ -153,6 +153,6 @@ test('a power cut extends a TTL by at most the time served since the ages were s
     board.start();
   }
   await lease.assertExistsAt(199 * SECOND);
-  // Ages are saved after 10, 20 and 40 seconds.
+  // The server saves znode ages after 10, 20 and 40 seconds, so each cut loses about 20 seconds.
   await lease.assertDeletedBy(200 * SECOND + 2 * 25 * SECOND + TOLERANCE_MS);
 });

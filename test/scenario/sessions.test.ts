@@ -91,8 +91,8 @@ test('a stalled leader does not expire sessions that were active on other server
 });
 
 test('a deposed leader does not expire sessions', () => {
-  // etcd 15247, 12528, 13527. When a deposed leader's disk recovered, the leader revoked, through
-  // its successor, the leases whose renewals it had missed.
+  // etcd 15247, 12528, 13527. A leader with a stalled disk was deposed and missed lease renewals.
+  // When its disk recovered, it revoked those leases through its successor.
   const bench = new LeaderHarness();
   bench.restoreSession(CLIENT, TIMEOUT_MS);
   const service = bench.lead();

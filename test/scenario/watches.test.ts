@@ -61,7 +61,7 @@ test('a reconnecting client is notified of child changes that it missed', () => 
 });
 
 test('the watches of closed connections are removed', () => {
-  // ZOOKEEPER-1382. They leaked if the connection dropped while it was being closed.
+  // ZOOKEEPER-1382. Watches leaked if the connection dropped while it was being closed.
   const { driver, watches } = setUp('/a');
   for (let i = 0; i < 100; i += 1) {
     const client = new WatchRecorder();

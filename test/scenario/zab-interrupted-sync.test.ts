@@ -10,7 +10,10 @@ import { LabCommands } from '../helpers/zab/zab-lab-commands.ts';
 
 interface Case {
   readonly name: string;
-  /** The journals; 3 is ahead of 1 and 2, and 1 is the learner. */
+  /**
+   * The initial journals, in the transcript syntax of README.md. Servers 2 and 3 have the same
+   * history, so 3 leads first. Server 1 is the learner under test.
+   */
   readonly journals: readonly string[];
   readonly tree: string;
 }
@@ -110,7 +113,8 @@ describe('a synchronization interrupted after any event', () => {
     });
 
     it(`${testCase.name}: all peers lose power, with any prefix of the learner's last write`, () => {
-      // If the epoch were durable before the history, 1 would beat 2 with an incomplete history.
+      // If the epoch were durable before the history, server 1 would win the election against
+      // server 2 with an incomplete history.
       for (let interruptAt = 1; interruptAt < events; interruptAt += 1) {
         for (const keptRecords of [0, 1, 2, 9]) {
           const commands = start(testCase.journals);

@@ -20,7 +20,7 @@ describe('a voter that has lost its data', () => {
   });
 
   for (const cardKind of ['empty card', 'earlier card'] as const) {
-    it(`does not outvote acknowledged writes: ${cardKind}`, async () => {
+    it(`does not cause acknowledged writes to be lost: ${cardKind}`, async () => {
       const plan = generateRelapsePlan({ seed: 1, durationMs: DURATION_MS }, cardKind);
       const { violation, faults, trace } = await run(plan, { linesMax: 60 });
       assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);

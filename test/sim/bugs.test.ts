@@ -1,4 +1,4 @@
-/** Checks that all seeded bugs still apply, and hunts the quick ones. */
+/** Checks that every seeded bug's patch still applies, and that the `isQuick` bugs are found. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
@@ -17,7 +17,7 @@ test('the text of every bug occurs exactly once in the product', () => {
   }
 });
 
-test('a bug whose text is missing must be updated', () => {
+test('a patch whose text is missing fails and asks for an update', () => {
   const patch = { file: 'core/zab/election/vote', from: 'no such text', to: '' };
   assert.throws(() => applyPatch('stale', patch, 'other text'), /must be updated/);
 });

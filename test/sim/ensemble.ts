@@ -185,7 +185,7 @@ function createConfig(
     'standaloneEnabled=false',
     'znode.container.checkIntervalMs=200',
     `picket.journal.segmentBytes=${plan.segmentBytes}`,
-    // Enable packing in some plans: those with this segment size.
+    // Enable journal packing in only some plans, chosen by their segment size.
     `picket.journal.packing=${plan.segmentBytes === 131_072}`,
     ...servers,
     ...lines,

@@ -136,7 +136,7 @@ describe('failing boards', () => {
     }
   });
 
-  it('no board of three may halt for heat, but one of five may', async () => {
+  it('an overheated board may halt in an ensemble of five, but not of three', async () => {
     const three = await Cluster.of(3);
     const hotBoard = first(three.followers);
     hotBoard.sensors.findings = [TOO_HOT];
@@ -159,7 +159,7 @@ describe('failing boards', () => {
     );
   });
 
-  it('report why they halted, even without the cluster key', async () => {
+  it('a halted board reports why, even without the cluster key', async () => {
     const cluster = await Cluster.of(5, [], true);
     const [hotBoard, brokenBoard] = cluster.followers;
     assert.ok(hotBoard !== undefined && brokenBoard !== undefined);
@@ -256,7 +256,7 @@ describe('failing boards', () => {
     assert.equal(faultyBoard.isServing, true);
   });
 
-  it('never break the quorum, under random heat and voltage faults', async () => {
+  it('random heat and voltage faults never break the quorum', async () => {
     const { violation, trace, faults } = await run(generateBoardFaultPlan(2, 300_000), {
       linesMax: 60,
     });
@@ -281,11 +281,11 @@ describe('a critical reading on all boards', () => {
   ];
 
   for (const [name, signal, inject] of CAUSES) {
-    it(`keeps them down past the time limit and a reboot, until it clears: ${name}`, async () => {
+    it(`keeps them down until it clears, even after a reboot: ${name}`, async () => {
       const cluster = await Cluster.of(3);
       inject(cluster);
       await cluster.runFor(8000);
-      // The simulator's limit is two minutes.
+      // Wait past the maximum rejoin backoff, which is two minutes in the simulator.
       await cluster.assertStaysDown(130_000);
       for (const board of cluster.all) board.cutPower();
       for (const board of cluster.all) board.start();
@@ -310,7 +310,7 @@ describe('a critical reading on all boards', () => {
     assert.equal(cluster.serving, 3);
   });
 
-  it('outlasts the restart, even if the sensor never answers again', async () => {
+  it('still applies after the server restarts, even if the sensor goes silent', async () => {
     const cluster = await Cluster.of(3);
     heat(cluster, 106);
     while (cluster.all.some(({ halts }) => halts.length === 0)) await cluster.runFor(50);

@@ -1,7 +1,7 @@
 /**
  * Stops one leader after another in an otherwise fault-free simulation, and measures the write
- * outage on the other boards. In virtual time it consists only of messages, flushes and timers, so
- * a timer stands out.
+ * outage on the other boards. In virtual time the outage consists only of messages, flushes and
+ * timers, so any wait for a timer stands out.
  */
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';

@@ -152,9 +152,9 @@ describe('a member without an id', () => {
   });
 });
 
-describe('writes lost by a quorum with a stale SD card', () => {
+describe('writes that a quorum has lost through a stale SD card', () => {
   for (const elections of [0, 1, 6]) {
-    it(`are preserved by their only holder, which has seen ${elections} more elections`, async () => {
+    it(`are kept by the one server that has them, after ${elections} more elections`, async () => {
       const { boards, one, two, three } = await createStoppedEnsemble();
       const staleCard = two.drive.disk.clone();
       for (let round = 0; round <= elections; round += 1) {
@@ -208,7 +208,7 @@ describe('the `initialize` file', () => {
     return all;
   }
 
-  it('stays until the server has served, and the server names the leader to restart', async () => {
+  it('stays until the server has served; its status names the leader to restart', async () => {
     const { boards, one, two, three, id } = await createServingEnsemble();
     wipe(one, true);
     wipe(two, false);

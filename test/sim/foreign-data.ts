@@ -7,7 +7,7 @@ import type { SimDisk } from '../helpers/storage/sim-disk.ts';
 import { Boards } from './boards.ts';
 import { generatePlan, type Plan, type Target, type TimedFault } from './plan.ts';
 
-/** More than most runs have, so that the foreign history looks like the more recent one. */
+/** More elections than most runs have, so that the foreign history looks more recent. */
 const ELECTIONS = 12;
 
 const cards = new Map<number, readonly SimDisk[]>();

@@ -168,7 +168,7 @@ export class LinkFaults {
     copy.start();
     if (killsOriginal) {
       original.kill();
-      // By then the copy follows and has the latest history, so it could win an election.
+      // Force an election. By then the copy follows and has the latest history, so it could win.
       this.schedule(CLONE_LIMIT_MS / 2, () => {
         const { leader } = this.ensemble;
         leader?.kill();

@@ -20,7 +20,7 @@ for (const phase of PHASES) {
   it(`a leader serves within 3 s after an outage that began in ${phase}`, () =>
     assertRecovers({ kind: 'outage', phase, afterMs: 0, silences: 'all' }, 7000));
 
-  it(`a leader that freezes in ${phase} costs at most 2 s`, () =>
+  it(`a leader that freezes in ${phase} is replaced within 2 s`, () =>
     assertRecovers({ kind: 'freezeLeader', phase, afterMs: phase === 'election' ? 2 : 0 }, 2500));
 }
 
@@ -107,7 +107,7 @@ it('a follower eventually joins a leader that stalls in every synchronization', 
   }
 });
 
-it('a server that has moved follows, until the original is back', async () => {
+it('a server at a new address may follow, until the original is back', async () => {
   const [boards, one, two, three] = await startEnsemble();
   three.cutPower();
   const movedBoard = three.copyTo('10.0.2.3');

@@ -32,7 +32,7 @@ async function startBoards(afterMs: number) {
   return { boards, leader, gone: missingBoard, asked: viewer };
 }
 
-// Reports are periodic; at least one of these two times is long before the next report.
+// Try two times, so that at least one is long before the next periodic board report.
 for (const afterMs of [5000, 7500]) {
   it(`a follower soon reports a missing board, ${afterMs} ms after the start`, async () => {
     const { boards, leader, gone: missingBoard, asked: viewer } = await startBoards(afterMs);

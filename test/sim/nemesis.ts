@@ -35,7 +35,7 @@ export class Nemesis implements Checker {
     }
   }
 
-  /** Counts the steps of the ensemble id agreement: the start and the end of each write. */
+  /** Counts the steps of the ensemble id agreement: a board starts or finishes storing the id. */
   onZabStep(_board: SimBoard, input: Input, outputs: readonly Output[]): void {
     if (input.type !== 'idStored' && !outputs.some(({ type }) => type === 'storeId')) return;
     const { time } = this.ensemble;
@@ -307,7 +307,7 @@ export class Nemesis implements Checker {
     return this.ensemble.boards.slice(0, this.plan.participants);
   }
 
-  /** Safe only while all other voters have their data. */
+  /** Gives the board an empty SD card. Skipped unless all other voters have their data. */
   private replaceCard(board: SimBoard): (() => void) | null {
     const others = this.voters.filter((other) => other !== board);
     if (others.length < 2 || !others.every(({ hasVote }) => hasVote)) return null;
@@ -316,7 +316,10 @@ export class Nemesis implements Checker {
     return () => board.start();
   }
 
-  /** One at a time, and only once all ids are settled: a provisional id excludes no server. */
+  /**
+   * Skipped while any board has a foreign card, or an ensemble id that is not settled (final) yet:
+   * a provisional id excludes no server.
+   */
   private insertForeignCard(board: SimBoard): (() => void) | null {
     const card = this.foreignCards[board.sid - 1];
     const isReady = ({ hasSettledId, hasForeignCard }: SimBoard) => hasSettledId && !hasForeignCard;

@@ -58,7 +58,10 @@ export type Fault =
   | { readonly kind: 'corrupt'; readonly target: Target; readonly how: 'memory' | 'apply' }
   /** The disk is full for `forMs`; processes that halt are restarted. */
   | { readonly kind: 'full'; readonly target: Target }
-  /** The next flush fails, and later ones do not report the error. */
+  /**
+   * The next flush fails, and later ones do not report the error. `how` says whether the unwritten
+   * pages stay in the page cache.
+   */
   | {
       readonly kind: 'flushError';
       readonly target: Target;
@@ -142,13 +145,13 @@ export interface Plan {
   readonly segmentBytes: number;
   /** Minimum log size between snapshots. */
   readonly snapshotLogBytesMin: number;
-  /** Committed transactions that a leader has for a DIFF or a TRUNC. */
+  /** How many committed transactions a leader keeps for a DIFF or a TRUNC. */
   readonly historyEntriesMax: number;
   /** Maximum znode size. Snapshots are triggered by log size, so they need large znodes. */
   readonly dataBytesMax: number;
   /**
-   * `wide` has all requests, `mixed` omits the znodes of regions.ts, and `registers` is for
-   * `checkers/linearizable.ts`.
+   * `wide` has all requests, and `mixed` omits the racing requests of regions.ts. `registers`
+   * writes a few independent znodes, for `checkers/linearizable.ts`.
    */
   readonly workload: 'mixed' | 'wide' | 'registers';
   /** The last client disappears when the faults end, and its session must expire. */
@@ -193,7 +196,7 @@ const KINDS: readonly CommonKind[] = [
   'observerAway',
 ];
 
-/** Extra duration of a secession, so that the others have time to elect a new leader. */
+/** Extra duration of a `secede` fault, so that the others have time to elect a new leader. */
 const SECESSION_EXTRA_MS = 1000;
 
 /** Faults that affect disks or trigger recovery. */
@@ -352,7 +355,7 @@ export function generateMembershipPlan(seed: number, durationMs = 60_000): Plan 
     if (fault === 'relist') {
       faults.push({ kind: 'relist', sid: 1 + prng.below(boards), atMs, forMs });
     } else if (fault === 'oldFile') {
-      // Several at a time: two of three are a majority.
+      // Give several boards the old file at once: two are a majority of an old list of three.
       const back = 1 + prng.below(4);
       const count = 1 + prng.below(3);
       for (let index = 0; index < count; index += 1) {
@@ -416,7 +419,7 @@ export function faultName(fault: Fault): string {
   }
 }
 
-/** The other kinds occur only in dedicated plans. */
+/** The fault kinds that `generateFault` can produce. The others occur only in dedicated plans. */
 type CommonKind = Exclude<
   Exclude<Exclude<Fault, LinkFault>['kind'], 'upsAll'>,
   'heat' | 'heatAll' | 'lastWords' | 'busy' | 'host' | 'cable' | 'supervisor' | 'relist' | 'oldFile'

@@ -134,7 +134,7 @@ export class RaceRequests {
     return { type: OpCode.setData, path, data: this.data(), version: -1 } as const;
   }
 
-  /** The name determines the kind of znode. */
+  /** The path determines the kind of znode: /kN is a container, and /tN is a TTL znode. */
   private create(path: string, prng: Prng) {
     const common = { path, data: this.data(), acl: OPEN_ACL_UNSAFE };
     if (/^\/k\d$/.test(path)) {

@@ -1,8 +1,8 @@
 /**
- * The worst-case schedule for a voter that loses data. One follower is cut off, so the leader
- * commits with the other. That one restarts with an empty or older SD card. As soon as it could
- * vote, the leader is killed and the partition heals: two of three voters are up, and neither has
- * the acknowledged writes.
+ * The `relapse` fault: the worst-case schedule for a voter that loses data. One follower is cut
+ * off, so the leader commits with the second, which then restarts with an empty or older SD card.
+ * As soon as it could vote, the leader is killed and the partition heals: two of three voters are
+ * up, and neither has the acknowledged writes.
  */
 import type { SimEnsemble } from './ensemble.ts';
 import type { SimBoard } from './world/sim-board.ts';
@@ -46,7 +46,10 @@ export function injectRelapse(
   return () => leader.start();
 }
 
-/** A server with an older SD card can learn only from its leader that it has lost data. */
+/**
+ * Calls `callback` on the server's first LEADERINFO. A server with an older SD card can learn only
+ * from its leader that it has lost data.
+ */
 function onLeaderInfo({ peer }: SimBoard, callback: () => void): void {
   if (peer === null) return;
   const { peer: zab } = peer;

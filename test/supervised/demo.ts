@@ -17,7 +17,7 @@ const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const CLIENT_PORT = 2181;
 const WAIT_MS = 60_000;
 const LOAD = { writersPerServer: 2, dataBytes: 100 };
-/** The kind of the supervisor's message for a power loss. */
+/** The message type with which the supervisor reports a power loss. */
 const POWER_LOSS = 17;
 
 function print(text: string): void {

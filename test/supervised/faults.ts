@@ -25,7 +25,7 @@ interface FaultContext {
   readonly random: Prng;
 }
 
-/** Each resolves when the fault is over. */
+/** The faults by name. Each function resolves when its fault is over. */
 const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<void>>> = {
   'host agent killed': async ({ board, random }) => {
     board.host?.kill('SIGKILL');
@@ -60,7 +60,7 @@ const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<void>>>
       });
       await client.multi(creates);
     } catch {
-      // A concurrent fault interrupted the request.
+      // Ignore the error: a concurrent fault interrupted the request.
     } finally {
       await client.close().catch(() => undefined);
     }

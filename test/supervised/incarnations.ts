@@ -1,6 +1,6 @@
 /**
- * Tracks when each server incarnation ended, and checks the host agents' dying gasps against that.
- * Servers report their incarnation id on their host agent socket.
+ * Tracks when each incarnation (one run of a server process) ended, and checks the host agents'
+ * dying gasps against that. Servers report their incarnation id on their host agent socket.
  */
 import assert from 'node:assert/strict';
 import net from 'node:net';
@@ -57,8 +57,8 @@ export class IncarnationLog {
   }
 
   /**
-   * Returns the number of announced incarnations. Fails if one was alive, or was killed without
-   * cause.
+   * Returns the number of dying gasps sent. Fails if one was for a live server, or if a host agent
+   * killed a server without cause.
    */
   verify(): number {
     let announced = 0;

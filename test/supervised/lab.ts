@@ -12,7 +12,7 @@ import { defineKillTests, type Subject } from '../lab/killed/killed-runs.ts';
 import { SupervisedBoards } from './boards.ts';
 import { namespacesSkipReason, rerunInNamespaces } from './namespaces.ts';
 
-/** The lab's own check, which runs before any command is sent to the host agent. */
+/** The error from the lab's own quorum check, made before any command reaches the host agent. */
 const QUORUM_REFUSAL = /refuses to break the quorum: omit --power/;
 
 function defineTests(): void {
@@ -96,5 +96,5 @@ function defineTests(): void {
 const missingReason = namespacesSkipReason();
 if (missingReason !== undefined) throw new Error(`not on this machine: ${missingReason}`);
 const code = await rerunInNamespaces(import.meta.filename, process.argv.slice(2));
-if (code === null) describe('real boards, by relays', defineTests);
+if (code === null) describe('the lab on real boards with relays', defineTests);
 else process.exitCode = code;

@@ -19,7 +19,7 @@ if (process.platform === 'win32') {
   process.exitCode = 2;
 } else {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-wine-'));
-  // Under Wine, Node.js cannot write to a Linux pipe.
+  // Collect the output in a file: under Wine, Node.js cannot write to a Linux pipe.
   const output = path.join(dir, 'output');
   const fd = fs.openSync(output, 'a');
   const command = ['-rn', 'sh', '-c', UNDER_WINE, 'sh', nodeExe, `Z:${import.meta.filename}`];

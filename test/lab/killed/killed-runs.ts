@@ -20,7 +20,10 @@ export interface Subject {
   /** A fault that would outlive the lab process. `isFaultActive` detects that it is active. */
   readonly lastingFault: string;
   readonly isFaultActive: (scratch: Scratch) => boolean;
-  /** The output of the guardian or `picket lab clean` when it repairs that fault. */
+  /**
+   * What the guardian (the lab's cleanup process) or `picket lab clean` prints when it repairs that
+   * fault.
+   */
   readonly repairText?: RegExp;
   /** Additional checks after the cleanup. */
   readonly verifyCleanup?: () => Promise<unknown>;
@@ -43,7 +46,7 @@ export function localSubject(kind: 'processes' | 'virtual'): Subject {
   };
 }
 
-/** `few` takes seconds; `all` takes minutes and needs root. */
+/** Defines the interruption tests. `few` takes seconds; `all` takes minutes and needs root. */
 export function defineKillTests(subject: Subject, extent: 'few' | 'all'): void {
   const killTest = new KillTest(subject);
   after(() => killTest.scratch.remove());

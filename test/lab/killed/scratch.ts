@@ -26,7 +26,7 @@ export class Scratch {
     return [PICKET_MAIN, 'lab', 'run', file, '--reports', this.dir, ...flags];
   }
 
-  /** The command lines, by pid. */
+  /** The command lines of the processes that use this TMPDIR, by pid. */
   processes(): Map<number, string> {
     const ownPids = pids().filter((pid) =>
       readOrEmpty(`/proc/${pid}/environ`).includes(this.runsDir),

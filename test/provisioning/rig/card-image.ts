@@ -52,7 +52,7 @@ async function buildLayer(layer: string, ...args: readonly string[]): Promise<st
   const hash = createHash('sha256').update(fs.readFileSync(BUILD_SCRIPT)).update(args.join('\n'));
   const dir = path.join(CACHE_DIR, `${layer}-${hash.digest('hex').slice(0, 16)}`);
   fs.mkdirSync(CACHE_DIR, { recursive: true, mode: 0o755 });
-  // Root boots these images, and any user can create a folder in the temporary directory.
+  // Check the owner: root boots these images, and any user could have created the folder.
   if (fs.lstatSync(CACHE_DIR).uid !== 0)
     throw new Error(`${CACHE_DIR} is not owned by root: remove it`);
   if (fs.existsSync(dir)) return dir;

@@ -1,6 +1,7 @@
 /**
- * The cgroups of a lab, nested under the lab process's cgroup. Each board needs a separate one,
- * because two systemd instances in one cgroup would claim each other's services.
+ * The cgroups of a lab (an isolated network of virtual boards), nested under the lab process's
+ * cgroup. Each board needs a separate one, because two systemd instances in one cgroup would claim
+ * each other's services.
  */
 import fs from 'node:fs';
 import path from 'node:path';

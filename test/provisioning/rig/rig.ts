@@ -1,7 +1,8 @@
 /**
- * Virtual boards for a trial of the Ansible collection or the Debian package. `../main.ts` runs
- * each trial in the clients' namespace of a lab. A trial has one rig at a time, and trials in
- * different processes are isolated in different labs.
+ * A rig is the set of virtual boards on which a trial (a test file in `../trials`) tests the
+ * Ansible collection or the Debian package. `../main.ts` runs each trial in a lab, an isolated
+ * network, from the clients' namespace. A trial has one rig at a time, and trials in different
+ * processes have different labs.
  */
 import fs from 'node:fs';
 import path from 'node:path';

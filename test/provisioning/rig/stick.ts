@@ -30,7 +30,8 @@ export async function createUsbPartition(): Promise<string> {
   fs.truncateSync(image, 512 * 1024 * 1024);
   const device = (await run('losetup', ['--find', '--show', image])).trim();
   fs.rmSync(image);
-  // An open device is detached only when this process exits, for whatever reason.
+  // Detach the device while holding it open. The kernel then releases it when this process exits,
+  // for whatever reason.
   fs.openSync(device, 'r');
   await run('losetup', ['--detach', device]);
   return `${device}:${PARTITION}`;

@@ -18,7 +18,7 @@ test('a znode is published, and no password is printed', async () => {
   assert.match(await run(MOSQUITTO_SUB, [...listen, '-C', '1']), /"data":"on"/);
 });
 
-test('after a reset, site prints the command that transfers the topic to the new ensemble', async () => {
+test('after a reset, site.yml prints the command to take over the old MQTT topics', async () => {
   await site.play('reset', '-e', 'picket_confirm=kitchen');
   assert.match((await site.play('site')).output, /picket mqtt take-over \/etc\/picket\/zoo\.cfg/);
 });

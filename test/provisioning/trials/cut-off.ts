@@ -18,7 +18,7 @@ test('the next run completes the installation', async (t) => {
       await Promise.all(site.rig.boards.map((board) => board.reflash()));
       let startedTasks = 0;
       await site.interruptSite(() => startedTasks++ === taskIndex);
-      // One board also loses its unflushed data. On the others, the task keeps running.
+      // Board 3 also loses its unflushed data. On the others, the interrupted task keeps running.
       await site.rig.board(3).cutPower();
       await site.rig.board(3).powerOn();
       assert.match((await site.play('site')).output, /all 3 servers are in sync/);

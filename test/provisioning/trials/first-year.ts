@@ -31,7 +31,7 @@ test('site.yml completes runs that were interrupted at three points', async () =
   assert.match((await site.play('site')).output, /all 3 servers are in sync/);
 });
 
-test('a successful run is durable, and a second run changes nothing', async () => {
+test('a run survives a power cut, and a second run changes nothing', async () => {
   await site.cycleAllPower();
   await site.leader();
   const { changed, output } = await site.play('site', '-vvv', '--diff');

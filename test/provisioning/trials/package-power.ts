@@ -63,7 +63,8 @@ async function resetBoard(script: string): Promise<void> {
 }
 
 async function cutPowerDuring(command: string, condition: string): Promise<void> {
-  // Worst case: flushing one file commits the names of all other files without their contents.
+  // Freeze the command, then flush an unrelated file. This is the worst case: the flush commits the
+  // names of all other files without their contents.
   await board.sh(`systemd-run -u work --no-block ${command}
     until ${condition}; do :; done
     echo 1 >/sys/fs/cgroup/system.slice/work.service/cgroup.freeze || true

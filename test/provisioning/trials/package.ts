@@ -91,7 +91,7 @@ function defineEnsembleTests(boards: readonly Board[]): void {
     await first.sh('sed -i /board1.local/d /etc/hosts; systemctl start picket');
     await waitForStatus(first, /^Waiting to open a port: the name board1.local is not known/);
     await first.sh(`echo ${rig.board(4).address} board1.local >>/etc/hosts`);
-    // More starts than systemd allows by default.
+    // Restart more often than systemd's default start limit allows.
     await first.sh('for start in 1 2 3 4 5; do systemctl restart picket; done');
     await waitForStatus(first, /^Waiting to open a port: .*not an address of this machine/);
     await first.sh(`sed -i '$c ${first.address} board1.local' /etc/hosts`);
@@ -163,7 +163,7 @@ function defineSingleBoardTests(board: Board): void {
     assert.match(await board.sh('picket cli get /kept'), /^yes$/m);
   });
 
-  it('reports a data directory that no drop-in allows', async () => {
+  it('reports a data directory that the unit may not write to', async () => {
     await board.sh(`install -d -o picket /srv/other; echo dataDir=/srv/other >>${CONFIG}
       systemctl restart picket || true`);
     await waitForStatus(board, /^Exited with code 3: .*\/srv\/other/);

@@ -47,7 +47,7 @@ async function awaitRegistries(): Promise<void> {
   });
 }
 
-test('site exposes the web UI and the registry only on the boards that enable them', async () => {
+test('the web UI and the registry listen only on the boards that enable them', async () => {
   const { output } = await site.play('site');
   assert.ok(output.includes(`"The web UI is at http://${first.address}:8080/"`), output);
   assert.doesNotMatch(output, /WARNING\]: zoo\.cfg/);
@@ -74,9 +74,10 @@ test('a lease survives a power cut of the board that granted it', async (t) => {
   assert.equal(await queryRegistry(second, `${SERVICE}?any`), ENDPOINT);
 });
 
-test('a backup is restored over built-in registry entries, but not over a registered system', async () => {
+test('a restore overwrites built-in registry entries, but not a registered system', async () => {
   await site.play('backup');
-  // The boards have no curl, and the super user can log in only locally.
+  // Fetch a snapshot for the next test, with Python on the board: the boards have no curl, and the
+  // super user can log in only locally.
   const snapshot = await second.sh(`python3 -c 'import urllib.request as u
 login = {"Authorization": "digest ${SUPER}"}
 print(u.urlopen(u.Request("http://localhost:8080/commands/snapshot", None, login)).read().hex())'`);

@@ -100,7 +100,7 @@ test('--check on fresh boards lists the changes and makes none', async () => {
   await pi.sh(`test ! -e /run/reboot-required; test -z "$(wipefs ${PARTITION})"`);
 });
 
-test('base neither formats nor hides existing data', async () => {
+test('the base role neither formats nor hides existing data', async () => {
   await pi.sh(`mkfs.ext2 -q ${PARTITION}`);
   await assertRefused('-l board1', /picket_base_partition .* holds ext2/);
   await pi.sh(`mkfs.ext4 -qF -d /etc/apt ${PARTITION}`);
@@ -125,7 +125,7 @@ test('the next run completes an installation that lost power', async () => {
   assert.equal(await debianBoard.sh('dpkg --audit'), '');
 });
 
-test('base sets up both boards, and only the Pi requires a reboot', async () => {
+test('the base role sets up both boards, and only the Pi requires a reboot', async () => {
   assert.match(await pi.sh('cat /boot/firmware/cmdline.txt'), /p2 cgroup_enable=memory .*psi=1\n$/);
   assert.match(await pi.sh('cat /etc/fstab'), /defaults,noatime/);
   assert.match(await pi.sh('findmnt /var/lib/picket'), /ext4 .*noatime/);
@@ -149,7 +149,7 @@ test('the broker lets servers publish, lets other users connect, and rejects eve
   assert.doesNotMatch(await debianBoard.sh('cat /var/log/mosquitto/*'), /New client connected/);
 });
 
-test('host starts the service with polkit, GPIO and a free serial port', async () => {
+test('the host role starts the agent with polkit, GPIO and a free serial port', async () => {
   await pi.put(await buildPackage({ out: rig.dir }), '/srv/picket.deb');
   await pi.sh('apt-get install -y /srv/picket.deb; systemctl enable --now picket');
   await assertSucceeds('-t host');
@@ -192,7 +192,7 @@ test('changed variables take effect without restarting the server', async () => 
   await assert.rejects(publish({}, 1884), /Publish/);
 });
 
-test('mosquitto refuses to run without a password, or on a broker that it does not manage', async () => {
+test('the mosquitto role refuses a missing password, or a broker it does not manage', async () => {
   await assertRefused('-t mosquitto -e picket_mqtt_password=', /picket_mqtt_password is not set/);
   await debianBoard.sh('echo allow_anonymous true >/etc/mosquitto/conf.d/own.conf');
   await assertRefused('-t mosquitto', /own\.conf sets allow_anonymous/);

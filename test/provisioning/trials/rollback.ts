@@ -28,7 +28,7 @@ async function install(playbook: string, version: string): Promise<void> {
 
 // 0.1.0 had no Debian package. The `takeover` trial covers it.
 for (const release of RELEASES.filter(({ version }) => version !== '0.1.0')) {
-  test(`from ${release.version} and back, under load`, async (t) => {
+  test(`upgrades from ${release.version} and rolls back, under load`, async (t) => {
     await Promise.all(site.rig.boards.map((board) => board.reflash()));
     await addReleasePackage(release);
     await install('site', release.version);

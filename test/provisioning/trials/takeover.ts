@@ -33,7 +33,7 @@ async function assertTakenOver(release: Release): Promise<void> {
 }
 
 for (const release of RELEASES) {
-  test(`${release.version} under load, with its configuration and data`, async (t) => {
+  test(`takes over ${release.version} under load, with its configuration and data`, async (t) => {
     await Promise.all(site.rig.boards.map((board) => board.reflash()));
     await startCheckouts(site, release);
     const summary = await Load.runWith(site, async (load) => {
@@ -45,7 +45,7 @@ for (const release of RELEASES) {
     assert.equal((await site.play('upgrade')).changed, 0);
   });
 
-  test(`${release.version} while a board loses power`, async (t) => {
+  test(`takes over ${release.version} while a board loses power`, async (t) => {
     await Promise.all(site.rig.boards.map((board) => board.reflash()));
     await startCheckouts(site, release);
     const cut = { playbook: 'upgrade', turn: 1 };

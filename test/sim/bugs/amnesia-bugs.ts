@@ -2,7 +2,7 @@
 import { generateRelapsePlan, type Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
-/** Long enough for one relapse. */
+/** Long enough for one `relapse` fault, the worst-case data loss of ../relapse.ts. */
 const DURATION_MS = 10_000;
 
 function emptyCardPlan({ seed }: Plan): Plan {

@@ -19,7 +19,10 @@ function repeatCycle({ seed }: Plan, cycle: readonly TimedFault[]): Plan {
   return { ...generateHostAgentPlan(seed, SHORT_MS), participants: 3, observers: 0, faults };
 }
 
-/** A board loses power while the cables are unplugged, and recovers long before they are back. */
+/**
+ * A board loses power while the supervisor's cables are unplugged, and recovers long before they
+ * are plugged in again.
+ */
 const unpluggedCablesPlan = (plan: Plan): Plan =>
   repeatCycle(plan, [
     { kind: 'cable', index: 0, how: 'pulled out', atMs: 0, forMs: 5000 },

@@ -55,7 +55,7 @@ async function findByTest(bug: Bug, test: string): Promise<BugDetection | null> 
 }
 
 function passes(file: string): Promise<boolean> {
-  // Within a test run a child would report to the parent instead of failing.
+  // Drop NODE_TEST_CONTEXT, or the child would report to the parent test run instead of failing.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const child = spawn(process.execPath, ['--test', file], { stdio: 'ignore', env });
   return new Promise((resolve, reject) => {

@@ -39,7 +39,7 @@ const BUG_CASES: readonly BugCase[] = [
 
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bugs-'));
 process.once('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));
-// The patches apply to modules, but the server in `dist` is bundled.
+// Compile separate modules: the patches apply to modules, but the server in `dist` is bundled.
 const modules = path.join(scratch, 'dist');
 execFileSync(process.execPath, ['node_modules/typescript/lib/tsc.js', '--outDir', modules], {
   cwd: REPO_DIR,

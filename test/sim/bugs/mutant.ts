@@ -12,9 +12,9 @@ const PARTS = ['node', 'firmware-host', 'test/sim', 'test/helpers'];
 const TEST_PARTS = ['test/unit', 'test/scenario'];
 
 export interface Mutant {
-  /** Its `picket` command, which has the bug only if the build was not bundled. */
+  /** The copy's `picket` command, which has the bug only if the build was not bundled. */
   readonly main: string;
-  /** Its simulator worker. */
+  /** The copy's simulator worker. */
   readonly worker: string;
   /** The path of a compiled test, given its name in `Bug`. */
   readonly testFile: (name: string) => string;

@@ -42,7 +42,8 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
     file: 'core/zab/learner/succession',
     from: 'return isWhole ? this.named : null;',
     to: 'return this.named;',
-    // A correct leader announces the transfer after the last COMMIT, so this needs a faulty one.
+    // This needs a unit test with a faulty leader: a correct leader announces the transfer after
+    // the last COMMIT, so its followers lack nothing.
     test: 'unit/core/zab/succession',
     seedsMax: 0,
   },

@@ -1,6 +1,6 @@
 /**
- * Finds expected events that never occurred in a campaign. That is a coverage gap, so the campaign
- * fails.
+ * Finds expected events that never occurred in a campaign (a run of many seeds). That is a coverage
+ * gap, so the campaign fails.
  */
 import { COVERAGE_EVENTS, type CoverageEvent, HOST_AGENT_EVENTS } from '../checkers/coverage.ts';
 
@@ -18,7 +18,10 @@ const SEEDS_FOR_ALL = 1000;
 
 const HOST_AGENT_EVENT_SET: ReadonlySet<CoverageEvent> = new Set(HOST_AGENT_EVENTS);
 
-/** For campaigns with all faults or with host agents. Empty if there were too few seeds. */
+/**
+ * Returns the expected events that never occurred, or none if there were too few seeds. Applies
+ * only to campaigns with all faults or with host agents.
+ */
 export function coverageGaps(
   counts: ReadonlyMap<string, number>,
   seeds: number,

@@ -15,7 +15,7 @@ export class CampaignReport {
   operations = 0;
   committed = 0;
   readonly faults = new Map<string, number>();
-  /** Includes zero counts, which show what was not tested. */
+  /** Coverage counts by event. Includes zero counts, which show what was not tested. */
   readonly sightings = new Map<string, number>(COVERAGE_EVENTS.map((name) => [name, 0]));
   readonly failures: Failure[] = [];
   private readonly startMs: number;

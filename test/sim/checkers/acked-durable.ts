@@ -45,7 +45,8 @@ export class AckedDurable implements Checker {
     const { ensemble } = this.scene;
     if (ensemble.time.nowMs < this.nextSampleMs) return;
     this.nextSampleMs = ensemble.time.nowMs + this.intervalMs;
-    // The leader that proposed the write has committed it, or a later one.
+    // The write was committed by the leader that proposed it or by a later leader, so a majority of
+    // any of their voter lists is enough.
     const laterEpochs = [...this.voters].filter(([epoch]) => epoch >= epochOf(outcome.zxid));
     const lists = laterEpochs.map(([, voters]) => voters);
     const holders: SimBoard[] = [];
@@ -66,7 +67,7 @@ function isMajority(holders: readonly SimBoard[], list: readonly number[]): bool
   return holders.filter(({ sid }) => list.includes(sid)).length * 2 > list.length;
 }
 
-/** Includes SD cards that have since been removed. */
+/** Whether the transaction is durable on the board's current SD card or on a removed one. */
 function isOnAnyDrive(board: SimBoard, zxid: Zxid): boolean {
   return [board.drive, ...board.removedDrives].some((drive) => isDurable(board, zxid, drive));
 }
@@ -86,7 +87,7 @@ export function isDurable(board: SimBoard, zxid: Zxid, drive = board.drive): boo
     const { snapshotZxid, txns } = reading.history;
     return zxid <= snapshotZxid || txns.some((txn) => txn.zxid === zxid);
   } catch (error) {
-    // An unreadable journal holds nothing.
+    // Treat an unreadable journal as empty, but do not hide a violated invariant.
     if (error instanceof InvariantError) throw error;
     return false;
   }

@@ -102,7 +102,8 @@ export class Agreement implements Checker {
     if (zxid === undefined) return;
     this.boardsAhead.delete(sid);
     const last = this.committed.at(-1)?.zxid ?? 0;
-    // A leader has applied everything before its epoch.
+    // A leader has applied everything before its epoch, so only transactions of the epoch of `zxid`
+    // can be missing from `committed`.
     const first = epochOf(last) === epochOf(zxid) ? last + 1 : makeZxid(epochOf(zxid), 1);
     for (let next = first; next <= zxid && this.indexOfZxid(zxid) === -1; next += 1) {
       const txn = this.proposed.get(next);

@@ -36,7 +36,7 @@ export interface Checker {
   onHalt?(board: SimBoard): void;
   /** A process sends data to another one. */
   onSend?(host: SimMachine, process: number): void;
-  /** A host agent is about to send a dying gasp for this incarnation. */
+  /** A host agent is about to send a dying gasp for this incarnation (one run of a server). */
   onDyingGasp?(sender: SimBoard, incarnation: Incarnation): void;
   /** A host agent is about to kill its server. */
   onAgentKill?(board: SimBoard, reason: string): void;

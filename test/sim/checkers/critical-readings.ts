@@ -15,7 +15,10 @@ export class CriticalReadings implements Checker {
   private readonly scene: Pick<CheckerContext, 'plan' | 'ensemble'>;
   private readonly hasSharedFaults: boolean;
   private readonly criticalSinceMs = new Map<SimBoard, number>();
-  /** A server joins inside a promise, which would swallow a violation thrown there. */
+  /**
+   * A board that joined with a critical reading. `afterEvent` throws the violation, because a
+   * server joins inside a promise, which would swallow it.
+   */
   private joinedBoard: SimBoard | null = null;
 
   constructor(scene: Pick<CheckerContext, 'plan' | 'ensemble'>) {
@@ -26,7 +29,7 @@ export class CriticalReadings implements Checker {
 
   onZabStep(board: SimBoard, input: Input): void {
     if (input.type !== 'start') return;
-    // A reading that changed in this very millisecond may have come after the server's poll.
+    // Ignore a reading that turned critical in this millisecond: the server may have polled first.
     const sinceMs = this.criticalSinceMs.get(board) ?? Number.POSITIVE_INFINITY;
     if (sinceMs < this.scene.ensemble.time.nowMs) this.joinedBoard = board;
   }

@@ -58,7 +58,7 @@ export class Digests implements Checker {
   private takeSample(board: SimBoard): void {
     const tree = board.peer?.replica.tree;
     if (tree === undefined || tree.lastZxid === 0) return;
-    // The divergence checker covers deliberately corrupted trees.
+    // Skip deliberately corrupted trees, which divergence.ts checks.
     if (board.isTreeCorrupted) return;
     const fingerprint = computeFingerprint(tree);
     const sample = this.samples.get(tree.lastZxid);
@@ -82,12 +82,12 @@ function expectEqual(
 function computeFingerprint(tree: DataTree): string {
   let sum = 0;
   for (const node of tree.all()) {
-    // Each board writes the config znode locally.
+    // Skip the system znodes: each board writes /zookeeper/config locally.
     if (node.path.startsWith('/zookeeper/')) continue;
     const { path, czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion } = node;
     const values = [czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion];
     const crc = crc32(`${path} ${values.join()} ${node.ephemeralOwner}`);
-    // zlib may treat an empty buffer as a request to reset the CRC.
+    // Skip empty data: zlib may treat an empty buffer as a request to reset the CRC.
     sum += node.data === null || node.data.length === 0 ? crc : crc32(node.data, crc);
   }
   const sessions = Array.from(tree.sessions.entries(), ([id, timeoutMs]) => `${id}:${timeoutMs}`);

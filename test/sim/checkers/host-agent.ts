@@ -1,6 +1,6 @@
 /**
- * A host agent sends dying gasps only for incarnations that have exited, and never kills a server
- * that is healthy or merely busy.
+ * A host agent sends dying gasps only for incarnations (runs of a server process) that have exited,
+ * and never kills a server that is healthy or merely busy.
  */
 import type { Incarnation } from '../../../firmware-host/host/incarnation-tracker.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';

@@ -121,7 +121,8 @@ export class MqttChecker implements Checker {
     for (const { path, zxid, isEvent, by: senderSid, lastZxid, acl } of this.dataMessages) {
       const changes = changesByPath.get(path) ?? [];
       const action = `board ${senderSid} publishes the data of ${path} from ${formatZxid(zxid)}`;
-      // Only events are checked: state is also published when an ACL is opened.
+      // Only events need a public ACL at the commit. Retained state is also published later, when
+      // an ACL change makes the znode world-readable.
       if (isEvent && !changes.some((it) => it.zxid === zxid && isPublic(it.acl))) {
         throw new Violation(RULE, `${action}, which was private at the commit`);
       }

@@ -17,7 +17,7 @@ const RULE = 'primary order';
 
 interface EpochLeader {
   readonly sid: number;
-  /** A board that leads again has a new `Leader` object. */
+  /** Tells two terms of the same board apart: each has its own `Leader` object. */
   readonly leader: Leader;
 }
 
@@ -96,7 +96,10 @@ export class PrimaryOrder implements Checker {
     }
   }
 
-  /** Checks only earlier epochs: a leader that was frozen may be unaware of later ones. */
+  /**
+   * The leader must have applied everything that was committed in earlier epochs. Later epochs are
+   * ignored, because a leader that was frozen may be unaware of them.
+   */
   private expectAllBefore(board: SimBoard, epoch: number): void {
     const { committed } = this.agreement;
     let count = committed.length;

@@ -13,7 +13,7 @@ const ROOT = '/zookeeper/quota';
 
 export class QuotaModel {
   private readonly model: ZnodeModel;
-  /** A lower bound on the zxid that each board had applied when it prepares its next proposal. */
+  /** For each board, a lower bound on its applied zxid when it prepares its next proposal. */
   private readonly applied = new Map<SimBoard, Zxid>();
   /** That lower bound for each transaction. */
   private readonly preparedAt = new Map<Zxid, Zxid>();

@@ -27,7 +27,7 @@ export class Recovery implements Checker {
     const deadline = linkFaults.deadlines[this.checkedCount];
     if (!this.isApplicable || deadline === undefined || time.nowMs < deadline.atMs) return;
     this.checkedCount += 1;
-    // When the fault phase ends, every board is started and thawed anyway.
+    // Skip deadlines after the fault phase, whose end starts and resumes every board anyway.
     if (time.nowMs >= this.scene.plan.durationMs) return;
     const problem = this.findProblem(deadline);
     if (problem !== null) throw new Violation(RULE, `${problem} ${deadline.description}`);
@@ -44,7 +44,7 @@ export class Recovery implements Checker {
     if (notServing !== undefined) return `server ${notServing.sid} does not serve`;
     if (undisturbed !== undefined) {
       const { board, sinceMs } = undisturbed;
-      // The board's clock may be a little slow.
+      // Allow 10 ms, because the board's clock may be a little slow.
       const hasKeptRole = (board.peer?.roleMs ?? 0) >= time.nowMs - sinceMs - 10;
       if (!hasKeptRole) return `server ${board.sid} has lost its role`;
     }

@@ -1,6 +1,7 @@
 /**
- * The lab's checks of responses and client order against a model, plus two that need the
- * simulator's view: the tree that a leader checked a quota against, and each board's final tree.
+ * Runs the lab's model-based checks of responses and client order, plus two checks that need access
+ * to the servers: quota decisions must fit the leader's tree at the time, and each board's final
+ * tree must match the model.
  */
 
 import { statOf } from '../../../node/core/tree/table/znode.ts';
@@ -47,7 +48,7 @@ export class Results extends ResponseChecker implements Checker {
     const paths = new Set(this.model.nodes.keys());
     for (const node of tree.all()) {
       if (!paths.delete(node.path)) throw new Violation(RULE, `board ${sid} has ${node.path}`);
-      // The config znode is not written by transactions.
+      // Skip the system znodes: /zookeeper/config is not written by transactions.
       if (node.path.startsWith('/zookeeper')) continue;
       const difference = describeStatDifference(statOf(node), this.model.statOf(node.path));
       const isEqual = isSameData(node.data, this.model.nodes.get(node.path)?.data ?? null);

@@ -1,4 +1,7 @@
-/** A board halts for heat or low voltage only if the others can tolerate one more failure. */
+/**
+ * A board halts for a soft fault (non-critical heat or low voltage) only if the others can tolerate
+ * one more failure.
+ */
 
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';

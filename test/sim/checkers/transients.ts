@@ -69,7 +69,7 @@ export class Transients implements Checker {
     }
   }
 
-  /** The ensemble has been idle for longer than any TTL. */
+  /** By now the ensemble has been idle for longer than any TTL, so nothing deletable may remain. */
   finish(): void {
     const { plan, ensemble } = this.scene;
     if (!plan.vanishes) return;

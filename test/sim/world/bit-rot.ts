@@ -1,7 +1,7 @@
 /**
- * Bit rot. It is injected only where recovery can distinguish it from a power cut. No later record
- * vouches for the last flushed batch, so damage there looks like a torn tail; no single-disk
- * journal can detect that, and it is never injected.
+ * Bit rot, injected only where recovery can distinguish it from a power cut. The last flushed batch
+ * is never damaged: no later record proves that it was flushed, so damage there would look like a
+ * torn tail to any single-disk journal.
  */
 import path from 'node:path';
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
@@ -40,7 +40,7 @@ export function injectBitRot(
   const target = files[Math.floor(place * 997) % files.length];
   if (target === undefined) return null;
   const { file, parts: ranges } = target;
-  // The file is removed, although not yet durably, and will not be read again.
+  // Skip a file that has been deleted, although not yet durably: it will not be read again.
   if (!disk.listSync(path.dirname(file)).includes(path.basename(file))) return null;
   const offset = computeOffset(ranges, place);
   const content = disk.durableView().readFileSync(file);

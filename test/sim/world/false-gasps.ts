@@ -1,6 +1,6 @@
 /**
- * False dying gasps, all authenticated with the cluster key. Some are forged; real ones are
- * delayed, repeated, replayed in a later incarnation, or lost.
+ * False dying gasps, all authenticated with the cluster key. Some are forged. Real ones are
+ * delayed, repeated, lost, or replayed after the server has restarted (`recorded`).
  */
 import type { Prng } from '../../../node/core/prng.ts';
 import { decodeGasp, encodeGasp, type Gasp } from '../../../node/net/peer/gasp-port.ts';

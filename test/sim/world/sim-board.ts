@@ -84,7 +84,7 @@ export class SimBoard {
   /** Its tree is corrupted, and has not yet been replaced by a leader's snapshot. */
   isTreeCorrupted = false;
   readonly sensors: SimSensors;
-  /** Cleared by a power cut. */
+  /** The record of board faults, which survives a server restart but not a power cut. */
   readonly faults: FakeFaultStore;
   /** Called when the board loses or regains power. */
   onPower: ((isOn: boolean) => void) | null = null;
@@ -113,7 +113,7 @@ export class SimBoard {
     return this.peer !== null;
   }
 
-  /** Also the UDP port for dying gasps. */
+  /** The election port, which is also the UDP port for dying gasps. */
   get electionPort(): number {
     return this.config.servers.find(({ sid }) => sid === this.sid)?.electionPort ?? 0;
   }
@@ -298,7 +298,7 @@ export class SimBoard {
     return Buffer.from(disk.peek('/data/ensemble')).includes('state=settled');
   }
 
-  /** Leaves the board powered off, as does `returnOwnCard`. */
+  /** Swaps in another ensemble's SD card. Leaves the board powered off, as does `returnOwnCard`. */
   insertForeignCard(image: SimDisk): void {
     this.cutPower();
     this.options.log.note(this.sid, 'gets the card of another ensemble');
@@ -332,7 +332,7 @@ export class SimBoard {
     const noHooks = { onStarted: () => undefined, onHalted: () => undefined, hooks: () => ({}) };
     const copy = new SimBoard({ ...this.options, ...noHooks, config: this.config, address });
     copy.drive.disk.restore(this.drive.disk.durableView().clone());
-    // The copy's acknowledgments count for this sid.
+    // Register the copy's disk here, so that checkers/acked-durable.ts counts it for this sid.
     this.removedDrives.push(copy.drive);
     return copy;
   }
@@ -342,7 +342,7 @@ export class SimBoard {
     this.lastHalt = lastHalt;
     this.halts.push(lastHalt);
     this.options.log.note(this.sid, `halts with ${lastHalt.exitCode}: ${lastHalt.reason}`);
-    // Sending anything after a halt is a bug: see checkers/silence.ts.
+    // Keep the process alive briefly, so that checkers/silence.ts can catch it sending anything.
     this.host.schedule(HALT_MS, () => {
       if (process === this.host.processNumber) this.endProcess();
     });

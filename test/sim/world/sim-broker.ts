@@ -21,7 +21,7 @@ const BREAKS_ONE_IN = 1000;
 const QUIET_MS = 500;
 const LIMITS = { cursorWaitMs: 200, sweepQuietMs: 200, cursorEveryChanges: 64 };
 
-/** A message listener; `senderSid` is the sender's sid. */
+/** Receives a message, with the sid of the server that published it. */
 export type BrokerListener = (topic: string, payload: string, senderSid: number) => void;
 
 export class SimBroker {
@@ -71,7 +71,7 @@ export class SimBroker {
       url: 'mqtt://10.0.2.1:1883',
       sid,
       log: this.log.of(sid),
-      // The checkers know only the writes of clients, so no leader writes an id here.
+      // Use a fixed id, so that no leader writes one: the checkers know only clients' writes.
       source: { ...treeSource(() => peer.replica.tree), ensembleId: () => '0123456789abcdef' },
       limits: LIMITS,
       clock,

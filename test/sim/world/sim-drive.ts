@@ -44,7 +44,9 @@ export class SimDrive {
     this.disk.isFull = isFull;
   }
 
-  /** Fails the next flush; its pages are then marked clean, or dropped. */
+  /**
+   * Fails the next flush. Its unwritten pages then stay cached and marked clean, or are dropped.
+   */
   failFlush(how: 'pages kept' | 'pages dropped'): void {
     this.disk.flushFault = how;
   }

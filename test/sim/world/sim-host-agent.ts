@@ -125,13 +125,13 @@ export class SimHostAgent {
     }
   }
 
-  /** Reads after the due timers have run, as Node.js does when a process resumes. */
+  /** Runs a read after the timers that are due, as Node.js does when a process resumes. */
   read(action: () => void): void {
     const { agentMachine } = this;
     agentMachine.run(agentMachine.processNumber, () => agentMachine.schedule(0, action));
   }
 
-  /** The server pushes its state when it changes. */
+  /** Receives the state that the server pushes whenever it changes. */
   refresh(): void {
     if (this.monitoredProcess === this.options.board.host.processNumber) this.receiveState();
   }
@@ -210,7 +210,7 @@ export class SimHostAgent {
     this.receiveState();
   }
 
-  /** The server sends its state as soon as it is scheduled. */
+  /** Simulates the server sending its state, which it does as soon as its process can run. */
   private receiveState(): void {
     const { board, prng } = this.options;
     const { host, sid } = board;

@@ -292,7 +292,10 @@ class SimServer extends EventEmitter implements Server {
   readonly host: SimMachine;
   readonly allowHalfOpen: boolean;
   readonly onConnection: (socket: Socket) => void;
-  /** A promise may continue in a killed process; it must not take the next process's port. */
+  /**
+   * Whether the owning process has exited. Its promises may still run, but must not take the next
+   * process's port.
+   */
   private readonly hasExited: () => boolean;
   private readonly servers: Map<string, SimServer>;
   private key = '';

@@ -39,7 +39,7 @@ export class SimSensors extends FakeBoardSource {
     this.policy.resume(signal, reason, this.time.nowMs);
   }
 
-  /** A real server, too, reads its sensors once before it starts. */
+  /** Reads the sensors immediately, as a real server does once before it starts. */
   override get isClear(): boolean {
     return this.read().critical === undefined;
   }

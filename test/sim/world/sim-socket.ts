@@ -228,7 +228,7 @@ export class SimSocket extends EventEmitter implements Socket {
     time.at(atMs, () => wire.whenUp(host, peer.host, () => this.arriveAt(peer, segment)));
   }
 
-  /** A piece has crossed the network. */
+  /** A segment has crossed the network. */
   private arriveAt(peer: SimSocket, segment: Segment): void {
     if (this.isSilenced) return;
     if (this.hasPeerLostState) {
