@@ -9,13 +9,15 @@ import process from 'node:process';
 import { runFiles } from './helpers/runner/runner.ts';
 import { groupFiles, TESTS_DIR, testFiles } from './helpers/runner/test-files.ts';
 
-/** Simulations, lab runs and fault injection into whole ensembles. CI runs them separately. */
+/** Simulations, lab runs and the longest tests with real processes. CI runs them separately. */
 const SLOW = [
-  /^sim\/(?!seeds)/,
+  /^(sim\/|unit\/sim\/bit-rot)/,
   /^unit\/log\/(crash|damage)/,
   /^scenario\/zab-interrupted-sync/,
   /^integration\/(lab-|ensemble-(?!writes|sessions)|hot-boards|board-signals|shared-ups)/,
   /^integration\/(bad-records|foreign-data|transaction-sizes|differential-planted|package)/,
+  /^integration\/(released-|server-damage|zkserver-script|throttles|local-sessions)/,
+  /^integration\/(power\.|relays|host-sensors|supervisor-firmware)/,
 ];
 /** The longest files start first, so that none of them runs alone at the end. */
 const START_ORDER = ['sim/', 'manual/', 'integration/', ''];

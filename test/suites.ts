@@ -20,7 +20,7 @@ const INSTALL = 'interop/install';
 
 const SUITES: Readonly<Record<string, Suite>> = {
   slow: {
-    about: 'simulations, lab runs and fault injection into whole ensembles (in CI)',
+    about: 'simulations, lab runs and the longest tests with real processes (in CI)',
     steps: ['sim/main --first 7 --seeds 44 --seconds 20', 'run --slow'],
   },
   interop: {

@@ -6,7 +6,7 @@ import { explainDirectoryError } from '../../node/log/errors.ts';
 import { OsDisk } from '../../node/log/os-disk.ts';
 
 export class HostLockedError extends Error {
-  override readonly name = 'PlaceTakenError';
+  override readonly name = 'HostLockedError';
 
   constructor(directory: string) {
     super(`another host agent manages the server in ${directory}; stop that one first`);

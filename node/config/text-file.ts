@@ -16,7 +16,7 @@ export interface DecodedText {
 }
 
 export class TextFileError extends Error {
-  override readonly name = 'WrittenFileError';
+  override readonly name = 'TextFileError';
   /** The system error code, such as ENOENT; undefined if the content is the problem. */
   readonly code: string | undefined;
   /** The cause and the remedy: the message without the file name. */

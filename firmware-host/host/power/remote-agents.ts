@@ -41,7 +41,7 @@ const KEY_MISMATCH =
 
 /** The host agent did not respond, or stopped responding. */
 export class AgentUnreachableError extends Error {
-  override readonly name = 'HostSilentError';
+  override readonly name = 'AgentUnreachableError';
   /** The command may have started, and its progress is unknown. */
   readonly hasStarted: boolean;
   /** The host agent is running, but closed the connection on receiving the command. */

@@ -8,7 +8,7 @@ import { decodeText, readFileBytes } from '../../config/text-file.ts';
 import { errorCode } from '../../core/system-error.ts';
 
 export class PermissionDeniedError extends Error {
-  override readonly name = 'NotAllowedError';
+  override readonly name = 'PermissionDeniedError';
 
   constructor(file: string) {
     super(`permission denied for ${file}; try again with sudo`);

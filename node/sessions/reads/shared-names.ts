@@ -54,7 +54,7 @@ export class EncodedNames {
 
 export class SharedNames {
   private readonly bytesMax: number;
-  private cached: { readonly acquire: string; readonly names: EncodedNames } | null = null;
+  private cached: { readonly key: string; readonly names: EncodedNames } | null = null;
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
@@ -63,9 +63,9 @@ export class SharedNames {
   /** Reuses the latest list if it is for this znode and the children are unchanged. */
   acquire(tree: DataTree, node: Znode): EncodedNames {
     // The cache key includes czxid, which tells a recreated znode from the original.
-    const of = [node.row, node.czxid, node.pzxid, node.numChildren].join();
-    if (this.cached?.acquire !== of) {
-      this.cached = { acquire: of, names: new EncodedNames(tree, node, this.bytesMax) };
+    const key = [node.row, node.czxid, node.pzxid, node.numChildren].join();
+    if (this.cached?.key !== key) {
+      this.cached = { key, names: new EncodedNames(tree, node, this.bytesMax) };
     }
     this.cached.names.refCount += 1;
     return this.cached.names;

@@ -154,14 +154,14 @@ const EPHEMERAL: Request[] = [
 
 test('only an ephemeral create in a local session triggers an upgrade', () => {
   for (const request of PLAIN) {
-    assert.deepEqual(admit(true, A, request), { sent: [], answer: null, isLocal: true });
-    assert.deepEqual(admit(false, A, request), { sent: [], answer: null, isLocal: true });
+    assert.deepEqual(admit(true, A, request), { sent: [], result: null, isLocal: true });
+    assert.deepEqual(admit(false, A, request), { sent: [], result: null, isLocal: true });
   }
   const createSession = [String(A), 0, OpCode.createSession, [0, 0, 0x09, 0xc4]];
   for (const request of EPHEMERAL) {
     const upgraded = { sent: [createSession], result: null, isLocal: false };
     assert.deepEqual(admit(true, A, request), upgraded);
-    assert.deepEqual(admit(true, B, request), { sent: [], answer: null, isLocal: true });
+    assert.deepEqual(admit(true, B, request), { sent: [], result: null, isLocal: true });
   }
 });
 
