@@ -45,12 +45,12 @@ export function conclude(
     };
   if (abortReason !== undefined)
     return { promises, outcome: isAborted ? 'aborted' : 'not tried', summary: abortReason };
+  const names = notDemonstrated.join(', ');
   if (notDemonstrated.length > 0)
     return {
       promises,
       outcome: 'not tried',
-      summary:
-        `The scenario is meant to break ${notDemonstrated.join(', ')}, but this run did not.`,
+      summary: `The scenario is meant to break ${names}, but this run did not.`,
     };
   const heldCount = selectGuarantees('held', 'held').length;
   const demonstratedCount = selectGuarantees('broken', 'broken').length;
