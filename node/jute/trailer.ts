@@ -20,7 +20,7 @@ export function encodeTrailer(trailer: Trailer): Uint8Array {
     ...baseFields,
     earlyHeartbeats: trailer.earlyHeartbeats,
     cumulative: trailer.isCumulative,
-    boards: trailer.hearsOfBoards,
+    boards: trailer.supportsBoardReports,
     voters: trailer.voters,
     remembers: trailer.remembers,
     keyProof: trailer.keyProof,
@@ -43,7 +43,7 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
   const hasVote = fields.get('hasVote');
   const acknowledged = fields.get('acknowledged');
   const followsSuccessor = fields.get('followsSuccessor');
-  const hearsOfBoards = fields.get('boards');
+  const supportsBoardReports = fields.get('boards');
   const voters = fields.get('voters');
   const remembers = fields.get('remembers');
   const keyProof = fields.get('keyProof');
@@ -60,7 +60,7 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
     ...(typeof hasVote === 'boolean' ? { hasVote } : {}),
     ...(isZxid(acknowledged) ? { acknowledged } : {}),
     ...(typeof followsSuccessor === 'boolean' ? { followsSuccessor } : {}),
-    ...(typeof hearsOfBoards === 'boolean' ? { hearsOfBoards } : {}),
+    ...(typeof supportsBoardReports === 'boolean' ? { supportsBoardReports } : {}),
     ...(typeof voters === 'string' ? { voters } : {}),
     ...(isStringList(remembers) ? { remembers } : {}),
     ...(typeof keyProof === 'string' ? { keyProof } : {}),

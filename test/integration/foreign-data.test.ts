@@ -7,7 +7,6 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { epochOf } from '../../node/core/zxid.ts';
-import { serverReport } from '../helpers/admin/four-letter.ts';
 import { connectClient } from '../helpers/clients/client-tree.ts';
 import { picketStatus, statusJson } from '../helpers/commands/status-command.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
@@ -124,12 +123,19 @@ test('a server with writes that the others lost exits with 29 and lists them', a
   copyData(copy, dataDir(ensemble, 2));
   // Restart servers 2 and 3 until they are past the lost write's epoch. Within that epoch they
   // would reuse its zxid, which counts as divergence (exit code 27).
+  const logStart = ensemble.log(2, 1000).length;
   for (let epoch = 0; epoch <= lostEpoch; ) {
     for (const sid of [2, 3]) await ensemble.kill(sid);
     for (const sid of [2, 3]) await ensemble.restart(sid, false);
     await ensemble.awaitServing([2, 3]);
-    const leader = ensemble.server((await ensemble.leader()) ?? 3);
-    epoch = epochOf((await serverReport(leader.clientPort))?.zxid ?? 0);
+    // `srvr` shows the last transaction, which is from an earlier epoch.
+    const logged =
+      ensemble
+        .log(2, 1000)
+        .slice(logStart)
+        .match(/(?<="epoch":)\d+/g) ?? [];
+    assert.ok(logged.length > 0, ensemble.log(2));
+    epoch = Math.max(...logged.map(Number));
   }
   await create(ensemble, 2, '/new');
 

@@ -69,10 +69,11 @@ describe('picket lab clean', () => {
   const skip = process.getuid?.() !== 0 && 'needs root';
   it('as root, reads nothing that another user could have written', { skip }, async () => {
     const [owned, open] = [makeRunDir(deadName()), makeRunDir(deadName())];
-    for (const dir of [owned, open]) fs.writeFileSync(path.join(dir, 'off-power-1'), 'believed');
+    for (const dir of [owned, open])
+      fs.writeFileSync(path.join(dir, 'off-power-1'), 'untrusted-content');
     fs.chownSync(owned, NOBODY, NOBODY);
     fs.chmodSync(open, 0o777);
-    assert.doesNotMatch(await clean(), /believed/);
+    assert.doesNotMatch(await clean(), /untrusted-content/);
     assert.equal(fs.readdirSync(scratch.runsDir).length, 2);
     fs.chownSync(scratch.dir, NOBODY, NOBODY);
     assert.match(await clean(), /another user could replace root's files/);

@@ -1,4 +1,4 @@
-/** Every way in which `picket server` refuses to start or exits, with exit code and message. */
+/** Exit codes and messages of `picket server` for signals, configuration, ports and dataDir. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';

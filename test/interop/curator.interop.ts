@@ -34,27 +34,30 @@ interopTestOnEach(
   CURATOR_OPTIONS,
 );
 
-interopTest('Curator: two processes, and the owner is killed', ['curator'], () =>
-  withTempDir((dir) =>
-    withEnsemble(startThree(CURATOR_OPTIONS), async (ensemble) => {
-      const file = path.join(dir, 'number');
-      fs.writeFileSync(file, '0');
-      const args = [ensemble.connectString, '/processes', file];
-      const flags = ['-DsessionMs=5000'];
-      const holder = await startCurator('Processes', ['holder', ...args], flags);
-      const successor = await startCurator('Processes', ['heir', ...args], flags);
-      await holder.waitFor(/^HELD$/m, TIMEOUT_MS);
-      await successor.waitFor(/^CONTENDED$/m, TIMEOUT_MS);
-      assert.equal(
-        fs.readFileSync(file, 'utf8'),
-        String(2 * ROUNDS),
-        'the lock was held by one process at a time',
-      );
-      successor.write('held\n');
-      await successor.waitFor(/^WAITING$/m, TIMEOUT_MS);
-      await holder.stop('SIGKILL');
-      const checks = parseChecks(await successor.awaitSuccess(TIMEOUT_MS));
-      assert.equal(checks.length, 6, checks.join('\n'));
-    }),
-  ),
+interopTest(
+  'Curator: a second process takes over when the lock holder is killed',
+  ['curator'],
+  () =>
+    withTempDir((dir) =>
+      withEnsemble(startThree(CURATOR_OPTIONS), async (ensemble) => {
+        const file = path.join(dir, 'number');
+        fs.writeFileSync(file, '0');
+        const args = [ensemble.connectString, '/processes', file];
+        const flags = ['-DsessionMs=5000'];
+        const holder = await startCurator('Processes', ['holder', ...args], flags);
+        const successor = await startCurator('Processes', ['heir', ...args], flags);
+        await holder.waitFor(/^HELD$/m, TIMEOUT_MS);
+        await successor.waitFor(/^CONTENDED$/m, TIMEOUT_MS);
+        assert.equal(
+          fs.readFileSync(file, 'utf8'),
+          String(2 * ROUNDS),
+          'the lock was held by one process at a time',
+        );
+        successor.write('held\n');
+        await successor.waitFor(/^WAITING$/m, TIMEOUT_MS);
+        await holder.stop('SIGKILL');
+        const checks = parseChecks(await successor.awaitSuccess(TIMEOUT_MS));
+        assert.equal(checks.length, 6, checks.join('\n'));
+      }),
+    ),
 );

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { runInShell, runPrintedCommands } from '../helpers/commands/as-printed.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { run } from '../helpers/system/processes.ts';
-import { binaryOf, installLines, LINES } from '../versions/node-lines.ts';
+import { binaryOf, installNodeVersions, NODE_VERSIONS } from '../versions/node-lines.ts';
 import { interopTest, withTempDir } from './harness.ts';
 
 /** Each install downloads about 200 MB of build tools. */
@@ -54,8 +54,8 @@ interopTest(
       const url = createRepository(repository);
       await install('10', folder, url);
       await install('11', dir, '-g', '--prefix', prefix, url);
-      installLines();
-      for (const line of LINES) {
+      installNodeVersions();
+      for (const line of NODE_VERSIONS) {
         const node = path.dirname(binaryOf(line));
         assert.match(
           await runInShell(folder, 'node --version', [node]).awaitSuccess(),

@@ -9,7 +9,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 
-export const LINES = ['20', '22', '24'] as const;
+export const NODE_VERSIONS = ['20', '22', '24'] as const;
 
 const CACHE_DIR = path.join(REPO_DIR, 'node_modules/.cache/picket-node-versions');
 
@@ -20,8 +20,8 @@ export function binaryOf(line: string): string {
 }
 
 /** Installs the missing release lines, each under its own alias. */
-export function installLines(): void {
-  const missingLines = LINES.filter((line) => !fs.existsSync(binaryOf(line)));
+export function installNodeVersions(): void {
+  const missingLines = NODE_VERSIONS.filter((line) => !fs.existsSync(binaryOf(line)));
   if (missingLines.length === 0) return;
   const system = process.platform === 'win32' ? 'win' : process.platform;
   const packages = missingLines.map(

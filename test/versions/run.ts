@@ -7,7 +7,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { testFiles } from '../helpers/runner/test-files.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
-import { binaryOf, installLines, LINES } from './node-lines.ts';
+import { binaryOf, installNodeVersions, NODE_VERSIONS } from './node-lines.ts';
 
 const SUITES = ['unit', 'scenario'];
 
@@ -35,12 +35,12 @@ function runTests(line: string, files: readonly string[]): boolean {
   return status === 0;
 }
 
-installLines();
+installNodeVersions();
 const files = testFiles(SUITES);
 if (files.length === 0) {
   print('versions: there are no tests in dist: npm run build');
   process.exitCode = 1;
 } else {
-  const failed = LINES.filter((line) => !runTests(line, files));
+  const failed = NODE_VERSIONS.filter((line) => !runTests(line, files));
   if (failed.length > 0) process.exitCode = 1;
 }

@@ -69,7 +69,7 @@ export function buildTrailer({ heartbeatMs, boot }: ZabConfig): Trailer {
     digests: DIGESTS_VERSION,
     isCumulative: true,
     followsSuccessor: true,
-    hearsOfBoards: true,
+    supportsBoardReports: true,
   };
 }
 

@@ -74,7 +74,7 @@ export interface Trailer {
   /** The learner supports leadership transfer. */
   readonly followsSuccessor?: boolean;
   /** The peer supports board health reports. The key in the wire format is `boards`. */
-  readonly hearsOfBoards?: boolean;
+  readonly supportsBoardReports?: boolean;
   /** From a learner: the voters in its configuration. */
   readonly voters?: VoterList;
   /** From a learner: the voter lists that it remembers (see membership-memory.ts). */

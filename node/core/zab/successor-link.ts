@@ -1,6 +1,6 @@
 /**
  * The link to the successor, opened while the old leader still leads. It buffers the successor's
- * messages, because this peer may learn that the transfer is complete a moment later.
+ * messages, because they may arrive before this peer learns that the transfer is complete.
  */
 import type { ZabMessage } from './messages.ts';
 import type { Output } from './outputs.ts';

@@ -79,18 +79,18 @@ export class Attribution {
   }
 }
 
-const known = new WeakMap<readonly Operation[], { count: number; attribution: Attribution }>();
+const cache = new WeakMap<readonly Operation[], { count: number; attribution: Attribution }>();
 
 /** Cached, because several checkers call it at the end of a run. */
 export function attributeTransactions(
   operations: readonly Operation[],
   committed: readonly HistoryEntry[],
 ): Attribution {
-  const cached = known.get(operations);
+  const cached = cache.get(operations);
   const count = operations.length + committed.length;
   if (cached?.count === count) return cached.attribution;
   const attribution = new Attribution(operations, committed);
-  known.set(operations, { count, attribution });
+  cache.set(operations, { count, attribution });
   return attribution;
 }
 

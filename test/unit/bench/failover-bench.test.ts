@@ -5,7 +5,7 @@ import { computeGap, type Gap } from '../../bench/failover-gap.ts';
 import { formatTable } from '../../bench/failover-table.ts';
 
 describe('the write outage of a round', () => {
-  it('is the longest time without any write, and the longest wait of one writer', () => {
+  it('is measured across all writers, and for the worst single writer', () => {
     const writers = [
       { ackedAtMs: [10, 12, 14, 40, 41], errors: 0 },
       { ackedAtMs: [11, 13, 20, 45], errors: 2 },

@@ -67,7 +67,7 @@ test('BLUE: the drop chance grows while the bucket stays empty', () => {
   assert.equal(throttle.dropChance, 0);
   throttle.admit('global', 51);
   assert.equal(throttle.dropChance, 0.4);
-  // No increase yet: a refusal for lack of tokens restarts the freeze time.
+  // No increase yet: the last refusal restarted the freeze time, which has not elapsed.
   throttle.admit('global', 101);
   assert.equal(throttle.dropChance, 0.4);
   throttle.admit('global', 152);

@@ -1,7 +1,7 @@
 /**
  * The recent faults, elections and warnings seen by this server. Warnings have a separate list,
  * because any client can trigger them and could otherwise evict the faults. Every web UI user can
- * read the events, so log fields are dropped, and a path that is also in the `path` field is
+ * read the events, so only a log entry's message is kept, with the value of its `path` field
  * redacted.
  */
 import type { BoardView, EnsembleView } from '../../../core/boards/board-report.ts';

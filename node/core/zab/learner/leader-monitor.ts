@@ -45,13 +45,13 @@ export class LeaderMonitor {
 
   /** Reads Picket's extra fields in LEADERINFO. A ZooKeeper leader sends none. */
   setInfo(trailer: Trailer): void {
-    const { heartbeatMs, earlyHeartbeats, digests, isCumulative, hearsOfBoards } = trailer;
+    const { heartbeatMs, earlyHeartbeats, digests, isCumulative, supportsBoardReports } = trailer;
     this.isDue = false;
     this.isCumulative = isCumulative ?? false;
     this.heartbeatMs = heartbeatMs ?? 0;
     this.earlyHeartbeatMs = earlyHeartbeats === true ? this.heartbeatMs : 0;
     this.comparesDigests = digests === DIGESTS_VERSION;
-    this.supportsBoards = hearsOfBoards ?? false;
+    this.supportsBoards = supportsBoardReports ?? false;
   }
 
   /** Whether the leader supports this message. A leader closes the link on an unknown packet. */

@@ -88,7 +88,7 @@ describe('a leader keeps serving', () => {
   it('after a stall of its own process, during which it read nothing', () => {
     const driver = startLeader();
     assert.deepEqual(driver.advance(500), ['send 20: PING 2.0']);
-    // The cause of the stall, such as a large transaction, stalls its learners a little later.
+    // It waits another full timeout: what stalled the leader may stall its learners next.
     runTicks(driver, 100);
     assert.equal(driver.peer.isServing, true);
     assert.deepEqual(driver.advance(20), [
@@ -128,7 +128,7 @@ it('LEADERINFO announces the heartbeat interval only if heartbeats are enabled',
       digests: 1,
       isCumulative: true,
       followsSuccessor: true,
-      hearsOfBoards: true,
+      supportsBoardReports: true,
     };
     const info = { type: 'leaderInfo', epoch: 2, protocolVersion: 0x10000, ...features };
     assert.deepEqual(sent, [
