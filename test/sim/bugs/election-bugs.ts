@@ -42,12 +42,4 @@ export const ELECTION_BUGS: readonly Bug[] = [
     to: 'return true;',
     seedsMax: 100,
   },
-  {
-    name: 'silent-leader-followed-for-ever',
-    description: 'a learner never times out on an unresponsive leader',
-    file: 'core/zab/learner/leader-monitor',
-    from: 'const overdueMs = nowMs - this.sinceMs - limitMs;',
-    to: 'const overdueMs = 0; this.sinceMs = nowMs;',
-    seedsMax: 60,
-  },
 ];

@@ -28,6 +28,15 @@ export const LINK_BUGS: readonly Bug[] = [
     narrow: only('freezeLeader'),
   },
   {
+    name: 'silent-leader-followed-for-ever',
+    description: 'a learner never times out on an unresponsive leader',
+    file: 'core/zab/learner/leader-monitor',
+    from: 'const overdueMs = nowMs - this.sinceMs - limitMs;',
+    to: 'const overdueMs = 0; this.sinceMs = nowMs;',
+    seedsMax: 10,
+    narrow: only('freezeLeader'),
+  },
+  {
     name: 'frozen-follower-holds-its-leader',
     description:
       'an elected leader waits for a frozen follower while another voter looks for a leader',
