@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import process from 'node:process';
-import { Argument, Command } from 'commander';
+import { Argument, Command, Option } from 'commander';
 import { OFF_MS_MAX, OFF_MS_MIN } from '../../firmware-host/host/power/protocol.ts';
 import { DEFAULT_BASE } from '../config/keys/mqtt-base.ts';
 import { suggestSpelling } from '../config/spelling.ts';
@@ -66,6 +66,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addQueryCommand(program, 'status', 'any servers of the ensemble')
     .description('show the health of an ensemble and its boards')
     .option('--facts', "also show each board's model, memory, disks and network", false)
+    .addOption(new Option('--history', 'show past elections, faults and stops').conflicts('facts'))
     .option('--json', 'print the result as JSON', false)
     .addHelpText('after', '\nExample:\n  picket status --server board1:2181')
     .action(async (options: StatusOptions) => {

@@ -1,7 +1,7 @@
 /** Atomically replaces a small file: after power loss, either the old or the new version exists. */
 import path from 'node:path';
-import type { Disk, Done } from './disk.ts';
-import { TEMPORARY_SUFFIX } from './journal/segment-pool.ts';
+import type { Done } from './disk.ts';
+import { type CallbackDisk, TEMPORARY_SUFFIX } from './journal/segment-pool.ts';
 
 /**
  * Calls `done` once the file is durable, or with an error if the old file is still in place. Calls
@@ -9,7 +9,7 @@ import { TEMPORARY_SUFFIX } from './journal/segment-pool.ts';
  * `isAbandoned` returns true, nothing more is written and `done` is not called.
  */
 export function replaceFile(
-  disk: Disk,
+  disk: CallbackDisk,
   target: string,
   buffers: readonly Uint8Array[],
   isAbandoned: () => boolean,

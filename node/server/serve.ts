@@ -41,6 +41,7 @@ import { systemClock } from '../net/system-clock.ts';
 import {
   type Fault,
   type FaultStore,
+  RamFile,
   RunDirectoryFaultStore,
 } from '../runtime/board/fault-store.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
@@ -52,9 +53,11 @@ import type { AuditLog } from '../sessions/audit-log.ts';
 import type { SaslUserTable } from '../sessions/sasl-users.ts';
 import { loadedExpiries } from '../tls/expiry.ts';
 import type { ClientTls } from './client-tls.ts';
+import { FaultHistory } from './fault-history.ts';
 import { HostAgentSocket } from './host-agent-socket.ts';
 import { HttpPorts, httpReservedFiles } from './http-ports.ts';
 import { openPeerSecurity } from './peer-security.ts';
+import { type PreviousRun, readPreviousRun } from './previous-run.ts';
 import { formatServerStatus } from './server-status.ts';
 import {
   exitOnUncaughtError,
@@ -69,6 +72,8 @@ import { StatsSampler } from './stats-sampler.ts';
 const STOP_TIMEOUT_MS = 10_000;
 /** How long an exit waits for the MQTT broker. On a timeout, the Last Will reports the exit. */
 const BROKER_TIMEOUT_MS = 400;
+/** How long a shutdown waits for the fault history to be written. */
+const HISTORY_TIMEOUT_MS = 2000;
 /** A journal flush that takes this long is considered hung. */
 const STALLED_MS = 60_000;
 
@@ -85,7 +90,9 @@ export async function serve(
 ): Promise<number> {
   const faults = config.faults.isTrial ? undefined : new RunDirectoryFaultStore(config.dataDir);
   // Check before anything is written to the disk.
-  refuseFailedDisk(faults?.read() ?? null);
+  const fault = faults?.read() ?? null;
+  refuseFailedDisk(fault);
+  const past = { faults, previousRun: readPreviousRun(config, fault) };
   const lock = lockDataDirs(config, log);
   const shutdown = new Shutdown(manager);
   process.once('exit', () => {
@@ -98,7 +105,7 @@ export async function serve(
     }
   });
   try {
-    return await serveLocked(config, log, version, shutdown, faults, boardClock, manager);
+    return await serveLocked(config, log, version, shutdown, past, boardClock, manager);
   } catch (thrown) {
     const error = explainOwnership(thrown, [config.dataDir, config.dataLogDir]);
     // Notify systemd now, because the exit timer below would not wait for the notification.
@@ -124,16 +131,28 @@ async function serveLocked(
   sink: Log,
   version: string,
   shutdown: Shutdown,
-  faults: FaultStore | undefined,
+  { faults, previousRun }: { faults: FaultStore | undefined; previousRun: PreviousRun | null },
   boardClock: Clock,
   manager: ServiceManager | null,
 ): Promise<number> {
   const startedAtMs = performance.now();
   const events = new EventLog();
   const log = events.wrap(sink);
-  events.recordStart(config.sid, faults);
-  const audit = config.hasAuditLog ? await openAuditLog() : null;
   const disk = new OsDisk();
+  const { sid, dataDir } = config;
+  const carryOver = faults === undefined ? null : new RamFile('history', dataDir);
+  // SIGPWR may also arrive during a shutdown, when the runtime no longer reacts to it.
+  let isPowerFailing = false;
+  const isHalted = (): boolean => shutdown.isFault || isPowerFailing;
+  const history = new FaultHistory(
+    { sid, dataDir, events, disk, clock: boardClock, log, carryOver, isHalted },
+    previousRun,
+  );
+  process.once('exit', () => {
+    history.stop(shutdown.publicReason);
+    history.carryOver();
+  });
+  const audit = config.hasAuditLog ? await openAuditLog() : null;
   exitOnUncaughtError(log, shutdown);
   // While the data loads, an unhandled signal terminates the process immediately. PID 1 in a
   // container would not receive such a signal at all, so in that case install the handlers first.
@@ -235,7 +254,8 @@ async function serveLocked(
   });
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
   const control = new PeerControl(runtime);
-  const words = new FourLetterService({ view, control, whitelist }, runtime.clients.slices, log);
+  const wordServer = { view, control, whitelist, faultHistory: () => history.text };
+  const words = new FourLetterService(wordServer, runtime.clients.slices, log);
   const clientTls = await newClientTls(runtime, log);
   const http = new HttpPorts({ runtime, view, control, events, sampler, log });
   const metrics = await newMetricsPort(config, log, view, (error) => {
@@ -247,7 +267,10 @@ async function serveLocked(
   if (!isPid1) shutDownOnSignal(shutdown);
   process.on('SIGUSR2', () => runtime.transferLeadership('requested by SIGUSR2'));
   // Sent by init and UPS daemons when power is about to fail.
-  process.once('SIGPWR', () => runtime.failStop('SIGPWR: the power is failing'));
+  process.once('SIGPWR', () => {
+    isPowerFailing = true;
+    runtime.failStop('SIGPWR: the power is failing');
+  });
   const openPorts = async (): Promise<void> => {
     if (metrics !== null) await startPort(ExitCode.adminPort, metrics.start());
     if (!shutdown.isRequested) await agentSocket.start();
@@ -294,7 +317,12 @@ async function serveLocked(
   const stopWatchingFile =
     memberList &&
     watchConfigFile(config.file, { timers: systemClock, log }, (file) => memberList.reload(file));
+  const mayWriteHistory = (): boolean =>
+    runtime.role !== 'looking' && !runtime.monitor.holdsSnapshots;
+  history.start(mayWriteHistory);
   const exitCode = await shutdown.done;
+  history.stop(shutdown.publicReason);
+  const writesHistory = mayWriteHistory();
   stopWatchingFile?.();
   manager?.notifyStopping();
   void http.close();
@@ -306,6 +334,12 @@ async function serveLocked(
   if (exitCode !== ExitCode.ok) return await exitAfterFault(exitCode, bridge, metrics);
   agentSocket.close();
   await stopOrExit(exitCode, runtime, bridge, metrics);
+  // Last, so that a slow disk does not delay the leadership transfer.
+  if (writesHistory)
+    await Promise.race([
+      history.writeIfDue(),
+      delay(HISTORY_TIMEOUT_MS, undefined, { ref: false }),
+    ]);
   log.info('stopped', { exitCode });
   return exitCode;
 }

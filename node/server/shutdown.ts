@@ -4,7 +4,7 @@ import { InvariantError } from '../core/invariant.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
 import type { ServiceManager } from '../net/local/service-manager.ts';
-import { ExitCode } from '../runtime/exit-codes.ts';
+import { ExitCode, exitCodeTable } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
 import { onStopSignal } from './signals.ts';
 
@@ -16,6 +16,8 @@ export class Shutdown {
   readonly done: Promise<number>;
   isFault = false;
   isRequested = false;
+  /** For the fault history. Only some reasons are sure not to name a znode or a client. */
+  publicReason = 'the process exited';
   private resolve: (exitCode: number) => void = () => {};
   private readonly manager: ServiceManager | null;
 
@@ -28,6 +30,11 @@ export class Shutdown {
 
   request(exitCode: number, reason: string): void {
     this.manager?.notifyExit(exitCode, reason);
+    if (!this.isRequested) {
+      const isPublic = exitCode === ExitCode.ok || exitCode === ExitCode.failStop;
+      const meaning = exitCodeTable.find(({ code }) => code === exitCode)?.meaning;
+      this.publicReason = isPublic ? reason : `${meaning} (exit code ${exitCode})`;
+    }
     this.isRequested = true;
     this.isFault ||= exitCode !== ExitCode.ok;
     this.resolve(exitCode);

@@ -82,6 +82,8 @@ export interface PeerEvent {
   readonly type?: EventType;
   /** The server that the event is about. Absent for warnings and `members`. */
   readonly sid?: number;
+  /** For a stop that was inferred at the next start: it happened between this time and `timeMs`. */
+  readonly afterMs?: number;
 }
 
 export interface RefusalSource {

@@ -18,6 +18,7 @@ export interface FourLetterServer {
   readonly view: () => ServerView;
   readonly control: ServerControl;
   readonly whitelist: Whitelist;
+  readonly faultHistory?: () => string;
   /** Whether the word arrived on secureClientPort. */
   readonly isSecurePort?: boolean;
 }
@@ -35,6 +36,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['srvr', srvr],
   ['room', whileServing(roomText)],
   ['brds', ({ view }) => boardsText(view())],
+  ['hist', ({ faultHistory }) => faultHistory?.() ?? ''],
   ['stat', listingConnections(statText)],
   ['mntr', whileServing(mntrText)],
   ['conf', whileServing(confText)],
@@ -68,14 +70,14 @@ export function unknownWordsWarning(configured: readonly string[]): string | und
 }
 
 /**
- * Builds the whitelist from the configuration; `*` allows every word. `srvr`, `room` and `brds` are
- * always allowed (zkServer.sh, `picket cli` and `picket status` need them), and so is `isro` if
- * read-only mode is enabled.
+ * Builds the whitelist from the configuration; `*` allows every word. `srvr`, `room`, `brds` and
+ * `hist` are always allowed (zkServer.sh, `picket cli` and `picket status` need them), and so is
+ * `isro` if read-only mode is enabled.
  */
 export function fourLetterWhitelist(configured: Iterable<string>, readOnlyMode = false): Whitelist {
   const words = new Set(configured);
   const allowed = new Set(words.has('*') ? FOUR_LETTER_WORDS : words);
-  for (const word of ['srvr', 'room', 'brds']) allowed.add(word);
+  for (const word of ['srvr', 'room', 'brds', 'hist']) allowed.add(word);
   if (readOnlyMode) allowed.add('isro');
   return allowed;
 }

@@ -16,6 +16,8 @@ export interface StatusOptions extends ConnectionOptions {
   readonly json: boolean;
   /** Also print each board's hardware details. */
   readonly facts: boolean;
+  /** Print the fault history instead. */
+  readonly history?: boolean;
 }
 
 const EXIT_CODES: Readonly<Record<EnsembleStatus['state'], ExitCode>> = {
@@ -28,6 +30,10 @@ export async function runStatus({ json, facts, ...options }: StatusOptions): Pro
   const target = await resolveTargetOrReport('status', options, { opensSession: false });
   if (target === undefined) return ExitCode.invalidInvocation;
   const { hosts } = target;
+  if (options.history === true) {
+    const { runHistory } = await import('./history-command.ts');
+    return await runHistory(hosts, options, json);
+  }
   const { server: queriedServer, response } = await queryAny(hosts);
   const name = formatHostPort(queriedServer);
   const print = (report: object, lines: readonly string[]): void => {

@@ -68,6 +68,7 @@ export interface BoardMonitorOptions {
 
 export class BoardMonitor {
   state: BoardState | null = null;
+  holdsSnapshots = false;
   private readonly options: BoardMonitorOptions;
   private readonly actions = new Map<SignalName, FaultAction>();
   private backoff: RejoinBackoff | null = null;
@@ -77,7 +78,6 @@ export class BoardMonitor {
   /** The leader has denied this board's request to halt. */
   private isHaltDenied = false;
   private haltSuppressedUntilMs = Number.NEGATIVE_INFINITY;
-  private holdsSnapshots = false;
   private readonly transferredAtMs = new Map<SignalName, number>();
   private isStopped = false;
   private cancelPoll: Cancel | null = null;

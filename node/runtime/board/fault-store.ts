@@ -60,31 +60,39 @@ export function clearBoardFaults(): Fault[] {
   return faults;
 }
 
-/** `dataDir` identifies the server, because several may run on one board. */
-export class RunDirectoryFaultStore implements FaultStore {
+/** A small file that outlasts a server's process, but not a reboot. It never touches the disk. */
+export class RamFile {
   private readonly name: string;
 
-  constructor(dataDir: string) {
+  /** `dataDir` identifies the server, because several may run on one board. */
+  constructor(prefix: string, dataDir: string) {
     const hash = createHash('sha256').update(path.resolve(dataDir)).digest('hex');
-    this.name = `fault-${hash.slice(0, 16)}.json`;
+    this.name = `${prefix}-${hash.slice(0, 16)}.json`;
   }
 
-  read(): Fault | null {
-    for (const directory of runtimeDirectories()) {
-      const fault = readRecord(path.join(directory, this.name));
-      if (fault !== null) return fault;
+  /** The places where it may be. */
+  get paths(): string[] {
+    return runtimeDirectories().map((directory) => path.join(directory, this.name));
+  }
+
+  read(): string | null {
+    for (const file of this.paths) {
+      try {
+        return fs.readFileSync(file, 'utf8');
+      } catch {
+        // Try the next directory.
+      }
     }
     return null;
   }
 
   /** Does nothing if there is no writable RAM file system. */
-  write(fault: Fault): void {
-    for (const directory of runtimeDirectories()) {
+  write(text: string): void {
+    for (const file of this.paths) {
       try {
-        fs.mkdirSync(directory, { recursive: true, mode: 0o755 });
-        if (!isInMemory(directory)) continue;
-        const file = path.join(directory, this.name);
-        fs.writeFileSync(`${file}.tmp`, JSON.stringify(fault));
+        fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o755 });
+        if (!isInMemory(path.dirname(file))) continue;
+        fs.writeFileSync(`${file}.tmp`, text);
         fs.renameSync(`${file}.tmp`, file);
         return;
       } catch {
@@ -93,9 +101,34 @@ export class RunDirectoryFaultStore implements FaultStore {
     }
   }
 
+  remove(): void {
+    for (const file of this.paths) {
+      try {
+        fs.rmSync(file, { force: true });
+      } catch {
+        // This user cannot have written to that directory.
+      }
+    }
+  }
+}
+
+export class RunDirectoryFaultStore implements FaultStore {
+  private readonly file: RamFile;
+
+  constructor(dataDir: string) {
+    this.file = new RamFile('fault', dataDir);
+  }
+
+  read(): Fault | null {
+    return this.file.paths.map(readRecord).find((fault) => fault !== null) ?? null;
+  }
+
+  write(fault: Fault): void {
+    this.file.write(JSON.stringify(fault));
+  }
+
   clear(): void {
-    for (const directory of runtimeDirectories())
-      fs.rmSync(path.join(directory, this.name), { force: true });
+    this.file.remove();
   }
 
   uptimeSeconds(): number {

@@ -222,15 +222,22 @@ describe('the whitelist', () => {
     );
   });
 
-  it('always has srvr, room and brds, and has isro if read-only mode is enabled', () => {
+  it('always has srvr, room, brds and hist, and has isro if read-only mode is enabled', () => {
     const words = [...FOUR_LETTER_WORDS];
     const allowed = (list: string[], readOnly = false): string[] => {
       const whitelist = fourLetterWhitelist(list, readOnly);
       return words.filter((word) => whitelist.has(word));
     };
-    assert.deepEqual(allowed([]), ['srvr', 'room', 'brds']);
-    assert.deepEqual(allowed([], true).sort(), ['brds', 'isro', 'room', 'srvr']);
-    assert.deepEqual(allowed(['stat', 'ruok']).sort(), ['brds', 'room', 'ruok', 'srvr', 'stat']);
+    assert.deepEqual(allowed([]), ['srvr', 'room', 'brds', 'hist']);
+    assert.deepEqual(allowed([], true).sort(), ['brds', 'hist', 'isro', 'room', 'srvr']);
+    assert.deepEqual(allowed(['stat', 'ruok']).sort(), [
+      'brds',
+      'hist',
+      'room',
+      'ruok',
+      'srvr',
+      'stat',
+    ]);
     assert.deepEqual(allowed(['*']), words);
   });
 
@@ -241,9 +248,9 @@ describe('the whitelist', () => {
     );
   });
 
-  it("knows exactly ZooKeeper's words plus `room` and `brds`", () => {
+  it("knows exactly ZooKeeper's words plus `room`, `brds` and `hist`", () => {
     const words =
-      'brds conf cons crst dirs dump envi gtmk hash isro mntr room ruok srst srvr stat stmk';
+      'brds conf cons crst dirs dump envi gtmk hash hist isro mntr room ruok srst srvr stat stmk';
     const known = [...words.split(' '), 'wchc', 'wchp', 'wchs'];
     assert.deepEqual([...FOUR_LETTER_WORDS].sort(), known);
   });

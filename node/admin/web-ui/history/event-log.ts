@@ -3,31 +3,21 @@
  * have separate lists, because any client can trigger them and could otherwise evict the faults.
  * Every web UI user can read the events, so a warning keeps only the log message, without the log
  * fields. If the message contains the znode path from the `path` field, that path is redacted.
+ * Faults and elections, but not warnings, outlast a restart: see server/fault-history.ts.
  */
 import type { ServerSpec } from '../../../config/peer-config.ts';
 import type { EnsembleView } from '../../../core/boards/board-report.ts';
 import type { Timers } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log-sink.ts';
-import type { FaultStore } from '../../../runtime/board/fault-store.ts';
 import type { EventType, PeerEvent } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
+import { EVENT_KINDS } from './event-format.ts';
 import { RefusalCounts } from './refusal-counts.ts';
 import { ServerTracker, type StateChange } from './server-tracker.ts';
 
 const TEXT_CHARS_MAX = 400;
 /** How long a board may take to join a new leader, which reports it as offline until then. */
 const JOIN_GRACE_MS = 3000;
-
-const KINDS: Readonly<Record<EventType, PeerEvent['kind']>> = {
-  started: 'recovery',
-  online: 'recovery',
-  offline: 'fault',
-  stopped: 'fault',
-  degraded: 'fault',
-  elected: 'election',
-  leaderLost: 'election',
-  members: 'election',
-};
 
 const STATE_TEXTS = {
   online: 'recovered',
@@ -47,6 +37,8 @@ const BACKGROUND_TIMERS: Pick<Timers, 'after'> = {
 export class EventLog {
   /** Incremented on each event. */
   serial = 0;
+  /** The faults and elections of this server's previous runs, oldest first. */
+  earlier: readonly PeerEvent[] = [];
   readonly refusals = new RefusalCounts();
   readonly servers: ServerTracker;
   private readonly wallMs: () => number;
@@ -56,6 +48,7 @@ export class EventLog {
   private readonly retractable = new WeakSet<PeerEvent>();
   private leaderSid: number | null = null;
   private members: readonly ServerSpec[] | null = null;
+  private isStopped = false;
 
   constructor(wallMs: () => number = Date.now, timers = BACKGROUND_TIMERS) {
     this.wallMs = wallMs;
@@ -63,7 +56,12 @@ export class EventLog {
   }
 
   newestFirst(): PeerEvent[] {
-    return [...this.warnings, ...this.boardEvents].reverse().sort((a, b) => b.timeMs - a.timeMs);
+    return this.withEarlier([...this.warnings, ...this.boardEvents]).reverse();
+  }
+
+  /** The faults and elections, oldest first. */
+  faultHistory(): PeerEvent[] {
+    return this.withEarlier(this.boardEvents);
   }
 
   /** Wraps `log` so that its warnings, errors and refusals are also recorded here. */
@@ -92,14 +90,19 @@ export class EventLog {
     };
   }
 
-  /** Records the start of server `sid`, and the fault that halted its previous run, if any. */
-  recordStart(sid: number, faults: FaultStore | undefined): void {
-    const fault = faults?.read() ?? null;
-    if (faults !== undefined && fault !== null) {
-      const agoMs = Math.round((faults.uptimeSeconds() - fault.atSeconds) * 1000);
-      this.record('stopped', sid, `This server stopped: ${fault.reason}`, this.wallMs() - agoMs);
-    }
+  /** Records the start of server `sid`. `earlier` are the events of its previous runs. */
+  recordStart(sid: number, earlier: readonly PeerEvent[] = []): void {
+    this.earlier = earlier.slice(-WEB_UI_LIMITS.eventsMax);
     this.record('started', sid, 'This server started');
+  }
+
+  /** Records the end of this run. What the server sees while it stops is not an event. */
+  recordStop(sid: number, reason: string): void {
+    // A halt is first reported as the state of the server's own board.
+    const last = this.boardEvents.at(-1);
+    if (!this.isStopped && last?.type === 'stopped' && last.sid === sid) this.boardEvents.pop();
+    this.record('stopped', sid, `This server stopped: ${reason}`);
+    this.isStopped = true;
   }
 
   /** `boots` has the id of each server's latest incarnation. */
@@ -121,6 +124,13 @@ export class EventLog {
     const changes = describeMemberChanges(this.members ?? members, members);
     this.members = members;
     if (changes.length > 0) this.record('members', null, `Members changed: ${changes.join(', ')}`);
+  }
+
+  /** Runs are not sorted by time, because a board may boot with an outdated clock. */
+  private withEarlier(events: readonly PeerEvent[]): PeerEvent[] {
+    const excess = this.earlier.length + this.boardEvents.length - WEB_UI_LIMITS.eventsMax;
+    const sorted = events.toSorted((a, b) => a.timeMs - b.timeMs);
+    return [...this.earlier.slice(Math.max(0, excess)), ...sorted];
   }
 
   private recordState({ sid, state, previous, reason, timeMs, isHearsay }: StateChange): void {
@@ -151,8 +161,9 @@ export class EventLog {
     timeMs = this.wallMs(),
   ): PeerEvent {
     const text = fullText.slice(0, TEXT_CHARS_MAX);
-    const event = { timeMs, kind: KINDS[type], text, count: 1, type, ...(sid !== null && { sid }) };
-    this.add(this.boardEvents, event);
+    const kind = EVENT_KINDS[type];
+    const event = { timeMs, kind, text, count: 1, type, ...(sid !== null && { sid }) };
+    if (!this.isStopped) this.add(this.boardEvents, event);
     return event;
   }
 

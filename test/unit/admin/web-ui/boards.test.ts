@@ -94,3 +94,23 @@ test('the timeline shows who led, and who was down from when to when', () => {
   const stats = parseServerStats({ version: '1', uptimeMs: 5000 });
   assert.equal(lane(board(4, { stats, isObserver: true })), '0-95 Unknown, 95-100 Observer');
 });
+
+test('the timeline continues across a restart, and shows what the server could not see', () => {
+  const events = [
+    ...[event(0, 'started', 1), event(2, 'elected', 3), event(10, 'offline', 2)],
+    { ...event(40, 'stopped', 1), afterMs: 20_000 },
+    ...[event(50, 'started', 1), event(52, 'elected', 3)],
+  ];
+  const lane = (sid: number): string => format(boardSpans(events, NOW_MS, board(sid), viewOf([])));
+  assert.equal(
+    format(leaderSpans(events, NOW_MS)),
+    '0-2 No leader, 2-20 Server 3, 20-50 Unknown, 50-52 No leader, 52-100 Server 3',
+  );
+  assert.match(lane(1), /2-20 Follower, 20-40 Unknown, 40-50 Stopped, 50-52 No leader/);
+  assert.match(lane(2), /10-20 Offline, 20-52 Unknown, 52-100 Follower$/);
+  const afterClockReset = [...events.slice(0, 4), event(15, 'started', 1)];
+  assert.equal(
+    format(leaderSpans(afterClockReset, NOW_MS)),
+    '0-2 No leader, 2-15 Server 3, 15-100 No leader',
+  );
+});

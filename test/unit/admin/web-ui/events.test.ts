@@ -6,7 +6,6 @@ import type { BoardView } from '../../../../node/core/boards/board-report.ts';
 import { countRefusal } from '../../../../node/core/log-sink.ts';
 import { createLogger } from '../../../../node/runtime/logger.ts';
 import { board, ensemble, UNKNOWN_BOARD } from '../../../helpers/boards/board-views.ts';
-import { FakeFaultStore } from '../../../helpers/boards/fake-board.ts';
 import { VirtualClock } from '../../../helpers/sim/virtual-time.ts';
 
 const OFFLINE = { role: 'offline', health: null } as const;
@@ -66,21 +65,14 @@ test('faults and elections are recorded once, and joining late is not a fault', 
 
 test('a flood of warnings is bounded and does not evict the event of the last halt', () => {
   const events = new EventLog(() => 100_000);
-  const faults = new FakeFaultStore(() => 70);
-  faults.write({ cause: 'heat', reason: 'hot', atSeconds: 10, times: 1, returnedAtSeconds: null });
-  events.recordStart(1, faults);
+  const text = 'This server stopped: hot';
+  const halt = { timeMs: 40_000, kind: 'fault', text, count: 1, type: 'stopped', sid: 1 } as const;
+  events.recordStart(1, [halt]);
   const log = events.wrap(createLogger({ level: 'silent' }));
   for (let i = 0; i < 1000; i += 1) log.warn(`warning ${i >> 1}`);
   const all = events.newestFirst();
   assert.equal(all.filter(({ count }) => count === 2).length, 100);
-  assert.deepEqual(all.at(-1), {
-    timeMs: 40_000,
-    kind: 'fault',
-    text: 'This server stopped: hot',
-    count: 1,
-    type: 'stopped',
-    sid: 1,
-  });
+  assert.deepEqual(all.at(-1), halt);
 });
 
 test('without a leader, a lost election connection means offline unless a vote follows', () => {

@@ -15,18 +15,28 @@ type Phase = Pick<Span, 'kind' | 'label'>;
 
 const UNKNOWN: Phase = { kind: 'unknown', label: 'Unknown' };
 const LEADERLESS: Phase = { kind: 'leaderless', label: 'No leader' };
+const STOPPED: Phase = { kind: 'down', label: 'Stopped' };
 const FAULTS: Partial<Record<string, Phase>> = {
   offline: { kind: 'down', label: 'Offline' },
-  stopped: { kind: 'down', label: 'Stopped' },
+  stopped: STOPPED,
   degraded: { kind: 'degraded', label: 'Degraded' },
 };
 
+/** The events from one start of the responding server to its stop. */
+interface Run {
+  readonly events: readonly PeerEvent[];
+  readonly toMs: number;
+  readonly isCurrent: boolean;
+}
+
 /** `events` are oldest first. Nothing is known about the time before the first. */
 export function leaderSpans(events: readonly PeerEvent[], nowMs: number): Span[] {
-  return toSpans(events, nowMs, (_, leaderSid) => {
-    if (leaderSid === undefined) return UNKNOWN;
-    return leaderSid === null ? LEADERLESS : { kind: 'leader', label: `Server ${leaderSid}` };
-  });
+  return acrossRuns(events, nowMs, UNKNOWN, (run) =>
+    toSpans(run.events, run.toMs, (_, leaderSid) => {
+      if (leaderSid === undefined) return UNKNOWN;
+      return leaderSid === null ? LEADERLESS : { kind: 'leader', label: `Server ${leaderSid}` };
+    }),
+  );
 }
 
 export function boardSpans(
@@ -35,16 +45,58 @@ export function boardSpans(
   board: Board,
   view: BoardsResponse,
 ): Span[] {
+  const whileStopped = board.sid === view.askedSid ? STOPPED : UNKNOWN;
+  return acrossRuns(events, nowMs, whileStopped, (run) => boardSpansOfRun(run, board, view));
+}
+
+/** The server sees nothing between its runs, and starts each without knowing of any fault. */
+function acrossRuns(
+  events: readonly PeerEvent[],
+  nowMs: number,
+  whileStopped: Phase,
+  spansOf: (run: Run) => Span[],
+): Span[] {
+  const types = events.map(({ type }) => type);
+  const start = types.lastIndexOf('started');
+  const latest = { events: events.slice(Math.max(0, start)), toMs: nowMs, isCurrent: true };
+  const spans = spansOf(latest);
+  for (let end = start; end > 0; ) {
+    const { sid } = events[end] ?? {};
+    const nextMs = spans[0]?.fromMs ?? nowMs;
+    const first = types.lastIndexOf('started', end - 1);
+    const run = events.slice(Math.max(0, first), end);
+    const stop = run.find((it) => it.type === 'stopped' && it.sid === sid);
+    const stopMs = stop?.timeMs ?? nextMs;
+    const toMs = stop?.afterMs ?? stop?.timeMs ?? run.at(-1)?.timeMs ?? nextMs;
+    const before = [
+      ...spansOf({ events: run.filter((it) => it !== stop), toMs, isCurrent: false }),
+      { ...UNKNOWN, fromMs: toMs, toMs: stopMs },
+      { ...whileStopped, fromMs: stopMs, toMs: nextMs },
+    ];
+    // If the board has booted with an outdated clock, the times overlap, and the later run counts.
+    const clipped = before.map((span) => ({ ...span, toMs: Math.min(span.toMs, nextMs) }));
+    spans.unshift(...clipped.filter((span) => span.fromMs < span.toMs));
+    end = first;
+  }
+  const starts = spans.filter((span, i) => span.label !== spans[i - 1]?.label);
+  return starts.map((span, i) => ({ ...span, toMs: starts[i + 1]?.fromMs ?? nowMs }));
+}
+
+function boardSpansOfRun(run: Run, board: Board, view: BoardsResponse): Span[] {
+  const { events, toMs: nowMs, isCurrent } = run;
   const { sid, stats, isObserver } = board;
   const isOwn = sid === view.askedSid;
   const hasFaults = events.some((it) => it.sid === sid && it.kind === 'fault');
   // No event records that a server is absent from the start, or that it joins for the first time.
   const { tone, title } = stateOf(board, view);
-  const isAbsent = !hasFaults && tone === 'bad' && board.role === 'offline';
-  const isUnreported = !hasFaults && board.role === null && view.leaderSid !== null;
+  const isAbsent = isCurrent && !hasFaults && tone === 'bad' && board.role === 'offline';
+  const isUnreported =
+    !hasFaults &&
+    (isCurrent ? board.role === null && view.leaderSid !== null : !isOwn && stats === null);
   const startedMs = hasFaults || isOwn || stats === null ? 0 : view.timeMs - stats.uptimeMs;
   const start: PeerEvent = { timeMs: startedMs, kind: 'recovery', text: '', count: 1 };
-  const steps = startedMs > (events[0]?.timeMs ?? nowMs) ? [...events, start] : [...events];
+  const isStartInRun = startedMs > (events[0]?.timeMs ?? nowMs) && startedMs < nowMs;
+  const steps = isStartInRun ? [...events, start] : [...events];
   let fault: Phase | undefined;
   steps.sort((a, b) => a.timeMs - b.timeMs);
   return toSpans(steps, nowMs, ({ type = '', sid: subject, timeMs }, leaderSid) => {

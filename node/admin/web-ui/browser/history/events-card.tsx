@@ -34,7 +34,7 @@ export function EventCards(): VNode {
     <div class="stack">
       <section class="card" aria-label="Faults, elections and warnings">
         <h2>Faults, elections and warnings</h2>
-        <p class="quiet">Recorded by this server since it started.</p>
+        <p class="quiet">Recorded by this server. Warnings are kept only until it stops.</p>
         <Loaded result={result}>
           {({ events }) => (
             <ul class="rows">

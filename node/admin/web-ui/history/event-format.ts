@@ -1,0 +1,90 @@
+/**
+ * The text form of the fault history, in its file and in the response to `hist`: a header, then one
+ * event per line, oldest first. Each line is a JSON object, so damage costs only the lines it hits.
+ */
+import type { EventType, PeerEvent } from '../api-types.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
+
+export const EVENT_KINDS: Readonly<Record<EventType, PeerEvent['kind']>> = {
+  started: 'recovery',
+  online: 'recovery',
+  offline: 'fault',
+  stopped: 'fault',
+  degraded: 'fault',
+  elected: 'election',
+  leaderLost: 'election',
+  members: 'election',
+};
+
+/** More than the events can take, even if JSON escapes every character. */
+export const HISTORY_BYTES_MAX = 256 * 1024;
+
+const FORMAT = 'picket-fault-history';
+const TEXT_CHARS_MAX = 300;
+/** The last time that `Date` can represent. */
+const TIME_MS_MAX = 8.64e15;
+/** The reason for a disk failure quotes a system error, which names the file. */
+const PATH = /(?<=^|[\s'"(=])\/[^\s'",;)]+/g;
+
+export interface DecodedHistory {
+  /** The server that recorded the events; null if the header is missing. */
+  readonly sid: number | null;
+  readonly events: readonly PeerEvent[];
+  /** Some lines were skipped. */
+  readonly isDamaged: boolean;
+}
+
+export function encodeHistory(sid: number, events: readonly PeerEvent[]): string {
+  const lines = events.map(({ timeMs, type, sid, text, afterMs }) => {
+    const short = text.replace(PATH, '…').slice(0, TEXT_CHARS_MAX);
+    return { timeMs: Math.round(timeMs), type, sid, text: short, afterMs };
+  });
+  return [{ format: FORMAT, sid }, ...lines].map((it) => `${JSON.stringify(it)}\n`).join('');
+}
+
+/** Accepts any text. Events of a type that this version does not know are skipped. */
+export function decodeHistory(text: string): DecodedHistory {
+  const lines = text.split('\n').filter((line) => line !== '');
+  const objects = lines.slice(0, 2 * WEB_UI_LIMITS.eventsMax).map(parseObject);
+  const header = objects.find(({ format }) => format === FORMAT);
+  const { sid } = header ?? {};
+  const events = objects.flatMap(decodeEvent);
+  return {
+    sid: isCount(sid) ? sid : null,
+    events: events.slice(-WEB_UI_LIMITS.eventsMax),
+    isDamaged: header === undefined || events.length < lines.length - 1,
+  };
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+function decodeEvent({ timeMs, type, sid, text, afterMs }: Fields): PeerEvent[] {
+  if (!isCount(timeMs) || !isEventType(type) || typeof text !== 'string') return [];
+  return [
+    {
+      timeMs,
+      kind: EVENT_KINDS[type],
+      text: text.slice(0, TEXT_CHARS_MAX),
+      count: 1,
+      type,
+      ...(isCount(sid) && { sid }),
+      ...(isCount(afterMs) && { afterMs }),
+    },
+  ];
+}
+
+function isEventType(value: unknown): value is EventType {
+  return typeof value === 'string' && Object.hasOwn(EVENT_KINDS, value);
+}
+
+function isCount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= TIME_MS_MAX;
+}
+
+function parseObject(line: string): Fields {
+  try {
+    return { ...JSON.parse(line) };
+  } catch {
+    return {};
+  }
+}

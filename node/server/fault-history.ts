@@ -1,0 +1,152 @@
+/**
+ * Keeps the faults, elections and stops of the event log across restarts, in a file in dataDir.
+ *
+ * The file is for diagnosis only, so it yields to everything else. It is written at most once a
+ * minute, and only when the caller allows it. Events that are still unwritten at the exit wait in
+ * RAM for the next start. No error in this file may stop a server.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import type { PeerEvent } from '../admin/web-ui/api-types.ts';
+import {
+  type DecodedHistory,
+  decodeHistory,
+  encodeHistory,
+  HISTORY_BYTES_MAX,
+} from '../admin/web-ui/history/event-format.ts';
+import type { EventLog } from '../admin/web-ui/history/event-log.ts';
+import type { Cancel, Clock } from '../core/clock.ts';
+import type { Log } from '../core/log-sink.ts';
+import { errorMessage } from '../core/system-error.ts';
+import { type CallbackDisk, TEMPORARY_SUFFIX } from '../log/journal/segment-pool.ts';
+import { replaceFile } from '../log/replace-file.ts';
+import type { RamFile } from '../runtime/board/fault-store.ts';
+import { inferStop, type PreviousRun } from './previous-run.ts';
+
+export const HISTORY_FILE_NAME = 'fault-history';
+
+const WRITE_INTERVAL_MS = 60_000;
+const CHECK_INTERVAL_MS = 5000;
+
+export interface FaultHistoryOptions {
+  readonly sid: number;
+  readonly dataDir: string;
+  readonly events: EventLog;
+  readonly disk: CallbackDisk;
+  readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'wallMs'>;
+  readonly log: Log;
+  /** Holds the unwritten events between two runs. */
+  readonly carryOver: Pick<RamFile, 'read' | 'write' | 'remove'> | null;
+  /** Whether the server has halted. A write in progress then goes no further. */
+  readonly isHalted: () => boolean;
+}
+
+export class FaultHistory {
+  private readonly options: FaultHistoryOptions;
+  private readonly file: string;
+  /** The contents of the file. */
+  private writtenText = '';
+  private nextWriteMs = 0;
+  private writing: Promise<void> | null = null;
+  private hasWarned = false;
+  private cancelCheck: Cancel | null = null;
+  private isStarted = false;
+
+  /** Puts the earlier events and this start into the event log. The caller holds the lock. */
+  constructor(options: FaultHistoryOptions, previous: PreviousRun | null) {
+    this.options = options;
+    const { sid, dataDir, events, carryOver } = options;
+    this.file = path.join(dataDir, HISTORY_FILE_NAME);
+    const stored = this.load();
+    // Without a previous run, the events in RAM are those of a directory that has been emptied.
+    const carried = previous === null ? [] : decodeHistory(carryOver?.read() ?? '').events;
+    const earlier = carried.length > 0 ? carried : stored;
+    events.recordStart(sid, [...earlier, ...inferStop(sid, previous, earlier)]);
+  }
+
+  get text(): string {
+    return this.encode(this.options.events.faultHistory());
+  }
+
+  /** Call when the server is up. A write begins only while `mayWrite` returns true. */
+  start(mayWrite: () => boolean): void {
+    this.isStarted = true;
+    this.cancelCheck = this.options.clock.after(CHECK_INTERVAL_MS, () => {
+      if (mayWrite()) void this.writeIfDue();
+      this.start(mayWrite);
+    });
+  }
+
+  /** Records the end of this run. Nothing is written after this, except by `writeIfDue`. */
+  stop(reason: string): void {
+    this.cancelCheck?.();
+    if (this.isStarted) this.options.events.recordStop(this.options.sid, reason);
+  }
+
+  /** Never rejects. */
+  writeIfDue(): Promise<void> {
+    const { clock, isHalted } = this.options;
+    if (this.writing !== null) return this.writing;
+    if (isHalted() || clock.monotonicMs() < this.nextWriteMs) return Promise.resolve();
+    const { text } = this;
+    if (text === this.writtenText) return Promise.resolve();
+    this.nextWriteMs = clock.monotonicMs() + WRITE_INTERVAL_MS;
+    this.writing = this.write(text).finally(() => {
+      this.writing = null;
+    });
+    return this.writing;
+  }
+
+  /** Call when the process exits. It does not touch the disk. */
+  carryOver(): void {
+    const { events, carryOver } = this.options;
+    // A service manager repeats a failed start every few seconds, which would displace all else.
+    const text = this.isStarted ? this.text : this.encode(events.earlier);
+    if (text !== this.writtenText) carryOver?.write(text);
+  }
+
+  private encode(events: readonly PeerEvent[]): string {
+    return encodeHistory(this.options.sid, events);
+  }
+
+  private load(): readonly PeerEvent[] {
+    const { dataDir, clock, log } = this.options;
+    try {
+      const history = readHistoryFile(dataDir);
+      if (history === null) return [];
+      // The limit also holds across restarts. The clock may have been set back since.
+      const ageMs = clock.wallMs() - fs.statSync(this.file).mtimeMs;
+      this.nextWriteMs = clock.monotonicMs() + WRITE_INTERVAL_MS - Math.max(0, ageMs);
+      if (history.isDamaged) log.warn(`${this.file} is damaged; keeping its readable events`);
+      else this.writtenText = this.encode(history.events);
+      return history.events;
+    } catch (error) {
+      log.warn(`ignoring the fault history: ${errorMessage(error)}`);
+      return [];
+    }
+  }
+
+  private async write(text: string): Promise<void> {
+    const { disk, log, carryOver, isHalted } = this.options;
+    const error = await new Promise<Error | null>((resolve) => {
+      disk.remove(`${this.file}${TEMPORARY_SUFFIX}`, () => {
+        if (!isHalted()) replaceFile(disk, this.file, [Buffer.from(text)], isHalted, resolve);
+      });
+    });
+    if (error === null) {
+      this.writtenText = text;
+      carryOver?.remove();
+    } else if (!this.hasWarned) log.warn(`cannot write the fault history: ${error.message}`);
+    this.hasWarned = error !== null;
+  }
+}
+
+/** Null if there is none. Throws if it cannot be read. */
+export function readHistoryFile(dataDir: string): DecodedHistory | null {
+  const file = path.join(dataDir, HISTORY_FILE_NAME);
+  const stat = fs.statSync(file, { throwIfNoEntry: false });
+  if (stat === undefined) return null;
+  if (!stat.isFile() || stat.size > HISTORY_BYTES_MAX)
+    throw new Error(`${file} is not a file of at most ${HISTORY_BYTES_MAX} bytes`);
+  return decodeHistory(fs.readFileSync(file, 'utf8'));
+}

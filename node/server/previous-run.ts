@@ -1,0 +1,78 @@
+/**
+ * Infers how the previous run of a server ended, from what it left behind. A server cannot record a
+ * power cut or a kill, and writes nothing when it halts. It removes its lock file only in a clean
+ * shutdown, and that file names the boot in which it ran.
+ */
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import type { PeerEvent } from '../admin/web-ui/api-types.ts';
+import type { DataDirs } from '../log/data-dir.ts';
+import { KERNEL_LOCK_NAME, LOCK_NAME } from '../log/lock/lock-file.ts';
+import { currentProcessOwner, parseLockOwner } from '../log/lock/lock-owner.ts';
+import type { Fault } from '../runtime/board/fault-store.ts';
+
+export type PreviousRun =
+  | { readonly end: 'shutdown'; readonly endMs: number }
+  | {
+      /** `reboot`: the board has booted since. */
+      readonly end: 'crash' | 'reboot';
+      readonly startMs: number;
+      /** Its last write to the journal. */
+      readonly aliveMs: number;
+      /** The latest time at which it can have ended. */
+      readonly endMs: number;
+      readonly haltReason?: string;
+    };
+
+/** Call before locking the directories. Null if no process has used them, or if that is unknown. */
+export function readPreviousRun(dirs: DataDirs, fault: Fault | null): PreviousRun | null {
+  const { dataDir, dataLogDir } = dirs;
+  const modifiedMs = (...parts: string[]): number =>
+    Math.floor(fs.statSync(path.join(...parts)).mtimeMs);
+  try {
+    const lockFile = path.join(dataDir, LOCK_NAME);
+    if (fs.statSync(lockFile, { throwIfNoEntry: false })?.isFile() !== true)
+      return { end: 'shutdown', endMs: modifiedMs(dataDir, KERNEL_LOCK_NAME) };
+    const startMs = modifiedMs(lockFile);
+    const journal = path.join(dataLogDir, 'journal');
+    const segments = fs.existsSync(journal) ? fs.readdirSync(journal) : [];
+    const aliveMs = Math.max(startMs, ...segments.map((name) => modifiedMs(journal, name)));
+    const bootMs = Math.round(Date.now() - 1000 * os.uptime());
+    // A power cut can leave the file empty, because it is never flushed.
+    const owner = parseLockOwner(fs.readFileSync(lockFile, 'utf8'));
+    if (owner?.bootId !== currentProcessOwner().bootId)
+      return { end: 'reboot', startMs, aliveMs, endMs: bootMs };
+    const haltMs = Math.round(bootMs + 1000 * (fault?.atSeconds ?? 0));
+    return fault !== null && haltMs >= startMs
+      ? { end: 'crash', startMs, aliveMs: haltMs, endMs: haltMs, haltReason: fault.reason }
+      : { end: 'crash', startMs, aliveMs, endMs: Date.now() };
+  } catch {
+    return null;
+  }
+}
+
+/** The event for the end of the previous run, unless `earlier` has it. */
+export function inferStop(
+  sid: number,
+  run: PreviousRun | null,
+  earlier: readonly PeerEvent[],
+): PeerEvent[] {
+  if (run === null) return [];
+  const last = earlier.findLast(
+    (it) => it.sid === sid && (it.type === 'started' || it.type === 'stopped'),
+  );
+  const lastMs = earlier.at(-1)?.timeMs ?? 0;
+  // A board without a real-time clock may boot with a date before its last events.
+  const timeMs = Math.max(run.endMs, lastMs);
+  const stop = { timeMs, kind: 'fault', count: 1, type: 'stopped', sid } as const;
+  if (run.end === 'shutdown')
+    return last?.type === 'started' ? [{ ...stop, text: 'This server stopped' }] : [];
+  if (run.end === 'crash' && last?.type === 'stopped' && last.timeMs >= run.startMs) return [];
+  const cause =
+    run.end === 'reboot'
+      ? 'its board lost power or was reset'
+      : (run.haltReason ?? 'it was killed or crashed');
+  const afterMs = Math.min(timeMs, Math.max(run.aliveMs, lastMs));
+  return [{ ...stop, text: `This server stopped: ${cause}`, afterMs }];
+}
