@@ -26,6 +26,7 @@ const SLOW = [
   /^integration\/authentication/,
   /^integration\/mqtt-restrictions/,
   /^integration\/reconfiguration/,
+  /^integration\/(recover|fault-history)/,
   /^integration\/(library-faults|script-locks|testing-ensemble)/,
 ];
 /** The longest files start first, so that none of them runs alone at the end. */

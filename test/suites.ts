@@ -55,6 +55,10 @@ const SUITES: Readonly<Record<string, Suite>> = {
     about: 'random requests to Picket and ZooKeeper [--ops N --seed S --ensemble --reconfig]',
     steps: ['differential/main'],
   },
+  'interrupted-recovery': {
+    about: '`picket recover`, killed before each of its file operations; 3 minutes',
+    steps: ['operations/interrupted-recovery'],
+  },
   durability: {
     about: '100,000 acknowledged writes while the leader is killed three times',
     steps: ['run integration/ensemble-writes'],

@@ -24,6 +24,7 @@ import type { MqttOptions } from './mqtt/mqtt-command.ts';
 import { packageVersion } from './package-files.ts';
 import { durationParser } from './power/duration.ts';
 import type { PowerCliAction, PowerCommandOptions } from './power/power-command.ts';
+import { addRecoverCommand } from './recover/recover-options.ts';
 import { addScriptCommands } from './script/script-options.ts';
 import type { SpareOptions } from './spare/spare-command.ts';
 import type { StatusOptions } from './status/status-command.ts';
@@ -180,6 +181,8 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addMqttCommands(program, setExitCode);
 
   addMembersCommand(program, setExitCode);
+
+  addRecoverCommand(program, setExitCode);
 
   program.commandsGroup('Managing data:');
   addStorageCommands(program, setExitCode);

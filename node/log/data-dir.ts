@@ -21,6 +21,7 @@ import {
   FilesDeniedError,
   ImportUnfinishedError,
   JournalMissingError,
+  RecoveryUnfinishedError,
 } from './errors.ts';
 import { findExistingAncestor } from './file-system.ts';
 import { isHighWaterMarkFile } from './journal/high-water-mark.ts';
@@ -33,6 +34,9 @@ const APACHE_DIRECTORY = 'version-2';
 
 /** Staging directory of an import. The first server to start removes it. */
 export const STAGING_NAME = 'picket.unfinished';
+
+/** The plan of a `picket recover` that is in progress. No server starts while it exists. */
+export const RECOVERY_PLAN_NAME = 'picket.recovery';
 
 /** Entries that file systems and desktops create on an otherwise empty disk. */
 const SYSTEM_ENTRY = /^(\.|lost\+found$|System Volume Information$|\$RECYCLE\.BIN$)/;
@@ -56,7 +60,7 @@ export interface OpenedDataDirs {
 /**
  * Call before recovery, and release the lock only after all writes have stopped. Throws
  * ApacheDataError, DataDirLockedError, JournalMissingError, DirectoryNotWritableError,
- * FilesDeniedError or DiskFullError.
+ * FilesDeniedError, RecoveryUnfinishedError or DiskFullError.
  */
 export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataDirs {
   const directories = [path.resolve(dirs.dataDir), path.resolve(dirs.dataLogDir)];
@@ -96,6 +100,8 @@ export function inspectDataDirs({ dataDir, dataLogDir }: DataDirs): void {
 }
 
 function requireUsableFiles(journalDirectory: string, snapshotDirectory: string): void {
+  const recoveryPlan = path.join(path.dirname(snapshotDirectory), RECOVERY_PLAN_NAME);
+  if (fs.existsSync(recoveryPlan)) throw new RecoveryUnfinishedError(recoveryPlan);
   // Check now, or the server would fail at its first snapshot.
   for (const directory of [journalDirectory, snapshotDirectory]) {
     if (fs.existsSync(directory)) requireAccess(directory);

@@ -31,6 +31,16 @@ export class VotersFileError extends StorageError {
   }
 }
 
+export class RecoveryUnfinishedError extends StorageError {
+  constructor(file: string) {
+    super(
+      'RecoveryUnfinishedError',
+      `a recovery from a lost majority has not finished: ${file} exists`,
+      "Run picket recover again with this server's zoo.cfg",
+    );
+  }
+}
+
 /** The journal is corrupt in a way that power loss cannot explain. */
 export class JournalDamagedError extends StorageError {
   readonly file: string;

@@ -5,10 +5,13 @@
  * The ensemble id is valid for only one journal. Each journal has a random journal id, stored as an
  * empty marker file `ID.id` in its directory, and the `ensemble` file repeats that id. Removing,
  * importing or replacing the journal therefore invalidates the ensemble id.
+ *
+ * After `picket recover`, the file also tells the other survivors where the new id came from.
  */
 import path from 'node:path';
 import type { Log } from '../core/log-sink.ts';
 import { type EnsembleId, isEnsembleIdText } from '../core/zab/identity.ts';
+import type { Zxid } from '../core/zxid.ts';
 import type { DataDirs } from '../log/data-dir.ts';
 import type { Disk } from '../log/disk.ts';
 import { segmentSeq } from '../log/journal/segment-header.ts';
@@ -17,6 +20,16 @@ import { readStateLines } from './state-file.ts';
 export const ENSEMBLE_FILE_NAME = 'ensemble';
 
 const JOURNAL_ID_MARKER = /^[0-9a-f]{32}\.id$/;
+
+/** How an ensemble arose from the survivors of a lost majority. */
+export interface Origin {
+  /** The ensemble ids that the survivors had before. */
+  readonly previousIds: readonly string[];
+  /** The last transaction that was recovered. */
+  readonly zxid: Zxid;
+  /** The servers that vote in the first election, starting with the one that has the data. */
+  readonly founders: readonly number[];
+}
 
 /** Null if there is none; removes stale markers. Call before recovery creates a new journal. */
 export function readJournalId(disk: Disk, { dataLogDir }: DataDirs): string | null {
@@ -48,8 +61,7 @@ export function readEnsembleId(
 ): EnsembleId | null {
   const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME);
   if (lines === null) return null;
-  const readField = (key: string): string =>
-    lines.find((line) => line.startsWith(`${key}=`))?.slice(key.length + 1) ?? '';
+  const readField = (key: string): string => fieldOf(lines, key);
   const [id, state, epoch] = [readField('id'), readField('state'), readField('epoch')];
   const file = path.join(dataDir, ENSEMBLE_FILE_NAME);
   if (!isEnsembleIdText(id) || !/^(settled|provisional)$/.test(state) || !/^\d{1,9}$/.test(epoch)) {
@@ -65,13 +77,43 @@ export function readEnsembleId(
   return { id, isSettled: state === 'settled', epoch: Number(epoch) };
 }
 
-export function formatEnsembleFile(ensemble: EnsembleId, journalId: string): string {
+/** Null unless `picket recover` has written the file. The result applies only to the id `id`. */
+export function readOrigin(disk: Disk, dataDir: string): (Origin & { readonly id: string }) | null {
+  const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME) ?? [];
+  const [zxid, founders] = [fieldOf(lines, 'recoveredZxid'), fieldOf(lines, 'founders')];
+  if (!/^0x[0-9a-f]{1,14}$/.test(zxid) || !/^\d+(,\d+)*$/.test(founders)) return null;
+  return {
+    id: fieldOf(lines, 'id'),
+    previousIds: fieldOf(lines, 'previousIds').split(',').filter(isEnsembleIdText),
+    zxid: Number(zxid),
+    founders: founders.split(',').map(Number),
+  };
+}
+
+export function formatEnsembleFile(
+  ensemble: EnsembleId,
+  journalId: string,
+  origin?: Origin,
+): string {
   const { id, isSettled, epoch } = ensemble;
   return [
     '# The ensemble to which this data belongs. To join another one: picket set-aside',
     `id=${id}`,
     `state=${isSettled ? 'settled' : 'provisional'}`,
     `epoch=${epoch}`,
+    ...(origin === undefined ? [] : formatOrigin(origin)),
     `journal=${journalId}\n`,
   ].join('\n');
+}
+
+function formatOrigin({ previousIds, zxid, founders }: Origin): string[] {
+  return [
+    `previousIds=${previousIds.join()}`,
+    `recoveredZxid=0x${zxid.toString(16)}`,
+    `founders=${founders.join()}`,
+  ];
+}
+
+function fieldOf(lines: readonly string[], key: string): string {
+  return lines.find((line) => line.startsWith(`${key}=`))?.slice(key.length + 1) ?? '';
 }

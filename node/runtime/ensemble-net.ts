@@ -13,6 +13,7 @@ import { OpCode } from '../core/request/op-code.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { TreeImage } from '../core/tree/tree-image.ts';
 import { heartbeatTimeoutMs } from '../core/zab/heartbeats.ts';
+import type { EnsembleId } from '../core/zab/identity.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import { isReconfiguration } from '../core/zab/membership/configuration.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
@@ -42,6 +43,7 @@ export interface EnsembleNetOptions {
   readonly network: Network;
   /** This server's incarnation. */
   readonly boot: string;
+  readonly ensembleId?: () => EnsembleId | null;
   readonly clusterKey: ClusterKey | undefined;
   /** If omitted, the ports use `network` as it is. */
   readonly security: PeerSecurity | undefined;
@@ -123,7 +125,8 @@ export class EnsembleNet {
           const input = { type: 'notification', from, notification } as const;
           if (config.reconfigEnabled)
             this.onInput({ ...input, isTrusted: this.isTrusted(remoteAddress) });
-          else if (!unlisted.rejectIfUnlisted(from, notification)) this.onInput(input);
+          else if (!unlisted.rejectIfUnlisted(from, notification, options.ensembleId?.() ?? null))
+            this.onInput(input);
         },
         onLinkUp: (sid) => this.onInput({ type: 'electionLink', sid, isUp: true }),
         onLinkDown: (sid) => this.onInput({ type: 'electionLink', sid, isUp: false }),

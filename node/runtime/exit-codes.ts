@@ -51,6 +51,8 @@ export const ExitCode = {
   unreachable: 42,
   outcomeUnknown: 43,
   rejected: 44,
+  /** Returned by `picket recover`. */
+  notRecovered: 49,
   /** Rarely used codes, because `picket lock` and `elect` also return their command's code. */
   lockLost: 123,
   lockBusy: 124,
@@ -233,6 +235,11 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
     'rejected',
     'the server rejected the request, for example because of a quota',
     'read the error message',
+  ),
+  row(
+    'notRecovered',
+    'the recovery was refused or not confirmed; this run changed nothing',
+    'read the message; it names the next step',
   ),
   row(
     'lockLost',

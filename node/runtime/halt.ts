@@ -18,6 +18,7 @@ import {
   JournalMissingError,
   LockNotAFileError,
   OldJournalError,
+  RecoveryUnfinishedError,
   SnapshotDamagedError,
   VotersFileError,
   WritesDroppedError,
@@ -71,6 +72,7 @@ export function exitCodeOf(error: unknown): ExitCode {
     error instanceof ForeignFilesError ||
     error instanceof JournalMissingError ||
     error instanceof LockNotAFileError ||
+    error instanceof RecoveryUnfinishedError ||
     error instanceof VotersFileError
   ) {
     return ExitCode.dataDir;

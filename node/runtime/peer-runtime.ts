@@ -212,6 +212,7 @@ export class PeerRuntime {
             timers: clock,
             network: options.network ?? systemNetwork,
             boot,
+            ensembleId: () => this.zab.ensembleId,
             clusterKey: options.clusterKey,
             security: options.peerSecurity,
             socketClosing: this.metrics.summaries.socket_closing_time,

@@ -1,13 +1,15 @@
 /**
  * A server that is not listed in the local zoo.cfg may join as an observer. If its own zoo.cfg
  * makes it a voter, one of the two files is outdated. Its votes are then dropped, and it is sent
- * only the server list, so that both sides can report the mismatch.
+ * only the server list, so that both sides can report the mismatch. If it has the data of another
+ * ensemble, as after `picket recover`, the core refuses it instead and tells it why.
  */
 import { configText } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { Log } from '../core/log-sink.ts';
 import { NOTIFICATION_VERSION } from '../core/zab/election/election.ts';
 import { NO_VOTE, type Notification, PeerState } from '../core/zab/election/vote.ts';
+import { areForeign, type EnsembleId } from '../core/zab/identity.ts';
 import type { ElectionPort } from '../net/peer/election-port.ts';
 
 export class UnlistedVoters {
@@ -23,20 +25,24 @@ export class UnlistedVoters {
   }
 
   /** True if the sender is an unlisted voter, in which case the notification has been handled. */
-  rejectIfUnlisted(from: number, { state, config: text }: Notification): boolean {
+  rejectIfUnlisted(from: number, notification: Notification, ownId: EnsembleId | null): boolean {
+    const { state, config: text, ensemble } = notification;
     // A negative sender is an observer without a sid.
     if (from < 0 || this.config.servers.some(({ sid }) => sid === from)) return false;
     const ownLine = text.split('\n').find((line) => line.startsWith(`server.${from}=`));
     if (/:observer(;|$)/.test(ownLine ?? '')) return false;
+    const isForeign = ownLine !== undefined && areForeign(ownId, ensemble);
     if (!this.warnedSids.has(from)) {
       this.warnedSids.add(from);
-      const remedy =
-        'check server.N and myid on both servers, or append :observer to its server line';
+      const remedy = isForeign
+        ? `its data belongs to another ensemble, ${ensemble?.id}`
+        : 'check server.N and myid on both servers, or append :observer to its server line';
       this.log.warn(
         `server ${from} is trying to vote, but this server's zoo.cfg has no server.${from}; ` +
           `${remedy}`,
       );
     }
+    if (isForeign) return false;
     // Disconnect a sender that does not even list itself: it is not a real server.
     if (ownLine === undefined) this.port.disconnect(from);
     else if (state === PeerState.looking) this.sendServerList(from);

@@ -38,6 +38,7 @@ import { assignBridgeId, ChangeNumbering, treeSource } from '../mqtt/peer-bridge
 import type { ServiceManager } from '../net/local/service-manager.ts';
 import { computeConnectionLimit, openFilesMax } from '../net/open-files.ts';
 import { systemClock } from '../net/system-clock.ts';
+import { readOrigin } from '../replica/ensemble-file.ts';
 import {
   type Fault,
   type FaultStore,
@@ -186,7 +187,7 @@ async function serveLocked(
     log,
     processBytes: writtenBytes,
   });
-  const context = { version, startedAtMs, flash, bridge };
+  const context = { version, startedAtMs, flash, bridge, origin: readOrigin(disk, config.dataDir) };
   const view = (): ServerView => createServerView(runtime, context);
   const runtime: PeerRuntime = new PeerRuntime({
     config,

@@ -13,8 +13,9 @@ import { OpCode } from '../../core/request/op-code.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
 import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { openFilesMax } from '../../net/open-files.ts';
+import type { Origin } from '../../replica/ensemble-file.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
-import { boardsView } from '../words/boards.ts';
+import { type BoardsView, boardsView } from '../words/boards.ts';
 import { processEnvironment } from '../words/environment.ts';
 import { metricsView } from './server-metrics.ts';
 import { listEphemerals, sessionsView, watchesByPath, watchesBySession } from './session-views.ts';
@@ -40,6 +41,7 @@ export interface ViewContext {
   readonly startedAtMs: number;
   readonly flash: FlashMonitor;
   readonly bridge?: { report(): BridgeReport } | null;
+  readonly origin?: (Origin & { readonly id: string }) | null;
 }
 
 /** Expensive values are lazy getters. */
@@ -118,9 +120,23 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
         ...(runtime.memberList && { reconfigurable: runtime.memberList.portsInFile }),
         ...(runtime.memberList?.reconfigured && { reconfigured: runtime.memberList.reconfigured }),
         ...(context.bridge ? { mqtt: context.bridge.report() } : {}),
+        ...recoveryView(runtime, context),
       };
     },
   };
+}
+
+/** What `picket recover` on another board needs to know about this server. */
+function recoveryView(
+  { peer, config }: PeerRuntime,
+  context: ViewContext,
+): Pick<BoardsView, 'journal' | 'recovery'> {
+  const { history, ensembleId, mustResync } = peer;
+  const journal = { epoch: history.currentEpoch, zxid: history.last, isDiverged: mustResync };
+  if (!context.origin || context.origin.id !== ensembleId?.id) return { journal };
+  const { id: _, ...origin } = context.origin;
+  const isPending = history.currentEpoch <= ensembleId.epoch;
+  return { journal, recovery: { ...origin, isPending, members: configText(config) } };
 }
 
 function memoryUsageView({ config, replica, peer }: PeerRuntime): MemoryUsageView {

@@ -12,7 +12,9 @@ import type { ForeignServer } from '../../core/zab/election/affiliations.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
+import type { Zxid } from '../../core/zxid.ts';
 import type { IdConflict } from '../../net/peer/election-identity.ts';
+import type { Origin } from '../../replica/ensemble-file.ts';
 
 export interface BoardsView extends EnsembleView {
   /** The time of this view, on the same clock as `sinceMs`. */
@@ -39,6 +41,27 @@ export interface BoardsView extends EnsembleView {
   readonly reconfigured?: ReconfiguredView;
   /** This server's MQTT bridge; absent if not configured. */
   readonly mqtt?: BridgeReport;
+  /** Absent before version 0.3.0. */
+  readonly journal?: JournalView;
+  /** Absent unless this server got its ensemble id from `picket recover`. */
+  readonly recovery?: RecoveryView;
+}
+
+/** What an election would compare. */
+export interface JournalView {
+  /** The last epoch that this server has joined. */
+  readonly epoch: number;
+  /** The last logged transaction, committed or not. */
+  readonly zxid: Zxid;
+  /** Its tree differed from the quorum's, and has not been replaced yet. */
+  readonly isDiverged: boolean;
+}
+
+export interface RecoveryView extends Origin {
+  /** This server has not joined a leader since. */
+  readonly isPending: boolean;
+  /** The members in force, as in /zookeeper/config. */
+  readonly members: string;
 }
 
 export interface ReconfiguredView {

@@ -142,7 +142,7 @@ export async function queryEndpoint(endpoint: Endpoint): Promise<Report> {
   };
 }
 
-function isListening(host: string, port: number): Promise<boolean> {
+export function isListening(host: string, port: number): Promise<boolean> {
   const socket = net.connect({ host, port, timeout: QUERY_TIMEOUT_MS });
   return new Promise<boolean>((resolve) => {
     socket.once('connect', () => resolve(true));

@@ -63,7 +63,7 @@ function describeVoters(config: PeerConfig, lists: readonly VoterList[]): string
     ...head,
     '',
     'The server waits for a majority of each list. If zoo.cfg is out of date, correct it.',
-    'If too many of the other servers are permanently lost: picket members --forget',
+    'If too many of the other servers are permanently lost: picket recover',
     ...DATA_LOSS_WARNING,
   ];
 }

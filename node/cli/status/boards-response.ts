@@ -46,6 +46,8 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...decodeBridge(view),
     ...decodeReconfigurable(view),
     ...decodeReconfigured(view),
+    ...decodeJournal(view),
+    ...decodeRecovery(view),
     ...(waitsFor === undefined ? {} : { waitsFor: decodeText(waitsFor, REASON_MAX) }),
     ...(otherKeySids === undefined ? {} : { otherKeySids: decodeList(otherKeySids, decodeSid) }),
     ...(isEnsembleIdText(ensembleId) ? { ensembleId } : {}),
@@ -115,6 +117,28 @@ function decodeReconfigured({ reconfigured }: Fields): Pick<BrdsResponse, 'recon
   if (typeof version !== 'string' || !/^[0-9a-f]{1,16}$/.test(version)) return {};
   return {
     reconfigured: { version, matchesFile: matchesFile === true, isMember: isMember === true },
+  };
+}
+
+function decodeJournal({ journal }: Fields): Pick<BrdsResponse, 'journal'> {
+  const { epoch: rawEpoch, zxid: rawZxid, isDiverged } = asObject(journal);
+  const [epoch, zxid] = [decodeCount(rawEpoch), decodeCount(rawZxid)];
+  if (epoch === null || zxid === null) return {};
+  return { journal: { epoch, zxid, isDiverged: isDiverged === true } };
+}
+
+function decodeRecovery({ recovery }: Fields): Pick<BrdsResponse, 'recovery'> {
+  const { previousIds, zxid: rawZxid, founders, isPending, members } = asObject(recovery);
+  const zxid = decodeCount(rawZxid);
+  if (zxid === null || typeof members !== 'string') return {};
+  return {
+    recovery: {
+      previousIds: decodeList(previousIds, (id) => (isEnsembleIdText(id) ? id : null)),
+      zxid,
+      founders: decodeList(founders, decodeSid),
+      isPending: isPending === true,
+      members: members.split('\n').map(replaceControlCharacters).join('\n'),
+    },
   };
 }
 

@@ -10,6 +10,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { RECOVERY_PLAN_NAME } from '../../log/data-dir.ts';
 import { JournalMissingError, StorageError } from '../../log/errors.ts';
 import { lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
@@ -30,7 +31,10 @@ export function runSetAside(file: string): Promise<number> {
     const directories = [...new Set([config.dataDir, config.dataLogDir])].filter(fs.existsSync);
     const lock = lockDirectories(directories);
     try {
-      process.stdout.write(`${printableLines(setAside(config).join('\n'))}\n`);
+      const lines = describeMove(config, setAside(config));
+      // An empty server has nothing left to recover.
+      fs.rmSync(path.join(config.dataDir, RECOVERY_PLAN_NAME), { force: true });
+      process.stdout.write(`${printableLines(lines.join('\n'))}\n`);
     } finally {
       lock.release();
     }
@@ -38,7 +42,14 @@ export function runSetAside(file: string): Promise<number> {
   });
 }
 
-function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
+export interface MovedData {
+  /** The directories that now hold the data; none if there was no data. */
+  readonly targets: readonly string[];
+  readonly hasJournal: boolean;
+}
+
+/** The caller must hold the lock. Throws StorageError. */
+export function setAside({ dataDir, dataLogDir }: PeerConfig): MovedData {
   const dataPath = (name: string): string => path.resolve(dataDir, name);
   const journal = path.resolve(dataLogDir, 'journal');
   const snapshots = dataPath('snapshots');
@@ -55,7 +66,6 @@ function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
     journal,
     ...[ENSEMBLE_FILE_NAME, VOTERS_FILE_NAME, 'diverged', 'snapshots'].map(dataPath),
   ].filter(containsData);
-  if (sources.length === 0) return [`There is no data to set aside in ${dataDir}.`];
   const moves = sources.map((source) => ({ source, isInPlace: isLinkOrMount(source) }));
   const parents = moves.map(({ source, isInPlace }) => (isInPlace ? source : path.dirname(source)));
   const name = findUnusedName(parents);
@@ -64,7 +74,12 @@ function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
     for (const entry of entries) moveInto(path.join(path.dirname(entry), name), entry);
   }
   const targets = [...new Set(parents)].map((parent) => path.join(parent, name));
-  const isSelfContained = targets.length === 1 && sources.includes(journal);
+  return { targets, hasJournal: sources.includes(journal) };
+}
+
+function describeMove({ dataDir, mode }: PeerConfig, { targets, hasJournal }: MovedData): string[] {
+  if (targets.length === 0) return [`There is no data to set aside in ${dataDir}.`];
+  const isSelfContained = targets.length === 1 && hasJournal;
   return [
     `Moved the data to ${targets.join(' and ')}. Nothing was deleted.`,
     ...(isSelfContained
@@ -97,12 +112,12 @@ function isLinkOrMount(source: string): boolean {
 }
 
 /** Oldest first, so that an interrupted move leaves a journal that the server refuses to load. */
-function listDataFiles(directory: string): string[] {
+export function listDataFiles(directory: string): string[] {
   const names = new OsDisk().listSync(directory).filter((name) => !name.startsWith('picket.'));
   return names.map((name) => path.join(directory, name));
 }
 
-function findUnusedName(parents: readonly string[]): string {
+export function findUnusedName(parents: readonly string[]): string {
   for (let number = 1; ; number += 1) {
     const name = `${PREFIX}${number}`;
     if (!parents.some((parent) => fs.existsSync(path.join(parent, name)))) return name;

@@ -12,7 +12,8 @@ from . import places, system
 ASIDE = 'set-aside'
 # `voters` comes first, because it is what says that the peer has served.
 NAMES = ('voters', 'ensemble', 'journal', 'snapshots', 'ages', 'diverged*', 'initialize', 'myid',
-         'picket.*lock', 'picket.unfinished', 'picket-*.sock', 'picket-power.json')
+         'picket.*lock', 'picket.unfinished', 'picket-*.sock', 'picket-power.json',
+         'picket.recovery', 'fault-history')
 
 
 @dataclass(frozen=True)

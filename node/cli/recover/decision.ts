@@ -1,0 +1,249 @@
+/**
+ * Decides what `picket recover` does on this board, from the state of the survivors.
+ *
+ * The survivor with the most recent history is the source. It is recovered first, and gets a new
+ * ensemble id and a list of the survivors. Each other survivor then learns both from it, sets its
+ * own data aside, and copies the source's like any new server. Only the founders start with a vote.
+ * They are the smallest quorum that includes the source, so the first election cannot do without
+ * the source. The others earn their votes as usual (core/zab/amnesia.ts).
+ */
+import type { RecoveryView } from '../../admin/words/boards.ts';
+import { formatServers } from '../../core/boards/domains.ts';
+import {
+  findServer,
+  formatMembership,
+  type Membership,
+} from '../../core/zab/membership/configuration.ts';
+import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
+import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
+import { EPOCH_MAX, epochOf, makeZxid } from '../../core/zxid.ts';
+import type { Origin } from '../../replica/ensemble-file.ts';
+import type { KnownMembers, Responses, Survivor } from './survey.ts';
+
+export interface Situation extends Responses {
+  /** This server. It is not among `survivors`. */
+  readonly own: Survivor;
+  readonly known: KnownMembers;
+}
+
+export interface MissingServer {
+  readonly sid: number;
+  /** What the operator types to confirm that its board is off. */
+  readonly name: string;
+}
+
+/** All that is needed to finish an interrupted run. It is a stored format: see apply-plan.ts. */
+export interface RecoveryPlan {
+  readonly isSource: boolean;
+  readonly ensembleId: string;
+  /** The first leader's epoch is above this one. */
+  readonly epoch: number;
+  readonly origin: Origin;
+  /** As in /zookeeper/config. */
+  readonly members: string;
+  /** The servers that the source leaves out, as far as their lines are known, in the same form. */
+  readonly removed: string;
+}
+
+export type Decision =
+  | { readonly kind: 'refuse'; readonly reason: string }
+  /** This server has been recovered, and waits for its start or for the others. */
+  | { readonly kind: 'done'; readonly members: string }
+  | {
+      readonly kind: 'recover';
+      readonly plan: RecoveryPlan;
+      readonly missing: readonly MissingServer[];
+      /** The lost servers may have committed writes without any survivor. */
+      readonly mayLoseWrites: boolean;
+    };
+
+/**
+ * The lost servers may have gone through elections that no survivor saw. Skipping their epochs
+ * keeps zxids growing, which fencing tokens and reconnecting clients rely on.
+ */
+const EPOCH_GAP = 1000;
+
+export function decide(situation: Situation, newEnsembleId: string): Decision {
+  const { own, survivors, opaque, known } = situation;
+  const recovered = survivors.filter((other) => isRecoveredFrom(other, own));
+  const all = [own, ...survivors.filter((it) => it.ensembleId !== recovered[0]?.ensembleId)];
+  const ownIds = idsOf(own);
+  const isForeign = ({ ensembleId }: Survivor): boolean =>
+    ensembleId !== null && ownIds.length > 0 && !ownIds.includes(ensembleId);
+  const related = all.filter((it) => !isForeign(it));
+  const serving = [...related, ...opaque].filter((it) => it.hasLeader).map(({ sid }) => sid);
+  if (serving.length > 0)
+    return refuse(`the ensemble has a leader, as reported by ${formatServers(serving)}`, NO_NEED);
+
+  // After a reconfiguration, the lists of servers that are joining or lagging mean nothing.
+  const lists = known.version > 0 ? known.lists : related.flatMap((it) => it.lists);
+  const missing = findMissing(situation, lists);
+  if (own.recovery?.isPending && missing.length === 0 && all.length === related.length)
+    return { kind: 'done', members: own.recovery.members };
+  const voters = related.filter((it) => it.hasVote).map(({ sid }) => sid);
+  if (lists.every((list) => isQuorum(list, voters))) {
+    const remedy = `Start ${formatServers(voters)}, and see picket status if no leader is elected`;
+    return refuse('the servers with data are enough for a quorum', `${NO_NEED}. ${remedy}`);
+  }
+  const [reporter] = recovered;
+  if (reporter?.recovery !== undefined) return join(own, reporter.recovery, recovered);
+
+  const obstacle = findObstacle(situation, all.filter(isForeign));
+  if (obstacle !== null) return obstacle;
+  const ranked = rank(all, known.inForce);
+  const [best] = ranked;
+  if (best === undefined) {
+    const remedy = 'Start any other survivors. If there are none, see docs/backup.md';
+    return refuse('no server that answers has usable data', remedy);
+  }
+  if (best !== own) {
+    const name = `server ${best.sid} (${known.servers.find((it) => it.sid === best.sid)?.host})`;
+    const remedy = 'Start this server again, and run this command on that board first';
+    return refuse(`${name} has the most recent data`, remedy);
+  }
+  const informed = survivors.find(({ version }) => version > known.version);
+  if (informed !== undefined) {
+    const remedy = 'Start this server so that it learns the list, then stop it and try again';
+    return refuse(`server ${informed.sid} knows a more recent list of members`, remedy);
+  }
+  const intact = ranked.filter((it) => it.hasVote).map(({ sid }) => sid);
+  const mayLoseWrites = lists.some((list) => {
+    const lost = [...(parseVoterList(list)?.participants ?? [])];
+    return isQuorum(
+      list,
+      lost.filter((sid) => !intact.includes(sid)),
+    );
+  });
+  const plan = planSource(situation, [...new Set([...ranked, ...all])], newEnsembleId);
+  return { kind: 'recover', plan, missing, mayLoseWrites };
+}
+
+export function hasData({ epoch, zxid }: Survivor): boolean {
+  return epoch > 0 || zxid > 0;
+}
+
+const NO_NEED = 'There is nothing to recover';
+
+function refuse(problem: string, remedy: string): Decision {
+  return { kind: 'refuse', reason: `${problem}. ${remedy}.` };
+}
+
+/** Until a recovered ensemble has served, some survivors still have a previous id. */
+function idsOf({ ensembleId, recovery }: Survivor): string[] {
+  if (ensembleId === null) return [];
+  return [ensembleId, ...(recovery?.isPending ? recovery.previousIds : [])];
+}
+
+function isRecoveredFrom({ recovery, hasLeader }: Survivor, { ensembleId }: Survivor): boolean {
+  if (recovery === undefined) return false;
+  if (ensembleId === null) return recovery.isPending || hasLeader;
+  return recovery.previousIds.includes(ensembleId);
+}
+
+function isQuorum(list: VoterList, sids: readonly number[]): boolean {
+  return parseVoterList(list)?.containsQuorum(new Set(sids)) ?? true;
+}
+
+function findMissing(situation: Situation, lists: readonly VoterList[]): MissingServer[] {
+  const { own, survivors, opaque, known } = situation;
+  const present = new Set([own, ...survivors, ...opaque].map(({ sid }) => sid));
+  const voters = lists.flatMap((list) => [...(parseVoterList(list)?.participants ?? [])]);
+  const sids = new Set([...known.servers.map(({ sid }) => sid), ...voters]);
+  const nameOf = (sid: number): string => {
+    const host = known.servers.find((it) => it.sid === sid)?.host;
+    const isUnique = known.servers.filter((it) => it.host === host).length === 1;
+    return host !== undefined && isUnique ? host : `server.${sid}`;
+  };
+  const missing = [...sids].filter((sid) => !present.has(sid)).sort((a, b) => a - b);
+  return missing.map((sid) => ({ sid, name: nameOf(sid) }));
+}
+
+/** Servers whose data cannot be compared with that of the others. */
+function findObstacle({ survivors, opaque }: Situation, foreign: Survivor[]): Decision | null {
+  const [silent] = opaque;
+  if (silent !== undefined) {
+    const remedy =
+      'Give its client port with --server. If it runs ZooKeeper or Picket before 0.3.0, ' +
+      'upgrade it, or switch its board off';
+    return refuse(`server ${silent.sid} is running, but does not report its data`, remedy);
+  }
+  const identified = survivors.filter(({ ensembleId }) => ensembleId !== null);
+  // A server without an id cannot tell which of two ensembles is its own.
+  const isMixed = !identified.some((one) =>
+    identified.every(({ ensembleId }) => idsOf(one).includes(ensembleId ?? '')),
+  );
+  const [stranger] = foreign.length > 0 || !isMixed ? foreign : identified;
+  if (stranger === undefined) return null;
+  const problem = `the servers have data of different ensembles, server ${stranger.sid} that of`;
+  const remedy = 'Run picket set-aside on the servers whose data is misplaced or outdated';
+  return refuse(`${problem} ${stranger.ensembleId}`, remedy);
+}
+
+/** The servers with usable data, most recent first. Among equals, voters and `all[0]` lead. */
+function rank(all: readonly Survivor[], inForce: Membership): Survivor[] {
+  const usable = all.filter((it) => hasData(it) && !it.isDiverged);
+  // Data without the id may come from anywhere.
+  const identified = usable.filter(({ ensembleId }) => ensembleId !== null);
+  const votes = ({ sid }: Survivor): number =>
+    Number(findServer(inForce, sid)?.role === 'participant');
+  return (identified.length > 0 ? identified : usable).sort(
+    (a, b) => b.epoch - a.epoch || b.zxid - a.zxid || votes(b) - votes(a),
+  );
+}
+
+/** `survivors` start with this server, and the best candidates for a vote follow. */
+function planSource(
+  { own, known }: Situation,
+  survivors: readonly Survivor[],
+  ensembleId: string,
+): RecoveryPlan {
+  const lastEpoch = Math.max(own.promisedEpoch ?? own.epoch, epochOf(known.version));
+  const epoch = lastEpoch + Math.min(EPOCH_GAP, Math.floor((EPOCH_MAX - lastEpoch) / 2));
+  const servers = survivors
+    .flatMap(({ sid }) => known.servers.filter((server) => server.sid === sid))
+    .map((it): ServerSpec => (it.sid === own.sid ? { ...it, role: 'participant' } : it));
+  const voters = servers.filter(({ role }) => role === 'participant').map(({ sid }) => sid);
+  const founders = voters.slice(0, Math.floor(voters.length / 2) + 1);
+  // Without a higher version, a pending reconfiguration in the history would replace the list.
+  const configVersion = known.version > 0 ? makeZxid(epoch, 1) : 0;
+  const format = (list: readonly ServerSpec[]): string =>
+    formatMembership({ servers: list, groups: new Map(), weights: new Map(), configVersion });
+  return {
+    isSource: true,
+    ensembleId,
+    epoch,
+    origin: { previousIds: idsOf(own), zxid: own.zxid, founders },
+    members: format(servers),
+    removed: format(known.servers.filter(({ sid }) => !servers.some((it) => it.sid === sid))),
+  };
+}
+
+/** `recovered` are the servers that have the new id, and `view` is that of the first. */
+function join(own: Survivor, view: RecoveryView, recovered: readonly Survivor[]): Decision {
+  const { previousIds, zxid, founders, members } = view;
+  const sids = recovered.map(({ sid }) => sid);
+  const configuration = parseConfiguration(members);
+  if (configuration === null || findServer(configuration, own.sid) === undefined) {
+    const remedy =
+      'Keep it stopped. To add it again, see docs/failures.md, "When a lost board returns"';
+    return refuse(`${formatServers(sids)} recovered the ensemble without this server`, remedy);
+  }
+  const isPending = recovered.every(({ recovery }) => recovery?.isPending);
+  const [source = -1] = founders;
+  if (isPending && !sids.includes(source)) {
+    const restart = `run picket set-aside on ${formatServers(sids)} and begin again`;
+    const remedy = `Start it. If it is lost too, ${restart}`;
+    return refuse(`server ${source} has the recovered data, but does not answer`, remedy);
+  }
+  const plan = {
+    isSource: false,
+    ensembleId: recovered[0]?.ensembleId ?? '',
+    epoch: 0,
+    // Once the ensemble has served, an empty server must earn its vote.
+    origin: { previousIds, zxid, founders: isPending ? founders : [source] },
+    members,
+    removed: '',
+  };
+  return { kind: 'recover', plan, missing: [], mayLoseWrites: own.zxid > zxid };
+}

@@ -1,0 +1,94 @@
+/** What `picket recover` prints: the servers, the plan with its risks, and the next steps. */
+import { formatServers } from '../../core/boards/domains.ts';
+import { findServer, type Membership } from '../../core/zab/membership/configuration.ts';
+import { formatZxid } from '../../core/zxid.ts';
+import { formatTable } from '../board/table-lines.ts';
+import { describeEdit, type FileEdit } from './config-edit.ts';
+import { type Decision, hasData, type Situation } from './decision.ts';
+import type { Survivor } from './survey.ts';
+
+export function situationLines({ own, survivors, opaque, known }: Situation): string[] {
+  const rows = known.servers.map(({ sid, host }) => {
+    const survivor = [own, ...survivors].find((it) => it.sid === sid);
+    const absence = opaque.some((it) => it.sid === sid) ? 'running, data unknown' : 'no answer';
+    const state = survivor === undefined ? absence : describeData(survivor);
+    return [String(sid), host, sid === own.sid ? `${state} (this server)` : state];
+  });
+  return [...formatTable([['server', 'host', 'data'], ...rows], ''), ''];
+}
+
+export function planLines(
+  { own, known }: Situation,
+  { plan, missing, mayLoseWrites }: Extract<Decision, { kind: 'recover' }>,
+  members: Membership,
+  edits: readonly FileEdit[],
+): string[] {
+  const { zxid, founders } = plan.origin;
+  const sids = members.servers.map(({ sid }) => sid);
+  const isPromoted = findServer(known.inForce, own.sid)?.role !== 'participant';
+  const sourceSteps = [
+    'Keep a copy of the data in the data directory',
+    `Form a new ensemble of ${formatServers(sids)} from this server's data`,
+    ...(isPromoted ? ['Make this server a voter'] : []),
+    ...(known.inForce.groups.size > 0 ? ['Replace the groups and weights with a majority'] : []),
+  ];
+  const joinerSteps = [
+    "Set this server's data aside",
+    `Join the ensemble of ${formatServers(sids)}, which has the data of server ${founders[0]}`,
+  ];
+  const steps = [...(plan.isSource ? sourceSteps : joinerSteps), ...edits.map(describeEdit)];
+  const lines = ['Plan:', ...steps.map((step) => `  - ${step}.`), ''];
+  const last = `zxid ${formatZxid(zxid)}`;
+  if (!plan.isSource) {
+    const warning = `This server's writes after ${last} remain only in the data that is set aside.`;
+    return mayLoseWrites ? [...lines, warning, ''] : lines;
+  }
+  const { lastWriteMs } = own;
+  const time = lastWriteMs === undefined ? '' : ` (${formatTime(lastWriteMs)})`;
+  const losses = [
+    `Any writes after ${last}${time} will be LOST, even if they were`,
+    'acknowledged. Bringing back enough of the missing servers or disks would lose nothing.',
+  ];
+  const warnings = [
+    'The missing boards must be off, and must stay off until their data is set aside. If they are',
+    'only cut off from this board, they may go on serving as a second ensemble. If one of them',
+    'still works, start its server and run this command again.',
+  ];
+  return [
+    ...lines,
+    ...(mayLoseWrites ? losses : ['No acknowledged write is lost: every quorum had a survivor.']),
+    '',
+    ...(missing.length > 0 ? [...warnings, ''] : []),
+  ];
+}
+
+/** `waiting` are the survivors that have not been recovered yet. */
+export function nextStepLines(members: Membership, waiting: readonly number[]): string[] {
+  const voters = members.servers.filter(({ role }) => role === 'participant');
+  const names = members.servers
+    .filter(({ sid }) => waiting.includes(sid))
+    .map(({ sid, host }) => `server ${sid} (${host})`);
+  const steps = [
+    'Start this server.',
+    ...names.map((name) => `Stop ${name}, run picket recover on its board, and start it.`),
+    'Check the result with picket status.',
+    ...(voters.length < 3 ? ['Add servers: the ensemble tolerates no failure until then.'] : []),
+  ];
+  return ['Next steps:', ...steps.map((step, index) => `  ${index + 1}. ${step}`)];
+}
+
+function describeData(survivor: Survivor): string {
+  const { epoch, zxid, isDiverged, ensembleId, recovery } = survivor;
+  return [
+    hasData(survivor) ? `epoch ${epoch}, zxid ${formatZxid(zxid)}` : 'empty',
+    ...(isDiverged ? ['diverged'] : []),
+    ...(hasData(survivor) && ensembleId === null ? ['without an ensemble id'] : []),
+    ...(recovery?.isPending ? ['recovered'] : []),
+  ].join(', ');
+}
+
+function formatTime(timeMs: number): string {
+  const date = new Date(timeMs);
+  if (Number.isNaN(date.getTime())) return 'time unknown';
+  return `${date.toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+}

@@ -1,0 +1,213 @@
+/**
+ * `picket recover FILE`: guides the operator through the recovery from a lost majority, on one
+ * survivor after the other. decision.ts explains the procedure.
+ */
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import process from 'node:process';
+import { isDeepStrictEqual } from 'node:util';
+import { loadConfigFile } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { formatServers } from '../../core/boards/domains.ts';
+import { invariant } from '../../core/invariant.ts';
+import { printableLines } from '../../core/printable.ts';
+import { errorMessage } from '../../core/system-error.ts';
+import { ENSEMBLE_ID_DIGITS } from '../../core/zab/identity.ts';
+import type { Membership } from '../../core/zab/membership/configuration.ts';
+import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
+import { parseServerLine } from '../../core/zab/membership/server-line.ts';
+import { inspectDataDirs } from '../../log/data-dir.ts';
+import { DataDirLockedError, StorageError } from '../../log/errors.ts';
+import { findJournal } from '../../log/journal/journal-files.ts';
+import { type DirectoryLock, lockDirectories } from '../../log/lock/lock-file.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { boardAccessOf } from '../connection/board-access.ts';
+import type { ConnectionOptions } from '../connection/connection-options.ts';
+import { resolveTargetOrReport, type Target } from '../connection/target.ts';
+import { withOwnCommand } from '../invocation.ts';
+import { journalDirectoryOf } from '../storage/picket-data.ts';
+import { Progress } from '../storage/progress.ts';
+import { runTool } from '../storage/tool-errors.ts';
+import {
+  applyToData,
+  copyData,
+  isListInJournal,
+  readPlan,
+  removePlan,
+  storePlan,
+} from './apply-plan.ts';
+import { describeEdit, isWritable, planEdits, validateEdits, writeEdit } from './config-edit.ts';
+import { type ConfirmationOptions, confirm } from './confirmation.ts';
+import { decide, type RecoveryPlan, type Situation } from './decision.ts';
+import { nextStepLines, planLines, situationLines } from './plan-text.ts';
+import { queryServers, readKnownMembers, readLocalSurvivor } from './survey.ts';
+
+export interface RecoverOptions extends ConnectionOptions, ConfirmationOptions {}
+
+export function runRecover(file: string, options: RecoverOptions): Promise<number> {
+  return runTool(new Progress(), async () => {
+    const { config } = loadConfigFile(file);
+    if (config.servers.length === 0)
+      return refuse(`${file} has no server lines, and a standalone server needs no majority.`);
+    const context = { opensSession: false, board: boardAccessOf(config) };
+    const target = await resolveTargetOrReport('recover', options, context);
+    if (target === undefined) return ExitCode.invalidInvocation;
+    becomeOwnerOf(config.dataDir);
+    let lock: DirectoryLock;
+    try {
+      lock = lockDirectories([config.dataDir, config.dataLogDir].filter(fs.existsSync));
+    } catch (error) {
+      if (!(error instanceof DataDirLockedError)) throw error;
+      return await preview(config, target, error);
+    }
+    try {
+      const plan = readPlan(config.dataDir);
+      return await (plan === null ? begin(config, target, options) : resume(config, target, plan));
+    } finally {
+      lock.release();
+    }
+  });
+}
+
+/** With a running server: tells the operator whether this is the one to stop. */
+async function preview(config: PeerConfig, target: Target, locked: Error): Promise<ExitCode> {
+  const known = readKnownMembers(config);
+  const { survivors, opaque } = await queryServers(target, known.servers);
+  const own = survivors.find(({ sid }) => sid === config.sid);
+  if (own === undefined) throw locked;
+  const situation = { own, known, opaque, survivors: survivors.filter((it) => it !== own) };
+  print(situationLines(situation));
+  const decision = decide(situation, '');
+  if (decision.kind === 'refuse') return refuse(decision.reason);
+  if (decision.kind === 'done') return reportDone(situation, decision.members);
+  const next = 'Stop it, leave the other survivors running, and run this command again.';
+  process.stderr.write(`This server is the next to be recovered. ${next}\n`);
+  return ExitCode.dataDirInUse;
+}
+
+async function begin(config: PeerConfig, target: Target, flags: RecoverOptions): Promise<ExitCode> {
+  inspectDataDirs(config);
+  // Throws if the disk is that of another server.
+  findJournal(new OsDisk(), journalDirectoryOf(config), config.sid);
+  const known = readKnownMembers(config);
+  const own = readLocalSurvivor(config, known);
+  const others = known.servers.filter(({ sid }) => sid !== config.sid);
+  const survey = async (): Promise<Situation> => {
+    return { own, known, ...(await queryServers(target, others)) };
+  };
+  const newId = randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex');
+  const situation = await survey();
+  print(situationLines(situation));
+  const decision = decide(situation, newId);
+  if (decision.kind === 'refuse') return refuse(decision.reason);
+  if (decision.kind === 'done') return reportDone(situation, decision.members);
+
+  const { plan, missing } = decision;
+  const members = membersOf(plan.members);
+  const edits = planEdits(config, members);
+  print(planLines(situation, decision, members, edits));
+  validateEdits(config, edits);
+  const readOnly = edits.find((edit) => !isWritable(edit));
+  if (readOnly !== undefined && !isListInJournal(config, plan)) {
+    const remedy = 'Run this command with sudo, or first make the change of the plan yourself';
+    return refuse(`${readOnly.file} cannot be replaced. ${remedy}.`);
+  }
+  // The source's operator has confirmed the missing boards, so a script may repeat its flags.
+  const problem = await confirm(missing, plan.isSource ? flags : { yes: flags.yes });
+  if (problem !== null) return refuse(problem);
+  // A board may have returned while the operator was reading.
+  const latest = await survey();
+  if (!isDeepStrictEqual(decide(latest, newId), decision))
+    return refuse('the state of the servers has changed. Run this command again.');
+
+  if (plan.isSource) print([`Copied the data to ${copyData(config)}.`]);
+  storePlan(config.dataDir, plan);
+  return await finish(config, plan, findWaiting(latest, plan.ensembleId));
+}
+
+async function resume(config: PeerConfig, target: Target, plan: RecoveryPlan): Promise<ExitCode> {
+  print(['Finishing an interrupted recovery.']);
+  const removed = [...plan.removed.matchAll(/^server\.(\d+)=(.*)$/gm)].flatMap(([, sid, line]) => {
+    const parsed = parseServerLine(Number(sid), line ?? '');
+    return typeof parsed === 'string' ? [] : parsed.server;
+  });
+  const others = membersOf(plan.members).servers.filter(({ sid }) => sid !== config.sid);
+  const { survivors, opaque } = await queryServers(target, [...removed, ...others]);
+  const returned = [...survivors, ...opaque]
+    .map(({ sid }) => sid)
+    .filter((sid) => removed.some((it) => it.sid === sid));
+  if (returned.length > 0) {
+    const remedy = 'Switch off what has returned, or see docs/failures.md, "Undoing a recovery"';
+    return refuse(`the plan leaves out ${formatServers(returned)}, now running again. ${remedy}.`);
+  }
+  return await finish(config, plan, findWaiting({ survivors }, plan.ensembleId));
+}
+
+async function finish(config: PeerConfig, plan: RecoveryPlan, sids: number[]): Promise<ExitCode> {
+  const movedTo = await applyToData(config, plan);
+  if (movedTo.length > 0) print([`Moved the data to ${movedTo.join(' and ')}.`]);
+  const members = membersOf(plan.members);
+  for (const edit of planEdits(config, members)) {
+    try {
+      asInvoker(() => writeEdit(edit));
+      print([`Updated ${edit.file}.`]);
+    } catch (error) {
+      const problem = `cannot replace ${edit.file}: ${errorMessage(error)}`;
+      if (!isListInJournal(config, plan)) {
+        const remedy = `${describeEdit(edit)}. Then run this command again`;
+        throw new StorageError('ConfigEditError', problem, remedy);
+      }
+      print([`Warning: ${problem}. The new list is in force anyway. ${describeEdit(edit)}.`]);
+    }
+  }
+  removePlan(config.dataDir);
+  print([`This server now belongs to ensemble ${plan.ensembleId}.`, '']);
+  print(nextStepLines(members, sids));
+  return ExitCode.ok;
+}
+
+function reportDone(situation: Situation, members: string): ExitCode {
+  const waiting = findWaiting(situation, situation.own.ensembleId);
+  print(['This server has already been recovered.', '']);
+  print(nextStepLines(membersOf(members), waiting));
+  return ExitCode.ok;
+}
+
+function findWaiting({ survivors }: Pick<Situation, 'survivors'>, id: string | null): number[] {
+  return survivors.filter(({ ensembleId }) => ensembleId !== id).map(({ sid }) => sid);
+}
+
+function membersOf(text: string): Membership {
+  const members = parseConfiguration(text);
+  invariant(members !== null, 'the recovered members are valid', { text });
+  return members;
+}
+
+/** Under sudo, which zoo.cfg needs, new data files must still belong to the server's user. */
+function becomeOwnerOf(dataDir: string): void {
+  const { uid, gid } = fs.statSync(dataDir);
+  if (process.geteuid?.() !== 0 || uid === 0) return;
+  process.setegid?.(gid);
+  process.seteuid?.(uid);
+}
+
+function asInvoker(action: () => void): void {
+  const [invoker = 0, owner = 0] = [process.getuid?.(), process.geteuid?.()];
+  if (invoker === owner) return action();
+  process.seteuid?.(invoker);
+  try {
+    action();
+  } finally {
+    process.seteuid?.(owner);
+  }
+}
+
+function print(lines: readonly string[]): void {
+  process.stdout.write(`${printableLines(lines.join('\n'))}\n`);
+}
+
+function refuse(reason: string): ExitCode {
+  process.stderr.write(`${printableLines(withOwnCommand(`Nothing was changed: ${reason}`))}\n`);
+  return ExitCode.notRecovered;
+}

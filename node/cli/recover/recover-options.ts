@@ -1,0 +1,26 @@
+/** Defines `picket recover`. */
+import { type Command, Option } from 'commander';
+import { addConnectionOptions } from '../connection/connection-options.ts';
+import type { RecoverOptions } from './recover-command.ts';
+
+export function addRecoverCommand(program: Command, setExitCode: (exitCode: number) => void): void {
+  const names = (text: string, earlier: string[] = []): string[] => [
+    ...earlier,
+    ...text.split(/[\s,]+/).filter((name) => name !== ''),
+  ];
+  const command = program
+    .command('recover')
+    .description('form a new ensemble from the survivors of a lost majority')
+    .argument('<file>', "the zoo.cfg of this board's server")
+    .option('--off <name,...>', 'confirm that these missing boards are off', names)
+    .option('--yes', 'go ahead without asking; --off must name each missing board', false)
+    .addOption(
+      new Option('--server <host:port,...>', 'survivors with a client port that is not listed'),
+    );
+  addConnectionOptions(command, ['tls'])
+    .addHelpText('after', '\nExample:\n  picket recover /etc/picket/zoo.cfg')
+    .action(async (file: string, options: RecoverOptions) => {
+      const { runRecover } = await import('./recover-command.ts');
+      setExitCode(await runRecover(file, options));
+    });
+}

@@ -1,0 +1,146 @@
+/** Finds out which servers have survived, and what data each has. It changes nothing. */
+import type { BrdsResponse, JournalView, RecoveryView } from '../../admin/words/boards.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import {
+  findServer,
+  formatMembership,
+  isReconfiguration,
+  type Membership,
+  verifierOf,
+} from '../../core/zab/membership/configuration.ts';
+import { storedInForce } from '../../core/zab/membership/configurations.ts';
+import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
+import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
+import { decodeTxn } from '../../jute/txns.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { readEnsembleId, readJournalId, readOrigin } from '../../replica/ensemble-file.ts';
+import { Quarantine } from '../../replica/quarantine.ts';
+import { readVoters } from '../../replica/voters-file.ts';
+import { createLogger } from '../../runtime/logger.ts';
+import type { Target } from '../connection/target.ts';
+import { EnsembleAccess, isListening } from '../members/ensemble-access.ts';
+import { readHistory, tryReadStoredMembership } from '../storage/picket-data.ts';
+
+export interface Survivor extends JournalView {
+  readonly sid: number;
+  /** Null unless it is settled. */
+  readonly ensembleId: string | null;
+  readonly hasVote: boolean;
+  readonly hasLeader: boolean;
+  /** The version of the last reconfiguration that it knows; 0 if there is none. */
+  readonly version: number;
+  /** It needs a quorum of each of these lists. */
+  readonly lists: readonly VoterList[];
+  readonly recovery?: RecoveryView | undefined;
+  /** The highest epoch that it has accepted. Known only for a stopped local server. */
+  readonly promisedEpoch?: number;
+  /** When its last transaction was proposed. Known only for a stopped local server. */
+  readonly lastWriteMs?: number | undefined;
+}
+
+/** The servers that this board knows. */
+export interface KnownMembers {
+  readonly inForce: Membership;
+  /** Those in force, those of a pending reconfiguration, and this server. */
+  readonly servers: readonly ServerSpec[];
+  /** The version of the last committed or pending reconfiguration; 0 if there is none. */
+  readonly version: number;
+  readonly lists: readonly VoterList[];
+}
+
+export interface Responses {
+  readonly survivors: readonly Survivor[];
+  /** Servers that run, but do not report their data. */
+  readonly opaque: readonly { readonly sid: number; readonly hasLeader: boolean }[];
+}
+
+/** The server may be running. Throws StorageError. */
+export function readKnownMembers(config: PeerConfig): KnownMembers {
+  const stored = config.reconfigEnabled ? tryReadStoredMembership(config) : null;
+  const inForce = storedInForce(config, stored) ?? config;
+  const pending = parseConfiguration(stored?.pending ?? '');
+  const own = findServer(config, config.sid) ?? [];
+  const all = [own, pending?.servers ?? [], inForce.servers].flat();
+  const servers = [...new Map(all.map((server) => [server.sid, server])).values()];
+  const { configVersion } = pending ?? inForce;
+  const lists = [inForce, pending ?? inForce].map((it) => voterListOf(verifierOf(it)));
+  return {
+    inForce,
+    servers: servers.sort((a, b) => a.sid - b.sid),
+    version: isReconfiguration(configVersion) ? configVersion : 0,
+    lists: inForce === config ? [...lists, ...readVoters(new OsDisk(), config.dataDir)] : lists,
+  };
+}
+
+/** Reads and verifies the whole journal. The caller must hold the lock. Throws StorageError. */
+export function readLocalSurvivor(config: PeerConfig, known: KnownMembers): Survivor {
+  const { sid, dataDir } = config;
+  const disk = new OsDisk();
+  let lastWriteMs: number | undefined;
+  const apply = ({ txn }: { txn: Uint8Array }): void => {
+    lastWriteMs = decodeTxn(txn).header.timeMs;
+  };
+  const history = readHistory(config, { begin: () => undefined, apply });
+  const last = history?.txns.at(-1);
+  if (last !== undefined) apply(last);
+  const journalId = readJournalId(disk, config);
+  const log = createLogger({ level: 'warn' });
+  const ensemble = journalId === null ? null : readEnsembleId(disk, dataDir, journalId, log);
+  const origin = readOrigin(disk, dataDir);
+  const epoch = history?.currentEpoch ?? 0;
+  const members = formatMembership(known.inForce);
+  const hasOrigin = origin !== null && origin.id === ensemble?.id;
+  return {
+    sid,
+    ensembleId: ensemble?.isSettled ? ensemble.id : null,
+    epoch,
+    zxid: last?.zxid ?? history?.committed ?? 0,
+    isDiverged: new Quarantine({ disk, ...config }).isMarked,
+    hasVote: history?.hasVote ?? false,
+    hasLeader: false,
+    version: known.version,
+    lists: known.lists,
+    recovery: hasOrigin ? { ...origin, members, isPending: epoch <= ensemble.epoch } : undefined,
+    promisedEpoch: history?.promisedEpoch ?? 0,
+    lastWriteMs,
+  };
+}
+
+/** A server is missing only if neither its client port nor its election port answers. */
+export async function queryServers(
+  target: Target,
+  servers: readonly ServerSpec[],
+): Promise<Responses> {
+  const access = new EnsembleAccess(target);
+  await access.identifyNamedServers();
+  const survivors: Survivor[] = [];
+  const opaque: Responses['opaque'][number][] = [];
+  const query = async (server: ServerSpec): Promise<void> => {
+    const { sid, host, electionPort } = server;
+    const { boards, mode } = await access.query(server);
+    // Another server answers if the line has no client port, and both are on one host.
+    const isOther = boards !== undefined && boards.askedSid !== sid;
+    const hasLeader = !isOther && mode !== undefined;
+    if (!isOther && boards?.journal) survivors.push(toSurvivor(boards, boards.journal));
+    else if ((!isOther && boards) || hasLeader || (await isListening(host, electionPort)))
+      opaque.push({ sid, hasLeader });
+  };
+  await Promise.all(servers.map(query));
+  const bySid = (a: { sid: number }, b: { sid: number }): number => a.sid - b.sid;
+  return { survivors: survivors.sort(bySid), opaque: opaque.sort(bySid) };
+}
+
+function toSurvivor(response: BrdsResponse, journal: JournalView): Survivor {
+  const { askedSid, ensembleId = null, hasVote, leaderSid, voters, reconfigured } = response;
+  return {
+    ...journal,
+    sid: askedSid,
+    ensembleId,
+    hasVote,
+    hasLeader: leaderSid !== null,
+    version: Number.parseInt(reconfigured?.version ?? '0', 16),
+    lists: [voters.own, ...voters.remembered],
+    recovery: response.recovery,
+  };
+}
