@@ -18,6 +18,7 @@ const SLOW = [
   /^integration\/(bad-records|foreign-data|transaction-sizes|differential-planted|package)/,
   /^integration\/(released-|server-damage|zkserver-script|throttles|local-sessions)/,
   /^integration\/(power\.|relays|host-sensors|supervisor-firmware)/,
+  /^integration\/backup-restore/,
   /^integration\/certificates/,
   /^integration\/mqtt-stream/,
   /^integration\/client-tls/,

@@ -1,18 +1,23 @@
 /**
- * Reads a backup: the single file that the AdminServer's `snapshot` command returns, in Picket or
- * ZooKeeper. A backup has no transaction log. Its file name does not matter, because its zxid is
- * stored at the end of the file.
+ * Reads a backup: the single file that `picket backup` writes, or that the AdminServer's `snapshot`
+ * command returns in Picket or ZooKeeper. A backup has no transaction log. Its file name does not
+ * matter, because its zxid is stored at the end of the file.
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { znodeDigest } from '../core/tree/digest/digest.ts';
+import { formatDigest } from '../core/tree/digest/running-digest.ts';
+import { ownerKind } from '../core/tree/owner.ts';
 import { TreeImage } from '../core/tree/tree-image.ts';
-import { epochOf } from '../core/zxid.ts';
+import { epochOf, type Zxid } from '../core/zxid.ts';
+import type { SnapshotParts } from '../jute/snapshot-body.ts';
 import { ApacheDataDamagedError, NotApacheDataError } from './errors.ts';
 import { isApacheLog, VERSION_DIRECTORY } from './files.ts';
 import { prepareToServe, type RestoredTree, type RestoreOptions } from './restore.ts';
-import { readApacheSnapshot, SNAPSHOT_MAGIC } from './snapshot-file.ts';
+import { type ApacheSnapshotInfo, readApacheSnapshot } from './snapshot-file.ts';
+import { SNAPSHOT_MAGIC } from './snapshot-marks.ts';
 
-const REFETCH_REMEDY = 'Fetch the backup again, with curl --fail';
+const REFETCH_REMEDY = 'Fetch the backup again, or use another one';
 const HEAD_BYTES = 512;
 const GZIP_MAGIC = 0x1f8b;
 
@@ -43,23 +48,68 @@ export function isBackupFile(file: string): boolean {
   );
 }
 
+export interface BackupSummary {
+  /** Null in a backup of ZooKeeper, of an earlier version, or of an ensemble without an id. */
+  readonly ensembleId: string | null;
+  readonly epoch: number;
+  readonly zxid: Zxid;
+  /** As `srvr` counts them, with the root twice. */
+  readonly znodes: number;
+  readonly ephemerals: number;
+  readonly sessions: number;
+  readonly digest: string;
+  readonly bytes: number;
+}
+
+/**
+ * Checks the checksums, and recomputes the digest from the znodes. It builds no tree, because the
+ * server's own may fill most of the board's memory. Throws ApacheDataDamagedError.
+ */
+export async function verifyBackup(
+  file: string,
+  onProgress: (fraction: number) => void,
+): Promise<BackupSummary> {
+  const counts = { znodes: 1, ephemerals: 0, sessions: 0 };
+  let sum = 0n;
+  const counter: SnapshotParts = {
+    addSession() {
+      counts.sessions += 1;
+    },
+    addNode(node) {
+      counts.znodes += 1;
+      if (ownerKind(node.ephemeralOwner) === 'session') counts.ephemerals += 1;
+      sum += BigInt(znodeDigest(node));
+    },
+  };
+  const info = await readBackup(file, counter, onProgress);
+  const digest = formatDigest(
+    Number(BigInt.asUintN(32, sum >> 32n)),
+    Number(BigInt.asUintN(32, sum)),
+  );
+  if (info.digest !== null && formatDigest(info.digest.high, info.digest.low) !== digest) {
+    const remedy = 'ZooKeeper writes an exact backup only while no client is writing';
+    const problem = `the tree in ${file} differs from its digest`;
+    throw new ApacheDataDamagedError(problem, info.exportEpoch === null ? remedy : REFETCH_REMEDY);
+  }
+  const { ensembleId, dumpEndZxid: zxid } = info;
+  return {
+    ensembleId,
+    epoch: epochIn(info),
+    zxid,
+    ...counts,
+    digest,
+    bytes: fs.statSync(file).size,
+  };
+}
+
 /** Throws NotApacheDataError or ApacheDataDamagedError. */
 export async function restoreBackup(
   file: string,
   { mustMatchDigests, onProgress }: Pick<RestoreOptions, 'mustMatchDigests' | 'onProgress'>,
 ): Promise<RestoredTree> {
   const image = new TreeImage();
-  const { size } = fs.statSync(file);
-  let bytes = 0;
-  const onBytes = (count: number): void => {
-    bytes += count;
-    onProgress(file, bytes / size);
-  };
-  const pendingRead = readApacheSnapshot(file, image, onBytes, 'none');
-  const { digest, dumpEndZxid, exportEpoch } = await pendingRead.catch((error: unknown) => {
-    if (!(error instanceof ApacheDataDamagedError)) throw error;
-    throw new ApacheDataDamagedError(error.problem, REFETCH_REMEDY);
-  });
+  const info = await readBackup(file, image, (fraction) => onProgress(file, fraction));
+  const { digest, dumpEndZxid, exportEpoch } = info;
   if (isInDataDirectory(file) || (exportEpoch === null && dumpEndZxid === 0)) {
     throw new NotApacheDataError(
       `${file} is a snapshot from a data directory and lacks the transactions in the log`,
@@ -75,7 +125,7 @@ export async function restoreBackup(
       'Take a backup while no client is writing, or accept this one with --ignore-digests';
     throw new ApacheDataDamagedError(mismatch, remedy);
   }
-  const epoch = Math.max(exportEpoch ?? 0, epochOf(dumpEndZxid));
+  const epoch = epochIn(info);
   return {
     tree,
     acceptedEpoch: epoch,
@@ -88,6 +138,29 @@ export async function restoreBackup(
     hasDigestMismatch,
     warnings: [...(hasDigestMismatch ? [mismatch] : []), ...prepareToServe(tree)],
   };
+}
+
+async function readBackup(
+  file: string,
+  sink: SnapshotParts,
+  onProgress: (fraction: number) => void,
+): Promise<ApacheSnapshotInfo> {
+  const { size } = fs.statSync(file);
+  let bytes = 0;
+  const onBytes = (count: number): void => {
+    bytes += count;
+    onProgress(bytes / size);
+  };
+  try {
+    return await readApacheSnapshot(file, sink, onBytes, 'none');
+  } catch (error) {
+    if (!(error instanceof ApacheDataDamagedError)) throw error;
+    throw new ApacheDataDamagedError(error.problem, REFETCH_REMEDY);
+  }
+}
+
+function epochIn({ exportEpoch, dumpEndZxid }: ApacheSnapshotInfo): number {
+  return Math.max(exportEpoch ?? 0, epochOf(dumpEndZxid));
 }
 
 function isInDataDirectory(file: string): boolean {

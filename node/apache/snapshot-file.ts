@@ -26,15 +26,9 @@ import { SnapshotBody, type SnapshotParts } from '../jute/snapshot-body.ts';
 import { readZxid } from '../jute/zxid-field.ts';
 import { adler32 } from './adler32.ts';
 import { ApacheSnapshotDamagedError } from './errors.ts';
+import { EXPORT_MARK, readEnsembleMark, SNAPSHOT_MAGIC } from './snapshot-marks.ts';
 import { readTreeDigest, type TreeDigest } from './tree-digest.ts';
 
-/** "ZKSN". */
-export const SNAPSHOT_MAGIC = 0x5a4b534e;
-/**
- * "PCKT". In a file from `picket export`, the header's last long is this mark followed by the
- * server's epoch. ZooKeeper writes -1 there and never reads it.
- */
-export const EXPORT_MARK = 0x50434b54;
 const FILE_HEADER_BYTES = 16;
 /** Larger than any realistic jute.maxbuffer. A longer znode counts as damage. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
@@ -57,6 +51,8 @@ export interface ApacheSnapshotInfo {
   readonly dumpEndZxid: Zxid;
   /** The epoch recorded by `picket export`; null if ZooKeeper wrote the file. */
   readonly exportEpoch: number | null;
+  /** Null unless the file is a backup of a Picket ensemble with a settled id. */
+  readonly ensembleId: string | null;
 }
 
 /** Streams the contents to `sink`. Throws ApacheSnapshotDamagedError, possibly midway. */
@@ -153,7 +149,8 @@ class SnapshotFileReader {
     }
     if (input.length > 0)
       throw new JuteError(`${remainingBytes} unexpected bytes follow its checksum`);
-    return { digest, dumpEndZxid, exportEpoch: this.exportEpoch };
+    const ensembleId = readEnsembleMark(this.body.firstAcl);
+    return { digest, dumpEndZxid, exportEpoch: this.exportEpoch, ensembleId };
   }
 
   private expectSeal(): void {

@@ -3,6 +3,7 @@
  * and later verify. See `snapshot-file.ts` for the layout.
  */
 import fs from 'node:fs';
+import type { AclList } from '../core/tree/acl/acl.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { DIGEST_VERSION } from '../core/tree/digest/digest.ts';
 import type { TreeWalk } from '../core/tree/tree-walk.ts';
@@ -10,7 +11,7 @@ import type { Zxid } from '../core/zxid.ts';
 import { type SnapStreamSource, snapshotChunks } from '../jute/snapshot-stream.ts';
 import { JuteWriter } from '../jute/writer.ts';
 import { adler32 } from './adler32.ts';
-import { EXPORT_MARK, SNAPSHOT_MAGIC } from './snapshot-file.ts';
+import { EXPORT_MARK, SNAPSHOT_MAGIC } from './snapshot-marks.ts';
 import type { TreeDigest } from './tree-digest.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -44,6 +45,8 @@ export interface ApacheSnapshotOptions {
   readonly exportEpoch: number | null;
   /** Whether to append the zxid. ZooKeeper 3.9 needs it to restore a stream without a file name. */
   readonly hasLastZxid: boolean;
+  /** See `ensembleMark`. */
+  readonly mark?: AclList;
 }
 
 /** A point-in-time snapshot of a tree that may keep changing. Always call `close`. */
@@ -64,7 +67,7 @@ export class ApacheSnapshot {
     this.source = {
       zxid: walk.zxid,
       sessions: walk.sessions,
-      acls: tree.aclLists(),
+      acls: [...(options.mark === undefined ? [] : [options.mark]), ...tree.aclLists()],
       next: (limit) => walk.next(limit),
       close: () => walk.close(),
     };

@@ -10,6 +10,7 @@ import { DEFAULT_BASE } from '../config/keys/mqtt-base.ts';
 import { suggestSpelling } from '../config/spelling.ts';
 import { printableLines } from '../core/printable.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
+import { addBackupCommands } from './backup/backup-options.ts';
 import type { BenchOptions } from './bench/bench-command.ts';
 import type { BoardCommandOptions } from './board/board-command.ts';
 import { addCertsCommand } from './certs/certs-options.ts';
@@ -185,6 +186,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addRecoverCommand(program, setExitCode);
 
   program.commandsGroup('Managing data:');
+  addBackupCommands(program, setExitCode);
   addStorageCommands(program, setExitCode);
 
   program

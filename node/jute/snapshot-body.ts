@@ -84,6 +84,10 @@ export class SnapshotBody {
     this.scanner = new RecordScanner(LAYOUTS.sessionCount, recordBytesMax);
   }
 
+  get firstAcl(): AclList | undefined {
+    return this.acls.values().next().value;
+  }
+
   /** Consumes the available input. Returns true once the end has been read. */
   take(input: InputBuffer): boolean {
     while (!this.isComplete) {

@@ -160,7 +160,7 @@ function zeroCounters() {
     diff_count: 0,
     /** Plain requests to an admin port that also offers HTTPS. */
     insecure_admin_count: 0,
-    /** Backups over HTTP that the server aborted, and those that it refused with status 429. */
+    /** Backups that the server aborted, and those over HTTP that it refused with status 429. */
     snapshot_error_count: 0,
     snapshot_rate_limited_count: 0,
     /** Digest mismatches that this server found as leader. */

@@ -18,7 +18,7 @@ import {
   type ServerMessage,
   type ServerStateMessage,
 } from '../net/local/host-messages.ts';
-import { LocalLink, localAddress } from '../net/local/local-link.ts';
+import { type Fields, LocalLink, localAddress } from '../net/local/local-link.ts';
 
 export interface HostAgentSocketOptions {
   /** The server's dataDir, which this process has locked. */
@@ -27,9 +27,11 @@ export interface HostAgentSocketOptions {
   readonly state: () => Omit<ServerStateMessage, 'type' | 'pid'>;
   readonly onReadings: (readings: ReadingsMessage['readings']) => void;
   readonly onFacts: (facts: BoardInfoMessage['facts']) => void;
+  /** Receives the messages that are not the host agent's. */
+  readonly onOtherMessage: (fields: Fields, link: LocalLink) => void;
 }
 
-/** One host agent, plus short-lived diagnostic connections. */
+/** One host agent, plus backups and short-lived diagnostic connections. */
 const CONNECTIONS_MAX = 4;
 
 export class HostAgentSocket {
@@ -90,6 +92,7 @@ export class HostAgentSocket {
         link.send(encodeHostMessage({ type: 'pong', count: message.count }));
       } else if (message?.type === 'readings') this.options.onReadings(message.readings);
       else if (message?.type === 'facts') this.options.onFacts(message.facts);
+      else this.options.onOtherMessage(fields, link);
     });
     this.links.add(link);
     socket.on('close', () => this.links.delete(link));

@@ -57,6 +57,8 @@ import type { ClientTls } from './client-tls.ts';
 import { FaultHistory } from './fault-history.ts';
 import { HostAgentSocket } from './host-agent-socket.ts';
 import { HttpPorts, httpReservedFiles } from './http-ports.ts';
+import { LastBackup } from './last-backup.ts';
+import { LocalBackups } from './local-backups.ts';
 import { openPeerSecurity } from './peer-security.ts';
 import { type PreviousRun, readPreviousRun } from './previous-run.ts';
 import { formatServerStatus } from './server-status.ts';
@@ -187,7 +189,9 @@ async function serveLocked(
     log,
     processBytes: writtenBytes,
   });
-  const context = { version, startedAtMs, flash, bridge, origin: readOrigin(disk, config.dataDir) };
+  const lastBackup = new LastBackup(config.dataDir, log);
+  const origin = readOrigin(disk, config.dataDir);
+  const context = { version, startedAtMs, flash, bridge, lastBackup, origin };
   const view = (): ServerView => createServerView(runtime, context);
   const runtime: PeerRuntime = new PeerRuntime({
     config,
@@ -239,6 +243,7 @@ async function serveLocked(
   runtime.clients.audit = audit;
   runtime.clients.saslUsers = saslUsers;
   if (audit !== null) runtime.replica.recorders.push(audit);
+  const backups = new LocalBackups(runtime, lastBackup, log);
   const agentSocket = new HostAgentSocket({
     directory: config.dataDir,
     log,
@@ -252,6 +257,7 @@ async function serveLocked(
     onFacts: (reportedFacts) => {
       facts = parseBoardFacts(reportedFacts);
     },
+    onOtherMessage: (fields, link) => void backups.handle(fields, link),
   });
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
   const control = new PeerControl(runtime);
@@ -331,6 +337,7 @@ async function serveLocked(
   stopPauseMonitor();
   stopFlashMonitor();
   stopSampler();
+  lastBackup.close();
   // After a fault nothing may be written, and closing the socket would delete its file.
   if (exitCode !== ExitCode.ok) return await exitAfterFault(exitCode, bridge, metrics);
   agentSocket.close();

@@ -60,10 +60,10 @@ describe('the AdminServer', () => {
     assert.match(await text('srvr'), /"fsync_threshold_exceed_count" : [1-9]/);
   });
 
-  it('responds to restore by pointing to picket import', async () => {
+  it('responds to restore by pointing to picket restore', async () => {
     const response = await httpRequest(port, '/zk/restore', { method: 'POST', body: 'ZKSN' });
     assert.equal(response.status, 503);
-    assert.match(response.text, /picket import/);
+    assert.match(response.text, /picket restore/);
   });
 
   it('does not stop the server if its port is in use', async (t) => {

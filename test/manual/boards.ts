@@ -50,6 +50,7 @@ export class Boards {
     const boards = new Boards(dir, picket);
     runCommand('ip', 'link', 'add', 'bridge', 'type', 'bridge', 'forward_delay', '0');
     runCommand('ip', 'link', 'set', 'bridge', 'up');
+    runCommand('mount', '-t', 'tmpfs', 'tmpfs', boards.backupDisk);
     for (const sid of boards.sids) await boards.add(sid);
     return boards;
   }
@@ -57,7 +58,7 @@ export class Boards {
   private constructor(dir: string, picket: string) {
     this.dir = dir;
     const bin = path.join(dir, 'bin');
-    for (const folder of [bin, this.home, this.backups]) fs.mkdirSync(folder);
+    for (const folder of [bin, this.home, this.backups, this.backupDisk]) fs.mkdirSync(folder);
     for (const [name, text] of Object.entries(TOOLS)) {
       fs.writeFileSync(path.join(bin, name), `#!/bin/bash\n${text}\n`, { mode: 0o755 });
     }
@@ -74,6 +75,11 @@ export class Boards {
   /** Mounted as /var/backups on every board, so they share its files. */
   private get backups(): string {
     return path.join(this.dir, 'backups');
+  }
+
+  /** A separate file system, mounted as /mnt on every board. */
+  private get backupDisk(): string {
+    return path.join(this.dir, 'mnt');
   }
 
   get sids(): readonly number[] {
@@ -128,6 +134,7 @@ export class Boards {
       `mount --bind /etc/ssl ${this.fileOn(sid, 'etc/ssl')}`,
       ...mounts,
       `mount --bind ${this.backups} /var/backups`,
+      `mount --bind ${this.backupDisk} /mnt`,
     ];
     await this.run(sid, setUp.join('\n')).awaitSuccess(SETTLE_MS);
   }

@@ -1,11 +1,4 @@
-/**
- * The `snapshot` command: streams the tree in ZooKeeper's format, exactly as it was when the
- * request arrived. It writes nothing to disk and blocks no writes. If a znode changes before it is
- * sent, its old value is kept in memory. The backup is aborted if this backlog of old values grows
- * too large.
- */
-import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { ApacheSnapshot } from '../../apache/write-snapshot.ts';
+/** The `snapshot` command: authorizes the caller, and streams a backup over HTTP. */
 import type { AdminConfig } from '../../config/keys/http-keys.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { checkAcl } from '../../core/tree/acl/access.ts';
@@ -15,11 +8,7 @@ import { formatZxid } from '../../core/zxid.ts';
 import { downloadHeaders, type Exchange } from '../../http/exchange.ts';
 import { HttpError } from '../../http/http-error.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
-
-/** Backlog limit, as a fraction of `picket.tree.bytesMax`. */
-const BACKLOG_SHARE = 1 / 4;
-const POLL_MS = 100;
-const CHUNK_BYTES = 128 * 1024;
+import { BACKUP_IN_PROGRESS, BackupStream, findBoardObstacle } from './backup-stream.ts';
 
 export class Backups {
   private readonly config: AdminConfig;
@@ -41,33 +30,13 @@ export class Backups {
     this.checkAvailable(exchange);
     this.isSending = true;
     this.nextAllowedAtMs = performance.now() + this.config.snapshotIntervalMs;
-    const { replica, peer, config } = this.runtime;
-    const { tree } = replica;
-    const options = { exportEpoch: peer.history.currentEpoch, hasLastZxid: true };
-    // The size goes into a header, so the same state is walked twice.
-    const sizing = new ApacheSnapshot(tree, options);
-    const streamed = new ApacheSnapshot(tree, options);
-    const abort = (reason: string): void => {
-      clearInterval(timer);
-      this.runtime.metrics.counters.snapshot_error_count += 1;
-      this.log.warn(`aborted a backup: ${reason}`);
-      exchange.request.socket.destroy();
-    };
-    const timer = setInterval(() => {
-      if (replica.tree !== tree) abort('the leader replaced the tree; try again');
-      else if (sizing.backlogBytes + streamed.backlogBytes > config.treeBytesMax * BACKLOG_SHARE) {
-        abort(
-          'the tree changes faster than it is downloaded; use a faster link or retry under ' +
-            'less load',
-        );
-      }
-    }, POLL_MS);
+    const stream = new BackupStream(this.runtime, this.log, () =>
+      exchange.request.socket.destroy(),
+    );
     try {
-      await this.stream(exchange, streamed, await measureSize(sizing, exchange));
+      await this.stream(exchange, stream);
     } finally {
-      clearInterval(timer);
-      sizing.close();
-      streamed.close();
+      stream.close();
       this.isSending = false;
     }
   }
@@ -106,10 +75,9 @@ export class Backups {
     if ((query.get('streaming') ?? 'true').toLowerCase() !== 'true') {
       throw new HttpError(400, 'Backups are not stored on the server; use streaming=true');
     }
-    if (new Map(this.runtime.monitor.gauges()).get('snapshots_held') === 1) {
-      throw new HttpError(503, 'This board is overheating or has undervoltage; use another server');
-    }
-    if (this.isSending) this.refuseForNow('Another backup is in progress; wait for it to finish');
+    const obstacle = findBoardObstacle(this.runtime);
+    if (obstacle !== null) throw new HttpError(503, obstacle);
+    if (this.isSending) this.refuseForNow(BACKUP_IN_PROGRESS);
     const seconds = Math.ceil((this.nextAllowedAtMs - performance.now()) / 1000);
     if (seconds <= 0) return;
     const message = `admin.rateLimiterIntervalInMS allows the next backup in ${seconds} s`;
@@ -121,7 +89,10 @@ export class Backups {
     throw new HttpError(429, message, headers);
   }
 
-  private async stream(exchange: Exchange, snapshot: ApacheSnapshot, bytes: number): Promise<void> {
+  private async stream(exchange: Exchange, stream: BackupStream): Promise<void> {
+    const bytes = await stream.measure(() => exchange.isClosed);
+    if (bytes === null) throw new HttpError(400, 'The client disconnected');
+    const { snapshot } = stream;
     const zxid = formatZxid(snapshot.zxid);
     exchange.writeHead(200, {
       ...downloadHeaders(`snapshot.${snapshot.zxid.toString(16)}`),
@@ -131,20 +102,10 @@ export class Backups {
       tree_digest: snapshot.digest.text,
     });
     if (exchange.request.method !== 'HEAD') {
-      for (const chunk of snapshot.chunks(CHUNK_BYTES)) await exchange.write(chunk);
+      for (const chunk of stream.chunks()) await exchange.write(chunk);
       const { user, address } = exchange.caller();
       this.log.info('sent a backup', { zxid, bytes, user, address });
     }
     exchange.response.end();
   }
-}
-
-async function measureSize(snapshot: ApacheSnapshot, exchange: Exchange): Promise<number> {
-  let bytes = 0;
-  for (const chunk of snapshot.chunks(CHUNK_BYTES)) {
-    bytes += chunk.length;
-    await yieldToEventLoop();
-    if (exchange.isClosed) throw new HttpError(400, 'The client disconnected');
-  }
-  return bytes;
 }

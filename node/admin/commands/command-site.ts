@@ -32,9 +32,8 @@ export const COMMAND_NAMES = [...COMMANDS.map(({ names }) => names), SNAPSHOT, R
 
 /** Replacing a running voter's tree would discard the epochs and writes it has acknowledged. */
 const RESTORE_UNSUPPORTED =
-  'A running server cannot restore a backup. Stop all servers, move their data aside, and run ' +
-  'on each board: picket import BACKUP --to zoo.cfg --sid N, where N is its server id. Then ' +
-  "make the server's user the owner of the new files.";
+  'A running server cannot restore a backup. Stop all servers, and run on each board: ' +
+  'picket restore BACKUP';
 /** Longer responses are sent in chunks of this size, one per event-loop iteration. */
 const CHUNK_CHARS = 32 * 1024;
 

@@ -36,6 +36,8 @@ export function* collectGauges(
   if (quorum !== undefined && view.mode !== 'read-only') yield ['quorum_size', quorum.size];
   yield* leaderGauges(view);
   yield* view.flash;
+  const { lastBackupSeconds: backedUp } = view;
+  if (backedUp !== undefined) yield ['backup_last_success_timestamp_seconds', backedUp];
   yield* view.board;
   yield* boardGauges(view);
   yield* bridgeGauges(view.boards.mqtt);

@@ -42,6 +42,7 @@ export interface ViewContext {
   readonly flash: FlashMonitor;
   readonly bridge?: { report(): BridgeReport } | null;
   readonly origin?: (Origin & { readonly id: string }) | null;
+  readonly lastBackup?: { readonly seconds: number | undefined };
 }
 
 /** Expensive values are lazy getters. */
@@ -105,6 +106,9 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
     },
     get board() {
       return runtime.monitor.gauges();
+    },
+    get lastBackupSeconds() {
+      return context.lastBackup?.seconds;
     },
     get boards() {
       const { members, history, ensembleId, foreignServers: foreign } = runtime.peer;

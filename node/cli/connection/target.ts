@@ -6,7 +6,7 @@ import process from 'node:process';
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { createDial } from '../../client/dial.ts';
 import type { Logins } from '../../client/login.ts';
-import type { TlsSource } from '../../client/tls-socket.ts';
+import type { TlsOptions, TlsSource } from '../../client/tls-socket.ts';
 import type { Dial, Endpoint } from '../../client/transport.ts';
 import { JAAS_FILE_KEY } from '../../config/keys/sasl-keys.ts';
 import { readTls } from '../../config/keys/tls-keys.ts';
@@ -91,6 +91,13 @@ export async function resolveTargetOrReport(
     if (!(error instanceof SettingsError)) throw error;
     return void warn(error.message);
   }
+}
+
+/** For a connection that is not to a client port. Rejects with a SettingsError. */
+export async function resolveClientTls(options: ConnectionOptions): Promise<TlsOptions> {
+  const properties = new ClientProperties(options.clientConfig || undefined, '');
+  const source = await loadTls(selectStores(options, properties, undefined));
+  return typeof source === 'function' ? await source() : source;
 }
 
 /** Without --config, the installed zoo.cfg counts only if its secure port is the one to use. */

@@ -154,7 +154,7 @@ function formatReport(
 }
 
 /** The source's zoo.cfg may be outdated, and its server lines would be in force after the import. */
-function describeReconfiguration(tree: RestoredTree['tree']): string[] {
+export function describeReconfiguration(tree: RestoredTree['tree']): string[] {
   const members = parseConfiguration(Buffer.from(tree.get(CONFIG_PATH)?.data ?? []).toString());
   if (members === null || !isReconfiguration(members.configVersion)) return [];
   return [

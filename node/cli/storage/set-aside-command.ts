@@ -28,16 +28,8 @@ const PREFIX = 'set-aside.';
 export function runSetAside(file: string): Promise<number> {
   return runTool(new Progress(), async () => {
     const { config } = loadConfigFile(file);
-    const directories = [...new Set([config.dataDir, config.dataLogDir])].filter(fs.existsSync);
-    const lock = lockDirectories(directories);
-    try {
-      const lines = describeMove(config, setAside(config));
-      // An empty server has nothing left to recover.
-      fs.rmSync(path.join(config.dataDir, RECOVERY_PLAN_NAME), { force: true });
-      process.stdout.write(`${printableLines(lines.join('\n'))}\n`);
-    } finally {
-      lock.release();
-    }
+    const lines = describeMove(config, emptyServer(config));
+    process.stdout.write(`${printableLines(lines.join('\n'))}\n`);
     return ExitCode.ok;
   });
 }
@@ -46,6 +38,20 @@ export interface MovedData {
   /** The directories that now hold the data; none if there was no data. */
   readonly targets: readonly string[];
   readonly hasJournal: boolean;
+}
+
+/** Takes the lock, and sets the data aside. Throws StorageError. */
+export function emptyServer(config: PeerConfig): MovedData {
+  const directories = [...new Set([config.dataDir, config.dataLogDir])].filter(fs.existsSync);
+  const lock = lockDirectories(directories);
+  try {
+    const moved = setAside(config);
+    // An empty server has nothing left to recover.
+    fs.rmSync(path.join(config.dataDir, RECOVERY_PLAN_NAME), { force: true });
+    return moved;
+  } finally {
+    lock.release();
+  }
 }
 
 /** The caller must hold the lock. Throws StorageError. */
@@ -105,7 +111,7 @@ function wasSetAside(journal: string): boolean {
 }
 
 /** A symlink or mount point must stay, so that new data is written to the same disk. */
-function isLinkOrMount(source: string): boolean {
+export function isLinkOrMount(source: string): boolean {
   const stat = fs.statSync(source);
   const isMountPoint = stat.dev !== fs.statSync(path.dirname(source)).dev;
   return stat.isDirectory() && (isMountPoint || fs.lstatSync(source).isSymbolicLink());

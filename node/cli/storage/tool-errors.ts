@@ -16,6 +16,16 @@ import { NotPicketDataError } from './picket-data.ts';
 import type { Progress } from './progress.ts';
 import { TargetExistsError } from './staging.ts';
 
+/** A failure of a command, with its exit code. */
+export class ToolError extends StorageError {
+  readonly exitCode: ExitCode;
+
+  constructor(exitCode: ExitCode, problem: string, remedy: string) {
+    super('ToolError', problem, remedy);
+    this.exitCode = exitCode;
+  }
+}
+
 /** Runs `body`, which resolves to the exit code. Known errors are printed without a stack trace. */
 export async function runTool(progress: Progress, body: () => Promise<ExitCode>): Promise<number> {
   try {
@@ -38,6 +48,7 @@ export async function runTool(progress: Progress, body: () => Promise<ExitCode>)
 }
 
 function toolExitCode(error: Error): ExitCode {
+  if (error instanceof ToolError) return error.exitCode;
   if (error instanceof ApacheDataDamagedError) return ExitCode.journalDamaged;
   if (error instanceof ApacheDataInUseError) return ExitCode.dataDirInUse;
   const isWrongPath =

@@ -1,7 +1,7 @@
 /**
- * The link between a server and the host agent on the same board: a Unix socket in the data
- * directory, accessible only to the directory's owner. Each message is a CBOR map with a four-byte
- * length prefix.
+ * The link between a server and the host agent or `picket backup` on the same board: a Unix socket
+ * in the data directory, accessible only to the directory's owner. Each message is a CBOR map with
+ * a four-byte length prefix.
  */
 
 import fs from 'node:fs';
@@ -44,6 +44,17 @@ export class LocalLink {
     if (this.socket.writableLength > MESSAGE_BYTES_MAX) this.socket.destroy();
     if (this.socket.destroyed) return;
     this.socket.write(encodeLengthPrefixed(encodeCbor(message)));
+  }
+
+  /** Resolves when the kernel has taken the message, or the link is closed. */
+  sendAndFlush(message: object): Promise<void> {
+    return new Promise((resolve) => {
+      this.socket.write(encodeLengthPrefixed(encodeCbor(message)), () => resolve());
+    });
+  }
+
+  get isClosed(): boolean {
+    return this.socket.destroyed;
   }
 
   close(): void {

@@ -171,7 +171,8 @@ describe('the metrics', () => {
     const certificates = [{ key: 'ssl.keyStore.location', subject: 'CN=pi2', expiresAtMs: 1000 }];
     const own = board(2, { certificates });
     const boards = { ...boardsView(ensemble({ askedSid: 2 })), mqtt, boards: [own] };
-    const actualKinds = parseKinds(mntrText({ ...view(), ...(await boardGauges()), boards }));
+    const optional = { ...(await boardGauges()), boards, lastBackupSeconds: 0 };
+    const actualKinds = parseKinds(mntrText({ ...view(), ...optional }));
     // These values are not numeric.
     for (const name of ['version', 'server_state', 'peer_state']) actualKinds.delete(name);
     assert.deepEqual([...readManualKinds()].sort(), [...actualKinds].sort());

@@ -1,0 +1,156 @@
+/**
+ * `picket backup DESTINATION`: streams a running server's tree into one file. The file gets its
+ * name only after it has been read back and verified, and only then are old backups deleted.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type BackupSummary, verifyBackup } from '../../apache/backup-file.ts';
+import { printable } from '../../core/printable.ts';
+import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { formatZxid } from '../../core/zxid.ts';
+import { detectFileSystem } from '../../log/file-system.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import type { ConnectionOptions } from '../connection/connection-options.ts';
+import { resolvePicketDirectories } from '../storage/config-directories.ts';
+import type { PicketDirectories } from '../storage/picket-data.ts';
+import { Progress } from '../storage/progress.ts';
+import { runTool, ToolError } from '../storage/tool-errors.ts';
+import { findExpired, nextName } from './backup-names.ts';
+import { type BackupSource, UnavailableError } from './backup-source.ts';
+import { describeBackup } from './backup-text.ts';
+import { Destination } from './destination.ts';
+import { LocalSource } from './local-source.ts';
+import { UnfinishedFile } from './unfinished-file.ts';
+
+export interface BackupOptions extends ConnectionOptions {
+  readonly config: string;
+  readonly url?: string;
+  readonly keep?: number;
+  readonly allowSameDisk: boolean;
+  /** In seconds. */
+  readonly wait: number;
+  readonly record: boolean;
+  readonly json: boolean;
+}
+
+interface Backup {
+  readonly file: string;
+  readonly summary: BackupSummary;
+}
+
+/** Pauses double up to the maximum, so that a tree that changes too fast is not walked nonstop. */
+const RETRY_MS = { first: 250, max: 30_000 };
+
+export function runBackup(place: string, options: BackupOptions): Promise<number> {
+  const progress = new Progress();
+  return runTool(progress, async () => {
+    const { source, data } = await openSource(options);
+    const destination = new Destination(place, data, options.allowSameDisk);
+    if (options.keep !== undefined && destination.fileName !== null) {
+      const problem = '--keep applies to a directory, not to a named file';
+      throw new ToolError(ExitCode.invalidInvocation, problem, 'Name the directory');
+    }
+    const backup = await retry(options.wait * 1000, () => store(source, destination, progress));
+    progress.clear();
+    if (detectFileSystem(destination.directory) === 'tmpfs')
+      warn(`${destination.directory} is in memory: copy the backup before the next reboot`);
+    if (options.record) {
+      await source.record?.().catch((error: unknown) => {
+        warn(
+          `the backup is complete, but missing from the server's metric: ${errorMessage(error)}`,
+        );
+      });
+    }
+    const deleted = options.keep === undefined ? [] : deleteExpired(backup, options.keep);
+    process.stdout.write((options.json ? formatJson : formatReport)(backup, deleted));
+    return ExitCode.ok;
+  });
+}
+
+function warn(message: string): void {
+  process.stderr.write(`warning: ${printable(message)}\n`);
+}
+
+/** A download must not fill the disk of a server on this board either. */
+async function openSource(
+  options: BackupOptions,
+): Promise<{ source: BackupSource; data: PicketDirectories | null }> {
+  const { url, config } = options;
+  if (url === undefined) {
+    const data = resolvePicketDirectories(config, undefined);
+    return { source: new LocalSource(data.dataDir), data };
+  }
+  const { openHttpSource } = await import('./http-source.ts');
+  const data = fs.existsSync(config) ? resolvePicketDirectories(config, undefined) : null;
+  return { source: await openHttpSource(url, options, warn), data };
+}
+
+async function retry(timeoutMs: number, attempt: () => Promise<Backup>): Promise<Backup> {
+  const deadlineMs = performance.now() + timeoutMs;
+  for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.max)) {
+    try {
+      return await attempt();
+    } catch (error) {
+      const leftMs = deadlineMs - performance.now();
+      if (!(error instanceof UnavailableError) || leftMs <= 0) throw error;
+      if (pauseMs === RETRY_MS.first) warn(`${error.problem}; retrying`);
+      await delay(Math.min(pauseMs, leftMs));
+    }
+  }
+}
+
+async function store(
+  source: BackupSource,
+  destination: Destination,
+  progress: Progress,
+): Promise<Backup> {
+  const { directory, fileName } = destination;
+  let unfinished: UnfinishedFile | undefined;
+  try {
+    unfinished = new UnfinishedFile(destination);
+    await source.download(unfinished);
+    unfinished.flush();
+    const summary = await verifyBackup(unfinished.path, (it) => progress.show('verifying', it));
+    const name = fileName ?? nextName(fs.readdirSync(directory), summary, new Date());
+    return { file: unfinished.publish(name), summary };
+  } catch (error) {
+    if (errorCode(error) === '') throw error;
+    const problem = `cannot write the backup to ${directory}: ${errorMessage(error)}`;
+    throw new ToolError(ExitCode.snapshotIo, problem, 'Check its permissions and its disk');
+  } finally {
+    unfinished?.close();
+  }
+}
+
+function deleteExpired({ file, summary }: Backup, keep: number): string[] {
+  if (summary.ensembleId === null)
+    warn('the server reported no ensemble id, so no old backups are deleted');
+  const directory = path.dirname(file);
+  const expired = findExpired(fs.readdirSync(directory), path.basename(file), keep);
+  return expired
+    .map((name) => path.join(directory, name))
+    .filter((old) => {
+      try {
+        fs.rmSync(old, { force: true });
+        return true;
+      } catch (error) {
+        warn(`cannot delete an old backup: ${errorMessage(error)}`);
+        return false;
+      }
+    });
+}
+
+function formatReport({ file, summary }: Backup, deleted: readonly string[]): string {
+  const lines = [
+    `verified  ${summary.bytes} bytes\n`,
+    ...deleted.map((it) => `deleted   ${printable(it)}\n`),
+  ];
+  return describeBackup(file, summary) + lines.join('');
+}
+
+function formatJson({ file, summary }: Backup, deleted: readonly string[]): string {
+  const report = { file, ...summary, zxid: formatZxid(summary.zxid), deleted };
+  return `${JSON.stringify(report, null, 2)}\n`;
+}

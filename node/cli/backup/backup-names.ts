@@ -1,0 +1,55 @@
+/**
+ * The names of the backups in a directory, and which of them have expired. A board may have no
+ * reliable clock, so a sequence number orders them. The time in a name is only for the reader.
+ */
+import type { BackupSummary } from '../../apache/backup-file.ts';
+import { formatZxid, type Zxid } from '../../core/zxid.ts';
+
+export const BACKUP_SUFFIX = '.backup';
+const NAME = /^picket-(\d{6,15})-\w+-([0-9a-f]{16}|unknown)-(0x[0-9a-f]+)\.backup$/;
+
+export interface NamedBackup {
+  readonly name: string;
+  readonly sequence: number;
+  readonly ensembleId: string | null;
+  readonly zxid: Zxid;
+}
+
+/** Newest first. Files with other names are not ours to count or delete. */
+export function listBackups(names: readonly string[]): NamedBackup[] {
+  const backups = names.flatMap((name) => {
+    const [, sequence, id = '', zxid] = NAME.exec(name) ?? [];
+    if (sequence === undefined) return [];
+    const ensembleId = id === 'unknown' ? null : id;
+    return [{ name, sequence: Number(sequence), ensembleId, zxid: Number(zxid) }];
+  });
+  // Boards that share a directory may pick the same number.
+  return backups.sort((a, b) => b.sequence - a.sequence || (a.name < b.name ? 1 : -1));
+}
+
+export function nextName(
+  names: readonly string[],
+  { ensembleId, zxid }: Pick<BackupSummary, 'ensembleId' | 'zxid'>,
+  now: Date,
+): string {
+  const sequence = String((listBackups(names)[0]?.sequence ?? 0) + 1).padStart(6, '0');
+  const time = now.toISOString().replace(/[-+:]|\.\d+/g, '');
+  const parts = ['picket', sequence, time, ensembleId ?? 'unknown', formatZxid(zxid)];
+  return parts.join('-') + BACKUP_SUFFIX;
+}
+
+/**
+ * The backups that `verified` makes unnecessary, if `keep` remain. It replaces no backup of another
+ * or an unknown ensemble, and none with later transactions: a wiped or rolled back ensemble must
+ * not push out the backups that could repair it.
+ */
+export function findExpired(names: readonly string[], verified: string, keep: number): string[] {
+  const backups = listBackups(names);
+  const index = backups.findIndex(({ name }) => name === verified);
+  const own = backups[index];
+  if (own === undefined || own.ensembleId === null) return [];
+  const superseded = backups
+    .slice(index + 1)
+    .filter(({ ensembleId, zxid }) => ensembleId === own.ensembleId && zxid <= own.zxid);
+  return superseded.slice(keep - 1).map(({ name }) => name);
+}

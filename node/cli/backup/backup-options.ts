@@ -1,0 +1,55 @@
+/** Defines `picket backup` and `picket restore`. */
+import type { Command } from 'commander';
+import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import { connectionOptions } from '../connection/connection-options.ts';
+import { wholeNumber } from '../whole-number.ts';
+import type { BackupOptions } from './backup-command.ts';
+import type { RestoreOptions } from './restore-command.ts';
+
+const CONFIG_OPTION = [
+  '--config <file>',
+  'the zoo.cfg of the server on this board',
+  '/etc/picket/zoo.cfg',
+] as const;
+
+export function addBackupCommands(program: Command, setExitCode: (exitCode: number) => void): void {
+  const backup = program
+    .command('backup')
+    .description('write a verified backup of a running server')
+    .argument('<destination>', 'an existing directory, or a new file whose name ends with .backup')
+    .option(...CONFIG_OPTION)
+    .option(
+      '--keep <n>',
+      "then delete all but this ensemble's last n backups in the directory",
+      wholeNumber(1, 100_000),
+    )
+    .option('--allow-same-disk', "accept a destination on the data's own file system", false)
+    .option('--wait <seconds>', 'retry while the server is unavailable', wholeNumber(0, 86_400), 0)
+    .option('--no-record', "leave the server's backup metric unchanged, for a temporary copy")
+    .option('--json', 'print the result as JSON', false)
+    .option('--url <url>', 'download from this AdminServer, such as https://board1:8080');
+  for (const option of connectionOptions(['tls', 'login'])) {
+    // The URL selects TLS, and HTTP has one kind of login.
+    if (!['tls', 'sasl-file'].includes(option.name())) backup.addOption(option);
+  }
+  backup
+    .addHelpText('after', '\nExample:\n  picket backup /mnt/backup/picket --keep 14')
+    .action(async (destination: string, options: BackupOptions) => {
+      const { runBackup } = await import('./backup-command.ts');
+      setExitCode(await runBackup(destination, options));
+    });
+
+  program
+    .command('restore')
+    .description("replace a stopped server's data with a backup")
+    .argument('<backup>', "a backup file; for a directory, shows each ensemble's last good backup")
+    .option(...CONFIG_OPTION)
+    .option('--sid <n>', "this board's server id, if it has no myid", wholeNumber(0, SID_MAX))
+    .option('--dry-run', 'only verify the backup and show what it contains', false)
+    .option('--yes', 'do not ask for confirmation', false)
+    .addHelpText('after', '\nExample:\n  picket restore /mnt/backup/tree.backup')
+    .action(async (source: string, options: RestoreOptions) => {
+      const { runRestore } = await import('./restore-command.ts');
+      setExitCode(await runRestore(source, options));
+    });
+}

@@ -1,0 +1,15 @@
+/** Describes a backup in the same lines for `picket backup` and `picket restore`. */
+import type { BackupSummary } from '../../apache/backup-file.ts';
+import { printable } from '../../core/printable.ts';
+import { formatZxid } from '../../core/zxid.ts';
+
+export function describeBackup(file: string, summary: BackupSummary): string {
+  const { ensembleId, zxid, epoch, znodes, ephemerals, sessions, digest } = summary;
+  return [
+    `backup    ${printable(file)}`,
+    `ensemble  ${ensembleId ?? 'unknown'}`,
+    `state     epoch ${epoch}, zxid ${formatZxid(zxid)}`,
+    `tree      ${znodes} znodes, ${ephemerals} of them ephemeral, ${sessions} sessions`,
+    `digest    ${digest}\n`,
+  ].join('\n');
+}

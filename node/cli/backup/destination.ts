@@ -1,0 +1,88 @@
+/** Where a backup goes: checks the place, and decides how much of its space must stay free. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { errorCode } from '../../core/system-error.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import {
+  journalDirectoryOf,
+  type PicketDirectories,
+  snapshotDirectoryOf,
+} from '../storage/picket-data.ts';
+import { ToolError } from '../storage/tool-errors.ts';
+import { BACKUP_SUFFIX } from './backup-names.ts';
+
+const MIB = 1024 * 1024;
+/** Room for a server's journal to grow by two segments of the largest size. */
+const RESERVE_BYTES = 128 * MIB;
+/** On a small disk without a server's data, this share of its size is enough. */
+const RESERVE_SHARE = 1 / 20;
+
+export class Destination {
+  readonly directory: string;
+  /** Null if the name is to be generated. */
+  readonly fileName: string | null;
+  private readonly isOnDataDisk: boolean;
+
+  /** `data` are the directories of this board's server, if it has one. Throws ToolError. */
+  constructor(given: string, data: PicketDirectories | null, allowsSameDisk: boolean) {
+    if (given === '') throw invalid('the destination is empty', 'Name a directory for the backups');
+    const target = path.resolve(given);
+    const stat = fs.statSync(target, { throwIfNoEntry: false });
+    if (stat !== undefined && !stat.isDirectory())
+      throw invalid(`${target} exists`, 'Nothing is overwritten: name a new file or a directory');
+    const isFile = stat === undefined && given.endsWith(BACKUP_SUFFIX);
+    this.directory = isFile ? path.dirname(target) : target;
+    this.fileName = isFile ? path.basename(target) : null;
+    // Never created here: below an empty mount point, the backups would end up on the SD card.
+    if (!fs.existsSync(this.directory)) {
+      const remedy = `Mount its disk, or create it. A file's name must end with ${BACKUP_SUFFIX}`;
+      throw invalid(`the directory ${this.directory} does not exist`, remedy);
+    }
+    const dataDevices = data === null ? [] : placesOf(data).map(deviceOf);
+    this.isOnDataDisk = dataDevices.includes(fs.statSync(this.directory).dev);
+    if (this.isOnDataDisk && !allowsSameDisk) {
+      throw invalid(
+        `${this.directory} is on the same file system as the data in ${data?.dataDir}, so one ` +
+          'failure would destroy both',
+        'Mount another disk there, or pass --allow-same-disk',
+      );
+    }
+  }
+
+  /** Throws unless `remainingBytes` of a backup of `totalBytes` leave the reserve free. */
+  requireSpace(remainingBytes: number, totalBytes: number): void {
+    const { bavail, blocks, bsize } = fs.statfsSync(this.directory);
+    // Some network file systems report no size.
+    if (blocks === 0) return;
+    // The server must still be able to write its next snapshot, which is about as large.
+    const reserveBytes = this.isOnDataDisk
+      ? RESERVE_BYTES + totalBytes
+      : Math.min(RESERVE_BYTES, blocks * bsize * RESERVE_SHARE);
+    if (bavail * bsize >= remainingBytes + reserveBytes) return;
+    const mib = (bytes: number): string => `${(bytes / MIB).toFixed(1)} MiB`;
+    throw new ToolError(
+      ExitCode.snapshotIo,
+      `${this.directory} has ${mib(bavail * bsize)} free, but the backup needs ` +
+        `${mib(remainingBytes)} and must leave ${mib(reserveBytes)}`,
+      'Free up space. Old backups are deleted only after a new one is verified',
+    );
+  }
+}
+
+function invalid(problem: string, remedy: string): ToolError {
+  return new ToolError(ExitCode.invalidInvocation, problem, remedy);
+}
+
+/** `journal` and `snapshots` may be links to other disks. */
+function placesOf(data: PicketDirectories): string[] {
+  return [data.dataDir, data.dataLogDir, journalDirectoryOf(data), snapshotDirectoryOf(data)];
+}
+
+function deviceOf(directory: string): number | null {
+  try {
+    return fs.statSync(directory).dev;
+  } catch (error) {
+    if (['ENOENT', 'EACCES'].includes(errorCode(error))) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,122 @@
+/** Downloads a backup with the AdminServer's `snapshot` command, from Picket or ZooKeeper. */
+import http, { type IncomingMessage } from 'node:http';
+import net from 'node:net';
+import { connectTls, type TlsOptions } from '../../client/tls-socket.ts';
+import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { isLoopback } from '../../net/names.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { readLoginFile } from '../connection/client-logins.ts';
+import { SettingsError } from '../connection/client-properties.ts';
+import type { ConnectionOptions } from '../connection/connection-options.ts';
+import { resolveClientTls } from '../connection/target.ts';
+import { ToolError } from '../storage/tool-errors.ts';
+import {
+  type BackupSink,
+  type BackupSource,
+  IDLE_TIMEOUT_MS,
+  UnavailableError,
+} from './backup-source.ts';
+
+const REFUSAL_CHARS_MAX = 4096;
+const NETWORK_ERROR = /^E(CONNREFUSED|HOSTUNREACH|NETUNREACH|NOTFOUND|AI_AGAIN|TIMEDOUT)$/;
+
+/** Rejects with a ToolError if the URL or the credentials are unusable. */
+export async function openHttpSource(
+  text: string,
+  options: ConnectionOptions,
+  warn: (message: string) => void,
+): Promise<BackupSource> {
+  const url = parseUrl(text);
+  try {
+    const tls = url.protocol === 'https:' ? await resolveClientTls(options) : undefined;
+    const login = options.loginFile && readLoginFile('--login-file', options.loginFile, warn);
+    const host = hostOf(url);
+    if (login && tls === undefined && host !== 'localhost' && !isLoopback(host))
+      warn(`the login and the backup are not encrypted; use https://${url.host}`);
+    // Node.js sends headers as Latin-1.
+    const authorization = login
+      ? Buffer.from(`digest ${login.user}:${login.password}`).toString('latin1')
+      : tls?.cert === undefined
+        ? 'ip'
+        : 'x509';
+    return { download: (sink) => download(url, tls, authorization, sink) };
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    throw new ToolError(ExitCode.invalidInvocation, error.message, 'No backup was written');
+  }
+}
+
+function parseUrl(text: string): URL {
+  // Checked first, because the other message would include the password.
+  if (text.includes('@'))
+    throw new ToolError(ExitCode.invalidInvocation, '--url takes no login', 'Use --login-file');
+  if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) {
+    const remedy = "Give the AdminServer's address, such as https://board1:8080";
+    throw new ToolError(ExitCode.invalidInvocation, `--url is ${JSON.stringify(text)}`, remedy);
+  }
+  const url = new URL(text);
+  const commandUrl = url.pathname.replace(/(\/snapshot)?\/?$/, '') || '/commands';
+  url.pathname = `${commandUrl}/snapshot`;
+  url.search = '?streaming=true';
+  return url;
+}
+
+function hostOf(url: URL): string {
+  return url.hostname.replace(/^\[(.*)\]$/, '$1');
+}
+
+async function download(
+  url: URL,
+  tls: TlsOptions | undefined,
+  authorization: string,
+  sink: BackupSink,
+): Promise<void> {
+  const address = { host: hostOf(url), port: Number(url.port) || (tls === undefined ? 80 : 443) };
+  const attempt = tls && connectTls(address, tls);
+  const socket = attempt?.socket ?? net.connect(address);
+  socket.setTimeout(IDLE_TIMEOUT_MS, () => {
+    socket.destroy(Object.assign(new Error('it does not respond'), { code: 'ETIMEDOUT' }));
+  });
+  const unreachable = (error: unknown): ToolError =>
+    new UnavailableError(
+      ExitCode.unreachable,
+      `cannot download from ${url.origin}: ${errorMessage(error) || errorCode(error)}`,
+      "Check the URL, admin.serverAddress and the server's log",
+    );
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const headers = { host: url.host, authorization };
+      const options = { path: url.pathname + url.search, headers, createConnection: () => socket };
+      http.get(options, resolve).on('error', (error) => {
+        if (!attempt || NETWORK_ERROR.test(errorCode(error))) return reject(unreachable(error));
+        const problem = `TLS with ${url.origin} failed: ${attempt.explain(error)}`;
+        reject(new ToolError(ExitCode.denied, problem, 'No backup was written'));
+      });
+    });
+    const { statusCode, headers } = response;
+    if (statusCode !== 200 || !('last_zxid' in headers)) throw await readRefusal(url, response);
+    if (headers['content-length'] !== undefined) sink.expect(Number(headers['content-length']));
+    for await (const chunk of response) sink.write(chunk);
+  } catch (error) {
+    throw /^E(CONNRESET|TIMEDOUT)$/.test(errorCode(error)) ? unreachable(error) : error;
+  } finally {
+    socket.destroy();
+  }
+}
+
+async function readRefusal({ origin }: URL, response: IncomingMessage): Promise<ToolError> {
+  let body = '';
+  for await (const chunk of response.setEncoding('utf8')) {
+    body += chunk;
+    if (body.length > REFUSAL_CHARS_MAX) break;
+  }
+  const [, reason = 'it sent no backup'] = /"error" ?: ?"(.*?)\.?"\s*[,}]/.exec(body) ?? [];
+  const { statusCode: status } = response;
+  const problem = `${origin} answered with status ${status}: ${reason}`;
+  if (status === 401 || status === 403) {
+    const remedy = 'Check --login-file or --cert-file, or take the backup on the board';
+    return new ToolError(ExitCode.denied, problem, remedy);
+  }
+  if (status === 429 || status === 503) return new UnavailableError(ExitCode.rejected, problem);
+  return new ToolError(ExitCode.rejected, problem, 'Check that --url names an AdminServer');
+}

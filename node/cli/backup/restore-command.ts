@@ -1,0 +1,137 @@
+/**
+ * `picket restore BACKUP`: verifies and shows a backup, then makes it the data of this board's
+ * stopped server. The previous data is set aside.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import readline from 'node:readline';
+import { isBackupFile, restoreBackup, verifyBackup } from '../../apache/backup-file.ts';
+import { NotApacheDataError } from '../../apache/errors.ts';
+import { loadConfigFile } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { readTextIfExists } from '../../config/text-file.ts';
+import { printable, printableLines } from '../../core/printable.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
+import { StorageError } from '../../log/errors.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { isFile } from '../storage/config-directories.ts';
+import { describeReconfiguration } from '../storage/import-command.ts';
+import { Progress } from '../storage/progress.ts';
+import { runTool, ToolError } from '../storage/tool-errors.ts';
+import { listBackups } from './backup-names.ts';
+import { describeBackup } from './backup-text.ts';
+import { checkTarget, replaceData } from './restore-target.ts';
+
+export interface RestoreOptions {
+  readonly config: string;
+  readonly sid?: number;
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+}
+
+export function runRestore(source: string, options: RestoreOptions): Promise<number> {
+  const progress = new Progress();
+  return runTool(progress, async () => {
+    const stat = fs.statSync(source, { throwIfNoEntry: false });
+    if (stat === undefined) throw invalid(`${source} does not exist`, 'Name a backup file');
+    if (stat.isDirectory()) {
+      await showLastBackups(source, progress);
+      if (options.dryRun) return ExitCode.ok;
+      // The newest backup may be of an ensemble that came up empty, so the operator must choose.
+      throw invalid(`${source} is a directory`, 'Name one backup, the same on every board');
+    }
+    await show(source, progress);
+    if (options.dryRun) return ExitCode.ok;
+    const config = loadOwnConfig(options);
+    for (const warning of await checkTarget(config)) warn(warning);
+    if (!options.yes) await confirm(config);
+    const restored = await restoreBackup(source, {
+      mustMatchDigests: true,
+      onProgress: (_file, fraction) => progress.show('loading', fraction),
+    });
+    progress.clear();
+    for (const warning of restored.warnings) warn(warning);
+    await replaceData(config, restored, print);
+    const next =
+      config.mode === 'standalone'
+        ? 'Start the server.'
+        : 'Restore the same file on every other board before you start any server.';
+    print(`restored  ${config.dataDir}, for server ${config.sid}; read back and compared`);
+    print(['', next, ...describeReconfiguration(restored.tree)].join('\n'));
+    return ExitCode.ok;
+  });
+}
+
+function print(text: string): void {
+  process.stdout.write(`${printableLines(text)}\n`);
+}
+
+function warn(message: string): void {
+  process.stderr.write(`warning: ${printable(message)}\n`);
+}
+
+function invalid(problem: string, remedy: string): ToolError {
+  return new ToolError(ExitCode.invalidInvocation, problem, remedy);
+}
+
+async function show(file: string, progress: Progress): Promise<void> {
+  if (!isBackup(file))
+    throw invalid(`${file} is not a backup`, 'Name a file that picket backup wrote');
+  const summary = await verifyBackup(file, (fraction) => progress.show('verifying', fraction));
+  progress.clear();
+  process.stdout.write(describeBackup(file, summary));
+}
+
+function isBackup(file: string): boolean {
+  try {
+    return isFile(file) && isBackupFile(file);
+  } catch (error) {
+    if (!(error instanceof NotApacheDataError && file.endsWith('.tar.gz'))) throw error;
+    const command = `tar -xOzf ${shellQuote(file)} --wildcards '*/snapshot.*' >tree.backup`;
+    throw invalid(`${file} is an archive`, `Extract the backup from it: ${command}`);
+  }
+}
+
+async function showLastBackups(directory: string, progress: Progress): Promise<void> {
+  const shownIds = new Set<string | null>();
+  for (const { name, ensembleId } of listBackups(fs.readdirSync(directory))) {
+    if (shownIds.has(ensembleId)) continue;
+    try {
+      await show(path.join(directory, name), progress);
+      print('');
+      shownIds.add(ensembleId);
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      warn(error.problem);
+    }
+  }
+  if (shownIds.size > 0) return;
+  throw invalid(
+    `${directory} has no intact backup with a name that picket backup chose`,
+    'Name a backup file. To convert a data directory of ZooKeeper, use picket import',
+  );
+}
+
+/** On a new disk, --sid stands in for the missing `myid`. */
+function loadOwnConfig({ config: file, sid }: RestoreOptions): PeerConfig {
+  const readText = (name: string): string | undefined =>
+    readTextIfExists(name) ?? (path.basename(name) === 'myid' ? sid?.toString() : undefined);
+  const { config } = loadConfigFile(file, { readText });
+  if (sid === undefined || sid === config.sid) return config;
+  const problem = `${path.join(config.dataDir, 'myid')} contains ${config.sid}, not ${sid}`;
+  throw invalid(problem, 'Correct it, or omit --sid');
+}
+
+async function confirm({ sid, dataDir }: PeerConfig): Promise<void> {
+  if (!process.stdin.isTTY)
+    throw invalid('nothing was changed', 'To restore this backup without a terminal, pass --yes');
+  const question = `Restore it as the data of server ${sid}, and set aside any data in ${dataDir}?`;
+  process.stdout.write(`\n${printable(question)} [y/N] `);
+  for await (const line of readline.createInterface({ input: process.stdin, terminal: false })) {
+    process.stdin.destroy();
+    if (/^y(es)?$/i.test(line.trim())) return;
+    break;
+  }
+  throw invalid('the restore was not confirmed', 'Nothing was changed');
+}

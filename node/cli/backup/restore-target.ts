@@ -1,0 +1,102 @@
+/** The server whose data `picket restore` replaces: the checks before, and the replacement. */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import type { RestoredTree } from '../../apache/restore.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { inspectDataDirs } from '../../log/data-dir.ts';
+import { DataDirLockedError, ImportUnfinishedError } from '../../log/errors.ts';
+import { KERNEL_LOCK_NAME, LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
+import {
+  journalDirectoryOf,
+  readMembersInForce,
+  snapshotDirectoryOf,
+} from '../storage/picket-data.ts';
+import { emptyServer, isLinkOrMount } from '../storage/set-aside-command.ts';
+import { ToolError } from '../storage/tool-errors.ts';
+import { writePicketData } from '../storage/write-picket-data.ts';
+
+/** Changes nothing. Resolves to warnings, or rejects with the reason to refuse the restore. */
+export async function checkTarget(config: PeerConfig): Promise<string[]> {
+  for (const directory of new Set([config.dataDir, config.dataLogDir])) {
+    const pid = lockOwner(directory);
+    if (pid !== undefined) throw new DataDirLockedError(path.join(directory, LOCK_NAME), pid);
+  }
+  inspect(config);
+  const linked = foldersOf(config).find((it) => fs.existsSync(it) && isLinkOrMount(it));
+  if (linked !== undefined) {
+    const problem = `${linked} is a link or a mount point, which a restore cannot replace`;
+    const remedy = 'Remove it, and point dataDir or dataLogDir at that disk';
+    throw new ToolError(ExitCode.dataDir, problem, remedy);
+  }
+  return config.mode === 'standalone' ? [] : await checkOtherServers(config);
+}
+
+/** Sets the old data aside, and writes the tree for the owner of dataDir. */
+export async function replaceData(
+  config: PeerConfig,
+  restored: RestoredTree,
+  print: (line: string) => void,
+): Promise<void> {
+  const { dataDir, dataLogDir } = config;
+  const newDirectories = [dataDir, dataLogDir].filter((it) => !fs.existsSync(it));
+  if (inspect(config) === 'complete') {
+    for (const target of emptyServer(config).targets) print(`set aside ${target}`);
+    // An empty folder is not set aside, and would count as existing data.
+    for (const folder of foldersOf(config)) if (fs.existsSync(folder)) fs.rmdirSync(folder);
+  }
+  await writePicketData(config, config.sid, restored.tree, restored);
+  if (process.getuid?.() !== 0) return;
+  const { uid, gid } = fs.statSync(dataDir);
+  const written = [
+    ...newDirectories,
+    path.join(dataDir, 'myid'),
+    ...[dataDir, dataLogDir].map((it) => path.join(it, KERNEL_LOCK_NAME)),
+    ...foldersOf(config).flatMap((folder) => [
+      ...fs.readdirSync(folder).map((name) => path.join(folder, name)),
+      folder,
+    ]),
+  ];
+  for (const file of written) fs.lchownSync(file, uid, gid);
+}
+
+/** The next write removes what an interrupted restore has left. Throws StorageError. */
+function inspect(config: PeerConfig): 'complete' | 'interrupted' {
+  try {
+    inspectDataDirs(config);
+    return 'complete';
+  } catch (error) {
+    if (error instanceof ImportUnfinishedError) return 'interrupted';
+    throw error;
+  }
+}
+
+function foldersOf(config: PeerConfig): string[] {
+  return [snapshotDirectoryOf(config), journalDirectoryOf(config)];
+}
+
+/** A restored server votes. Beside servers with later data, that can lose acknowledged writes. */
+async function checkOtherServers(config: PeerConfig): Promise<string[]> {
+  const listed = [...config.servers, ...(readMembersInForce(config)?.servers ?? [])];
+  const servers = [...new Map(listed.map((it) => [it.sid, it])).values()];
+  const ensemble = createEnsembleProbe({ ...config, servers });
+  const results = await Promise.all(servers.map(({ sid }) => ensemble.probe(sid)));
+  // Only a leader knows whether a server is online.
+  if (results.some(({ isOnline }) => isOnline !== null)) {
+    throw new ToolError(
+      ExitCode.rejected,
+      'the ensemble is serving, and restoring one member could lose acknowledged writes',
+      'To restore the whole ensemble, stop all servers first. To repair only this server, run ' +
+        'picket set-aside and start it',
+    );
+  }
+  return servers
+    .filter((_server, index) => results[index]?.isResponding)
+    .map(
+      ({ sid, host }) =>
+        `server ${sid} (${host}) is running. Unless it has been restored, stop it, or its data ` +
+        'may win the next election',
+    );
+}

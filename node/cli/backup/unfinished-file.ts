@@ -1,0 +1,106 @@
+/** A backup while it is written: a private, hidden file that gets its name once it is verified. */
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import { errorCode } from '../../core/system-error.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { TargetExistsError } from '../storage/staging.ts';
+import { ToolError } from '../storage/tool-errors.ts';
+import type { BackupSink } from './backup-source.ts';
+import type { Destination } from './destination.ts';
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+/** Other programs also use space. Flushing this often spares the journal one long stall. */
+const CHECK_INTERVAL_BYTES = 4 * 1024 * 1024;
+
+/** Always call `close`. */
+export class UnfinishedFile implements BackupSink {
+  readonly path: string;
+  private readonly destination: Destination;
+  private readonly fd: number;
+  private expectedBytes = 0;
+  private writtenBytes = 0;
+  private checkAtBytes = 0;
+
+  constructor(destination: Destination) {
+    const { directory } = destination;
+    // With the host name, because several boards may share the directory.
+    const prefix = `.picket-unfinished-${os.hostname().replace(/[^\w.-]/g, '')}-`;
+    removeLeftovers(directory, prefix);
+    this.destination = destination;
+    this.path = path.join(directory, `${prefix}${process.pid}`);
+    this.fd = fs.openSync(this.path, 'wx', 0o600);
+    for (const signal of SIGNALS) process.once(signal, this.onSignal);
+    if (process.platform === 'win32' || (fs.fstatSync(this.fd).mode & 0o077) === 0) return;
+    this.close();
+    throw new ToolError(
+      ExitCode.invalidInvocation,
+      `the file system of ${directory} would let other users read the backup`,
+      'Mount it with umask=077 (FAT, exFAT) or file_mode=0600 (SMB)',
+    );
+  }
+
+  expect(bytes: number): void {
+    this.expectedBytes = bytes;
+  }
+
+  write(data: Uint8Array): void {
+    const endBytes = this.writtenBytes + data.length;
+    if (endBytes > this.checkAtBytes) {
+      this.checkAtBytes = endBytes + CHECK_INTERVAL_BYTES;
+      if (this.writtenBytes > 0) this.flush();
+      const totalBytes = this.expectedBytes || this.checkAtBytes;
+      this.destination.requireSpace(totalBytes - this.writtenBytes, totalBytes);
+    }
+    fs.writeFileSync(this.fd, data);
+    this.writtenBytes = endBytes;
+  }
+
+  flush(): void {
+    fs.fsyncSync(this.fd);
+  }
+
+  /** Durably gives the flushed file its name, and returns its path. */
+  publish(name: string): string {
+    const target = path.join(this.destination.directory, name);
+    if (fs.existsSync(target)) throw new TargetExistsError(target);
+    fs.renameSync(this.path, target);
+    new OsDisk().syncDirectorySync(this.destination.directory);
+    return target;
+  }
+
+  /** Deletes the file unless it was published. */
+  close(): void {
+    for (const signal of SIGNALS) process.off(signal, this.onSignal);
+    try {
+      fs.closeSync(this.fd);
+    } finally {
+      fs.rmSync(this.path, { force: true });
+    }
+  }
+
+  private readonly onSignal = (signal: NodeJS.Signals): void => {
+    this.close();
+    // The handlers are removed, so the signal now has its default effect.
+    process.kill(process.pid, signal);
+  };
+}
+
+/** Deletes what a power cut or SIGKILL left of this machine's earlier backups. */
+function removeLeftovers(directory: string, prefix: string): void {
+  for (const name of fs.readdirSync(directory)) {
+    const pid = name.startsWith(prefix) ? name.slice(prefix.length) : '';
+    if (/^[1-9]\d*$/.test(pid) && !isOtherProcess(Number(pid)))
+      fs.rmSync(path.join(directory, name), { force: true });
+  }
+}
+
+function isOtherProcess(pid: number): boolean {
+  try {
+    return pid !== process.pid && process.kill(pid, 0);
+  } catch (error) {
+    return errorCode(error) === 'EPERM';
+  }
+}
