@@ -7,10 +7,11 @@ import type { PackageTarget } from './package-target.ts';
 const SERVICES = {
   'picket.service': 'the server; "systemctl status picket" shows its state',
   'picket-host.service': 'the host agent, which kills a hung server and controls board power',
+  'picket-backup.timer': 'daily backups; name their directory in /etc/picket/backup.env',
 };
 
 const FILES = {
-  '/etc/picket/zoo.cfg': 'the configuration of both services',
+  '/etc/picket/zoo.cfg': 'the configuration of the services',
   '/var/lib/picket': 'journal, snapshots and myid; purging the package deletes them',
   '/usr/lib/picket/bin': 'zkServer.sh and zkCli.sh, for scripts that were written for ZooKeeper',
   '/usr/share/doc/picket/docs': 'the manual; start with package.md',
