@@ -42,3 +42,8 @@
       ansible.builtin.import_role:
         name: picket.cluster.peer
         tasks_from: finish
+
+    - name: Schedule backups
+      ansible.builtin.import_role:
+        name: picket.cluster.peer
+        tasks_from: backup_timer

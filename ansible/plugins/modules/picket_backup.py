@@ -12,7 +12,7 @@ author: The Picket project
 options:
   step:
     description:
-      - C(export) copies the data of the running server, verifies the copy, and archives it.
+      - C(export) takes a verified backup of the running server, and archives it.
       - C(begin_restore) records that the board was empty, so that an interrupted run can resume.
       - C(import) imports the backup into the stopped server.
     type: str

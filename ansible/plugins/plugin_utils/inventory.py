@@ -22,7 +22,9 @@ VARIABLES = ('picket_id', 'picket_role', 'picket_address', 'picket_power',
              'picket_accept_pause', 'picket_mqtt_url', 'picket_mqtt_password', 'picket_page',
              'picket_isos_port', 'picket_cluster_tls', 'picket_key_version', 'picket_client_tls',
              'picket_tls_port', 'picket_tls_clients', 'picket_certificates', 'picket_mqtt_writers',
-             'picket_dynamic_reconfig', 'picket_super_login', *mqtt_settings.KEYS)
+             'picket_backup_timer_dir', 'picket_backup_timer_keep', 'picket_backup_timer_schedule',
+             'picket_backup_timer_same_disk', 'picket_dynamic_reconfig', 'picket_super_login',
+             *mqtt_settings.KEYS)
 HOST_NAME = re.compile(r'[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?', re.A)
 _WRITTEN_BY_US = re.compile(r'server\..*|dynamicConfigFile|picket\.cluster\.keyFile')
 

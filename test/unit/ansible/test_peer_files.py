@@ -1,5 +1,4 @@
 """The files that the role `peer` shares with people: zoo.cfg and /etc/hosts."""
-import json
 import unittest
 
 from ansible_collections.picket.cluster.plugins.module_utils import written_text, zoo_cfg
@@ -18,14 +17,12 @@ def saved(text):
 
 
 class ExportReport(unittest.TestCase):
-    def test_json_and_the_text_of_released_versions_give_the_same_result(self):
+    def test_the_text_of_released_versions_gives_the_zxid(self):
         lines = ['tree 7 znodes, 1 of them ephemeral, 2 sessions',
                  'state epoch 1, zxid 0x10000000a', 'digest 42']
-        report = {'znodes': 7, 'ephemerals': 1, 'sessions': 2, 'epoch': 1, 'zxid': '0x10000000a',
-                  'digest': '42'}
-        for output in (json.dumps(report, indent=2), '\n'.join(lines)):
-            self.assertEqual(read_report(f'warning: a snapshot is damaged\n{output}\n'),
-                             (0x10000000a, '; '.join(lines)))
+        output = '\n'.join(lines)
+        self.assertEqual(read_report(f'warning: a snapshot is damaged\n{output}\n'),
+                         (0x10000000a, '; '.join(lines)))
         self.assertIsNone(read_report('')[0])
 
 

@@ -9,6 +9,7 @@ from unittest import mock
 
 from ansible_collections.picket.cluster.plugins.module_utils.peer.system import Failure
 from ansible_collections.picket.cluster.plugins.module_utils.setup import (
+    backup_timer,
     boot_files,
     broker_users,
     changes,
@@ -19,6 +20,27 @@ from ansible_collections.picket.cluster.plugins.module_utils.setup import (
 )
 
 MOSQUITTO = '/usr/sbin/mosquitto'
+
+
+class BackupTimer(unittest.TestCase):
+    WANTED = backup_timer.Wanted('/mnt/my disk', '7', '', False)
+
+    def test_the_same_disk_and_a_schedule_are_set_only_on_request(self) -> None:
+        settings, schedule = backup_timer.files_for(self.WANTED)
+        self.assertEqual(settings.content.splitlines()[1:],
+                         ['PICKET_BACKUP_DIR="/mnt/my disk"', 'PICKET_BACKUP_KEEP=7'])
+        self.assertEqual(schedule.state, 'absent')
+        settings, schedule = backup_timer.files_for(
+            self.WANTED._replace(schedule='hourly', same_disk=True))
+        self.assertIn('--allow-same-disk', settings.content)
+        self.assertIn('OnCalendar=\nOnCalendar=hourly\n', schedule.content)
+
+    def test_bad_values_name_their_variable(self) -> None:
+        for directory in ('backups', '/a"b', '/a\nB=c', '/$HOME'):
+            with self.assertRaisesRegex(Failure, 'picket_backup_timer_dir'):
+                backup_timer.files_for(self.WANTED._replace(directory=directory))
+        with self.assertRaisesRegex(Failure, 'picket_backup_timer_keep'):
+            backup_timer.files_for(self.WANTED._replace(keep='0'))
 
 
 class BootFiles(unittest.TestCase):

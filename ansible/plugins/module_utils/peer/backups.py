@@ -1,11 +1,12 @@
-"""A backup is the peer's export, a data directory of ZooKeeper, in a compressed tar file.
+"""The playbook's backup is a data directory of ZooKeeper, in a compressed tar file.
 
-A restore also takes the snapshot that the AdminServer sends.
+Its snapshot is the file that `picket backup` writes. A restore also takes such a file alone.
 """
 import json
 import os
 import re
 from pathlib import Path
+from typing import Optional
 
 from .. import durable
 from ..ensemble import COUNTER
@@ -17,9 +18,11 @@ UNPACKED = f'{places.TRANSIT}/backup'
 LIVE_COPY = f'{places.TRANSIT}/live-copy'
 SNAPSHOT_MAGIC = b'ZKSN'
 COPY_ATTEMPTS = 5
+# How `picket backup` exits if the package, or the server that runs, is too old for it.
+UNSUPPORTED_EXIT_CODES = (2, 42)
 SUMMARY = ('tree {znodes} znodes, {ephemerals} of them ephemeral, {sessions} sessions; '
            'state epoch {epoch}, zxid {zxid}; digest {digest}')
-# The tool holds a second tree in memory. If that runs out, the kernel must not pick the server.
+# An export holds a second tree in memory. If that runs out, the kernel must not pick the server.
 TOOL = ('choom', '-n', '1000', '--', 'nice', places.PROGRAM)
 
 
@@ -32,7 +35,7 @@ def make(board: Board, reader: int) -> str:
     if lack:
         raise system.Failure(lack)
     try:
-        summary = _export_live(board)
+        summary = _back_up() or _export_live(board)
         durable.write_text(ARCHIVE, '', 0o600, reader)
         system.run('tar', '--create', '--gzip', '--file', ARCHIVE, '--directory', UNPACKED,
                    'version-2')
@@ -42,25 +45,44 @@ def make(board: Board, reader: int) -> str:
 
 
 def read_report(output: str) -> tuple:
-    """The zxid and a summary of an export, from its JSON or its text. The zxid may be None."""
-    start = re.search(r'(?m)^\{$', output)
-    if start:
-        report = json.JSONDecoder().raw_decode(output, start.start())[0]
-        return int(report['zxid'], 16), SUMMARY.format(**report)
+    """The zxid and a summary of an export, from its text. The zxid may be None."""
     reached = re.search(r'(?m)^state .* zxid (0x[0-9a-f]+)', output)
     lines = [line for line in output.splitlines() if line.startswith(('tree', 'state', 'digest'))]
     return reached and int(reached[1], 16), '; '.join(' '.join(line.split()) for line in lines)
 
 
+def _back_up() -> Optional[str]:
+    """None if this board has no `picket backup`."""
+    folder = Path(UNPACKED, 'version-2')
+    file = Path(UNPACKED, 'tree.backup')
+    # Only the controller will know whether the backup has arrived, so the metric stays as it is.
+    done = system.attempt(*TOOL, 'backup', str(file), '--config', places.CONFIG, '--wait', '30',
+                          '--allow-same-disk', '--no-record', '--json')
+    if done.returncode in UNSUPPORTED_EXIT_CODES:
+        return None
+    report = _json_in(done.stdout)
+    if done.returncode != 0 or report is None:
+        raise system.Failure(f'picket backup failed: {done.stdout.strip()}')
+    folder.mkdir()
+    file.rename(folder / f'snapshot.{int(report["zxid"], 16):x}')
+    for name in ('currentEpoch', 'acceptedEpoch'):
+        (folder / name).write_text(str(report['epoch']))
+    return SUMMARY.format(**report)
+
+
+def _json_in(output: str) -> Optional[dict]:
+    """Warnings may come before and after it."""
+    start = re.search(r'(?m)^\{$', output)
+    return json.JSONDecoder().raw_decode(output, start.start())[0] if start else None
+
+
 def _export_live(board: Board) -> str:
-    """The server may change a file while it is read. Such a copy is discarded and made again."""
+    """For versions up to 0.2.0. A copy in which the server changed a file is made again."""
     zxid = (board.ask() or {}).get('Zxid')
     if zxid is None:
         raise system.Failure('The server on this board has stopped serving: see picket status')
     # In this order, because a snapshot must not be newer than the journal.
     folders = [f'{board.data.data_dir}/snapshots', f'{board.data.log_dir}/journal']
-    # Versions up to 0.2.0 have no --json.
-    options = ['--json'] if '--json' in system.attempt(*TOOL, 'export', '--help').stdout else []
     for _ in range(COPY_ATTEMPTS):
         _empty_directory()
         os.mkdir(LIVE_COPY, 0o700)
@@ -69,7 +91,7 @@ def _export_live(board: Board) -> str:
             copied = system.attempt('cp', '--recursive', '--dereference', *folders, LIVE_COPY)
             done = system.attempt(*TOOL, 'log', 'verify', LIVE_COPY)
             if done.returncode == 0:
-                done = system.attempt(*TOOL, 'export', LIVE_COPY, '--to', UNPACKED, *options)
+                done = system.attempt(*TOOL, 'export', LIVE_COPY, '--to', UNPACKED)
         finally:
             durable.remove(LIVE_COPY)
         reached, summary = read_report(done.stdout) if done.returncode == 0 else (None, '')
@@ -100,8 +122,14 @@ def restore(board: Board, sid: int, checksum: str) -> None:
     """Into a stopped peer that the controller has found empty."""
     source = ARCHIVE if is_snapshot(ARCHIVE) else _unpack()
     board.data.set_aside()
-    system.run(places.PROGRAM, 'import', source, '--to', places.CONFIG, '--sid', str(sid),
-               '--log-is-complete')
+    # Versions up to 0.2.0 have no `picket restore`.
+    has_restore = '--dry-run' in system.attempt(places.PROGRAM, 'restore', '--help').stdout
+    if has_restore and os.path.isfile(source):
+        system.run(places.PROGRAM, 'restore', source, '--config', places.CONFIG, '--sid', str(sid),
+                   '--yes')
+    else:
+        system.run(places.PROGRAM, 'import', source, '--to', places.CONFIG, '--sid', str(sid),
+                   '--log-is-complete')
     board.data.give_to_peer()
     system.write_record(places.RESTORING, {'checksum': checksum, 'is_imported': True})
     durable.remove(places.TRANSIT)
@@ -113,9 +141,12 @@ def is_snapshot(path: str) -> bool:
 
 
 def _unpack() -> str:
+    """Returns the archive's only snapshot, or else its directory."""
     _empty_directory()
     system.run('tar', '--extract', '--no-same-owner', '--file', ARCHIVE, '--directory', UNPACKED)
-    return UNPACKED
+    snapshot, *others = Path(UNPACKED).glob('version-2/snapshot.*')
+    # Inside version-2, it would be taken for a snapshot that lacks its log.
+    return UNPACKED if others else str(snapshot.rename(Path(UNPACKED, 'tree.backup')))
 
 
 def _empty_directory() -> None:

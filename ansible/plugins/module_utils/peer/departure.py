@@ -27,7 +27,7 @@ def hand_over(board: Board) -> None:
 
 def retire(board: Board) -> None:
     """Afterwards the board can join any ensemble as a new one."""
-    system.switch_off(places.HOST_UNIT, places.UNIT)
+    system.switch_off(places.BACKUP_TIMER, places.HOST_UNIT, places.UNIT)
     board.peer_data.set_aside()
     for path in (places.CLUSTER_KEY, places.MQTT_PASSWORD, places.MQTT_LOGIN,
                  *credentials.OPTIONAL_FILES):
@@ -42,10 +42,11 @@ def has_anything(board: Board) -> bool:
 
 def erase(board: Board) -> None:
     """The configuration goes last, because it tells a second run where the data are."""
-    system.switch_off(places.HOST_UNIT, places.UNIT)
+    system.switch_off(places.BACKUP_TIMER, places.HOST_UNIT, places.UNIT)
     board.data.delete()
     for unit in (places.UNIT, places.HOST_UNIT):
         durable.remove(f'{places.UNITS}/{unit}.d/{DROP_IN}')
+    durable.remove(places.BACKUP_SCHEDULE)
     durable.remove(places.TRANSIT)
     package.purge()
     durable.remove(places.SETTINGS)

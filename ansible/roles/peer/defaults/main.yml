@@ -17,6 +17,14 @@ picket_mqtt_url: ""
 picket_backups: "{{ inventory_dir }}/backups"
 picket_backup: ""
 
+# Turns on scheduled backups into this directory on the board. These four can be set per board.
+picket_backup_timer_dir: ""
+picket_backup_timer_keep: 14
+# A calendar event of systemd, such as hourly (default: daily).
+picket_backup_timer_schedule: ""
+# Accept a directory on the data's own file system.
+picket_backup_timer_same_disk: false
+
 # Change the members without restarts: true or false. By default, a new ensemble has it, and an
 # existing one keeps its setting.
 picket_dynamic_reconfig: ""

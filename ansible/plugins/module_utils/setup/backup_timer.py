@@ -1,0 +1,85 @@
+"""Runs the package's timer, which backs up the board's server into a directory on the board."""
+import os
+import re
+from typing import NamedTuple
+
+from .. import durable
+from ..peer import places, system
+from ..wanted_file import WantedFile
+from . import services
+from .changes import HEADER, Changes, settings_file
+
+# Between double quotes, systemd gives these characters a meaning.
+_DIRECTORY = re.compile(r'/[^"\\$`]*')
+
+
+class Wanted(NamedTuple):
+    directory: str
+    keep: str
+    schedule: str
+    same_disk: bool
+
+
+def set_up(changes: Changes, wanted: Wanted) -> None:
+    """Takes a backup after each change, which proves that the settings work."""
+    files = files_for(wanted)
+    if wanted.schedule and system.attempt(
+            'systemd-analyze', 'calendar', '--', wanted.schedule).returncode != 0:
+        raise system.Failure(f'picket_backup_timer_schedule is {wanted.schedule!r}: use a calendar '
+                             'event of systemd, such as hourly or 03:00')
+    # In check mode, the role that comes before this one has not installed the package.
+    is_missing = system.unit_state(places.BACKUP_TIMER)['LoadState'] == 'not-found'
+    if is_missing and not changes.check_mode:
+        raise system.Failure('picket_backup_timer_dir is set, but this version of Picket has no '
+                             'backup timer: run picket.cluster.upgrade first')
+    _make_directory(changes, wanted)
+    changes.configure('picket-backup', files, _apply)
+    services.keep_running(changes, places.BACKUP_TIMER)
+
+
+def take_back(changes: Changes, data_dir: str) -> None:
+    """Leaves the backups, and a timer that was set up by hand."""
+    if not (durable.read_text(places.BACKUP_SETTINGS) or '').startswith(HEADER):
+        return
+    for unit in (places.BACKUP_TIMER, places.BACKUP_UNIT):
+        services.keep_stopped(changes, unit)
+    # Without `last-backup`, the server no longer reports an aging backup. The settings go last,
+    # because they tell a second run that there is work left.
+    paths = (f'{data_dir}/last-backup', places.BACKUP_SCHEDULE, places.BACKUP_SETTINGS)
+    changes.write(*(WantedFile(path, state='absent') for path in paths))
+    changes.make('reload the units', services.reload_units)
+
+
+def files_for(wanted: Wanted) -> list[WantedFile]:
+    if not (_DIRECTORY.fullmatch(wanted.directory) and wanted.directory.isprintable()):
+        raise system.Failure(f'picket_backup_timer_dir is {wanted.directory!r}: use an absolute '
+                             'path without quotes, backslashes and dollar signs')
+    if not re.fullmatch('[1-9][0-9]{0,4}', wanted.keep):
+        raise system.Failure(f'picket_backup_timer_keep is {wanted.keep!r}: it must be a number '
+                             'of backups from 1 to 99999')
+    options = ['PICKET_BACKUP_OPTIONS=--allow-same-disk'] if wanted.same_disk else []
+    return [
+        settings_file(places.BACKUP_SETTINGS, f'PICKET_BACKUP_DIR="{wanted.directory}"',
+                      f'PICKET_BACKUP_KEEP={wanted.keep}', *options),
+        settings_file(places.BACKUP_SCHEDULE, '[Timer]', 'OnCalendar=',
+                      f'OnCalendar={wanted.schedule}', 'RandomizedDelaySec=0', 'AccuracySec=1s',
+                      is_wanted=bool(wanted.schedule)),
+    ]
+
+
+def _make_directory(changes: Changes, wanted: Wanted) -> None:
+    """Never below an empty mount point, where the backups would end up on the SD card."""
+    if os.path.isdir(wanted.directory):
+        return
+    parent = os.path.dirname(wanted.directory.rstrip('/'))
+    is_mounted = os.path.isdir(parent) and os.stat(parent).st_dev != os.stat('/').st_dev
+    if not (is_mounted or wanted.same_disk):
+        raise system.Failure(f'picket_backup_timer_dir is {wanted.directory}, but no disk is '
+                             f'mounted at {parent}: mount one, or create the directory')
+    changes.make(f'create {wanted.directory}', lambda: os.makedirs(wanted.directory, 0o700))
+
+
+def _apply() -> None:
+    services.reload_units()
+    services.restart_if_running(places.BACKUP_TIMER)
+    system.start(places.BACKUP_UNIT)

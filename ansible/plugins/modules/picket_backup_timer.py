@@ -1,0 +1,73 @@
+#!/usr/bin/python
+# SPDX-License-Identifier: Apache-2.0
+# Ansible requires the documentation before the imports.
+# ruff: noqa: E402
+"""Turns a board's scheduled backups on or off."""
+
+DOCUMENTATION = r'''
+module: picket_backup_timer
+short_description: Schedule backups of a board's server
+description:
+  - Used by the role C(picket.cluster.peer). Errors refer to that role's variables.
+  - Takes a backup whenever the settings change. Never restarts the Picket server.
+author: The Picket project
+options:
+  directory:
+    description: The directory for the backups. If it is empty, the timer is turned off.
+    type: str
+    default: ''
+  keep:
+    description: How many backups of the ensemble to keep.
+    type: str
+    default: '14'
+  schedule:
+    description: A calendar event of systemd. If it is empty, the package's schedule applies.
+    type: str
+    default: ''
+  same_disk:
+    description: Accept a directory on the data's own file system.
+    type: bool
+    default: false
+'''
+
+EXAMPLES = r'''
+- name: Back up to a USB stick every day
+  picket.cluster.picket_backup_timer:
+    directory: /mnt/backup/picket
+'''
+
+RETURN = r'''
+changes:
+  description: The changes that were made, or that would be made in check mode.
+  returned: success
+  type: list
+  elements: str
+'''
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.picket.cluster.plugins.module_utils.peer.board import Board
+from ansible_collections.picket.cluster.plugins.module_utils.setup import backup_timer
+from ansible_collections.picket.cluster.plugins.module_utils.setup.changes import Changes, carry_out
+
+OPTIONS = {
+    'directory': {'type': 'str', 'default': ''},
+    'keep': {'type': 'str', 'default': '14'},
+    'schedule': {'type': 'str', 'default': ''},
+    'same_disk': {'type': 'bool', 'default': False},
+}
+
+
+def main() -> None:
+    module = AnsibleModule(argument_spec=OPTIONS, supports_check_mode=True)
+    carry_out(module, lambda changes: set_up(changes, backup_timer.Wanted(**module.params)))
+
+
+def set_up(changes: Changes, wanted: backup_timer.Wanted) -> None:
+    if wanted.directory:
+        backup_timer.set_up(changes, wanted)
+    else:
+        backup_timer.take_back(changes, Board().data.data_dir)
+
+
+if __name__ == '__main__':
+    main()
