@@ -5,7 +5,11 @@ import process from 'node:process';
 import type { RestoredTree } from '../../apache/restore.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
-import { DataDirLockedError, ImportUnfinishedError } from '../../log/errors.ts';
+import {
+  DataDirLockedError,
+  ImportUnfinishedError,
+  RecoveryUnfinishedError,
+} from '../../log/errors.ts';
 import { KERNEL_LOCK_NAME, LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
@@ -69,6 +73,8 @@ function inspect(config: PeerConfig): 'complete' | 'interrupted' {
     return 'complete';
   } catch (error) {
     if (error instanceof ImportUnfinishedError) return 'interrupted';
+    // The restore supersedes that recovery.
+    if (error instanceof RecoveryUnfinishedError) return 'complete';
     throw error;
   }
 }
