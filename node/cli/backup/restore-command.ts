@@ -77,7 +77,7 @@ function invalid(problem: string, remedy: string): ToolError {
 
 async function show(file: string, progress: Progress): Promise<void> {
   if (!isBackup(file))
-    throw invalid(`${file} is not a backup`, 'Name a file that picket backup wrote');
+    throw invalid(`${file} is not a backup`, 'Name a backup file');
   const summary = await verifyBackup(file, (fraction) => progress.show('verifying', fraction));
   progress.clear();
   process.stdout.write(describeBackup(file, summary));
@@ -108,7 +108,7 @@ async function showLastBackups(directory: string, progress: Progress): Promise<v
   }
   if (shownIds.size > 0) return;
   throw invalid(
-    `${directory} has no intact backup with a name that picket backup chose`,
+    `${directory} has no intact backup named picket-*.backup`,
     'Name a backup file. To convert a data directory of ZooKeeper, use picket import',
   );
 }
