@@ -196,6 +196,21 @@ export const SOFTWARE = {
       programsPresent('systemd-nspawn', 'mmdebstrap', 'dpkg-scanpackages', 'ssh') &&
       programsPresent('ansible-playbook', 'ip', 'nft', 'mkfs.ext4', 'perl'),
   },
+  podman: {
+    description: 'podman, podman-compose and mmdebstrap',
+    packages: [
+      ...['podman', 'buildah', 'runc', 'netavark', 'aardvark-dns', 'iptables', 'podman-compose'],
+      ...['mmdebstrap', 'iproute2'],
+    ],
+    isOptional: true,
+    isPresent: () => programsPresent('podman', 'podman-compose', 'runc', 'iptables', 'mmdebstrap'),
+  },
+  prometheus: {
+    description: 'Prometheus and promtool',
+    packages: ['prometheus'],
+    isOptional: true,
+    isPresent: () => programsPresent('prometheus', 'promtool'),
+  },
   packaging: {
     description: 'the tools that check Debian packages and run the one for arm64',
     packages: [

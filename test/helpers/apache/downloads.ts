@@ -10,7 +10,10 @@ import os from 'node:os';
 import path from 'node:path';
 
 const { XDG_CACHE_HOME, MAVEN_OPTS = '' } = process.env;
-const CACHE_DIR = path.join(XDG_CACHE_HOME || path.join(os.homedir(), '.cache'), 'picket-tests');
+export const CACHE_DIR = path.join(
+  XDG_CACHE_HOME || path.join(os.homedir(), '.cache'),
+  'picket-tests',
+);
 const COPY_DEPENDENCIES =
   'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
 

@@ -35,7 +35,7 @@ function selectSuite(): string {
 }
 
 /** Arguments that make mmdebstrap use the same mirror and settings as apt. */
-async function aptArguments(suite: string): Promise<string[]> {
+export async function aptArguments(suite: string): Promise<string[]> {
   const targets = await run('apt-get', [
     'indextargets',
     '--format',

@@ -1,0 +1,83 @@
+#!/bin/bash
+# The image's entry point. Takes over the volumes, writes zoo.cfg and myid from the variables of
+# ZooKeeper's official image unless they exist, and runs its arguments.
+set -euf
+# The kernel discards a signal to process 1 unless it has a handler.
+trap 'exit 143' TERM INT
+# Also splits at the carriage returns of an env file that was saved on Windows.
+IFS=$' \t\r\n'
+
+RUN_DIR=${PICKET_RUN_DIR:-/run/picket}
+OWNER=1000
+
+fail() { # EXIT-CODE MESSAGE
+  echo "picket: $2" >&2
+  exit "$1"
+}
+
+take_over_volumes() {
+  local volumes=("$ZOO_DATA_DIR" "$ZOO_DATA_LOG_DIR" "$ZOO_LOG_DIR")
+  mkdir -p "${volumes[@]}" &&
+    find -H "${volumes[@]}" ! -uid $OWNER -exec chown -h $OWNER:$OWNER {} +
+}
+
+print_config() {
+  echo "dataDir=$ZOO_DATA_DIR"
+  echo "dataLogDir=$ZOO_DATA_LOG_DIR"
+  echo "tickTime=${ZOO_TICK_TIME:-2000}"
+  echo "initLimit=${ZOO_INIT_LIMIT:-5}"
+  echo "syncLimit=${ZOO_SYNC_LIMIT:-2}"
+  echo "maxClientCnxns=${ZOO_MAX_CLIENT_CNXNS:-60}"
+  echo "standaloneEnabled=${ZOO_STANDALONE_ENABLED:-true}"
+  echo "admin.enableServer=${ZOO_ADMINSERVER_ENABLED:-true}"
+  # shellcheck disable=SC2086
+  printf '%s\n' ${ZOO_SERVERS:-'server.1=localhost:2888:3888;2181'} \
+    ${ZOO_4LW_COMMANDS_WHITELIST:+"4lw.commands.whitelist=$ZOO_4LW_COMMANDS_WHITELIST"} \
+    ${ZOO_AUTOPURGE_PURGEINTERVAL:+"autopurge.purgeInterval=$ZOO_AUTOPURGE_PURGEINTERVAL"} \
+    ${ZOO_AUTOPURGE_SNAPRETAINCOUNT:+"autopurge.snapRetainCount=$ZOO_AUTOPURGE_SNAPRETAINCOUNT"} \
+    ${ZOO_CFG_EXTRA:-}
+}
+
+# A file that is written only once must not be left incomplete by a power failure.
+write_file() { # FILE, with the text on stdin
+  cat > "$1.new" && sync "$1.new" && mv -f "$1.new" "$1"
+}
+
+write_config() {
+  local file=$ZOO_CONF_DIR/zoo.cfg
+  [ ! -d "$file" ] || fail 2 "$file is a directory: the file to mount there is missing on the host"
+  [ -w "$RUN_DIR" ] || fail 3 "$RUN_DIR is not writable: mount a volume there"
+  if [ ! -e "$file" ]; then
+    [ -w "$ZOO_CONF_DIR" ] || file=$RUN_DIR/variables.cfg
+    print_config | write_file "$file"
+  fi
+  ln -sfn "$file" "$RUN_DIR/zoo.cfg"
+}
+
+write_myid() {
+  local file=$ZOO_DATA_DIR/myid id=${ZOO_MY_ID:-1}
+  id=${id//[$IFS]/}
+  if [ -e "$file" ]; then
+    [ -z "${ZOO_MY_ID:-}" ] || [ "$(tr -cd 0-9 < "$file")" = "$id" ] ||
+      echo "picket: ZOO_MY_ID is ignored, because $file contains another id" >&2
+  elif ! [[ $id =~ ^[0-9]{1,3}$ ]] || ((10#$id > 254)); then
+    fail 2 "ZOO_MY_ID is ${id@Q}: set it to the N of this server's server.N line, from 0 to 254"
+  elif ! { mkdir -p "$ZOO_DATA_DIR" && write_file "$file" <<< "$id"; }; then
+    fail 3 "uid $EUID cannot write to $ZOO_DATA_DIR: change its owner, or start without --user"
+  fi
+}
+
+[ $# -gt 0 ] || set -- zkServer.sh start-foreground
+if [ "${1##*/}" = zkServer.sh ] && [ $EUID -eq 0 ]; then
+  as_owner=(setpriv --reuid "$OWNER" --regid "$OWNER" --clear-groups)
+  if ! take_over_volumes || ! "${as_owner[@]}" true; then
+    fail 3 "cannot hand the volumes to uid $OWNER: make them writable for it, and add --user $OWNER"
+  fi
+  exec "${as_owner[@]}" "$0" "$@"
+fi
+write_config
+# A tool that is run on a new volume must not give it the default id.
+if [ -n "${ZOO_MY_ID:-}" ] || [[ $* == *zkServer.sh* ]]; then write_myid; fi
+# With tini as process 1, a server can also be stopped before it has installed its signal handlers.
+if [ $$ -eq 1 ]; then exec tini -- "$@"; fi
+exec "$@"
