@@ -139,6 +139,14 @@ const SUITES: Readonly<Record<string, Suite>> = {
     about: 'package and playbooks on boards that boot systemd; root, 1 hour [TRIAL --only PATTERN]',
     steps: ['provisioning/main'],
   },
+  containers: {
+    about: 'the container image and its Compose files under podman; root, 10 minutes',
+    steps: [`${INSTALL} podman zookeeper packaging`, 'operations/containers/trial'],
+  },
+  alerts: {
+    about: 'the alert rules and the dashboard in Prometheus, with injected faults; root',
+    steps: [`${INSTALL} prometheus mosquitto`, 'run alert-rules', 'operations/monitoring/trial'],
+  },
   packages: {
     about: 'the three Debian packages as released, under lintian and emulation',
     steps: [INSTALL, 'interop/debian-release'],

@@ -18,6 +18,9 @@ export function addDocumentation(staging: Staging, target: PackageTarget): void 
   const pages = manualFiles(checkoutPath('docs')).map((name) => `docs/${name}`);
   for (const name of ['README.md', ...pages]) staging.copy(`${DOC}/${name}`, checkoutPath(name));
   staging.copy(`${DOC}/examples/zoo.cfg.sample`, checkoutPath('deploy/zoo.cfg.sample'));
+  for (const name of fs.readdirSync(checkoutPath('deploy/monitoring'))) {
+    staging.copy(`${DOC}/examples/monitoring/${name}`, checkoutPath(`deploy/monitoring/${name}`));
+  }
   staging.writeCompressed(`${DOC}/NEWS`, readCheckoutFile('CHANGELOG.md'));
   staging.writeCompressed(`${DOC}/changelog`, formatChangelog(target));
   staging.write(`${DOC}/copyright`, formatCopyright(target));

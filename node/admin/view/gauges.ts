@@ -1,6 +1,7 @@
 /** The gauges that mntr and Prometheus export, under ZooKeeper's names where they exist. */
 import type { Health } from '../../core/boards/board-report.ts';
 import { bridgeGauges } from '../../core/bridge-report.ts';
+import { ONLINE_ROLES } from '../../runtime/board/board-reports.ts';
 import type { ServerView } from './view-types.ts';
 
 /** Names have no `zk_` prefix. Leader gauges are present only on the leader. */
@@ -45,9 +46,10 @@ export function* collectGauges(
 
 const HEALTH: Readonly<Record<Health, number>> = { sound: 0, degraded: 1, failed: 2 };
 
-/** This board's health and, on the leader, the ensemble's failure tolerance. */
+/** This board's health and, on the leader, the state of the ensemble. */
 function* boardGauges({ boards: view }: ServerView): Generator<[name: string, value: number]> {
   const own = view.boards.find(({ sid }) => sid === view.askedSid);
+  if (own !== undefined) yield ['has_leader', view.leaderSid === null ? 0 : 1];
   const health = own?.health ?? null;
   if (health !== null) yield ['board_health', HEALTH[health]];
   // A date instead of the time left, so that an alert does not depend on this board's clock.
@@ -55,6 +57,7 @@ function* boardGauges({ boards: view }: ServerView): Generator<[name: string, va
   if (expiresAtMs !== undefined) yield ['certificate_expiry_timestamp_seconds', expiresAtMs / 1000];
   if (view.leaderSid !== view.askedSid || view.mayFail === null) return;
   yield ['boards_that_may_fail', view.mayFail];
+  yield ['boards_missing', view.boards.filter(({ role }) => !ONLINE_ROLES.has(role)).length];
 }
 
 function* leaderGauges({ leader }: ServerView): Generator<[name: string, value: number]> {

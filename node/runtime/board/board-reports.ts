@@ -69,7 +69,11 @@ const POLL_MS = 1000;
 const REPORT_INTERVAL_MS = 5000;
 /** A server in the LOOKING state repeats its notification within this time. */
 const LOOKING_TIMEOUT_MS = 10_000;
-const ONLINE_ROLES: ReadonlySet<BoardRole> = new Set(['leading', 'following', 'observing']);
+export const ONLINE_ROLES: ReadonlySet<BoardRole | null> = new Set([
+  'leading',
+  'following',
+  'observing',
+]);
 /** The maximum assumed delay of a message. */
 const MESSAGE_DELAY_MS_MAX = 1000;
 /** Exceeds any count of shared failure domains, so that degraded boards rank last. */

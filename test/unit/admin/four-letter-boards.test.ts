@@ -59,6 +59,21 @@ describe('the board gauges', () => {
     return ['zk_board_health', 'zk_boards_that_may_fail'].map((name) => values.get(name));
   };
 
+  it('report whether there is a leader, and on the leader the missing members', () => {
+    const roles = ['observing', 'leading', 'following', 'offline', 'looking', 'waiting'] as const;
+    const boards = [...roles.map((role, index) => board(index + 1, { role })), board(7)];
+    const reported = [{ askedSid: 2 }, {}, { leaderSid: null }].map((overrides) => {
+      const view = boardsView(ensemble({ boards, ...overrides }));
+      const values = parseMntr(runWord('mntr', { ...LEADER, boards: view }, ['*']));
+      return [values.get('zk_has_leader'), values.get('zk_boards_missing')];
+    });
+    assert.deepEqual(reported, [
+      ['1', '3'],
+      ['1', undefined],
+      ['0', undefined],
+    ]);
+  });
+
   it('report the health of this board', () => {
     const healths = (['sound', 'degraded', 'failed', null] as const).map((health) => {
       const boards = [board(1, { health }), board(2, { health: 'failed' })];
