@@ -350,8 +350,9 @@ describe('the scripts', { skip, timeout: 60_000 }, () => {
 
   it('pass shellcheck', (t) => {
     if (spawnSync('shellcheck', ['--version']).status !== 0) return t.skip('no shellcheck');
-    const scripts = fs.readdirSync(BIN).filter((name) => name.endsWith('.sh'));
-    const files = scripts.map((name) => path.join(BIN, name));
+    const files = [BIN, path.join(REPO_DIR, 'deploy/container')]
+      .flatMap((dir) => fs.readdirSync(dir).map((name) => path.join(dir, name)))
+      .filter((file) => file.endsWith('.sh'));
     const { stdout } = spawnSync('shellcheck', ['-x', ...files], { cwd: REPO_DIR });
     assert.equal(stdout.toString(), '');
   });
