@@ -56,7 +56,7 @@ const SUITES: Readonly<Record<string, Suite>> = {
     steps: ['differential/main'],
   },
   'interrupted-recovery': {
-    about: '`picket recover`, killed before each of its file operations; 3 minutes',
+    about: '`picket recover`, killed before each of its file operations',
     steps: ['operations/interrupted-recovery'],
   },
   durability: {

@@ -129,8 +129,8 @@ function loadRememberedVoters(disk: Disk, config: PeerConfig): readonly VoterLis
   if (config.mode === 'replicated' || server === undefined || others === undefined) return lists;
   const otherSids = formatVoters(others);
   const history = `this server last ran in an ensemble with other servers (${otherSids})`;
-  const forgetAdvice = 'if the other servers are permanently lost, run picket members --forget';
-  const remedy = `update zoo.cfg if it is outdated; ${forgetAdvice}`;
+  const lossAdvice = 'if the other servers are permanently lost, run picket recover';
+  const remedy = `update zoo.cfg if it is outdated; ${lossAdvice}`;
   throw new HaltError(
     ExitCode.invalidInvocation,
     `${history}, but zoo.cfg lists only this server; ${remedy}`,

@@ -129,10 +129,15 @@ export class FaultHistory {
   private async write(text: string): Promise<void> {
     const { disk, log, carryOver, isHalted } = this.options;
     const error = await new Promise<Error | null>((resolve) => {
+      const isAbandoned = (): boolean => {
+        if (isHalted()) resolve(null);
+        return isHalted();
+      };
       disk.remove(`${this.file}${TEMPORARY_SUFFIX}`, () => {
-        if (!isHalted()) replaceFile(disk, this.file, [Buffer.from(text)], isHalted, resolve);
+        if (!isAbandoned()) replaceFile(disk, this.file, [Buffer.from(text)], isAbandoned, resolve);
       });
     });
+    if (isHalted()) return;
     if (error === null) {
       this.writtenText = text;
       carryOver?.remove();

@@ -5,7 +5,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 import type { PeerEvent } from '../../node/admin/web-ui/api-types.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { awaitBoards, fileOf, writeTo } from '../helpers/commands/recover-command.ts';
+import { MountedBoard, mountedBoardsSkipReason } from '../helpers/boards/mounted-board.ts';
+import { awaitBoards, fileOf, killAll, writeTo } from '../helpers/commands/recover-command.ts';
 import { picketStatus } from '../helpers/commands/status-command.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../helpers/servers/picket.ts';
 import { MAIN } from '../helpers/servers/server-home.ts';
@@ -50,7 +51,29 @@ test('faults outlast a restart, a power cut is inferred, and damage stops nothin
   );
   await until('the power cut in the file', WAIT_MS, () => readFile().includes('lost power'));
 
-  await ensemble.kill(1);
+  // A write is due, but the server has no leader.
+  await killAll(ensemble, [1, 2]);
+  const text = readFile();
+  fs.utimesSync(file, 0, 0);
   await ensemble.restart(1, false);
   assert.match(await readTexts(), /lost power[\s\S]*killed or crashed\nThis server started/);
+  await ensemble.kill(1, 'SIGTERM');
+  assert.equal(readFile(), text);
+});
+
+const skip = mountedBoardsSkipReason() ?? false;
+
+test('a stop is not written while heat holds back snapshots', { skip }, async (t) => {
+  const board = new MountedBoard();
+  board.setTemperature(82);
+  const commandPrefix = (): readonly string[] => board.commandPrefix;
+  const ensemble = await PicketEnsemble.start(1, { commandPrefix, env: board.env });
+  t.after(() => ensemble.stop().finally(() => board.remove()));
+  await until('the hold', WAIT_MS, () => ensemble.log(1).includes('snapshots are paused'));
+  await ensemble.kill(1, 'SIGTERM');
+  const file = fileOf(ensemble, 1, 'data/fault-history');
+  assert.doesNotMatch(fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '', /SIGTERM/);
+  await ensemble.restart(1);
+  const { text } = await picketStatus(ensemble.server(1).clientPort, '--history');
+  assert.match(text, /This server stopped: shutdown requested by SIGTERM/);
 });

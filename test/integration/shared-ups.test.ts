@@ -39,7 +39,7 @@ test('servers stay down while their UPS is nearly empty, and report why', { skip
     SIDS.every((sid) => ensemble.exitCode(sid) === 26),
   );
   // One of them starts without its fault record, as after a reboot.
-  const [record = ''] = fs.readdirSync(runtimeDir);
+  const [record = ''] = fs.readdirSync(runtimeDir).filter((name) => name.startsWith('fault-'));
   fs.rmSync(path.join(runtimeDir, record));
   for (const sid of SIDS) await ensemble.restart(sid, false);
   await until('all servers to wait for the UPS', WAIT_MS, async () => {

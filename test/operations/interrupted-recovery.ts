@@ -8,6 +8,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { readPicketData } from '../../node/cli/storage/picket-data.ts';
 import { inspectDataDirs } from '../../node/log/data-dir.ts';
+import { OsDisk } from '../../node/log/os-disk.ts';
+import { readJournalId } from '../../node/replica/ensemble-file.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import {
   fileOf,
@@ -22,7 +24,7 @@ import { PicketEnsemble, STABLE_LEADER } from '../helpers/servers/picket.ts';
 const FLAGS = ['--off', 'server.3,server.4', '--yes'];
 
 test('a recovery can be finished after a kill at any step', async (t) => {
-  const config = [...STABLE_LEADER, 'picket.journal.segmentBytes=1048576'];
+  const config = [...STABLE_LEADER, 'picket.journal.segmentBytes=65536'];
   const ensemble = await PicketEnsemble.start(4, { clientAddresses: true, config });
   t.after(() => ensemble.stop());
   await writeTo(ensemble, [1, 2, 3, 4], '/all');
@@ -30,60 +32,51 @@ test('a recovery can be finished after a kill at any step', async (t) => {
   await writeTo(ensemble, [1, 3, 4], '/ahead');
   await killAll(ensemble, [1, 3, 4]);
 
-  const homeOf = (sid: number): string => ensemble.server(sid).dir;
   const copy = (from: string, to: string): void => {
     fs.rmSync(to, { recursive: true, force: true });
     fs.cpSync(from, to, { recursive: true, filter: (name) => !name.endsWith('.sock') });
   };
-  const save = (sid: number): void => copy(homeOf(sid), `${homeOf(sid)}.saved`);
-  const restore = (sid: number): void => copy(`${homeOf(sid)}.saved`, homeOf(sid));
-  const recoverFully = async (sid: number): Promise<void> => {
-    const { code, output } = await recover(fileOf(ensemble, sid), FLAGS);
-    assert.equal(code, ExitCode.ok, output);
-  };
-  const readState = (sid: number): string[] =>
-    ['zoo.cfg', 'data/ensemble', 'data/voters'].map((name) => {
-      const file = fileOf(ensemble, sid, name);
-      return fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '';
-    });
+  for (const sid of [1, 2]) {
+    await startAll(ensemble, [3 - sid]);
+    const { dir } = ensemble.server(sid);
+    const dataDir = path.join(dir, 'data');
+    const run = (step?: number) => recover(fileOf(ensemble, sid), FLAGS, step);
+    copy(dir, `${dir}.saved`);
+    const before = readState(dir);
+    assert.equal((await run()).code, ExitCode.ok);
+    const after = readState(dir);
 
-  /** Returns false if the command has fewer steps. */
-  const interrupt = async (sid: number, step: number): Promise<boolean> => {
-    const before = readState(sid);
-    const { code } = await recover(fileOf(ensemble, sid), FLAGS, step);
-    const dataDir = fileOf(ensemble, sid, 'data');
-    const dirs = { dataDir, dataLogDir: dataDir };
-    const [text = '', id = ''] = readState(sid);
-    const isFinished = text.includes('# Before picket recover') && id.includes('founders=');
-    if (fs.existsSync(path.join(dataDir, 'picket.recovery')))
-      assert.throws(() => inspectDataDirs(dirs), /has not finished/);
-    else if (!isFinished) {
-      assert.deepEqual(readState(sid), before);
-      assert.ok(readPicketData(dirs).tree.get('/all'));
-    }
-    await recoverFully(sid);
-    const kept = path.join(dataDir, 'set-aside.1');
-    assert.ok(fs.readdirSync(path.join(kept, 'journal')).some((name) => name.endsWith('.seg')));
-    return code === null;
-  };
-
-  for (const sid of [1, 2]) save(sid);
-  for (const victim of [1, 2]) {
-    let step = 0;
-    for (let wasKilled = true; wasKilled; ) {
-      step += 1;
-      for (const sid of [1, 2]) {
-        await startAll(ensemble, [3 - sid]);
-        if (sid === victim) wasKilled = await interrupt(sid, step);
-        else await recoverFully(sid);
-        if (sid === 1) await ensemble.kill(2);
-      }
-      await ensemble.restart(2);
-      assert.deepEqual(await listRoot(ensemble, 2), ['ahead', 'all'], `step ${step}`);
-      await killAll(ensemble, [1, 2]);
-      for (const sid of [1, 2]) restore(sid);
+    let step = 1;
+    for (; ; step += 1) {
+      copy(`${dir}.saved`, dir);
+      if ((await run(step)).code !== null) break;
+      if (fs.existsSync(path.join(dataDir, 'picket.recovery')))
+        assert.throws(() => inspectDataDirs({ dataDir, dataLogDir: dataDir }), /has not finished/);
+      else assert.ok([before, after].includes(readState(dir)), `step ${step}: ${readState(dir)}`);
+      const { code, output } = await run();
+      assert.equal(code, ExitCode.ok, `step ${step}: ${output}`);
+      assert.equal(readState(dir), after, `step ${step}`);
+      assert.ok(fs.readdirSync(`${dataDir}/set-aside.1/journal`).some((it) => it.endsWith('.seg')));
     }
     assert.ok(step > 10);
-    t.diagnostic(`survivor ${victim}: killed at each of ${step - 1} steps`);
+    process.stderr.write(`survivor ${sid}: killed at each of ${step - 1} steps\n`);
+    await ensemble.kill(2);
   }
+  await ensemble.restart(2);
+  assert.deepEqual(await listRoot(ensemble, 2), ['ahead', 'all']);
 });
+
+/** All that a starting server goes by, except the random ids. */
+function readState(dir: string): string {
+  const dataDir = path.join(dir, 'data');
+  const { tree, history } = readPicketData({ dataDir, dataLogDir: dataDir });
+  const files = ['zoo.cfg', 'data/ensemble', 'data/voters'].map((name) => {
+    const file = path.join(dir, name);
+    return fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '';
+  });
+  const journalId = readJournalId(new OsDisk(), { dataDir, dataLogDir: dataDir });
+  const isIdValid = files[1]?.includes(`journal=${journalId}`);
+  const { promisedEpoch, hasVote } = history;
+  const texts = files.map((text) => text.replace(/^(id|journal)=.*$/gm, ''));
+  return JSON.stringify([texts, isIdValid, promisedEpoch, hasVote, tree.lastZxid]);
+}
