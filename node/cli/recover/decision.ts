@@ -76,12 +76,15 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   if (serving.length > 0)
     return refuse(`the ensemble has a leader, as reported by ${formatServers(serving)}`, NO_NEED);
 
+  // Survivors that still have to follow this recovered server count with neither list nor vote.
+  const isPending = own.recovery?.isPending === true;
+  const peers = isPending ? related.filter((it) => it.ensembleId === own.ensembleId) : related;
   // After a reconfiguration, the lists of servers that are joining or lagging mean nothing.
-  const lists = known.version > 0 ? known.lists : related.flatMap((it) => it.lists);
+  const lists = known.version > 0 ? known.lists : peers.flatMap((it) => it.lists);
   const missing = findMissing(situation, lists);
   if (own.recovery?.isPending && missing.length === 0 && all.length === related.length)
     return { kind: 'done', members: own.recovery.members };
-  const voters = related.filter((it) => it.hasVote).map(({ sid }) => sid);
+  const voters = peers.filter((it) => it.hasVote).map(({ sid }) => sid);
   if (lists.every((list) => isQuorum(list, voters))) {
     const remedy = `Start ${formatServers(voters)}, and see picket status if no leader is elected`;
     return refuse('the servers with data are enough for a quorum', `${NO_NEED}. ${remedy}`);

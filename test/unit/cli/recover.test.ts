@@ -108,7 +108,9 @@ test('another survivor joins the recovered one, and gets a vote only before it h
   assert.deepEqual(foundersOf({ sid: 2, ...EMPTY }, recovered(1, false)), [1]);
   assert.match(reasonOf(decideFor(7, [{ sid: 3 }, recovered(2)])), /server 1 .* does not answer/);
   assert.match(reasonOf(decideFor(7, [{ sid: 4 }, recovered(1)])), /without this server/);
-  assert.equal(decideFor(3, [recovered(1), { sid: 2 }, { sid: 3 }]).kind, 'done');
+  const waiting = { sid: 3, lists: ['1:2:3:4:5:6:7'] };
+  assert.equal(decideFor(3, [recovered(1), { sid: 2 }, waiting]).kind, 'done');
+  assert.deepEqual(accepted(decideFor(3, [recovered(1), waiting])).plan.origin.founders, [1, 3]);
 });
 
 test('without a terminal, the flags must name exactly the missing boards', async () => {
