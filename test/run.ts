@@ -25,6 +25,7 @@ const SLOW = [
   /^integration\/cluster-tls/,
   /^integration\/secure-commands/,
   /^integration\/authentication/,
+  /^integration\/doctor/,
   /^integration\/mqtt-restrictions/,
   /^integration\/reconfiguration/,
   /^integration\/(recover|fault-history)/,

@@ -59,6 +59,10 @@ const SUITES: Readonly<Record<string, Suite>> = {
     about: '`picket recover`, killed before each of its file operations',
     steps: ['operations/interrupted-recovery'],
   },
+  doctor: {
+    about: 'picket doctor on broken boards in network namespaces (needs root, iptables, faketime)',
+    steps: ['operations/doctor'],
+  },
   durability: {
     about: '100,000 acknowledged writes while the leader is killed three times',
     steps: ['run integration/ensemble-writes'],

@@ -23,14 +23,19 @@ export async function acquireHostLock(directory: string): Promise<() => void> {
   } catch (error) {
     throw explainDirectoryError(error, directory);
   }
-  const { dev, ino } = fs.statSync(directory);
   const server = net.createServer((socket) => socket.destroy());
   await new Promise<void>((resolve, reject) => {
     server.once('error', (error) => {
       reject(errorCode(error) === 'EADDRINUSE' ? new HostLockedError(directory) : error);
     });
-    server.listen(`\0picket-host-${dev}-${ino}`, resolve);
+    server.listen(`\0${hostLockName(directory)}`, resolve);
   });
   server.unref();
   return () => server.close();
+}
+
+/** The name of the abstract socket. The directory must exist. */
+export function hostLockName(directory: string): string {
+  const { dev, ino } = fs.statSync(directory);
+  return `picket-host-${dev}-${ino}`;
 }

@@ -11,6 +11,20 @@ export interface Device {
   readonly kind: string;
 }
 
+type ReadListener = (file: string, text: string | null) => void;
+
+let onRead: ReadListener | undefined;
+
+/** Passes every read during `action` to `listener`, to show what the sensors are based on. */
+export async function traceReads<T>(listener: ReadListener, action: () => Promise<T>): Promise<T> {
+  onRead = listener;
+  try {
+    return await action();
+  } finally {
+    onRead = undefined;
+  }
+}
+
 /**
  * Resolves to the trimmed text of a file, or to null if it is unreadable: drivers fail
  * occasionally, and devices disappear.
@@ -24,13 +38,16 @@ export function readText(file: string): Promise<string | null> {
     try {
       fd = fs.openSync(file, 'r');
     } catch {
+      onRead?.(file, null);
       resolve(null);
       return;
     }
     const bytes = Buffer.allocUnsafe(BYTES_MAX);
     fs.read(fd, bytes, 0, BYTES_MAX, 0, (error, length) => {
       fs.closeSync(fd);
-      resolve(error === null ? bytes.toString('utf8', 0, length).trim() : null);
+      const text = error === null ? bytes.toString('utf8', 0, length).trim() : null;
+      onRead?.(file, text);
+      resolve(text);
     });
   });
 }

@@ -19,6 +19,7 @@ import {
   type ConnectionOptions,
   serverOption,
 } from './connection/connection-options.ts';
+import type { DoctorOptions } from './doctor/doctor-command.ts';
 import { addLabCommands } from './lab/lab-options.ts';
 import { addMembersCommand } from './members/members-options.ts';
 import type { MqttOptions } from './mqtt/mqtt-command.ts';
@@ -141,6 +142,19 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addCertsCommand(program, setExitCode);
 
   program.commandsGroup('Operating an ensemble:');
+  addConnectionOptions(program.command('doctor'), ['tls'])
+    .description('diagnose this board and its ensemble, and suggest remedies')
+    .argument('[file]', "the server's zoo.cfg", '/etc/picket/zoo.cfg')
+    .option('--user <name>', 'the user that runs the server (default: detected)')
+    .option('--server <host:port,...>', 'client ports of other servers, if zoo.cfg lacks them')
+    .option('--bundle [archive]', 'also write a .tar.gz for a bug report, without secrets')
+    .option('--json', 'print the result as JSON', false)
+    .addHelpText('after', '\nExample:\n  picket doctor /etc/picket/zoo.cfg')
+    .action(async (file: string, options: DoctorOptions) => {
+      const { runDoctor } = await import('./doctor/doctor-command.ts');
+      setExitCode(await runDoctor(file, options));
+    });
+
   addQueryCommand(program, 'spare', 'any servers of the ensemble')
     .description('check whether a board is safe to take down')
     .argument('<board>', 'host name or server id')

@@ -12,7 +12,7 @@ import { PACKAGE_DIR } from './package-files.ts';
 
 const SUBCOMMANDS =
   'server|host|check|status|spare|power|board|up|cli|bench|import|export|log|lab|mqtt|members|' +
-  'set-aside|certs|recover|backup|restore';
+  'set-aside|certs|recover|backup|restore|doctor';
 
 export interface InvocationContext {
   readonly directory: string;

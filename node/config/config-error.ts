@@ -10,7 +10,8 @@ export type FindingCode =
   | { readonly code: 'address-unavailable' | 'name-is-loopback'; readonly host: string }
   | { readonly code: 'certificate-host'; readonly host: string }
   | { readonly code: 'certificate-expiry'; readonly expiresAtMs: number }
-  | { readonly code: 'store-unusable' };
+  | { readonly code: 'store-unusable' | 'port-denied' }
+  | { readonly code: 'data-in-use' | 'data-unusable' | 'myid-missing' };
 
 /** The `key` of a problem that concerns the whole file. */
 export const WHOLE_FILE_KEY = 'file';

@@ -12,6 +12,34 @@ export function configText(config: Membership & Pick<PeerConfig, 'mode'>): strin
   return config.mode === 'standalone' ? '' : formatMembership(config);
 }
 
+/** Values by zoo.cfg key. */
+export type SharedSettings = Readonly<Record<string, string>>;
+
+/** The settings that should be the same on all servers. Anybody may read them, through `brds`. */
+export function sharedSettings(config: PeerConfig): SharedSettings {
+  const { sslQuorum, portUnification, sasl } = config.quorumSecurity;
+  const members = configText(config).split('\n').slice(0, -1);
+  const entries = Object.entries({
+    tickTime: config.tickTimeMs,
+    initLimit: config.initLimitTicks,
+    syncLimit: config.syncLimitTicks,
+    'jute.maxbuffer': config.juteMaxBufferBytes,
+    reconfigEnabled: config.reconfigEnabled,
+    extendedTypesEnabled: config.extendedTypesEnabled,
+    'picket.cluster.keyFile': config.clusterKeyFile === undefined ? 'not set' : 'set',
+    'picket.cluster.tls': config.clusterTls,
+    sslQuorum,
+    portUnification,
+    'quorum.auth.enableSasl': sasl !== 'off',
+    'quorum.auth.learnerRequireSasl': sasl === 'dial' || sasl === 'require',
+    'quorum.auth.serverRequireSasl': sasl === 'require',
+  });
+  return Object.fromEntries([
+    ...members.map((line) => line.split('=', 2)),
+    ...entries.map(([key, value]) => [key, String(value)]),
+  ]);
+}
+
 /** The ensemble's quorum verifier. A standalone server is an ensemble of one. */
 export function buildQuorumVerifier(config: PeerConfig): QuorumVerifier {
   const { configVersion: version, mode, sid } = config;

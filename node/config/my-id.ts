@@ -91,7 +91,7 @@ function deriveSid(
   if (match !== undefined && matches.length === 1) {
     const remedy = `write ${match.sid} into it to pin this server's id`;
     const matchText = `server.${match.sid} (${match.host}) is this board`;
-    settings.warn('dataDir', `${missing}; ${matchText}; ${remedy}`);
+    settings.warn('dataDir', `${missing}; ${matchText}; ${remedy}`, { code: 'myid-missing' });
     return match.sid;
   }
   // Report nothing more if a server line is invalid, because it may be this machine's.

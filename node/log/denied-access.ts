@@ -11,7 +11,7 @@ import { shellQuote } from '../formats/shell-quote.ts';
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 const STICKY = 0o1000;
-const PICKET_DIRECTORIES = /^(journal|snapshots|diverged|version-2|lost\+found|picket\..*)$/;
+export const PICKET_DIRECTORIES = /^(journal|snapshots|diverged|version-2|lost\+found|picket\..*)$/;
 
 export function accessRemedy(file: string, isDirectory = true): string {
   const absolutePath = path.resolve(file);
@@ -103,7 +103,7 @@ function describeUser(): string {
 }
 
 /** The ancestors of `file`, starting at the root. */
-function listAncestors(file: string): string[] {
+export function listAncestors(file: string): string[] {
   const parent = path.dirname(file);
   return parent === file ? [] : [...listAncestors(parent), parent];
 }

@@ -44,6 +44,15 @@ export function readJournalId(disk: Disk, { dataLogDir }: DataDirs): string | nu
   return null;
 }
 
+/** The settled id of the data, for tools: it changes and flushes nothing. */
+export function peekEnsembleId(disk: Disk, { dataDir, dataLogDir }: DataDirs): string | null {
+  const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME) ?? [];
+  const names = disk.listSync(path.join(dataLogDir, 'journal'));
+  const isValid = names.some((name) => lines.includes(`journal=${path.basename(name, '.id')}`));
+  const id = lines.find((line) => line.startsWith('id='))?.slice('id='.length);
+  return isValid && lines.includes('state=settled') && isEnsembleIdText(id) ? id : null;
+}
+
 /** Durably creates the marker for a new journal id, which is 32 random hexadecimal digits. */
 export function writeJournalId(disk: Disk, { dataLogDir }: DataDirs, id: string): string {
   const directory = path.join(dataLogDir, 'journal');

@@ -53,6 +53,8 @@ export const ExitCode = {
   rejected: 44,
   /** Returned by `picket recover`. */
   notRecovered: 49,
+  /** Returned by `picket doctor`. */
+  problemFound: 50,
   /** Rarely used codes, because `picket lock` and `elect` also return their command's code. */
   lockLost: 123,
   lockBusy: 124,
@@ -240,6 +242,11 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
     'notRecovered',
     'the recovery was refused or not confirmed; this run changed nothing',
     'read the message; it names the next step',
+  ),
+  row(
+    'problemFound',
+    '`picket doctor` found an error',
+    'apply the remedy of the first finding, and run it again',
   ),
   row(
     'lockLost',

@@ -239,7 +239,7 @@ export class PeerRuntime {
         if (address === null) return this.monitor.waitReason;
         return `waiting for the address of server ${config.sid} (from myid): ${address}`;
       },
-      refusals: () => options.peerSecurity?.refusals.explanations ?? [],
+      refusals: () => this.dialRefusals,
       redial: () => net?.election.redial(zab.verifier.participants),
       onPolled: () => hooks.onWaiting?.(),
     });
@@ -258,6 +258,11 @@ export class PeerRuntime {
   /** Why a peer or client port is not open yet; null if no bind is pending. */
   get portWaitReason(): string | null {
     return this.net?.pendingReason ?? this.clientPort.pendingReason;
+  }
+
+  /** Why connections to other servers fail in their TLS or SASL handshake. */
+  get dialRefusals(): readonly string[] {
+    return this.options.peerSecurity?.refusals.explanations ?? [];
   }
 
   get keyMismatchSids(): readonly number[] {

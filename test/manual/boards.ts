@@ -18,6 +18,7 @@ const TOOLS: Readonly<Record<string, string>> = {
   sudo: 'exec "$@"',
   // Emulates the service in docs/ensemble.md. `start` returns when the server serves or exits.
   systemctl: `
+[ "$1" = show ] && exit 1
 pid=$(cat /var/lib/picket.pid 2>/dev/null)
 if [ "$1" != start ] && [ -n "$pid" ]; then
   # The process is never reaped, so wait until it becomes a zombie.

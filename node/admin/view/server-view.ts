@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import type { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
-import { configText } from '../../config/config-text.ts';
+import { configText, sharedSettings } from '../../config/config-text.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
@@ -110,13 +110,18 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
     get lastBackupSeconds() {
       return context.lastBackup?.seconds;
     },
+    get sharedSettings() {
+      return sharedSettings(runtime.config);
+    },
     get boards() {
       const { members, history, ensembleId, foreignServers: foreign } = runtime.peer;
       const foreignServers = foreign.map(({ sid, ensembleId }) => ({ sid, ensembleId }));
       const { waitReason: waitsFor, keyMismatchSids: otherKeySids, idConflicts } = runtime;
+      const refusals = runtime.dialRefusals;
       return {
         ...boardsView(runtime.config, runtime.boards.view(), members, history.hasVote, Date.now()),
         ...(waitsFor === null ? {} : { waitsFor }),
+        ...(refusals.length === 0 ? {} : { refusals }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
         ...(ensembleId?.isSettled === true ? { ensembleId: ensembleId.id } : {}),
         ...(foreignServers.length === 0 ? {} : { foreignServers }),

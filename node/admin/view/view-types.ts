@@ -1,4 +1,5 @@
 /** The read-only view of a server that four-letter words and metrics use. */
+import type { SharedSettings } from '../../config/config-text.ts';
 import type { OpCode } from '../../core/request/op-code.ts';
 import type { SessionId } from '../../core/session-id.ts';
 import type { DigestEntry } from '../../core/tree/digest/digest-log.ts';
@@ -216,6 +217,7 @@ export interface ServerView {
   readonly lastBackupSeconds?: number | undefined;
   /** This server's view of all boards in the ensemble. */
   readonly boards: BoardsView;
+  readonly sharedSettings?: SharedSettings;
 }
 
 export interface ServerControl {

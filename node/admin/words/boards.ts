@@ -3,7 +3,7 @@
  * for `picket status`. It also works without a leader. Field names are part of the wire format.
  */
 
-import { buildQuorumVerifier } from '../../config/config-text.ts';
+import { buildQuorumVerifier, type SharedSettings } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import { analyzeDomains, type DomainFindings } from '../../core/boards/domains.ts';
@@ -27,6 +27,8 @@ export interface BoardsView extends EnsembleView {
   readonly hasVote: boolean;
   /** Why this server is not serving; absent if it is. */
   readonly waitsFor?: string;
+  /** Why its TLS or SASL handshakes with other servers fail; absent if none do. */
+  readonly refusals?: readonly string[];
   /** The leader or learners that use a different cluster key; absent if none. */
   readonly otherKeySids?: readonly number[];
   /** The id of the ensemble that this server's data belongs to; absent until it is final. */
@@ -85,10 +87,17 @@ export interface VotersView {
 export interface BrdsResponse extends BoardsView {
   /** The same version string as in `srvr`. */
   readonly version: string;
+  /** The settings in force on which servers must agree. Older versions do not report them. */
+  readonly settings?: SharedSettings | undefined;
 }
 
-export function boardsText({ version, boards }: { version: string; boards: BoardsView }): string {
-  const response: BrdsResponse = { version, ...boards };
+export function boardsText(view: {
+  readonly version: string;
+  readonly boards: BoardsView;
+  readonly sharedSettings?: SharedSettings;
+}): string {
+  const { version, boards, sharedSettings: settings } = view;
+  const response: BrdsResponse = { version, ...boards, settings };
   return `${JSON.stringify(response)}\n`;
 }
 

@@ -39,7 +39,7 @@ function* formatSummary(report: BoardInspection): Generator<string> {
   }
 }
 
-function formatReading(reading: Reading): string {
+export function formatReading(reading: Reading): string {
   if (reading.state === 'known') return reading.text;
   return `${reading.state === 'unknown' ? 'unknown' : '–'}  ${reading.why}`;
 }

@@ -38,6 +38,7 @@ export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in u
     settings.warn(
       key,
       `${config[key]} is in use by ${holder}, which must exit before the server can start`,
+      { code: 'data-in-use' },
     );
   }
   try {
@@ -52,7 +53,10 @@ export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in u
     const isWrongDirectory =
       error instanceof ApacheDataError || error instanceof ForeignJournalError;
     if (isWrongDirectory) settings.problemWithTarget('dataDir', error.message);
-    else settings.warn('dataDir', `the server would fail to start: ${error.message}`);
+    else {
+      const message = `the server would fail to start: ${error.message}`;
+      settings.warn('dataDir', message, { code: 'data-unusable' });
+    }
   }
   return owner === undefined ? 'free' : 'in use';
 }

@@ -18,7 +18,7 @@ import { isLoopback, type NameResolver } from '../../net/names.ts';
 
 const LOOKUP_TIMEOUT_MS = 2000;
 
-interface LocalPort {
+export interface LocalPort {
   readonly purpose: string;
   readonly port: number;
   /** Empty for all addresses. */
@@ -80,7 +80,9 @@ export async function probePorts(
     if (code === 'EADDRINUSE') {
       settings.warn(portKey, `${subject} is taken now`, { code: 'port-in-use', port });
     } else {
-      settings.warn(portKey, `${subject} cannot be opened by this user (${code})`);
+      settings.warn(portKey, `${subject} cannot be opened by this user (${code})`, {
+        code: 'port-denied',
+      });
     }
   }
 }
@@ -93,7 +95,7 @@ function myIdHint({ servers, sid }: PeerConfig): string {
   return `; myid is ${sid}, but server.${other.sid} names this machine: was the SD card cloned?`;
 }
 
-function listLocalPorts({ config, settings, ownSid }: ConfigReadResult): LocalPort[] {
+export function listLocalPorts({ config, settings, ownSid }: ConfigReadResult): LocalPort[] {
   const { clientPort, clientPortAddress = '', metrics, http } = config;
   const self = config.servers.find(({ sid }) => sid === ownSid);
   const serverLineKeys = { portKey: `server.${ownSid}`, hostKey: `server.${ownSid}` };

@@ -48,6 +48,8 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...decodeReconfigured(view),
     ...decodeJournal(view),
     ...decodeRecovery(view),
+    ...decodeRefusals(view),
+    ...decodeSettings(view),
     ...(waitsFor === undefined ? {} : { waitsFor: decodeText(waitsFor, REASON_MAX) }),
     ...(otherKeySids === undefined ? {} : { otherKeySids: decodeList(otherKeySids, decodeSid) }),
     ...(isEnsembleIdText(ensembleId) ? { ensembleId } : {}),
@@ -140,6 +142,17 @@ function decodeRecovery({ recovery }: Fields): Pick<BrdsResponse, 'recovery'> {
       members: members.split('\n').map(replaceControlCharacters).join('\n'),
     },
   };
+}
+
+function decodeRefusals({ refusals }: Fields): Pick<BrdsResponse, 'refusals'> {
+  const texts = decodeList(refusals, (it) => decodeText(it, REASON_MAX) || null);
+  return texts.length === 0 ? {} : { refusals: texts };
+}
+
+function decodeSettings({ settings }: Fields): Pick<BrdsResponse, 'settings'> {
+  const entries = Object.entries(asObject(settings)).filter(([key]) => /^[\w.]{1,80}$/.test(key));
+  if (entries.length === 0) return {};
+  return { settings: Object.fromEntries(entries.map(([key, it]) => [key, decodeText(it)])) };
 }
 
 /** Older versions do not report the voters. */

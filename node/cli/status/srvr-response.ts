@@ -24,7 +24,7 @@ export function srvrStatusLines(server: string, lines: readonly string[]): strin
   ];
 }
 
-function describeSoftware(line: string): string {
+export function describeSoftware(line: string): string {
   const [, zookeeper, picket] = VERSION.exec(line) ?? [];
   if (picket !== undefined) return `Picket ${picket}`;
   return zookeeper === undefined

@@ -1,0 +1,166 @@
+/**
+ * Checks that the server's user can use the files in zoo.cfg. Root can use any file, so under sudo
+ * a child process tests them as that user, which also covers groups and access control lists.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { listOrEmpty } from '../../apache/files.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { listSecretFiles } from '../../config/secret-checks.ts';
+import { errorCode } from '../../core/system-error.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
+import { listAncestors, PICKET_DIRECTORIES } from '../../log/denied-access.ts';
+import { findExistingAncestor } from '../../log/file-system.ts';
+import { KERNEL_LOCK_NAME } from '../../log/lock/lock-file.ts';
+import { listTlsConfigs } from '../check/store-findings.ts';
+import { SettingsError } from '../connection/client-properties.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.ts';
+import { type Finding, type Findings, finding } from './finding.ts';
+import { type LocalServer, nameOfUser, outputOf, type ServerUser, statOf } from './local-server.ts';
+
+type Need = readonly [file: string, mode: number];
+
+const { R_OK, W_OK, X_OK } = fs.constants;
+const FULL_ACCESS = R_OK | W_OK | X_OK;
+/** Keeps the child's command line short. */
+const FILES_MAX = 200;
+const AS_USER = `const [{ uid, gid, groups }, needs] = JSON.parse(process.argv[1]);
+process.setgroups(groups);
+process.setgid(gid);
+process.setuid(uid);
+for (const [index, [file, mode]] of needs.entries()) {
+  try {
+    require('node:fs').accessSync(file, mode);
+  } catch (error) {
+    if (error.code === 'EACCES') process.stdout.write(index + '\\n');
+  }
+}
+process.stdout.write('done');`;
+
+/** Throws SettingsError if this user can see less than the server's user. */
+export function* accessFindings({ config, user, unit }: LocalServer): Findings {
+  if (user === undefined || config.dataDir === '') return;
+  const directories = [...new Set([config.dataDir, config.dataLogDir])];
+  const inputs = listInputFiles(config).map((file): Need => [path.resolve(file), R_OK]);
+  const ancestors = [...directories, ...inputs.map(([file]) => file)].flatMap(listAncestors);
+  const paths = [...new Set(ancestors)]
+    .filter((directory) => !directories.includes(directory))
+    .map((directory): Need => [directory, X_OK]);
+  const denied = findDenied([...paths, ...inputs, ...listDataNeeds(config)], user);
+  if (denied === null) {
+    const text = `permissions were not checked, because this process cannot become ${user.name}`;
+    yield finding('note', 'not-examined', text);
+    return;
+  }
+  const denial = (action: string, remedy: string): Finding => {
+    const text = `permission denied: the server's user ${user.name} cannot ${action}`;
+    const hint = 'if the server runs as another user, run picket doctor with sudo. Otherwise: ';
+    const mayBeOther = user.isGuessed && process.getuid?.() !== 0;
+    return finding('error', 'permissions', text, mayBeOther ? hint + remedy : remedy);
+  };
+  const [closed] = denied.filter((it) => paths.includes(it)).map(([directory]) => directory);
+  if (closed !== undefined) {
+    const remedy = "allow that, or move the server's files out of that directory";
+    yield denial(`enter ${describeFile(closed)}`, remedy);
+    return;
+  }
+  const [data, ...moreData] = denied.filter((it) => !inputs.includes(it)).map(([file]) => file);
+  if (data !== undefined) {
+    const others = moreData.length === 0 ? '' : `, nor ${moreData.length} more of its files`;
+    yield denial(`use ${describeFile(data)}${others}`, ownershipRemedy(directories, user));
+  }
+  for (const [file] of denied.filter((it) => inputs.includes(it))) {
+    const quoted = shellQuote(file);
+    const remedy = `sudo chgrp ${user.gid} ${quoted} && sudo chmod g+r ${quoted}`;
+    yield denial(`read ${describeFile(file)}`, remedy);
+  }
+  if (unit?.get('ProtectSystem') !== 'strict') return;
+  const writable = [
+    ...(unit.get('StateDirectory')?.match(/\S+/g) ?? []).map((name) => `/var/lib/${name}`),
+    ...(unit.get('ReadWritePaths')?.match(/\/\S*/g) ?? []),
+  ];
+  for (const directory of directories) {
+    if (writable.some((it) => !path.relative(it, directory).startsWith('..'))) continue;
+    const text = `the systemd unit does not allow the server to write to ${directory}`;
+    const remedy = 'add it to ReadWritePaths: see docs/package.md, "Changing the data directory"';
+    yield finding('error', 'permissions', text, remedy);
+  }
+}
+
+/** The files that a server only reads. */
+function listInputFiles(config: PeerConfig): string[] {
+  const stores = listTlsConfigs(config).flatMap((tls) => [tls.keyStore, tls.trustStore]);
+  const files = [
+    config.file,
+    config.sasl.jaasFile,
+    ...Array.from(listSecretFiles(config), ([file]) => file),
+    ...stores.flatMap((store) => [store?.location, store?.passwordPath]),
+  ];
+  return [...new Set(files)].filter((file) => file !== undefined);
+}
+
+function listDataNeeds(config: PeerConfig): Need[] {
+  const { dataDir, dataLogDir } = config;
+  const [journal, snapshots] = [journalDirectoryOf(config), snapshotDirectoryOf(config)];
+  const roots = [...new Set([dataDir, dataLogDir])];
+  const filesIn = (directory: string, mode: number): Need[] =>
+    listReadable(directory).map((name) => [path.join(directory, name), mode]);
+  return [
+    ...roots.map((it): Need => [findExistingAncestor(it), FULL_ACCESS]),
+    ...[journal, snapshots].map((it): Need => [it, FULL_ACCESS]),
+    ...roots.map((it): Need => [path.join(it, KERNEL_LOCK_NAME), R_OK | W_OK]),
+    ...['myid', 'voters', 'ensemble'].map((name): Need => [path.join(dataDir, name), R_OK]),
+    ...filesIn(journal, R_OK | W_OK),
+    ...filesIn(snapshots, R_OK),
+  ];
+}
+
+function listReadable(directory: string): string[] {
+  if (accessError(directory, R_OK) !== '') return [];
+  const names = listOrEmpty(directory).filter((name) => !/^(\.|lost\+found$)/.test(name));
+  return names.slice(0, FILES_MAX);
+}
+
+/** Null if root may not change its user, as in some containers. */
+function findDenied(needs: readonly Need[], user: ServerUser): Need[] | null {
+  const ownUid = process.getuid?.();
+  if (ownUid === user.uid) return needs.filter((it) => accessError(...it) === 'EACCES');
+  if (ownUid !== 0) {
+    throw new SettingsError(`the server runs as user ${user.name}; run this with sudo`);
+  }
+  const output = outputOf(process.execPath, '-e', AS_USER, JSON.stringify([user, needs]));
+  if (output === '') return null;
+  const indexes = (output.match(/^\d+$/gm) ?? []).map(Number);
+  return needs.filter((_, index) => indexes.includes(index));
+}
+
+/** The system's error code; empty if the access is allowed. */
+export function accessError(file: string, mode: number): string {
+  try {
+    fs.accessSync(file, mode);
+    return '';
+  } catch (error) {
+    return errorCode(error);
+  }
+}
+
+/** Never suggests `chown -R` for a directory that has other uses. */
+function ownershipRemedy(directories: readonly string[], { name }: ServerUser): string {
+  const isShared = directories.some((directory) =>
+    listOrEmpty(directory).some((entry) => {
+      const isKnown = PICKET_DIRECTORIES.test(entry) || entry.startsWith('set-aside');
+      return !isKnown && statOf(path.join(directory, entry))?.isDirectory() === true;
+    }),
+  );
+  if (isShared) return "give the user full access to the server's files, or its own directory";
+  const paths = directories.map(shellQuote).join(' ');
+  const create = directories.every((it) => fs.existsSync(it)) ? '' : `sudo mkdir -p ${paths} && `;
+  return `${create}sudo chown -R ${name} ${paths} && sudo chmod -R u+rwX ${paths}`;
+}
+
+function describeFile(file: string): string {
+  const stats = statOf(file);
+  if (stats === undefined) return file;
+  return `${file} (owner ${nameOfUser(stats.uid)}, mode ${(stats.mode & 0o777).toString(8)})`;
+}

@@ -1,0 +1,281 @@
+/** Compares the servers' members, protection, keys, data, clocks and versions with each other. */
+import path from 'node:path';
+import { type SharedSettings, sharedSettings } from '../../config/config-text.ts';
+import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
+import { formatAge } from '../../core/boards/board-format.ts';
+import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
+import { formatServers } from '../../core/boards/domains.ts';
+import { formatVoters } from '../../core/zab/voter-list.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { peekEnsembleId } from '../../replica/ensemble-file.ts';
+import { packageVersion } from '../package-files.ts';
+import { SERVING_ROLES } from '../status/ensemble-status.ts';
+import { describeSoftware } from '../status/srvr-response.ts';
+import { type Findings, finding } from './finding.ts';
+import { type LocalServer, statOf } from './local-server.ts';
+import { type Contact, isWorking, lookUp, type Survey, serversOf, versionOf } from './survey.ts';
+
+/** One value for each server that reported it. */
+type Values = ReadonlyMap<number, string>;
+
+const CLOCK_TOLERANCE_MS = 5000;
+const DAY_MS = 86_400_000;
+const MEMBER_KEY = /^(server|group|weight)\./;
+const PROTECTION_KEY = /^(picket\.cluster\.|sslQuorum$|portUnification$|quorum\.auth\.)/;
+const SAME_REMEDY = 'use the same value everywhere, and restart the servers that you change';
+const CLOCK_REMEDY =
+  'set it, and check NTP with timedatectl. Certificates, logs and znode times depend on it';
+
+export async function settingFindings(local: LocalServer, survey: Survey): Promise<Findings> {
+  const { config, sid } = local;
+  const settings = new Map<number, SharedSettings>();
+  const versions = new Set<number>();
+  if (sid !== null && survey.views.get(sid)?.settings === undefined) {
+    settings.set(sid, sharedSettings(config));
+    versions.add(config.configVersion);
+  }
+  for (const view of survey.views.values()) {
+    if (view.settings === undefined) continue;
+    settings.set(view.askedSid, view.settings);
+    versions.add(versionOf(view));
+  }
+  // A server that has missed a reconfiguration learns the members when it joins.
+  const isCatchingUp = config.reconfigEnabled && versions.size > 1;
+  const members = isCatchingUp ? [] : await memberFindings(settings, survey);
+  return [...members, ...valueFindings(settings, survey)];
+}
+
+async function memberFindings(
+  settings: ReadonlyMap<number, SharedSettings>,
+  survey: Survey,
+): Promise<Findings> {
+  const lists = mapValues(settings, serversOf);
+  const remedy = 'use the same server.N lines everywhere, and restart the servers that you change';
+  const voters = new Map<number, string>();
+  for (const { askedSid, voters: reported } of survey.views.values()) {
+    if (reported.own === '') continue;
+    for (const { sid, voters: list } of reported.others) {
+      if (!survey.views.has(sid)) voters.set(sid, formatVoters(list));
+    }
+    voters.set(askedSid, formatVoters(reported.own));
+  }
+  const ids = mapValues(lists, (list) => list.map(({ sid }) => sid).join(', ') || 'empty');
+  const roles = mapValues(lists, (list) => list.filter((it) => it.role === 'participant').length);
+  const isReconfigured = [...survey.views.values()].some((it) => it.reconfigured !== undefined);
+  if (differs(voters) && !isReconfigured) {
+    const text = `the servers' zoo.cfg files differ: the voters are ${describe(voters)}`;
+    return [finding('error', 'members-differ', text, remedy)];
+  }
+  if (differs(ids)) {
+    // Voters admit an observer that they do not list.
+    const severity = differs(mapValues(roles, String)) ? 'error' : 'warning';
+    const text = `the servers' zoo.cfg files differ: the server list is ${describe(ids)}`;
+    return [finding(severity, 'members-differ', text, remedy)];
+  }
+  const hosts = new Set([...lists.values()].flat().map(({ host }) => host));
+  const addresses = new Map(
+    await Promise.all([...hosts].map(async (host) => [host, (await lookUp(host))[0]] as const)),
+  );
+  return survey.members.flatMap(({ sid }) => {
+    const lines = new Map<number, string>();
+    const targets = new Set<string>();
+    const rests = new Set<string>();
+    for (const [reporter, list] of lists) {
+      const server = list.find((it) => it.sid === sid);
+      if (server === undefined) continue;
+      const { host, quorumPort, electionPort, role } = server;
+      const rest = `${quorumPort}:${electionPort}${role === 'observer' ? ':observer' : ''}`;
+      lines.set(reporter, `${host}:${rest}`);
+      rests.add(rest);
+      if (!isAnyAddress(host)) targets.add(addresses.get(host) ?? host);
+    }
+    if (rests.size <= 1 && targets.size <= 1) return [];
+    const text = `the servers' zoo.cfg files differ: server.${sid} is ${describe(lines)}`;
+    // Lines may differ on purpose, as behind NAT.
+    return [finding(isWorking(survey) ? 'warning' : 'error', 'members-differ', text, remedy)];
+  });
+}
+
+function* valueFindings(settings: ReadonlyMap<number, SharedSettings>, survey: Survey): Findings {
+  const keys = new Set([...settings.values()].flatMap(Object.keys));
+  for (const key of keys) {
+    if (key.startsWith('server.')) continue;
+    const values = new Map<number, string>();
+    for (const [sid, { [key]: value }] of settings) {
+      if (value !== undefined || MEMBER_KEY.test(key)) values.set(sid, value ?? 'not set');
+    }
+    if (key === 'picket.cluster.tls') {
+      yield* stageFindings(values, survey);
+      continue;
+    }
+    if (!differs(values)) continue;
+    const text = `the servers' zoo.cfg files differ: ${key} is ${describe(values)}`;
+    if (MEMBER_KEY.test(key)) yield finding('error', 'members-differ', text, SAME_REMEDY);
+    else if (PROTECTION_KEY.test(key)) {
+      // These keys are changed in steps, which differ without harm.
+      const isRefused = [...survey.views.values()].some((it) => it.refusals !== undefined);
+      const severity = isRefused || key === 'picket.cluster.keyFile' ? 'error' : 'warning';
+      yield finding(severity, 'protection-differs', text, SAME_REMEDY);
+    } else yield finding('warning', 'settings-differ', text, SAME_REMEDY);
+  }
+  for (const { askedSid, refusals = [] } of survey.views.values()) {
+    for (const it of refusals) yield finding('error', 'handshake', `server ${askedSid} ${it}`);
+  }
+}
+
+/** Servers compare their keys with the leader's, so only its report shows which one is odd. */
+export function* clusterKeyFindings({ views, leaderView }: Survey): Findings {
+  const isLeader = leaderView !== undefined && leaderView.askedSid === leaderView.leaderSid;
+  for (const { askedSid, otherKeySids, boards } of isLeader ? [leaderView] : views.values()) {
+    if (otherKeySids === undefined) continue;
+    const serving = boards.filter(({ role }) => SERVING_ROLES.has(role)).map(({ sid }) => sid);
+    const same = isLeader ? serving.filter((sid) => !otherKeySids.includes(sid)) : [askedSid];
+    const [odd, usual] = [otherKeySids, same]
+      .sort((a, b) => a.length - b.length)
+      .map(formatServers);
+    const text = `the cluster key of ${odd} differs from that of ${usual}`;
+    const remedy =
+      "they ignore each other's dying gasps; copy the same picket.cluster.keyFile to every " +
+      'board, and restart the servers that you change';
+    yield finding('error', 'key-differs', text, remedy);
+  }
+}
+
+function* stageFindings(reported: Values, { members, leaderView }: Survey): Findings {
+  const stages = new Map(reported);
+  for (const { sid, clusterTls } of leaderView?.boards ?? []) {
+    if (clusterTls !== undefined && !stages.has(sid)) stages.set(sid, clusterTls);
+  }
+  const older = members.filter((it) => !stages.has(it.sid) && lacksClusterTls(it.contact));
+  for (const { sid } of older) stages.set(sid, 'off');
+  if (!differs(stages)) return;
+  const order: readonly string[] = CLUSTER_TLS_STAGES;
+  const steps = [...stages.values()].map((it) => order.indexOf(it));
+  const areAdjacent = Math.max(...steps) - Math.min(...steps) <= 1;
+  const notes = older.map(({ sid, contact }) => {
+    return `; server ${sid} runs ${softwareOf(contact)}, a version without this key`;
+  });
+  const text = `the TLS stages differ: picket.cluster.tls is ${describe(stages)}${notes.join('')}`;
+  const remedy = areAdjacent
+    ? 'finish the change: see docs/cluster-tls.md, "Stages"'
+    : 'only adjacent stages of off, accept, prefer and require can connect; use the same one';
+  yield finding(areAdjacent ? 'warning' : 'error', 'protection-differs', text, remedy);
+}
+
+export function* ensembleIdFindings(local: LocalServer, survey: Survey): Findings {
+  const { config, sid } = local;
+  const ids = new Map<number, string>();
+  for (const view of survey.views.values()) {
+    for (const other of view.foreignServers ?? []) ids.set(other.sid, other.ensembleId);
+    if (view.ensembleId !== undefined) ids.set(view.askedSid, view.ensembleId);
+  }
+  const stored = sid === null || ids.has(sid) ? null : peekEnsembleId(new OsDisk(), config);
+  if (sid !== null && stored !== null) ids.set(sid, stored);
+  if (!differs(ids)) return;
+  const groups = groupByValue(ids);
+  const [first, second] = groups;
+  const isTied = first?.[1].length === second?.[1].length;
+  // Boards that return after a recovery can outnumber the survivors, and elect a leader too.
+  const recovered = [...survey.views.values()].find(({ recovery }) => {
+    return groups.some(([id]) => recovery?.previousIds.includes(id));
+  });
+  const rightId = (recovered ?? survey.leaderView)?.ensembleId ?? (isTied ? undefined : first?.[0]);
+  const foreign = groups.flatMap(([id, sids]) => (id === rightId ? [] : sids));
+  const subject =
+    rightId === undefined
+      ? 'the servers hold the data of different ensembles'
+      : `the data of ${formatServers(foreign)} belongs to another ensemble`;
+  const file = shellQuote(path.resolve(config.file));
+  const remedy =
+    'if a card is in the wrong board, put it back. Otherwise stop the server with the foreign ' +
+    `data, and run on its board: picket set-aside ${file}`;
+  yield finding('error', 'foreign-data', `${subject}: the id is ${describe(ids)}`, remedy);
+}
+
+/** `affectsCertificates`: a wrong date would explain why certificates are rejected. */
+export function* clockFindings(
+  local: LocalServer,
+  survey: Survey,
+  affectsCertificates: boolean,
+): Findings {
+  const ownOffsetMs = (local.isRunning ? survey.own?.clockOffsetMs : undefined) ?? 0;
+  const clocks = [{ name: 'this board', offsetMs: ownOffsetMs }];
+  for (const { sid, contact } of survey.members) {
+    if (sid === local.sid || contact?.clockOffsetMs === undefined) continue;
+    clocks.push({ name: `server ${sid}`, offsetMs: contact.clockOffsetMs });
+  }
+  const severityOf = (ms: number) => (affectsCertificates && ms > 60_000 ? 'error' : 'warning');
+  // The median. Of two clocks it is the later one, since a board without a battery falls behind.
+  const referenceMs =
+    clocks.map((it) => it.offsetMs).sort((a, b) => a - b)[clocks.length >> 1] ?? 0;
+  for (const { name, offsetMs } of clocks) {
+    const errorMs = Math.abs(offsetMs - referenceMs);
+    if (errorMs <= CLOCK_TOLERANCE_MS) continue;
+    const direction = offsetMs < referenceMs ? 'behind' : 'ahead of';
+    // The query's duration must not turn 2 h into 1 h.
+    const span = formatAge(errorMs + 900);
+    const text = `the clock of ${name} is about ${span} ${direction} the other boards'`;
+    yield finding(severityOf(errorMs), 'clock', text, CLOCK_REMEDY);
+  }
+  const earlyMs = (statOf(import.meta.filename)?.mtimeMs ?? 0) - (Date.now() + ownOffsetMs);
+  if (earlyMs > DAY_MS) {
+    const text = `the clock of this board is ${formatAge(earlyMs)} before the date of this program`;
+    yield finding(severityOf(earlyMs), 'clock', text, CLOCK_REMEDY);
+  }
+}
+
+export function* versionFindings(local: LocalServer, survey: Survey): Findings {
+  const installed = `Picket ${packageVersion()}`;
+  const running = local.isRunning ? softwareOf(survey.own) : undefined;
+  const versions = new Map(local.sid === null ? [] : [[local.sid, running ?? installed]]);
+  for (const { sid, contact } of survey.members) {
+    const software = sid === local.sid ? undefined : softwareOf(contact);
+    if (software !== undefined) versions.set(sid, software);
+  }
+  const remedy = 'upgrade and restart the servers one at a time: see docs/upgrading.md';
+  if (differs(versions)) {
+    const text = `the servers run different versions: ${describe(versions)}`;
+    yield finding('warning', 'versions-differ', text, remedy);
+  } else if (running !== undefined && running !== installed) {
+    const text = `the server runs ${running}, but this command is from the version ${installed}`;
+    yield finding('warning', 'versions-differ', text, remedy);
+  }
+}
+
+/** Such as `Picket 0.3.0`; undefined if the server did not name its version. */
+export function softwareOf(contact: Contact | undefined): string | undefined {
+  const response = contact?.response;
+  if (response?.kind === 'boards') {
+    return describeSoftware(`Zookeeper version: ${response.boards.version}`);
+  }
+  const [line = ''] = response?.kind === 'srvr' ? response.lines : [];
+  return line.startsWith('Zookeeper version') ? describeSoftware(line) : undefined;
+}
+
+function lacksClusterTls(contact: Contact | undefined): boolean {
+  return /^(Apache |Picket 0\.[12]\.)/.test(softwareOf(contact) ?? '');
+}
+
+function mapValues<T, U>(map: ReadonlyMap<number, T>, convert: (value: T) => U): Map<number, U> {
+  return new Map(Array.from(map, ([sid, value]) => [sid, convert(value)]));
+}
+
+function differs(values: Values): boolean {
+  return new Set(values.values()).size > 1;
+}
+
+/** The most common value comes first. */
+function groupByValue(values: Values): Array<readonly [value: string, sids: number[]]> {
+  const sids = [...values.keys()].sort((a, b) => a - b);
+  return [...new Set(values.values())]
+    .map((value) => [value, sids.filter((sid) => values.get(sid) === value)] as const)
+    .sort(([, a], [, b]) => b.length - a.length);
+}
+
+/** For example `off on server 3, but require on servers 1 and 2`: the exception comes first. */
+function describe(values: Values): string {
+  const parts = groupByValue(values).map(([value, sids]) => `${value} on ${formatServers(sids)}`);
+  const [usual, ...exceptions] = parts;
+  return `${exceptions.join(', ')}, but ${usual}`;
+}

@@ -1,0 +1,206 @@
+/**
+ * Writes the archive for a bug report. It copies no file and no log: each entry is built from the
+ * fields, keys and names that are listed here, so nothing that is added elsewhere can leak into it.
+ */
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import { gzipSync } from 'node:zlib';
+import { listOrEmpty } from '../../apache/files.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { WHOLE_FILE_KEY } from '../../config/config-error.ts';
+import { configText } from '../../config/config-text.ts';
+import { canonicalKey, findKnownKey } from '../../config/keys/known-keys.ts';
+import type { ConfigReadResult } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { errorCode } from '../../core/system-error.ts';
+import { detectFileSystem } from '../../log/file-system.ts';
+import { readHistoryFile } from '../../server/fault-history.ts';
+import { SettingsError } from '../connection/client-properties.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.ts';
+import type { Examination } from './examination.ts';
+import type { Finding } from './finding.ts';
+import { statOf } from './local-server.ts';
+import { readOrEmpty } from './processes.ts';
+import { reportLines } from './report-text.ts';
+import { hasResponded, type Survey } from './survey.ts';
+import { packTar } from './tar.ts';
+
+const HIDDEN = '(hidden)';
+const QUERY_TIMEOUT_MS = 2000;
+
+/** The keys whose values are shown, if they are a number or one of `PLAIN_WORDS`. */
+const SHOWN_KEY = anyOf(`tickTime (init|sync|globalOutstanding)Limit (min|max)SessionTimeout
+  cnxTimeout peerType (client|secureClient|admin.server|metricsProvider.https?)Port leaderServes
+  max(Client)?Cnxns (reconfig|standalone|extendedTypes|localSessions(Upgrading)?)Enabled sslQuorum
+  (client.)?portUnification quorum.auth.[a-zA-Z]+Sasl quorumListenOnAllIPs jute.maxbuffer skipACL
+  forceSync admin.enableServer readonlymode.enabled ssl.(quorum.)?(clientAuth|hostnameVerification)
+  picket.(journal|tree|watches|heartbeat|leader|clients|flash|fault).[a-zA-Z.]+
+  picket.(cluster.tls|page|trial|host.port|isos.port|mqtt.values|mqtt.homeAssistant)`);
+const PLAIN_WORDS = anyOf(`[0-9]{1,12} true false yes no off accept prefer require local read write
+  none want need observe observer participant degrade halt`);
+/** The names of other metrics may contain a top-level znode. */
+const SHOWN_METRIC = anyOf(`zk_(avg|min|max)_(latency|fsynctime|election_time|jvm_pause_time_ms)
+  zk_(znode|watch|ephemerals|open_file_descriptor|looking)_count zk_packets_(received|sent)
+  zk_(num_alive_connections|outstanding_requests|approximate_data_size|global_sessions|uptime)
+  zk_(learners|synced_followers)`);
+const DATA_FILE = /^(?:[0-9a-f]{16,32}\.\w{2,7}|myid|voters|ensemble|journal|snapshots|diverged)$/;
+
+/** Throws SettingsError. */
+export function bundleFileName(option: string | true): string {
+  const time = new Date().toISOString().replace(/[-:]|\..*/g, '');
+  const file = option === true ? `picket-doctor-${time}.tar.gz` : option;
+  if (!/\.(tar\.gz|tgz)$/.test(file)) {
+    const remedy = 'name a .tar.gz file, and give the zoo.cfg before this option';
+    throw new SettingsError(`--bundle ${file}: ${remedy}`);
+  }
+  if (fs.existsSync(file)) throw new SettingsError(`--bundle: ${file} exists; choose another name`);
+  return file;
+}
+
+/** Throws SettingsError. */
+export async function writeBundle(file: string, { report, evidence }: Examination): Promise<void> {
+  const config = evidence?.local.config;
+  const directories = [path.resolve(report.file), config?.dataDir, config?.dataLogDir];
+  const redact = (text: string): string => redactText(text, directories);
+  const shared = { ...report, findings: report.findings.map((it) => redactFinding(it, redact)) };
+  const entries = new Map([
+    ['report.txt', reportLines(shared).join('\n')],
+    ['report.json', JSON.stringify(shared, null, 2)],
+    ['system.txt', describeSystem(config)],
+  ]);
+  if (evidence !== undefined) {
+    const { checked, survey } = evidence;
+    entries.set('zoo.cfg', describeConfig(checked));
+    entries.set('servers.json', describeServers(survey, redact));
+    entries.set('metrics.txt', await queryMetrics(survey));
+    entries.set('history.txt', describeHistory(checked.config, redact));
+    entries.set('files.txt', listDataFiles(checked.config));
+  }
+  const files = Array.from(
+    entries,
+    ([name, text]) => [`picket-doctor/${name}`, `${text}\n`] as const,
+  );
+  try {
+    fs.writeFileSync(file, gzipSync(packTar(files)), { flag: 'wx', mode: 0o600 });
+    const { SUDO_UID: uid, SUDO_GID: gid } = process.env;
+    if (process.getuid?.() === 0 && uid && gid) fs.lchownSync(file, Number(uid), Number(gid));
+  } catch (error) {
+    const code = errorCode(error);
+    if (code === 'ENOSPC') fs.rmSync(file, { force: true });
+    throw new SettingsError(
+      `--bundle: cannot write ${file} (${code}); name a file on another disk`,
+    );
+  }
+}
+
+/**
+ * A server's reason for stopping is free text. Hides what could be a session id, and everything
+ * from a path that could be a znode's, since that may contain spaces.
+ */
+export function redactText(text: string, known: ReadonlyArray<string | undefined>): string {
+  const isKnown = (rest: string): boolean =>
+    [...known, '/etc/hosts'].some((it) => it !== undefined && it.length > 1 && rest.startsWith(it));
+  const unknown = [...text.matchAll(/(?<![\w/.])\//g)].find((it) => !isKnown(text.slice(it.index)));
+  const kept = unknown === undefined ? text : text.slice(0, unknown.index) + HIDDEN;
+  return kept.replace(/0x[0-9a-f]{11,}|\b\d{15,}\b/gi, HIDDEN);
+}
+
+function redactFinding(it: Finding, redact: (text: string) => string): Finding {
+  const { severity, code, key, text } = it;
+  // These quote lines of zoo.cfg, or rules with the addresses of clients.
+  if (key === WHOLE_FILE_KEY) return { severity, code, text: `zoo.cfg: ${HIDDEN}` };
+  if (key !== undefined) return { severity, code, text: `${showKey(key)}: ${HIDDEN}` };
+  return { severity, code, text: code === 'firewall' ? (text.split(': ')[0] ?? '') : redact(text) };
+}
+
+/** An unknown key may be a password on a line of its own. */
+function showKey(written: string): string {
+  const key = canonicalKey(written);
+  const name = findKnownKey(key)?.name;
+  if (name === undefined) return 'an unknown key';
+  return name === key || /^\d+$/.test(key.slice(name.length)) ? key : `${name}*`;
+}
+
+function describeConfig({ config, settings }: ConfigReadResult): string {
+  const lines = Array.from(settings.entries(), ([key, { value }]) => {
+    if (findKnownKey(key) === undefined) return `# ${showKey(key)}`;
+    return `${showKey(key)}=${SHOWN_KEY.test(key) && PLAIN_WORDS.test(value) ? value : HIDDEN}`;
+  });
+  const settingLines = lines.filter((line) => !/^(server|group|weight)\./.test(line));
+  return [...settingLines, '# The members in force:', configText(config)].join('\n');
+}
+
+function describeServers({ views }: Survey, redact: (text: string) => string): string {
+  const fields = [
+    ...['askedSid', 'version', 'leaderSid', 'mayFail', 'timeMs', 'hasVote', 'waitsFor', 'refusals'],
+    ...['ensembleId', 'foreignServers', 'otherKeySids', 'reconfigured', 'matchesFile', 'isMember'],
+    ...['voters', 'own', 'others', 'remembered', 'mqtt', 'state', 'lag', 'resyncs', 'boards'],
+    ...['sid', 'host', 'role', 'health', 'reason', 'celsius', 'card', 'behind', 'clusterTls'],
+    'isEncrypted',
+  ];
+  const allowed: unknown = JSON.parse(JSON.stringify([...views.values()], fields));
+  return JSON.stringify(
+    allowed,
+    (_, value) => (typeof value === 'string' ? redact(value) : value),
+    2,
+  );
+}
+
+async function queryMetrics({ own }: Survey): Promise<string> {
+  const request = own && hasResponded(own) && { ...own.endpoint, timeoutMs: QUERY_TIMEOUT_MS };
+  const text = request ? await sendFourLetterWord('mntr', request) : '';
+  const lines = text.split('\n').filter((line) => SHOWN_METRIC.test(line.split('\t')[0] ?? ''));
+  return lines.join('\n') || 'The server does not serve, or does not allow mntr.';
+}
+
+function describeHistory({ dataDir }: PeerConfig, redact: (text: string) => string): string {
+  try {
+    const events = readHistoryFile(dataDir)?.events ?? [];
+    return events.map((it) => `${new Date(it.timeMs).toISOString()} ${redact(it.text)}`).join('\n');
+  } catch (error) {
+    return `The fault history cannot be read (${errorCode(error)}).`;
+  }
+}
+
+function listDataFiles(config: PeerConfig): string {
+  const directories = {
+    '': config.dataDir,
+    'journal/': journalDirectoryOf(config),
+    'snapshots/': snapshotDirectoryOf(config),
+  };
+  const lines = Object.entries(directories).flatMap(([prefix, directory]) => {
+    const names = listOrEmpty(directory).filter((name) => DATA_FILE.test(name));
+    return names.flatMap((name) => {
+      const stats = statOf(path.join(directory, name));
+      if (stats === undefined) return [];
+      const { mode, uid, size, mtime } = stats;
+      return [[mode.toString(8), uid, size, mtime.toISOString(), prefix + name].join('\t')];
+    });
+  });
+  return ['mode\tuid\tbytes\tmodified\tname', ...lines].join('\n');
+}
+
+function describeSystem(config: PeerConfig | undefined): string {
+  const facts = {
+    time: new Date().toISOString(),
+    system: /^PRETTY_NAME="?([^"\n]*)/m.exec(readOrEmpty('/etc/os-release'))?.[1] ?? os.type(),
+    kernel: `${os.release()} ${os.machine()}`,
+    node: `${process.version} ${process.arch}`,
+    cpus: os.availableParallelism(),
+    memoryBytes: os.totalmem(),
+    freeMemoryBytes: os.freemem(),
+    load: os.loadavg().join(' '),
+    uptimeSeconds: Math.round(os.uptime()),
+    fileSystem: detectFileSystem(config?.dataLogDir ?? '/'),
+  };
+  return Object.entries(facts)
+    .map((fact) => fact.join('\t'))
+    .join('\n');
+}
+
+/** `patterns` are separated by whitespace, and a dot in them stands for itself. */
+function anyOf(patterns: string): RegExp {
+  return new RegExp(`^(${patterns.replaceAll('.', '\\.').split(/\s+/).join('|')})$`);
+}

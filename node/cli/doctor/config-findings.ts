@@ -1,0 +1,94 @@
+/** Rates the findings of `picket check` by what they mean for a server on this board now. */
+import { type ConfigProblem, formatProblem } from '../../config/config-error.ts';
+import { canonicalKey, findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
+import type { ConfigReadResult } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { domainLines } from '../check/check-command.ts';
+import { powerWarnings } from '../check/power-warnings.ts';
+import {
+  type Finding,
+  type FindingCode,
+  type Findings,
+  finding,
+  type Severity,
+} from './finding.ts';
+
+type Rating = readonly [severity: Severity, code: FindingCode, remedy?: string];
+
+/** Without one of these, a server cannot join, or looks for its data in the wrong place. */
+const VITAL_KEY =
+  /^(server\.|data|clientPort$|secureClientPort$|ssl|quorum\.auth\.|picket\.cluster\.)/;
+const STORE_KEY = /Store\.location$|\.caFile$/;
+const ADDRESS_REMEDY =
+  "correct the name or address, or this board's network settings. If DHCP has changed the " +
+  'address, reserve a fixed one';
+
+export function* configFindings({ config, findings, ownSid }: ConfigReadResult): Findings {
+  for (const problem of findings.problems) yield toFinding(problem, ['error', 'config']);
+  for (const warning of findings.warningDetails) {
+    const isUnmatched = ownSid === 'elsewhere' && canonicalKey(warning.key) === 'dataDir';
+    const remedy = 'create dataDir or mount its disk, and write the server id into its myid file';
+    const rating: Rating | null = isUnmatched ? ['error', 'config', remedy] : rate(warning, config);
+    if (rating !== null) yield toFinding(warning, rating);
+  }
+  if (findings.problems.length > 0) return;
+  if (config.clientPort === 0 && config.secureClientPort === 0) {
+    const text = `${config.file} opens no client port, so clients cannot use this server`;
+    yield finding('warning', 'config', text, 'set clientPort or secureClientPort');
+  }
+  for (const text of [...powerWarnings(config), ...domainLines(config).warnings]) {
+    yield finding('warning', 'config-advice', text);
+  }
+}
+
+export function toFinding(problem: ConfigProblem, [severity, code, remedy]: Rating): Finding {
+  return { ...finding(severity, code, formatProblem(problem), remedy), key: problem.key };
+}
+
+/** Null for a warning that another check reports in more detail. */
+function rate({ key: writtenKey, id }: ConfigProblem, config: PeerConfig): Rating | null {
+  const key = canonicalKey(writtenKey);
+  const isQuorumStore = key.startsWith('ssl.quorum.');
+  const isUsed = isQuorumStore ? usesQuorumCertificates(config) : isClientStoreUsed(key, config);
+  const ifUsed = isUsed ? 'error' : 'warning';
+  switch (id?.code) {
+    case 'data-in-use':
+    case 'port-in-use':
+      return null;
+    case 'myid-missing':
+      return ['warning', 'config'];
+    case 'data-unusable':
+      return ['error', 'data'];
+    case 'port-denied':
+      return ['error', 'port-in-use', 'choose a port above 1023'];
+    case 'address-unavailable':
+      return ['error', 'own-address', ADDRESS_REMEDY];
+    case 'name-is-loopback':
+      return ['warning', 'name-is-loopback', 'use a name that resolves alike on all boards'];
+    case 'certificate-expiry':
+      return [id.expiresAtMs < Date.now() ? ifUsed : 'warning', 'certificate'];
+    case 'certificate-host':
+      return [isQuorumStore ? ifUsed : 'warning', 'certificate'];
+    case 'store-unusable':
+      return [ifUsed, 'certificate'];
+    case undefined:
+      break;
+  }
+  if (findKnownKey(key) === undefined) {
+    const intended = nearestKnownKey(key);
+    if (intended === undefined) return ['warning', 'config-advice'];
+    return [VITAL_KEY.test(intended) ? 'error' : 'warning', 'misspelled-key'];
+  }
+  return STORE_KEY.test(key) ? [ifUsed, 'certificate'] : ['warning', 'config-advice'];
+}
+
+function usesQuorumCertificates({ quorumSecurity, clusterTls }: PeerConfig): boolean {
+  const { sslQuorum, portUnification } = quorumSecurity;
+  return (sslQuorum || portUnification) && clusterTls !== 'require';
+}
+
+function isClientStoreUsed(key: string, config: PeerConfig): boolean {
+  const { secureClientPort, clientPortUnification, http } = config;
+  const hasHttps = http.admin?.https !== undefined || http.isosHttps !== undefined;
+  return !key.startsWith('ssl.') || secureClientPort !== 0 || clientPortUnification || hasHttps;
+}

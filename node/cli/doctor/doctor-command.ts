@@ -1,0 +1,48 @@
+/**
+ * `picket doctor`: examines a board and its ensemble, whether or not the local server runs, and
+ * prints findings with remedies. It must never disturb a serving ensemble or change its files.
+ */
+import process from 'node:process';
+import { printable } from '../../core/printable.ts';
+import { moveLookupsToChild } from '../../net/resolver-process.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { SettingsError } from '../connection/client-properties.ts';
+import { withOwnCommand } from '../invocation.ts';
+import { bundleFileName, writeBundle } from './bundle.ts';
+import { type ExaminationOptions, examine } from './examination.ts';
+import { reportLines } from './report-text.ts';
+
+export interface DoctorOptions extends ExaminationOptions {
+  readonly json: boolean;
+  /** The archive to write; true for a default name. */
+  readonly bundle?: string | true;
+}
+
+/** How long the lookup of a dead board's name may outlast the output. */
+const EXIT_DELAY_MS = 500;
+
+export async function runDoctor(file: string, options: DoctorOptions): Promise<number> {
+  moveLookupsToChild();
+  const printError = (text: string): unknown => process.stderr.write(`${printable(text)}\n`);
+  try {
+    const archive = options.bundle === undefined ? undefined : bundleFileName(options.bundle);
+    const examination = await examine(file, options);
+    const findings = examination.report.findings.map(({ remedy, ...it }) => {
+      return remedy === undefined ? it : { ...it, remedy: withOwnCommand(remedy) };
+    });
+    const report = { ...examination.report, findings };
+    const text = options.json ? JSON.stringify(report, null, 2) : reportLines(report).join('\n');
+    await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
+    if (archive !== undefined) {
+      await writeBundle(archive, examination);
+      printError(`Wrote ${archive}. It names your hosts; read it before you share it.`);
+    }
+    return findings[0]?.severity === 'error' ? ExitCode.problemFound : ExitCode.ok;
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    printError(`picket doctor: ${error.message}`);
+    return ExitCode.invalidInvocation;
+  } finally {
+    setTimeout(() => process.exit(), EXIT_DELAY_MS).unref();
+  }
+}

@@ -1,0 +1,215 @@
+/** Runs all checks of `picket doctor`, and assembles the report that `--json` prints. */
+import type { Endpoint } from '../../client/transport.ts';
+import { ConfigError } from '../../config/config-error.ts';
+import type { ConfigReadResult } from '../../config/load-config.ts';
+import type { BoardRole } from '../../core/boards/board-report.ts';
+import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { StorageError } from '../../log/errors.ts';
+import { checkConfig } from '../check/check-command.ts';
+import { boardAccessOf } from '../connection/board-access.ts';
+import { SettingsError } from '../connection/client-properties.ts';
+import type { ConnectionOptions } from '../connection/connection-options.ts';
+import { resolveTarget } from '../connection/target.ts';
+import { packageVersion } from '../package-files.ts';
+import { accessFindings } from './access-findings.ts';
+import {
+  clockFindings,
+  clusterKeyFindings,
+  ensembleIdFindings,
+  settingFindings,
+  softwareOf,
+  versionFindings,
+} from './agreement-findings.ts';
+import { type BoardExamination, boardFindings, examineBoard } from './board-findings.ts';
+import { configFindings, toFinding } from './config-findings.ts';
+import { dataFindings, diskFindings } from './disk-findings.ts';
+import { type Finding, type FindingCode, type Findings, finding, rankFindings } from './finding.ts';
+import { firewallFindings } from './firewall-findings.ts';
+import { type FlushResult, flushFindings, testFlushes } from './flush-test.ts';
+import { findLocalServer, type LocalServer, outputOf } from './local-server.ts';
+import { idFindings, nameFindings, reachabilityFindings } from './network-findings.ts';
+import {
+  brokerFindings,
+  portFindings,
+  processFindings,
+  reportedFindings,
+  treeFindings,
+} from './server-findings.ts';
+import { boardOf, type PortState, type Survey, surveyEnsemble } from './survey.ts';
+
+export interface ExaminationOptions extends ConnectionOptions {
+  readonly user?: string | undefined;
+}
+
+export interface DoctorReport {
+  readonly version: string;
+  readonly file: string;
+  /** Null if the configuration does not say which server this is. */
+  readonly sid: number | null;
+  readonly isRunning: boolean;
+  /** The user for whom permissions were checked. */
+  readonly user: string | null;
+  /** The most likely cause first. */
+  readonly findings: readonly Finding[];
+  readonly servers: readonly ServerSummary[];
+  readonly flush: FlushResult;
+  readonly board: Pick<BoardExamination, 'model' | 'isKnown' | 'health' | 'signals' | 'sources'>;
+}
+
+/** Null stands for unknown. */
+interface ServerSummary {
+  readonly sid: number;
+  readonly host: string;
+  readonly addresses: readonly string[];
+  readonly role: BoardRole | null;
+  readonly software: string | null;
+  readonly clockOffsetMs: number | null;
+  readonly ports: Readonly<Record<'election' | 'quorum' | 'client', PortState | null>>;
+}
+
+export interface Examination {
+  readonly report: DoctorReport;
+  /** Undefined if zoo.cfg cannot be read. */
+  readonly evidence?: { checked: ConfigReadResult; local: LocalServer; survey: Survey };
+}
+
+/** A test write could make these worse, or would only fail. */
+const SKIPS_FLUSH_TEST: ReadonlyMap<FindingCode, string> = new Map([
+  ['disk-failed', 'the disk has failed'],
+  ['disk-read-only', 'the disk is read-only'],
+  ['disk-full', 'the disk is full or nearly full'],
+  ['board', 'the board is not healthy'],
+  ['permissions', 'permissions are missing'],
+  ['data', 'the data has a problem'],
+]);
+
+/** Throws SettingsError for an invalid option, or if the examination needs sudo. */
+export async function examine(file: string, options: ExaminationOptions): Promise<Examination> {
+  const about = { version: packageVersion(), file };
+  let checked: ConfigReadResult;
+  try {
+    checked = await checkConfig(file);
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    const findings = error.problems.map((it) => toFinding(it, ['error', 'config']));
+    const server = { sid: null, isRunning: false, user: null, findings, servers: [] };
+    const flush = { skipped: 'there is no configuration' };
+    const board = summarizeBoard(await examineBoard(undefined));
+    return { report: { ...about, ...server, flush, board } };
+  }
+  const { config } = checked;
+  const local = findLocalServer(checked, options.user);
+  const board = await examineBoard(config);
+  // These block the event loop, so they must not overlap with the survey's timeouts.
+  const findings = [
+    ...configFindings(checked),
+    ...accessFindings(local),
+    ...boardFindings(board, local),
+    ...attempt('the disk', diskFindings(local)),
+    ...attempt('the data', dataFindings(local)),
+  ];
+  const rules = outputOf('iptables-save') + outputOf('nft', 'list', 'ruleset');
+  const { endpoint, extra, notes } = await findEndpoints(local, options);
+  const survey = await surveyEnsemble(local, endpoint, extra);
+  findings.push(
+    ...notes,
+    ...nameFindings(local, survey),
+    ...idFindings(local, survey),
+    ...portFindings(checked, local, survey),
+    ...processFindings(local, survey),
+    ...attempt('the ensemble id', ensembleIdFindings(local, survey)),
+    ...(await settingFindings(local, survey)),
+    ...clusterKeyFindings(survey),
+    ...firewallFindings(local, survey, rules),
+    ...reachabilityFindings(local, survey),
+    ...(await brokerFindings(local, survey)),
+    ...reportedFindings(local, survey),
+    ...(await treeFindings(local, survey)),
+    ...versionFindings(local, survey),
+  );
+  const hasBadCertificate = findings.some(({ code, severity }) => {
+    return severity === 'error' && (code === 'certificate' || code === 'handshake');
+  });
+  const usesCertificates = (config.tls.client.keyStore ?? config.tls.quorum.keyStore) !== undefined;
+  findings.push(...clockFindings(local, survey, hasBadCertificate && usesCertificates));
+  const skipped = findReasonToSkip(findings, local, survey);
+  const flush = skipped === undefined ? await testFlushes(config) : { skipped };
+  const report = {
+    ...about,
+    sid: local.sid,
+    isRunning: local.isRunning,
+    user: local.user?.name ?? null,
+    findings: rankFindings([...findings, ...flushFindings(flush, config)]),
+    servers: summarizeServers(local, survey),
+    flush,
+    board: summarizeBoard(board),
+  };
+  return { report, evidence: { checked, local, survey } };
+}
+
+/** A disk that cannot be read is a finding, and must not end the examination. */
+function* attempt(subject: string, findings: Findings): Findings {
+  try {
+    yield* findings;
+  } catch (error) {
+    const code = errorCode(error);
+    if (!(error instanceof StorageError) && code === '') throw error;
+    const text = `${subject} could not be examined: ${errorMessage(error)}`;
+    if (code !== 'EIO') yield finding('note', 'not-examined', text);
+    else yield finding('error', 'disk-failed', text, 'look for disk errors in dmesg');
+  }
+}
+
+async function findEndpoints(
+  { config }: LocalServer,
+  options: ConnectionOptions,
+): Promise<{ endpoint: Endpoint | undefined; extra: readonly Endpoint[]; notes: Finding[] }> {
+  const notes: Finding[] = [];
+  const warn = (text: string): unknown => notes.push(finding('note', 'not-examined', text));
+  const context = { board: boardAccessOf(config), opensSession: false, warn };
+  const extra = options.server === undefined ? [] : (await resolveTarget(options, context)).hosts;
+  try {
+    const { hosts } = await resolveTarget({ ...options, server: undefined }, context);
+    return { endpoint: hosts[0], extra, notes };
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    warn(`no server was queried: ${error.message}`);
+    return { endpoint: undefined, extra, notes };
+  }
+}
+
+function findReasonToSkip(
+  findings: readonly Finding[],
+  { sid, config }: LocalServer,
+  survey: Survey,
+): string | undefined {
+  if (config.dataDir === '') return 'there is no dataDir';
+  const health = sid === null ? null : (boardOf(survey, sid)?.health ?? null);
+  const [reason] = findings.flatMap(({ code }) => SKIPS_FLUSH_TEST.get(code) ?? []);
+  return reason ?? (health === null || health === 'sound' ? undefined : 'the board is not healthy');
+}
+
+function summarizeServers(local: LocalServer, survey: Survey): ServerSummary[] {
+  return survey.members.map(({ sid, host, addresses, ports, ...member }) => {
+    const isStopped = sid === local.sid && !local.isRunning;
+    const contact = isStopped ? undefined : member.contact;
+    return {
+      sid,
+      host,
+      addresses,
+      role: isStopped ? 'offline' : (boardOf(survey, sid)?.role ?? null),
+      software: softwareOf(contact) ?? null,
+      clockOffsetMs: contact?.clockOffsetMs ?? null,
+      ports: {
+        election: ports?.election ?? null,
+        quorum: ports?.quorum ?? null,
+        client: contact?.port ?? null,
+      },
+    };
+  });
+}
+
+function summarizeBoard(board: BoardExamination): DoctorReport['board'] {
+  const { model, isKnown, health, signals, sources } = board;
+  return { model, isKnown, health, signals, sources };
+}

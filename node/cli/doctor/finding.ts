@@ -1,0 +1,88 @@
+/** The findings of `picket doctor`, and their order: a cause comes before its consequences. */
+
+/** A fault that can cause another is listed before it. Scripts rely on the names. */
+export const FINDING_CODES = [
+  // The disk holds myid, so its faults can look like errors in the configuration.
+  'disk-read-only',
+  'disk-failed',
+  'permissions',
+  'misspelled-key',
+  // With the id of another server, that server's line makes zoo.cfg look wrong.
+  'wrong-id',
+  'duplicate-id',
+  'config',
+  'link-down',
+  'name',
+  'own-address',
+  'disk-full',
+  'data-in-use',
+  'data',
+  'port-in-use',
+  'foreign-data',
+  'clock',
+  'certificate',
+  'members-differ',
+  'protection-differs',
+  'key-differs',
+  'handshake',
+  'board',
+  'restart-needed',
+  'not-running',
+  'not-responding',
+  'firewall',
+  'port-blocked',
+  'isolated',
+  'peer-unreachable',
+  'peer-down',
+  'peer-absent',
+  'slow-disk',
+  'peer-board',
+  'not-serving',
+  'tree-full',
+  'mqtt',
+  'versions-differ',
+  'settings-differ',
+  'client-port',
+  'host-agent',
+  'not-enabled',
+  'name-is-loopback',
+  // The remaining warnings of `picket check`, which rarely explain an outage.
+  'config-advice',
+  'not-examined',
+] as const;
+
+export type FindingCode = (typeof FINDING_CODES)[number];
+
+const SEVERITIES = ['error', 'warning', 'note'] as const;
+
+/** `error`: something does not work. `warning`: something may fail later. */
+export type Severity = (typeof SEVERITIES)[number];
+
+export interface Finding {
+  readonly severity: Severity;
+  readonly code: FindingCode;
+  readonly text: string;
+  /** Absent if the text includes it. */
+  readonly remedy?: string;
+  /** The key, if the finding is about a line of zoo.cfg. Its text may then quote that line. */
+  readonly key?: string;
+}
+
+export type Findings = Iterable<Finding>;
+
+export function finding(
+  severity: Severity,
+  code: FindingCode,
+  text: string,
+  remedy?: string,
+): Finding {
+  return { severity, code, text, ...(remedy === undefined ? {} : { remedy }) };
+}
+
+/** Sorts by severity and then by cause, and drops repeats. */
+export function rankFindings(findings: Findings): Finding[] {
+  const rank = ({ severity, code }: Finding): number =>
+    SEVERITIES.indexOf(severity) * FINDING_CODES.length + FINDING_CODES.indexOf(code);
+  const distinct = new Map(Array.from(findings, (it) => [it.text, it]));
+  return [...distinct.values()].sort((a, b) => rank(a) - rank(b));
+}

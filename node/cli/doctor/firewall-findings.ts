@@ -1,0 +1,74 @@
+/**
+ * Looks for this board's firewall rules against the servers' ports. No probe from here can show
+ * that other boards are locked out, and established connections hide it until the next election.
+ * The rules are matched one by one, not evaluated, and only root can list them.
+ */
+import { type Findings, finding } from './finding.ts';
+import type { LocalServer } from './local-server.ts';
+import { isWorking, type Survey } from './survey.ts';
+
+const DENIES = /-j (DROP|REJECT)\b|\b(drop|reject)\b/;
+const ACCEPTS = /-j ACCEPT\b|\baccept\b/;
+const DENIES_BY_DEFAULT = /^:INPUT DROP\b|\bhook input\b.*\bpolicy drop\b/;
+const SINGLE_SOURCE = /(?:-s|saddr) ([\d.]+)(?:\/32)? /;
+const PORTS = /(?<!! )--dports? ([\d,:]+)|\bdport (\{[^}]*\}|[\d-]+)/;
+
+/** `rules` is the output of `iptables-save` and `nft list ruleset`. */
+export function* firewallFindings(local: LocalServer, survey: Survey, rules: string): Findings {
+  const { members, views } = survey;
+  const addresses = members.flatMap((it) => it.addresses);
+  const lines = rules.split('\n').flatMap((line) => {
+    const [, source] = SINGLE_SOURCE.exec(line) ?? [];
+    const isForStranger = source !== undefined && !addresses.includes(source) && DENIES.test(line);
+    return isForStranger ? [] : [line.trim()];
+  });
+  const isStuck = [...views.values()].some(({ leaderSid }) => leaderSid === null);
+  const reachesAll = members.every(({ ports }) => ports?.election === 'open');
+  const ports = new Map<number, string>([
+    [local.config.clientPort, 'client'],
+    ...members.map(({ quorumPort }) => [quorumPort, 'quorum'] as const),
+    ...members.map(({ electionPort }) => [electionPort, 'election'] as const),
+  ]);
+  const self = members.find(({ sid }) => sid === local.sid);
+  const unopened: number[] = [];
+  for (const [port, purpose] of ports) {
+    const matches = lines.filter((line) => matchesPort(line, port));
+    const isUdp = (line: string): boolean => /\budp\b/.test(line) && !/\btcp\b/.test(line);
+    const [tcp, udp] = [matches.filter((it) => !isUdp(it)), matches.filter(isUdp)];
+    const [rule, udpRule] = [findDenial(tcp), findDenial(udp)];
+    const remedy = 'remove the rule, or allow the other boards before it';
+    if (rule !== undefined) {
+      const isHarmful = purpose !== 'client' && !isWorking(survey);
+      const text = `this board's firewall blocks the ${purpose} port ${port}: ${rule}`;
+      yield finding(isHarmful ? 'error' : 'warning', 'firewall', text, remedy);
+    } else if (udpRule !== undefined && purpose === 'election' && local.config.clusterKeyFile) {
+      const text = `this board's firewall blocks dying gasps on UDP port ${port}: ${udpRule}`;
+      yield finding('warning', 'firewall', text, remedy);
+    }
+    const isOwn = port === self?.quorumPort || port === self?.electionPort;
+    if (isOwn && tcp.length === 0) unopened.push(port);
+  }
+  // Another rule may admit the boards by address, so this counts only if nothing else is wrong.
+  if (
+    unopened.length > 0 &&
+    isStuck &&
+    reachesAll &&
+    lines.some((it) => DENIES_BY_DEFAULT.test(it))
+  ) {
+    const list = unopened.join(' and ');
+    const text = `this board's firewall blocks connections by default, and does not open ${list}`;
+    yield finding('error', 'firewall', text, `allow TCP port ${list} for the other boards`);
+  }
+}
+
+/** A rule that follows an exception is the usual way to admit only the other boards. */
+function findDenial(rules: readonly string[]): string | undefined {
+  const first = rules.find((rule) => DENIES.test(rule) || ACCEPTS.test(rule));
+  return first !== undefined && DENIES.test(first) && !/! -[si]|!=/.test(first) ? first : undefined;
+}
+
+function matchesPort(rule: string, port: number): boolean {
+  const [, iptables, nftables] = PORTS.exec(rule) ?? [];
+  const ranges = (iptables ?? nftables ?? '').matchAll(/(\d+)(?:[:-](\d+))?/g);
+  return [...ranges].some(([, from, to = from]) => Number(from) <= port && port <= Number(to));
+}

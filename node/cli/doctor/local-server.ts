@@ -1,0 +1,128 @@
+/** Finds out whether the server of a zoo.cfg runs, under which systemd unit, and as which user. */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import type { ConfigReadResult } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { KERNEL_LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
+import { SettingsError } from '../connection/client-properties.ts';
+import { type Listener, listListeners, type ProcessInfo, readProcess } from './processes.ts';
+
+export interface LocalServer {
+  /** With the members in force. */
+  readonly config: PeerConfig;
+  /** Null if the configuration does not say which server this is. */
+  readonly sid: number | null;
+  /** Some process holds the lock on dataDir. */
+  readonly isRunning: boolean;
+  /** That process, if it is visible. */
+  readonly process: ProcessInfo | undefined;
+  /** Undefined unless the `picket` unit runs this file. */
+  readonly unit: Unit | undefined;
+  /** Undefined on a system without user ids. */
+  readonly user: ServerUser | undefined;
+  readonly listeners: readonly Listener[];
+}
+
+/** The properties of `systemctl show`. */
+export type Unit = ReadonlyMap<string, string>;
+
+export interface ServerUser extends Pick<ProcessInfo, 'uid' | 'gid' | 'groups'> {
+  /** The number, if the user has no name. */
+  readonly name: string;
+  /** Neither an option, a process nor a unit names it. */
+  readonly isGuessed: boolean;
+}
+
+const PROGRAM_TIMEOUT_MS = 5000;
+/** These are often missing from a user's PATH. */
+const SYSTEM_FOLDERS = ['/usr/sbin', '/sbin'];
+const UNIT_PROPERTIES =
+  'ExecStart,User,ActiveState,UnitFileState,ExecMainCode,ExecMainStatus,Result,ProtectSystem,' +
+  'StateDirectory,ReadWritePaths';
+
+/** Throws SettingsError if there is no user `userName`. */
+export function findLocalServer(
+  { config, ownSid }: ConfigReadResult,
+  userName: string | undefined,
+): LocalServer {
+  const pid = config.dataDir === '' ? undefined : lockOwner(config.dataDir);
+  const running = typeof pid === 'number' ? readProcess(pid) : undefined;
+  const unit = readUnit(config.file);
+  return {
+    config,
+    sid: typeof ownSid === 'number' ? ownSid : null,
+    isRunning: pid !== undefined,
+    process: running,
+    unit,
+    user: findUser(config, userName, running, unit),
+    listeners: listListeners(),
+  };
+}
+
+/** The output of a program; empty if it is missing or fails. */
+export function outputOf(program: string, ...args: string[]): string {
+  const { PATH: searchPath = '' } = process.env;
+  const env = { ...process.env, PATH: [searchPath, ...SYSTEM_FOLDERS].join(path.delimiter) };
+  const options = { encoding: 'utf8', timeout: PROGRAM_TIMEOUT_MS, env } as const;
+  const { status, stdout } = spawnSync(program, args, options);
+  return status === 0 ? stdout : '';
+}
+
+/** Undefined if the file does not exist or cannot be reached. */
+export function statOf(file: string): fs.Stats | undefined {
+  try {
+    return fs.statSync(file);
+  } catch {
+    return undefined;
+  }
+}
+
+export function nameOfUser(uid: number): string {
+  return outputOf('id', '-nu', String(uid)).trim() || String(uid);
+}
+
+function readUnit(file: string): Unit | undefined {
+  if (!fs.existsSync('/run/systemd/system')) return undefined;
+  const text = outputOf('systemctl', 'show', 'picket.service', `--property=${UNIT_PROPERTIES}`);
+  const lines = text.matchAll(/^(\w+)=(.*)$/gm);
+  const unit = new Map(Array.from(lines, ([, name = '', value = '']) => [name, value]));
+  return unit.get('ExecStart')?.includes(` ${path.resolve(file)} `) ? unit : undefined;
+}
+
+function findUser(
+  config: PeerConfig,
+  userName: string | undefined,
+  running: ProcessInfo | undefined,
+  unit: Unit | undefined,
+): ServerUser | undefined {
+  const ownUid = process.getuid?.();
+  if (ownUid === undefined) return undefined;
+  if (userName !== undefined) {
+    const user = lookUpUser(userName, false);
+    if (user !== undefined) return user;
+    throw new SettingsError(`--user: there is no user ${userName}; give a name or a number`);
+  }
+  if (running !== undefined) {
+    const { uid, gid, groups } = running;
+    return { uid, gid, groups, name: nameOfUser(uid), isGuessed: false };
+  }
+  if (unit !== undefined) return lookUpUser(unit.get('User') || '0', false);
+  if (ownUid !== 0) return lookUpUser(String(ownUid), true);
+  // A run with sudo leaves some files to root, so any other owner is the better guess.
+  const names = ['', KERNEL_LOCK_NAME, 'myid', 'snapshots'];
+  const files = [...names.map((name) => path.join(config.dataDir, name)), config.dataLogDir];
+  const owner = files.map((file) => statOf(file)?.uid).find((uid) => uid !== undefined && uid > 0);
+  return lookUpUser(String(owner ?? 0), true);
+}
+
+/** A number needs no entry in the user database, as in a container. */
+function lookUpUser(user: string, isGuessed: boolean): ServerUser | undefined {
+  const numbers = (option: string): number[] =>
+    (outputOf('id', option, '--', user).match(/\d+/g) ?? []).map(Number);
+  const [uid = /^\d{1,9}$/.test(user) ? Number(user) : undefined] = numbers('-u');
+  if (uid === undefined) return undefined;
+  const groups = numbers('-G');
+  return { uid, gid: groups[0] ?? uid, groups, name: nameOfUser(uid), isGuessed };
+}

@@ -1,0 +1,175 @@
+/** Explains the names, ids and ports that the survey found. */
+import { formatHostPort } from '../../client/connect-string.ts';
+import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
+import { formatServers } from '../../core/boards/domains.ts';
+import { isLoopback } from '../../net/names.ts';
+import { formatIdConflict } from '../../net/peer/election-identity.ts';
+import { SERVING_ROLES } from '../status/ensemble-status.ts';
+import { type Findings, finding } from './finding.ts';
+import type { LocalServer } from './local-server.ts';
+import { boardOf, hasResponded, type Member, type Survey, viewOf } from './survey.ts';
+
+const CLONE_REMEDY =
+  "write that board's own id into its myid file. If its card is a clone, also run " +
+  'picket set-aside there';
+const THERE = 'run picket doctor on that board';
+
+export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey): Findings {
+  const isOnLoopback = ({ addresses: [first = ''] }: Member): boolean =>
+    isLoopback(first) || isAnyAddress(first);
+  const isSpread = members.some((it) => it.addresses.length > 0 && !isOnLoopback(it));
+  for (const member of members) {
+    const { sid, host, addresses } = member;
+    const subject = `${host}, the host of server ${sid},`;
+    if (sid === ownSid) {
+      // A server copes with Debian's 127.0.1.1 for its own name, but not with explicit loopback.
+      if (!(isSpread && (isLoopback(host) || host === 'localhost'))) continue;
+      const text = `server.${sid} has the loopback host ${host}, which other boards cannot reach`;
+      yield finding('error', 'name', text, "use this board's name or address in that line");
+    } else if (addresses.length === 0) {
+      const remedy = host.endsWith('.local')
+        ? `a .local name resolves only while its board is up; check the board, or server.${sid}`
+        : `correct server.${sid} in zoo.cfg, or add the name to DNS or /etc/hosts`;
+      yield finding('error', 'name', `the name ${subject} does not resolve`, remedy);
+    } else if (isSpread && isOnLoopback(member) && member.ports?.election !== 'open') {
+      const text = `${subject} leads to the loopback address ${addresses[0]} on this board`;
+      yield finding('error', 'name', text, `correct /etc/hosts, or server.${sid} in zoo.cfg`);
+    } else {
+      const twin = members.find((it) => it !== member && hasSameEndpoint(it, member));
+      if (twin === undefined) continue;
+      const sids = formatServers([sid, twin.sid].sort((a, b) => a - b));
+      const kind = isOnLoopback(member) ? 'loopback address' : 'address';
+      const hosts = [...new Set([host, twin.host].sort())].join(' and ');
+      const text = `${sids} (${hosts}) resolve to the same ${kind}, ${addresses[0]}, and ports`;
+      yield finding('error', 'name', text, 'correct /etc/hosts, DNS or the server.N lines');
+    }
+  }
+}
+
+export function* idFindings(local: LocalServer, survey: Survey): Findings {
+  const { members, views } = survey;
+  const self = members.find(({ sid }) => sid === local.sid);
+  const here = members.find(({ isHere, addresses }) => {
+    return isHere && !addresses.some(isAnyAddress) && self?.addresses.some(isLoopback) === false;
+  });
+  if (self !== undefined && self.addresses.length > 0 && !self.isHere && here !== undefined) {
+    const text =
+      `myid is ${self.sid}, which is the id of ${self.host}, but this board is ` +
+      `server.${here.sid} (${here.host})`;
+    const remedy =
+      `write ${here.sid} into ${local.config.dataDir}/myid. If the card is a clone, also run ` +
+      'picket set-aside. If it belongs in another board, put it back';
+    yield finding('error', 'wrong-id', text, remedy);
+  }
+  for (const { sid, contact, addresses } of members) {
+    const view = sid === local.sid ? undefined : viewOf(contact);
+    if (contact === undefined || view === undefined || view.askedSid === sid) continue;
+    // If that server is where its own zoo.cfg expects it, then the lines or the names differ.
+    const hostThere = view.boards.find((board) => board.sid === view.askedSid)?.host;
+    const claimed = members.find((it) => it.sid === view.askedSid);
+    if (hostThere !== claimed?.host || claimed?.addresses[0] === addresses[0]) continue;
+    const at = formatHostPort(contact.endpoint);
+    const text = `the server at ${at} should be server ${sid}, but has the id ${view.askedSid}`;
+    yield finding('error', 'duplicate-id', text, `check the address, or ${CLONE_REMEDY}`);
+  }
+  for (const conflict of [...views.values()].flatMap((view) => view.idConflicts ?? [])) {
+    // A server that cannot be called back may merely be behind a firewall.
+    const code = conflict.isDuplicate ? 'duplicate-id' : 'peer-absent';
+    yield finding('error', code, formatIdConflict(conflict));
+  }
+}
+
+export function* reachabilityFindings(local: LocalServer, survey: Survey): Findings {
+  const peers = survey.members.filter(({ sid }) => sid !== local.sid);
+  if (peers.length > 1 && peers.every(isSilent)) {
+    const hosts = peers.map(({ host }) => host).join(', ');
+    const text = `this board cannot reach any other server (${hosts})`;
+    const remedy = 'check its cable, address and firewall, and whether the other boards are on';
+    yield finding('error', 'isolated', text, remedy);
+  }
+  for (const member of survey.members) {
+    const isSelf = member.sid === local.sid;
+    if (isSelf && !member.isHere) continue;
+    yield* peerPortFindings(member, survey, isSelf);
+    if (!isSelf) yield* clientPortFindings(member, survey);
+  }
+}
+
+function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Findings {
+  const { sid, host, ports, contact } = member;
+  if (ports === undefined) return;
+  const server = `server ${sid} (${host})`;
+  const board = boardOf(survey, sid);
+  const role = board?.role ?? null;
+  const isAlive = isSelf || hasResponded(contact) || (role !== null && role !== 'offline');
+  const lastReport = board?.reason ? `; its last report: ${board.reason}` : '';
+  const closed = (['election', 'quorum'] as const).filter((name) => ports[name] !== 'open');
+  const named = closed.map((name) => `${name} port ${member[`${name}Port`]}`).join(' and ');
+  const isRefused = closed.every((name) => ports[name] === 'refused');
+  if (closed.length === 0) {
+    const isJoined = role === null || SERVING_ROLES.has(role);
+    if (isSelf || hasResponded(contact) || isJoined || survey.leaderView === undefined) return;
+    const state =
+      contact?.port === 'open' ? 'answers no query, so it may be hung' : 'is not serving';
+    const text = `${server} accepts connections, but ${state}${lastReport}`;
+    yield finding('error', 'peer-absent', text, THERE);
+  } else if (!isAlive && isSilent(member)) {
+    const text = `${server} is unreachable: none of its ports answers${lastReport}`;
+    const remedy = 'check that the board has power and a network link, its address, and firewalls';
+    yield finding('error', 'peer-unreachable', text, remedy);
+  } else if (!isAlive && isRefused && closed.length > 1) {
+    const text = `${server} is not running: its board is up, but its ports are closed${lastReport}`;
+    yield finding('error', 'peer-down', text, `start it; if it does not stay up, ${THERE}`);
+  } else if (!isAlive && isRefused) {
+    const text =
+      `${server} refuses connections to its ${named}, but not to its other port: another ` +
+      'program may hold that one, or a firewall rejects this one';
+    yield finding('error', 'port-blocked', text, THERE);
+  } else {
+    const waitsFor = survey.views.get(sid)?.waitsFor;
+    const symptom = isRefused ? 'connections are refused' : 'connections time out';
+    // A server that waits for its own address opens neither port.
+    const report = isRefused && closed.length > 1 && waitsFor ? `; it reports: ${waitsFor}` : '';
+    const verb = closed.length > 1 ? 'are' : 'is';
+    const text = `the ${named} of ${server} ${verb} blocked: ${symptom}${report}`;
+    const compare = isRefused ? `, and compare server.${sid} and its address on both` : '';
+    const remedy = `allow this traffic in the firewalls of both boards${compare}`;
+    yield finding('error', 'port-blocked', text, remedy);
+  }
+}
+
+function* clientPortFindings(member: Member, survey: Survey): Findings {
+  const { sid, ports, contact } = member;
+  const isUp = ports?.election === 'open' || ports?.quorum === 'open';
+  if (!isUp || hasResponded(contact) || survey.views.has(sid)) return;
+  const effect = 'so its clock, version and settings were not compared';
+  const remedy = `add ;PORT to server.${sid}, or give --server HOST:PORT`;
+  if (contact === undefined) {
+    const text = `the client port of server ${sid} is unknown, ${effect}`;
+    yield finding('note', 'not-examined', text, remedy);
+    return;
+  }
+  const { endpoint, port, response } = contact;
+  const problem = response.kind === 'noResponse' ? response.tlsProblem : undefined;
+  const symptom = {
+    open: 'gives no answer; check maxClientCnxns',
+    refused: 'refuses connections',
+    silent: 'is blocked',
+  }[port];
+  const text = `the client port of server ${sid}, ${formatHostPort(endpoint)}, ${symptom}`;
+  if (problem !== undefined) yield finding('warning', 'certificate', `server ${sid}: ${problem}`);
+  else {
+    const advice = `check the firewall and clientPortAddress there. If the port differs, ${remedy}`;
+    yield finding('warning', 'client-port', text, advice);
+  }
+}
+
+function isSilent({ ports, contact }: Member): boolean {
+  const isClientSilent = (contact?.port ?? 'silent') === 'silent';
+  return ports?.election === 'silent' && ports.quorum === 'silent' && isClientSilent;
+}
+
+function hasSameEndpoint(a: Member, b: Member): boolean {
+  const [address] = a.addresses;
+  return a.electionPort === b.electionPort && address !== undefined && address === b.addresses[0];
+}

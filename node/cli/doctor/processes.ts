@@ -1,0 +1,109 @@
+/**
+ * Reads processes and their listening ports from /proc. Only root sees those of other users, and
+ * other systems have no /proc, so every result may be incomplete.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import { listOrEmpty } from '../../apache/files.ts';
+import { ConfigError } from '../../config/config-error.ts';
+import { loadConfigFile } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+
+export interface ProcessInfo {
+  readonly pid: number;
+  readonly name: string;
+  /** The kernel's letter: `T` is stopped by a signal, and `D` waits for a disk. */
+  readonly state: string;
+  readonly uid: number;
+  readonly gid: number;
+  readonly groups: readonly number[];
+  /** The zoo.cfg of a Picket server, as that process names it. */
+  readonly configFile: string | undefined;
+}
+
+export interface Listener {
+  readonly port: number;
+  /** Undefined if the process is not visible. */
+  readonly pid: number | undefined;
+}
+
+const LISTEN_STATE = '0A';
+
+export function readProcess(pid: number): ProcessInfo | undefined {
+  const status = readOrEmpty(`/proc/${pid}/status`);
+  const field = (name: string): string =>
+    new RegExp(`^${name}:\\t(.*)$`, 'm').exec(status)?.[1] ?? '';
+  if (status === '') return undefined;
+  const [command, file = ''] = readOrEmpty(`/proc/${pid}/cmdline`).split('\0').slice(-3);
+  const isServer = command === 'server' && file !== '';
+  return {
+    pid,
+    name: field('Name'),
+    state: field('State').slice(0, 1),
+    uid: Number.parseInt(field('Uid'), 10),
+    gid: Number.parseInt(field('Gid'), 10),
+    groups: (field('Groups').match(/\d+/g) ?? []).map(Number),
+    configFile: isServer ? path.resolve(readLink(`/proc/${pid}/cwd`), file) : undefined,
+  };
+}
+
+/** The TCP ports on which something listens in this network namespace. */
+export function listListeners(): Listener[] {
+  const sockets = ['tcp', 'tcp6']
+    .flatMap((table) => readOrEmpty(`/proc/net/${table}`).split('\n'))
+    .map((line) => line.trim().split(/\s+/))
+    .filter((fields) => fields[3] === LISTEN_STATE);
+  const pidsBySocket = new Map<string, number>();
+  for (const pid of listOrEmpty('/proc').filter((name) => /^\d+$/.test(name))) {
+    for (const fd of listDescriptors(pid)) {
+      pidsBySocket.set(readLink(`/proc/${pid}/fd/${fd}`), Number(pid));
+    }
+  }
+  return sockets.map((fields) => ({
+    port: Number.parseInt(fields[1]?.split(':')[1] ?? '', 16),
+    pid: pidsBySocket.get(`socket:[${fields[9]}]`),
+  }));
+}
+
+/** The configuration of the Picket server that is alone in listening on a port, if there is one. */
+export function findServerOn(port: number, listeners: readonly Listener[]): PeerConfig | undefined {
+  const [pid, ...others] = new Set(listeners.filter((it) => it.port === port).map((it) => it.pid));
+  const file = pid === undefined || others.length > 0 ? undefined : readProcess(pid)?.configFile;
+  try {
+    return file === undefined ? undefined : loadConfigFile(file).config;
+  } catch (error) {
+    if (error instanceof ConfigError) return undefined;
+    throw error;
+  }
+}
+
+export function describeProcess(pid: number | undefined): string {
+  const info = pid === undefined ? undefined : readProcess(pid);
+  if (info === undefined) return 'another process';
+  const kind = info.configFile === undefined ? info.name : `picket server ${info.configFile}`;
+  return `process ${pid} (${kind})`;
+}
+
+export function readOrEmpty(file: string): string {
+  try {
+    return fs.readFileSync(file, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+function listDescriptors(pid: string): string[] {
+  try {
+    return fs.readdirSync(`/proc/${pid}/fd`);
+  } catch {
+    return [];
+  }
+}
+
+function readLink(file: string): string {
+  try {
+    return fs.readlinkSync(file);
+  } catch {
+    return '';
+  }
+}

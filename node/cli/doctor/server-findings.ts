@@ -1,0 +1,267 @@
+/** Explains the state of the local server's process and ports, and what the servers report. */
+import path from 'node:path';
+import { hostLockName } from '../../../firmware-host/host/host-lock.ts';
+import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
+import { formatHostPort } from '../../client/connect-string.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { sharedSettings } from '../../config/config-text.ts';
+import type { ConfigReadResult } from '../../config/load-config.ts';
+import { formatServers } from '../../core/boards/domains.ts';
+import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
+import { SERVER_SOCKET } from '../../net/local/host-messages.ts';
+import { exitCodeTable } from '../../runtime/exit-codes.ts';
+import { listLocalPorts } from '../check/port-findings.ts';
+import { type Findings, finding } from './finding.ts';
+import { type LocalServer, statOf, type Unit } from './local-server.ts';
+import { describeProcess, findServerOn, readOrEmpty } from './processes.ts';
+import { boardOf, hasResponded, probePort, type Survey, viewOf } from './survey.ts';
+
+const QUERY_TIMEOUT_MS = 2000;
+const TREE_WARNING_SHARE = 0.8;
+const TREE_ERROR_SHARE = 0.95;
+const BROKER_PORTS: Readonly<Record<string, number>> = {
+  'mqtt:': 1883,
+  'mqtts:': 8883,
+  'ws:': 80,
+  'wss:': 443,
+};
+/** systemd's `ExecMainCode` for a process that exited by itself. */
+const EXITED = '1';
+const RESTART = 'restart the server, if picket spare says that it is safe to take down';
+
+export function* processFindings(local: LocalServer, survey: Survey): Findings {
+  const { config, sid, process, unit } = local;
+  if (unit !== undefined && ['disabled', 'masked'].includes(unit.get('UnitFileState') ?? '')) {
+    const text = 'the picket service is not enabled, so it does not start at boot';
+    yield finding('warning', 'not-enabled', text, 'sudo systemctl enable picket');
+  }
+  if (!local.isRunning) return yield* stoppedFindings(local, survey);
+  const otherFile = process?.configFile;
+  const otherText = otherFile && readOrEmpty(`/proc/${process?.pid}/root${otherFile}`);
+  if (otherText && otherText !== readOrEmpty(config.file)) {
+    const text = `${config.dataDir} is in use by ${describeProcess(process?.pid)}`;
+    const remedy = 'give each server its own dataDir, or examine the zoo.cfg of that process';
+    yield finding('error', 'data-in-use', text, remedy);
+    return;
+  }
+  yield* changeFindings(local, survey);
+  const { ups, mainsLost } = config.supplies;
+  const needsAgent = (ups ?? mainsLost ?? config.supervisorPort) !== undefined;
+  const sockets = needsAgent || config.power.size > 0 ? readOrEmpty('/proc/net/unix') : '';
+  if (sockets !== '' && !new RegExp(`@${hostLockName(config.dataDir)}\\b`).test(sockets)) {
+    const text = 'no host agent is running, so the UPS, supervisor or relays in zoo.cfg are unused';
+    yield finding('warning', 'host-agent', text, 'sudo systemctl enable --now picket-host');
+  }
+  const { own } = survey;
+  const subject = sid === null ? 'the server' : `server ${sid}`;
+  if (process?.state === 'T') {
+    const text = `${subject} is frozen: a signal has stopped process ${process.pid}`;
+    yield finding('error', 'not-responding', text, `sudo kill -CONT ${process.pid}`);
+  } else if (own?.response.kind === 'noResponse') {
+    const { tlsProblem } = own.response;
+    const at = `its client port, ${formatHostPort(own.endpoint)}`;
+    const ports = local.listeners.filter(({ pid }) => pid !== undefined && pid === process?.pid);
+    const listens =
+      ports.length === 0 ? '' : `; it listens on ${ports.map((it) => it.port).join(', ')}`;
+    const [symptom, remedy] = {
+      open: [
+        `does not answer on ${at}: it is hung, or has too many connections`,
+        `check maxClientCnxns (${config.maxClientCnxns} per address), maxCnxns and its log`,
+      ],
+      refused: [
+        `refuses connections to ${at}${listens}`,
+        'wait if it is loading its data. If zoo.cfg has changed, restart it. Check the firewall',
+      ],
+      silent: [`${at}, is blocked`, 'allow that port in the firewall'],
+    }[own.port];
+    const text = `${subject} is running, but ${symptom}`;
+    if (tlsProblem === undefined) yield finding('error', 'not-responding', text, remedy);
+    else yield finding('error', 'not-responding', `${subject}: ${tlsProblem}`);
+  }
+}
+
+function* stoppedFindings(local: LocalServer, survey: Survey): Findings {
+  const { config, sid, unit, user } = local;
+  const reported = sid === null ? '' : (boardOf(survey, sid)?.reason ?? '');
+  const exit = unit === undefined ? undefined : describeExit(unit);
+  const reasons = [exit?.text, reported && `the other servers report: ${reported}`].filter(Boolean);
+  const subject = sid === null ? 'the server on this board' : `server ${sid}, on this board,`;
+  const start =
+    unit === undefined
+      ? `start it: picket server ${shellQuote(config.file)}`
+      : 'read journalctl -u picket, then start it: sudo systemctl start picket';
+  const userHint =
+    user?.isGuessed && user.uid === 0
+      ? ' . If it does not run as root, examine it with --user'
+      : '';
+  const remedy = `${exit?.remedy === undefined ? '' : `${exit.remedy}; `}${start}${userHint}`;
+  yield finding(
+    'error',
+    'not-running',
+    [`${subject} is not running`, ...reasons].join('; '),
+    remedy,
+  );
+}
+
+function describeExit(unit: Unit): { text: string; remedy?: string } | undefined {
+  const status = Number(unit.get('ExecMainStatus'));
+  if (unit.get('Result') === 'oom-kill') {
+    const remedy = 'lower picket.tree.bytesMax, or stop other programs';
+    return { text: 'the kernel killed it for lack of memory', remedy };
+  }
+  if (!(status > 0)) return undefined;
+  if (unit.get('ExecMainCode') !== EXITED) return { text: `signal ${status} killed it` };
+  const entry = exitCodeTable.find(({ code }) => code === status);
+  const text = `it exited with code ${status}`;
+  return entry === undefined
+    ? { text }
+    : { text: `${text}: ${entry.meaning}`, remedy: entry.remedy };
+}
+
+/** Finds files that have changed since the server read them. */
+function* changeFindings({ config }: LocalServer, { own }: Survey): Findings {
+  const running = viewOf(own)?.settings;
+  const written = sharedSettings(config);
+  const keys = Object.keys({ ...running, ...written });
+  const changed = keys.filter((key) => running !== undefined && running[key] !== written[key]);
+  if (changed.length > 0) {
+    const text = `${config.file} has changed since the server started: ${changed.join(', ')}`;
+    yield finding('warning', 'restart-needed', text, RESTART);
+  }
+  const startedAtMs = statOf(path.join(config.dataDir, SERVER_SOCKET))?.mtimeMs ?? Infinity;
+  for (const file of [config.clusterKeyFile, config.secondClusterKeyFile, config.sasl.jaasFile]) {
+    const changedAtMs = file === undefined ? 0 : (statOf(file)?.mtimeMs ?? 0);
+    if (changedAtMs <= startedAtMs || changedAtMs > Date.now()) continue;
+    const text = `${file} has changed since the server started, which still uses the old contents`;
+    yield finding('warning', 'restart-needed', text, `compare it on all boards, then ${RESTART}`);
+  }
+}
+
+/** Names the processes that hold the ports which the local server needs. */
+export function* portFindings(
+  checked: ConfigReadResult,
+  { config, sid, isRunning, process, listeners }: LocalServer,
+  { own }: Survey,
+): Findings {
+  const takenPorts = checked.findings.warningDetails.flatMap(({ id }) => {
+    return id?.code === 'port-in-use' ? [id.port] : [];
+  });
+  const ports = listLocalPorts(checked);
+  const adminPort = config.http.admin?.port ?? 0;
+  // Of several servers on one machine, only the first gets the default port.
+  const isUnlisted = adminPort !== 0 && !ports.some(({ port }) => port === adminPort);
+  if (isUnlisted && findServerOn(adminPort, listeners) === undefined) {
+    const keys = { portKey: 'admin.serverPort', hostKey: '', host: '' };
+    ports.push({ purpose: 'admin', port: adminPort, ...keys, isOptional: true });
+  }
+  for (const { purpose, port, portKey, isOptional } of ports) {
+    const holders = listeners.filter((it) => it.port === port).map(({ pid }) => pid);
+    const isLost = process !== undefined && holders.length > 0 && !holders.includes(process.pid);
+    if (!(isRunning ? isLost && isOptional : takenPorts.includes(port))) continue;
+    const holder = describeProcess(holders.length === 1 ? holders[0] : undefined);
+    const otherSid = findServerOn(port, listeners)?.sid ?? viewOf(own)?.askedSid;
+    const text = `the ${purpose} port ${port} is in use by ${holder}`;
+    if (purpose === 'election' && otherSid === sid) {
+      const duplicate = `myid is ${sid}, but another server already runs with that id: ${text}`;
+      const remedy =
+        `write this server's own id into ${config.dataDir}/myid. If dataDir was changed in ` +
+        'zoo.cfg, or the other server is a leftover, stop that one';
+      yield finding('error', 'duplicate-id', duplicate, remedy);
+    } else {
+      const remedy = `stop that process, or change ${portKey}`;
+      yield finding(isOptional ? 'warning' : 'error', 'port-in-use', text, remedy);
+    }
+  }
+}
+
+/** What the servers say about themselves and each other. */
+export function* reportedFindings(local: LocalServer, survey: Survey): Findings {
+  const sids = new Set([...survey.views.keys(), ...survey.members.map(({ sid }) => sid)]);
+  for (const sid of sids) {
+    const isSelf = sid === local.sid;
+    const { role, health, reason = '', certificates = [] } = boardOf(survey, sid) ?? {};
+    if (role === 'waiting' || (health === 'degraded' && role !== 'offline')) {
+      const text = `server ${sid} is ${role === 'waiting' ? 'not voting' : 'degraded'}: ${reason}`;
+      const remedy = `fix the fault; picket board${isSelf ? '' : ' there'} shows the readings`;
+      // The local sensors and the flush test have the more direct evidence, and come first.
+      yield finding('error', 'peer-board', text, remedy);
+    }
+    for (const { key, subject, expiresAtMs } of certificates) {
+      const nowMs = survey.views.get(sid)?.timeMs ?? Date.now();
+      if (isSelf || !isExpiring(expiresAtMs, nowMs)) continue;
+      const certificate = `the certificate ${subject} in ${key} of server ${sid}`;
+      const text = `${certificate} ${formatExpiry(expiresAtMs - nowMs)}`;
+      const remedy = 'renew it: see docs/tls.md, "Renewal"';
+      yield finding(expiresAtMs < nowMs ? 'error' : 'warning', 'certificate', text, remedy);
+    }
+  }
+  const sidsByReason = new Map<string, number[]>();
+  for (const { askedSid, waitsFor, reconfigured, mqtt, leaderSid } of survey.views.values()) {
+    if (waitsFor !== undefined) {
+      const remedy =
+        'if this lasts, check that the other boards can connect to its election and quorum ' +
+        'ports: run picket doctor on one of them. See docs/troubleshooting.md, "No leader"';
+      yield finding(
+        'error',
+        'not-serving',
+        `server ${askedSid} is not serving: ${waitsFor}`,
+        remedy,
+      );
+    }
+    if (reconfigured?.isMember === false) {
+      const text = `server ${askedSid} is not among the members in force, and has no vote`;
+      yield finding(
+        'warning',
+        'members-differ',
+        text,
+        'add it with picket members add, or stop it',
+      );
+    }
+    if (!mqtt?.reason || (leaderSid === null && mqtt.state === 'paused')) continue;
+    sidsByReason.set(mqtt.reason, [...(sidsByReason.get(mqtt.reason) ?? []), askedSid]);
+  }
+  for (const [reason, bridgeSids] of sidsByReason) {
+    const servers = formatServers(bridgeSids.sort((a, b) => a - b));
+    const remedy = 'check that the MQTT broker runs, and picket.mqtt.url, its login and its ACL';
+    yield finding(
+      'error',
+      'mqtt',
+      `the MQTT bridge of ${servers} has a problem: ${reason}`,
+      remedy,
+    );
+  }
+  for (const { sid, contact } of survey.members) {
+    const lines = contact?.response.kind === 'srvr' ? contact.response.lines : [];
+    if (!lines.some((line) => line.includes('not currently serving'))) continue;
+    yield finding('error', 'not-serving', `server ${sid} is not serving`, 'read its log');
+  }
+}
+
+export async function treeFindings({ isRunning }: LocalServer, { own }: Survey): Promise<Findings> {
+  if (!isRunning || own === undefined || !hasResponded(own)) return [];
+  const text = await sendFourLetterWord('room', { ...own.endpoint, timeoutMs: QUERY_TIMEOUT_MS });
+  const [, bytes, bytesMax] = /^tree_bytes\t(\d+)\ntree_bytes_max\t(\d+)$/m.exec(text) ?? [];
+  const share = Number(bytes) / Number(bytesMax);
+  if (!(share >= TREE_WARNING_SHARE)) return [];
+  const usage = `${formatBytes(Number(bytes))} of ${formatBytes(Number(bytesMax))}`;
+  const problem = `the tree uses ${usage} of memory; at that limit, writes fail with SystemError`;
+  const remedy = 'delete znodes, or raise picket.tree.bytesMax';
+  return [finding(share >= TREE_ERROR_SHARE ? 'error' : 'warning', 'tree-full', problem, remedy)];
+}
+
+/** Tests the broker's port, unless the local bridge is connected to it. */
+export async function brokerFindings(local: LocalServer, survey: Survey): Promise<Findings> {
+  const { mqtt } = local.config;
+  const state = local.isRunning ? viewOf(survey.own)?.mqtt?.state : undefined;
+  const isConnected = state !== undefined && state !== 'disconnected' && state !== 'connecting';
+  if (mqtt === undefined || isConnected || !URL.canParse(mqtt.url)) return [];
+  const { hostname, port, protocol } = new URL(mqtt.url);
+  const host = hostname.replace(/^\[|\]$/g, '');
+  const address = { host, port: Number(port) || (BROKER_PORTS[protocol] ?? 0) };
+  const result = await probePort(address);
+  if (result === 'open') return [];
+  const symptom = result === 'refused' ? 'refuses connections' : 'is unreachable';
+  const text = `the MQTT broker at ${formatHostPort(address)} ${symptom}`;
+  return [finding('error', 'mqtt', text, 'start the broker, or correct picket.mqtt.url')];
+}

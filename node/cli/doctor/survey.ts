@@ -1,0 +1,225 @@
+/**
+ * Collects what can be seen of each member from this board. It sends only four-letter words, and
+ * only to client ports. On election and quorum ports it connects and closes without sending a byte,
+ * which Picket neither logs nor counts as a refusal.
+ */
+import { isIP } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { BrdsResponse } from '../../admin/words/boards.ts';
+import type { HostPort } from '../../client/connect-string.ts';
+import type { Endpoint } from '../../client/transport.ts';
+import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
+import type { ServerSpec } from '../../config/peer-config.ts';
+import type { BoardView } from '../../core/boards/board-report.ts';
+import { errorCode } from '../../core/system-error.ts';
+import { parseServerLine } from '../../core/zab/membership/server-line.ts';
+import { dial, isLoopback, systemResolver } from '../../net/names.ts';
+import { SERVING_ROLES } from '../status/ensemble-status.ts';
+import { queryServer, type StatusResponse } from '../status/query-server.ts';
+import type { LocalServer } from './local-server.ts';
+import { findServerOn } from './processes.ts';
+
+/** `silent`: no answer in time, or no route. */
+export type PortState = 'open' | 'refused' | 'silent';
+
+/** The result of a query on a client port. */
+export interface Contact {
+  readonly endpoint: Endpoint;
+  readonly port: PortState;
+  readonly response: StatusResponse;
+  /** How far the server's clock is ahead of this process's, at least. */
+  readonly clockOffsetMs?: number;
+}
+
+export interface Member extends ServerSpec {
+  /** Empty if the name does not resolve. */
+  readonly addresses: readonly string[];
+  /** One of the addresses belongs to this machine. */
+  readonly isHere: boolean;
+  /** Undefined without an address, and for the local server while it is stopped. */
+  readonly ports: { readonly election: PortState; readonly quorum: PortState } | undefined;
+  /** Undefined if its client port is unknown. */
+  readonly contact: Contact | undefined;
+}
+
+export interface Survey {
+  /** The members in force; empty for a standalone server. */
+  readonly members: readonly Member[];
+  /** Whatever is on the local server's client port, even while that server is stopped. */
+  readonly own: Contact | undefined;
+  /** Each server's own report, by the id that it gave. */
+  readonly views: ReadonlyMap<number, BrdsResponse>;
+  /** A report that includes a leader, if there is one. */
+  readonly leaderView: BrdsResponse | undefined;
+}
+
+const LOOKUP_TIMEOUT_MS = 3000;
+/** Allows for one lost SYN, and for the second address of a name. */
+const CONNECT_TIMEOUT_MS = 2500;
+
+/** `endpoint` is the local server's client port. `extra` are those of other servers. */
+export async function surveyEnsemble(
+  local: LocalServer,
+  endpoint: Endpoint | undefined,
+  extra: readonly Endpoint[],
+): Promise<Survey> {
+  const { config, isRunning } = local;
+  const [own, given] = await Promise.all([
+    endpoint && contactServer(endpoint),
+    Promise.all(extra.map(contactServer)),
+  ]);
+  const ownView = isRunning ? viewOf(own) : undefined;
+  const visitAll = (servers: readonly ServerSpec[]): Promise<Member[]> =>
+    Promise.all(servers.map((server) => visit(server, servers, { local, endpoint, own, given })));
+  const viewsOf = (members: readonly Member[]): BrdsResponse[] =>
+    [...members.map((it) => it.contact), ...given].flatMap((it) => viewOf(it) ?? []);
+  let members = await visitAll(config.mode === 'standalone' ? [] : config.servers);
+  // A server that was away has missed the reconfigurations since.
+  const newer = viewsOf(members).find(
+    (view) => view.leaderSid !== null && versionOf(view) > config.configVersion,
+  );
+  if (newer?.settings !== undefined && config.reconfigEnabled) {
+    members = await visitAll(serversOf(newer.settings));
+  }
+  const others = viewsOf(members).filter(({ askedSid }) => askedSid !== local.sid);
+  const views = [...(ownView === undefined ? [] : [ownView]), ...others];
+  return {
+    members,
+    own,
+    views: new Map(views.map((view) => [view.askedSid, view])),
+    leaderView:
+      views.find(({ leaderSid, askedSid }) => leaderSid === askedSid) ??
+      views.find(({ leaderSid }) => leaderSid !== null),
+  };
+}
+
+export function viewOf(contact: Contact | undefined): BrdsResponse | undefined {
+  return contact?.response.kind === 'boards' ? contact.response.boards : undefined;
+}
+
+export function hasResponded(contact: Contact | undefined): boolean {
+  return contact !== undefined && contact.response.kind !== 'noResponse';
+}
+
+/** A server's report on itself, or else that of another server. */
+export function boardOf({ views, leaderView }: Survey, sid: number): BoardView | undefined {
+  const [anyView] = views.values();
+  return (views.get(sid) ?? leaderView ?? anyView)?.boards.find((board) => board.sid === sid);
+}
+
+/** Whether every member serves, and is reachable from here. */
+export function isWorking(survey: Survey): boolean {
+  if ([...survey.views.values()].some((view) => view.idConflicts !== undefined)) return false;
+  return survey.members.every(({ sid, ports }) => {
+    const role = boardOf(survey, sid)?.role ?? null;
+    // Under a ZooKeeper leader, the roles of the others are unknown.
+    const serves = role === null ? survey.leaderView !== undefined : SERVING_ROLES.has(role);
+    return serves && ports?.election === 'open' && ports.quorum === 'open';
+  });
+}
+
+/** The version of a server's members; 0 before the first reconfiguration. */
+export function versionOf({ reconfigured }: BrdsResponse): number {
+  return Number.parseInt(reconfigured?.version ?? '0', 16);
+}
+
+export function serversOf(settings: NonNullable<BrdsResponse['settings']>): ServerSpec[] {
+  return Object.entries(settings).flatMap(([key, line]) => {
+    const [, sid] = /^server\.(\d+)$/.exec(key) ?? [];
+    const parsed = sid === undefined ? '' : parseServerLine(Number(sid), line);
+    return typeof parsed === 'string' ? [] : [parsed.server];
+  });
+}
+
+/** Empty if the name does not resolve in time. */
+export function lookUp(host: string): Promise<readonly string[]> {
+  const timeout = delay(LOOKUP_TIMEOUT_MS, [], { ref: false });
+  return Promise.race([systemResolver.lookUp(host).catch(() => []), timeout]);
+}
+
+/** Connects and closes. */
+export function probePort(address: HostPort): Promise<PortState> {
+  return new Promise((resolve) => {
+    const socket = dial(address);
+    const finish = (state: PortState): void => {
+      clearTimeout(timer);
+      socket.destroy();
+      resolve(state);
+    };
+    // First notice a connection that was made while this process was paused.
+    const timer = setTimeout(() => setImmediate(finish, 'silent'), CONNECT_TIMEOUT_MS);
+    socket.once('connect', () => finish('open'));
+    socket.on('error', (error) => {
+      const code = errorCode(error);
+      // A server that does not lead resets connections to its quorum port at once.
+      finish(code === 'ECONNREFUSED' ? 'refused' : code === 'ECONNRESET' ? 'open' : 'silent');
+    });
+  });
+}
+
+interface VisitContext {
+  readonly local: LocalServer;
+  readonly endpoint: Endpoint | undefined;
+  readonly own: Contact | undefined;
+  readonly given: readonly Contact[];
+}
+
+async function visit(
+  server: ServerSpec,
+  servers: readonly ServerSpec[],
+  { local, endpoint, own, given }: VisitContext,
+): Promise<Member> {
+  const { sid, host } = server;
+  const addresses = await lookUp(host);
+  const isHere = (await Promise.all(addresses.map(systemResolver.isOwn))).includes(true);
+  const known = given.find((it) => viewOf(it)?.askedSid === sid);
+  const isSelf = sid === local.sid;
+  const member = { ...server, addresses, isHere, ports: undefined, contact: isSelf ? own : known };
+  if (addresses.length === 0 || (isSelf && !local.isRunning)) return member;
+  const [election, quorum, contacted] = await Promise.all([
+    probePort({ host, port: server.electionPort }),
+    probePort({ host, port: server.quorumPort }),
+    member.contact ?? (endpoint && contactMember(member, servers, { local, endpoint, own })),
+  ]);
+  return { ...member, ports: { election, quorum }, contact: contacted };
+}
+
+/** Undefined if the client port is a guess, and may be that of another server. */
+async function contactMember(
+  { sid, host, addresses, isHere, electionPort, ...line }: Member,
+  servers: readonly ServerSpec[],
+  { local, endpoint, own }: Pick<VisitContext, 'local' | 'own'> & { endpoint: Endpoint },
+): Promise<Contact | undefined> {
+  const { clientHost = '0.0.0.0' } = line;
+  const neighbor = isHere ? findServerOn(electionPort, local.listeners) : undefined;
+  const reported = viewOf(own)?.boards.find((board) => board.sid === sid)?.secureClientPort;
+  const port = endpoint.isSecure
+    ? reported || neighbor?.secureClientPort
+    : line.clientPort || neighbor?.clientPort;
+  const hasOwnHost = !isAnyAddress(clientHost) && (isHere || !isLoopback(clientHost));
+  const address = { host: hasOwnHost ? clientHost : host, port: port || endpoint.port };
+  const contact = await contactServer({ ...endpoint, ...address });
+  const isShared = isHere || servers.some((it) => it.sid !== sid && it.host === host);
+  if (port || !isShared || viewOf(contact)?.askedSid === sid) return contact;
+  // Servers that each listen on an address of their own cannot be confused.
+  const hasOwnAddress = isHere && isIP(endpoint.host) !== 0 && !addresses.includes(endpoint.host);
+  return hasOwnAddress && contact.port === 'open' ? contact : undefined;
+}
+
+async function contactServer(endpoint: Endpoint): Promise<Contact> {
+  const first = await timedQuery(endpoint);
+  if (first.response.kind !== 'noResponse') return first;
+  const port = await probePort(endpoint);
+  // A busy board may have missed the first query's deadline.
+  return port === 'open' ? await timedQuery(endpoint) : { ...first, port };
+}
+
+async function timedQuery(endpoint: Endpoint): Promise<Contact> {
+  const sentMs = Date.now();
+  const response = await queryServer(endpoint);
+  const contact = { endpoint, port: 'open', response } as const;
+  if (response.kind !== 'boards') return contact;
+  // The server read its clock at some time during the query.
+  const { timeMs } = response.boards;
+  return { ...contact, clockOffsetMs: timeMs - Math.min(Math.max(timeMs, sentMs), Date.now()) };
+}

@@ -1,0 +1,46 @@
+/** Runs `picket doctor` as a subprocess, and checks the finding that it ranks first. */
+import assert from 'node:assert/strict';
+import type { DoctorReport } from '../../../node/cli/doctor/examination.ts';
+import type { FindingCode } from '../../../node/cli/doctor/finding.ts';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { MAIN } from '../servers/server-home.ts';
+import { Program, until } from '../system/processes.ts';
+
+export interface DoctorCall {
+  readonly file: string;
+  readonly args?: readonly string[];
+  /** A command prefix, such as `unshare` with its options. */
+  readonly prefix?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+export async function runDoctor({ file, args = [], prefix = [], env = {} }: DoctorCall) {
+  const [command = '', ...rest] = [...prefix, process.execPath, MAIN, 'doctor', file, ...args];
+  const program = new Program(command, rest, { env });
+  return { code: (await program.exited).code, text: program.output };
+}
+
+export async function doctorReport(call: DoctorCall): Promise<DoctorReport> {
+  const { code, text } = await runDoctor({ ...call, args: [...(call.args ?? []), '--json'] });
+  assert.ok(text.startsWith('{'), text);
+  const report: DoctorReport = JSON.parse(text);
+  const hasError = report.findings.some(({ severity }) => severity === 'error');
+  assert.equal(code, hasError ? ExitCode.problemFound : ExitCode.ok);
+  return report;
+}
+
+/** Repeats the examination, because servers need a moment to notice a fault. */
+export async function awaitFirstFinding(
+  call: DoctorCall,
+  code: FindingCode,
+  pattern: RegExp,
+): Promise<DoctorReport> {
+  let last: DoctorReport | undefined;
+  return await until(`${code} ${pattern} to come first`, 30_000, async () => {
+    last = await doctorReport(call);
+    const [first] = last.findings;
+    return first?.code === code && pattern.test(first.text) && last;
+  }).catch((error) => {
+    throw new Error(`${error}\n${JSON.stringify(last?.findings, null, 2)}`);
+  });
+}
