@@ -17,6 +17,7 @@ import type { EnsembleId } from '../core/zab/identity.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import { isReconfiguration } from '../core/zab/membership/configuration.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
+import { NOT_THE_LEADER } from '../core/zab/peer.ts';
 import { parseConfigVersion } from '../core/zab/voter-list.ts';
 import type { Summary } from '../metrics/summary.ts';
 import type { Listener, ListenPolicy } from '../net/listener.ts';
@@ -276,7 +277,8 @@ export class EnsembleNet {
   closeLink(link: number, reason: string): void {
     this.dials.delete(link);
     this.keys.onClosed(link);
-    this.quorum.close(link, reason);
+    // That says nothing about the caller, which may be a port check, so it is not a refusal.
+    this.quorum.close(link, reason === NOT_THE_LEADER ? undefined : reason);
   }
 
   async close(): Promise<void> {

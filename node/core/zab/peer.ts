@@ -45,6 +45,9 @@ import type { Output } from './outputs.ts';
 import type { QuorumVerifier } from './quorum-verifier.ts';
 import { formatVoters, type VoterList } from './voter-list.ts';
 
+/** Why a peer closes every connection to its quorum port while it cannot lead. */
+export const NOT_THE_LEADER = 'not the leader';
+
 /** Delay before warning that a remembered voter list blocks an election. Most finish sooner. */
 const BLOCKED_WARNING_MS = 3000;
 
@@ -511,7 +514,7 @@ export class ZabPeer {
     const mayBeDesignated = this.learner !== null && this.ctx.configurations?.pending != null;
     const mayLead = isCandidate || mayBeDesignated || this.learner?.succession.isSuccessor === true;
     if (mayLead && this.earlyLinks.add(link)) return;
-    this.ctx.close(link, 'not the leader');
+    this.ctx.close(link, NOT_THE_LEADER);
   }
 
   private message(link: number, message: ZabMessage): void {
