@@ -31,6 +31,19 @@ const otherCommands = {
 };
 
 /**
+ * Small modules that the server's optional parts share. They go into the server's chunk, because
+ * loading each as a chunk of its own would delay the first request to the web UI.
+ */
+const SMALL_SHARED_MODULES = [
+  'node/client/client-error.ts',
+  'node/client/create-request.ts',
+  'node/client/host-rotation.ts',
+  'node/formats/json.ts',
+  'node/http/client-errors.ts',
+  'node/http/http-error.ts',
+];
+
+/**
  * esbuild creates a chunk for each set of modules that the same dynamic imports need, which would
  * split the server into dozens of files. Making every dynamic import depend on the whole server
  * keeps it in one chunk.
@@ -47,6 +60,10 @@ const wholeServer = {
       contents: `import './${SERVER}'; export * from ${JSON.stringify(`./${file}`)};`,
       resolveDir: '.',
     }));
+    onLoad({ filter: /server-command\.ts$/ }, () => {
+      const imports = SMALL_SHARED_MODULES.map((file) => `import '../../../${file}';`);
+      return { contents: [fs.readFileSync(SERVER, 'utf8'), ...imports].join('\n'), loader: 'ts' };
+    });
   },
 };
 
@@ -76,9 +93,13 @@ const SERIAL_PORT_BINARIES = {
 const lazyBuiltins = {
   name: 'lazy-builtins',
   setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^node:/ }, ({ path: name, kind }) =>
-      kind === 'import-statement' ? { path: name, namespace: 'own' } : null,
-    );
+    onResolve({ filter: /^node:/ }, ({ path: name, kind, importer }) => {
+      // Only optional parts import these, so a shared copy would become a chunk of its own.
+      const suffix = /^node:(events|http|util|zlib)$/.test(name)
+        ? `?${path.basename(importer)}`
+        : '';
+      return kind === 'import-statement' ? { path: name, namespace: 'own', suffix } : null;
+    });
     onLoad({ filter: /^node:/, namespace: 'own' }, ({ path: name }) => {
       const all = `process.getBuiltinModule('${name}')`;
       const exports = Object.keys(process.getBuiltinModule(name)).map(

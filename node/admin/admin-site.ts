@@ -43,13 +43,21 @@ export class AdminSite implements Site {
       return await this.commands.handle(exchange);
     }
     this.checkWebUiAccess(exchange);
-    this.loading ??= this.loadWebUi().catch(explainUpgrade);
-    this.webUi ??= await this.loading;
-    return await this.webUi.handle(exchange);
+    if (exchange.path.startsWith('/api/')) return await (await this.loadedWebUi()).handle(exchange);
+    const { sendFile } = await import('./web-ui/static-files.ts').catch(explainUpgrade);
+    sendFile(exchange);
+    // The API loads while the browser is busy with the files. Its first call reports a failure.
+    this.loadedWebUi().catch(() => undefined);
   }
 
   close(): void {
     this.webUi?.close?.();
+  }
+
+  private async loadedWebUi(): Promise<Site> {
+    this.loading ??= this.loadWebUi().catch(explainUpgrade);
+    this.webUi ??= await this.loading;
+    return this.webUi;
   }
 
   /** The handshake enforces admin.needClientAuth, except for plain callers and for commands. */

@@ -1,15 +1,12 @@
 /**
- * Server side of the web UI: serves the static files built from `browser/` and the API in `calls/`.
- * It must enforce the caller's ACLs, modify the tree only through the caller's in-process client,
- * and cause no writes for a read request.
+ * Server side of the web UI: the API in `calls/`. It must enforce the caller's ACLs, modify the
+ * tree only through the caller's in-process client, and cause no writes for a read request.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { gunzipSync } from 'node:zlib';
 import type { Exchange } from '../../http/exchange.ts';
 import { HttpError } from '../../http/http-error.ts';
 import type { Site } from '../../http/http-service.ts';
 import { Registry } from '../../isos/registry.ts';
-import { BROWSER_FILES } from './browser-files.js';
 import { ApiCall, type WebUiState } from './calls/call.ts';
 import { API_ROUTES } from './calls/routes.ts';
 import type { WebUiDependencies } from './dependencies.ts';
@@ -17,14 +14,15 @@ import { DeletedSubtrees } from './history/deleted-subtrees.ts';
 import { LiveStreams } from './live.ts';
 import { LockFinder } from './queries/lock-finder.ts';
 
-const API_PREFIX = '/api/';
 /** Being leaderless for longer than this is treated as an outage, not an election. */
 const ELECTION_MS = 1000;
 const POLL_MS = 25;
 
 export class WebUi implements Site {
   private readonly state: WebUiState;
-  private readonly routes = new Map(Object.entries(API_ROUTES));
+  private readonly routes = new Map(
+    Object.entries(API_ROUTES).map(([name, methods]) => [`/api/${name}`, methods]),
+  );
 
   constructor(deps: WebUiDependencies) {
     this.state = {
@@ -39,10 +37,8 @@ export class WebUi implements Site {
 
   async handle(exchange: Exchange): Promise<void> {
     const { path, method } = exchange;
-    const methods = path.startsWith(API_PREFIX)
-      ? this.routes.get(path.slice(API_PREFIX.length))
-      : undefined;
-    if (methods === undefined) return sendFile(exchange);
+    const methods = this.routes.get(path);
+    if (methods === undefined) throw new HttpError(404, 'Not found; the web UI is at /.');
     exchange.allow(...Object.keys(methods));
     const call = new ApiCall(exchange, this.state);
     if (method !== 'GET' && call.caller.user === null) {
@@ -59,17 +55,4 @@ async function waitForElection({ runtime }: WebUiDependencies): Promise<void> {
   for (let ms = runtime.roleMs; ms < ELECTION_MS && !runtime.peer.isServing; ms += POLL_MS) {
     await delay(POLL_MS, null, { ref: false });
   }
-}
-
-function sendFile(exchange: Exchange): void {
-  const file = BROWSER_FILES.find(({ name }) => exchange.path === `/${name}`);
-  if (file === undefined) throw new HttpError(404, 'Not found; the web UI is at /.');
-  exchange.allow('GET');
-  const compressed = Buffer.from(file.gzip, 'base64');
-  const acceptsGzip = /\bgzip\b/.test(String(exchange.request.headers['accept-encoding']));
-  exchange.send(200, file.type, acceptsGzip ? compressed : gunzipSync(compressed), {
-    Vary: 'Accept-Encoding',
-    ...(acceptsGzip ? { 'Content-Encoding': 'gzip' } : {}),
-    ...(file.name === '' ? {} : { 'Cache-Control': 'max-age=31536000, immutable' }),
-  });
 }

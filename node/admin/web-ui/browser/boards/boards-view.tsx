@@ -1,5 +1,6 @@
 /** The overview: the ensemble's health, a card for each board, the charts and the timeline. */
 import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import type { Board, BoardsResponse } from '../../api-types.ts';
 import { Charts, RangeChoice } from '../charts/charts.tsx';
@@ -39,13 +40,25 @@ export function BoardsView(): VNode {
             ))}
           </section>
         )}
-        <div class="bar wraps section">
-          <h2>Activity</h2>
-          <RangeChoice />
-        </div>
-        <Charts view={view} />
-        <Timeline view={view} />
+        <Activity view={view} />
       </div>
+    </>
+  );
+}
+
+/** Rendered after the first paint, so that the boards appear sooner. */
+function Activity({ view }: { readonly view: BoardsResponse }): VNode | null {
+  const [isPainted, setPainted] = useState(false);
+  useEffect(() => setPainted(true), []);
+  if (!isPainted) return null;
+  return (
+    <>
+      <div class="bar wraps section">
+        <h2>Activity</h2>
+        <RangeChoice />
+      </div>
+      <Charts view={view} />
+      <Timeline view={view} />
     </>
   );
 }

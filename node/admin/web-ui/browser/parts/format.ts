@@ -2,7 +2,9 @@
 import { printable } from '../../../../core/printable.ts';
 
 export function pluralize(count: number, singular: string, plural = `${singular}s`): string {
-  return `${count.toLocaleString('en')} ${count === 1 ? singular : plural}`;
+  // The first `toLocaleString` loads locale data, which would delay the first paint.
+  const number = count < 1000 ? count : count.toLocaleString('en');
+  return `${number} ${count === 1 ? singular : plural}`;
 }
 
 /** Abbreviates the UUID that Curator and kazoo put before a sequential name. */
