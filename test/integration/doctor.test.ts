@@ -12,6 +12,7 @@ import { CreateMode } from '../../node/core/request/requests.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import { HISTORY_FILE_NAME } from '../../node/server/fault-history.ts';
 import { awaitAdminPort } from '../helpers/admin/admin-port.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
 import {
   ANAS_PASSWORD,
   connectAsAna,
@@ -125,8 +126,22 @@ describe('picket doctor on an ensemble', () => {
   });
 
   it('names a TLS stage before the failed handshakes and the missing leader', async () => {
-    await restartWith(ensemble, 3, stageLines('require'), false);
+    await restartWith(ensemble, 3, stageLines('require', 'other'), false);
     await awaitFirstFinding(on(3), 'protection-differs', /require on server 3/);
+  });
+
+  it('reveals nothing of the key in the settings and refusals of brds', async () => {
+    const text = await until('a refusal', 30_000, async () => {
+      const it = await fourLetter(ensemble.server(3).clientPort, 'brds');
+      return it.includes('"refusals"') && it;
+    });
+    const { settings, refusals } = JSON.parse(text);
+    const values = Object.entries(settings).filter(([key]) => !key.startsWith('server.'));
+    for (const [key, value] of values) {
+      assert.match(`${value}`, /^(\d{1,8}|true|false|set|require)$/, key);
+    }
+    for (const refusal of refusals) assert.match(refusal, /^cannot connect to [\w ,.:;]+$/);
+    assert.doesNotMatch(text, /picket-secrets|the cluster key called/);
   });
 
   it('names the server that has another key', async () => {
@@ -198,9 +213,11 @@ describe('picket doctor without a server', () => {
     assert.match(text, /Flush test: skipped/);
   });
 
-  it('reports a missing zoo.cfg, and rejects a zoo.cfg as the name of the bundle', async () => {
+  it('reports a missing zoo.cfg, and rejects an unsuitable name for the bundle', async () => {
     await awaitFirstFinding({ file: `${file}.missing` }, 'config', /cannot be read/);
     const { code, text } = await runDoctor({ file, args: ['--bundle', file] });
     assert.deepEqual([code, /name a \.tar\.gz/.test(text)], [ExitCode.invalidInvocation, true]);
+    const lost = await runDoctor({ file, args: ['--bundle', `${file}.missing/report.tgz`] });
+    assert.match(lost.text, /^picket doctor: --bundle: cannot write .*ENOENT/);
   });
 });

@@ -203,6 +203,33 @@ describe('picket doctor on three boards', () => {
     await one.expect('peer-unreachable', /server 3/);
   });
 
+  it('a majority that has only just stopped', async () => {
+    await two.stop();
+    await three.stop();
+    // Without a retry: for some seconds, server 1 may still list the others as looking.
+    const { findings } = await doctorReport(one);
+    const causes = findings.slice(0, 2).map(({ code }) => code);
+    assert.deepEqual(causes, ['peer-down', 'peer-down'], JSON.stringify(findings));
+  });
+
+  it('a path that loses large packets in one direction', async () => {
+    for (const rule of ['INPUT -i', 'OUTPUT -o']) {
+      three.sh(`iptables -F; iptables -A ${rule} eth0 -m length --length 1200: -j DROP`);
+      await three.expect('mtu', /this board and servers 1 and 2;/);
+      await one.expect('mtu', /this board and server 3;/);
+    }
+  });
+
+  it('a new board without server lines, and a client port on loopback', async () => {
+    await three.stop();
+    three.sh('rm -r data/*; echo 3 > data/myid');
+    await three.restart('server.1', 'server.2', 'server.3');
+    await three.expect('members-differ', /no server\.N lines/);
+    await three.repair();
+    await three.restart('clientPortAddress=127.0.0.1');
+    await three.expect('client-port', /only on 127\.0\.0\.1/);
+  });
+
   it('a board that is cut off', async () => {
     three.sh('iptables -A INPUT -i eth0 -j DROP');
     await three.expect('isolated', /board1, board2/);
@@ -310,11 +337,16 @@ describe('picket doctor on three boards', () => {
     await one.expect('settings-differ', /tickTime is 2000 on server 3/);
   });
 
-  it('names that do not resolve or lead to loopback, and a changed address', async () => {
+  it('names that do not resolve or lead elsewhere, and a changed address', async () => {
     three.write('hosts', HOSTS.replace('board1', 'other'));
     await three.expect('name', /board1, the host of server 1, does not resolve/);
     three.write('hosts', HOSTS.replace('10.0.0.2', '127.0.1.1'));
     await three.expect('name', /board2, .* loopback/);
+    three.write(
+      'hosts',
+      HOSTS.replace(/board[12]/g, (it) => (it === 'board1' ? 'board2' : 'board1')),
+    );
+    await three.expect('name', /board1, .* 10\.0\.0\.2 .* the address of server 2/);
     three.write('hosts', HOSTS);
     three.sh('ip addr flush eth0; ip addr add 10.0.0.33/24 dev eth0');
     await three.restart();

@@ -19,16 +19,16 @@ import { detectFileSystem } from '../../log/file-system.ts';
 import { readHistoryFile } from '../../server/fault-history.ts';
 import { SettingsError } from '../connection/client-properties.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.ts';
+import { accessError } from './access-findings.ts';
 import type { Examination } from './examination.ts';
 import type { Finding } from './finding.ts';
 import { statOf } from './local-server.ts';
 import { readOrEmpty } from './processes.ts';
 import { reportLines } from './report-text.ts';
-import { hasResponded, type Survey } from './survey.ts';
+import { hasResponded, QUERY_TIMEOUT_MS, type Survey } from './survey.ts';
 import { packTar } from './tar.ts';
 
 const HIDDEN = '(hidden)';
-const QUERY_TIMEOUT_MS = 2000;
 
 /** The keys whose values are shown, if they are a number or one of `PLAIN_WORDS`. */
 const SHOWN_KEY = anyOf(`tickTime (init|sync|globalOutstanding)Limit (min|max)SessionTimeout
@@ -56,6 +56,8 @@ export function bundleFileName(option: string | true): string {
     throw new SettingsError(`--bundle ${file}: ${remedy}`);
   }
   if (fs.existsSync(file)) throw new SettingsError(`--bundle: ${file} exists; choose another name`);
+  const code = accessError(path.dirname(file), fs.constants.W_OK);
+  if (code !== '') throw writeError(file, code);
   return file;
 }
 
@@ -89,9 +91,7 @@ export async function writeBundle(file: string, { report, evidence }: Examinatio
   } catch (error) {
     const code = errorCode(error);
     if (code === 'ENOSPC') fs.rmSync(file, { force: true });
-    throw new SettingsError(
-      `--bundle: cannot write ${file} (${code}); name a file on another disk`,
-    );
+    throw writeError(file, code);
   }
 }
 
@@ -105,6 +105,10 @@ export function redactText(text: string, known: ReadonlyArray<string | undefined
   const unknown = [...text.matchAll(/(?<![\w/.])\//g)].find((it) => !isKnown(text.slice(it.index)));
   const kept = unknown === undefined ? text : text.slice(0, unknown.index) + HIDDEN;
   return kept.replace(/0x[0-9a-f]{11,}|\b\d{15,}\b/gi, HIDDEN);
+}
+
+function writeError(file: string, code: string): SettingsError {
+  return new SettingsError(`--bundle: cannot write ${file} (${code}); choose another directory`);
 }
 
 function redactFinding(it: Finding, redact: (text: string) => string): Finding {

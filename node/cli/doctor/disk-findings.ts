@@ -69,6 +69,12 @@ export function* dataFindings({ config, isRunning }: LocalServer): Findings {
       `voters ${formatVoters(voters)}`;
     const remedy = 'restore the server.N lines, or else run picket members --forget';
     yield finding('error', 'members-differ', text, remedy);
+  } else if (config.servers.length === 0 && statOf(path.join(config.dataDir, 'myid'))) {
+    const text =
+      `${config.file} has no server.N lines, so this server is standalone, although ` +
+      `${config.dataDir}/myid suggests that it belongs to an ensemble`;
+    const remedy = "copy the other boards' server.N lines. If it should be standalone, delete myid";
+    yield finding('warning', 'members-differ', text, remedy);
   }
   // Reading the whole journal would slow down a running server's disk.
   if (isRunning) return;

@@ -32,9 +32,13 @@ export async function runDoctor(file: string, options: DoctorOptions): Promise<n
     });
     const report = { ...examination.report, findings };
     const text = options.json ? JSON.stringify(report, null, 2) : reportLines(report).join('\n');
-    await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
+    try {
+      // First, because the process exits if its reader, such as `head`, closes the pipe.
+      if (archive !== undefined) await writeBundle(archive, examination);
+    } finally {
+      await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
+    }
     if (archive !== undefined) {
-      await writeBundle(archive, examination);
       printError(`Wrote ${archive}. It names your hosts; read it before you share it.`);
     }
     return findings[0]?.severity === 'error' ? ExitCode.problemFound : ExitCode.ok;

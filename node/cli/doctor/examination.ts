@@ -27,7 +27,7 @@ import { type Finding, type FindingCode, type Findings, finding, rankFindings } 
 import { firewallFindings } from './firewall-findings.ts';
 import { type FlushResult, flushFindings, testFlushes } from './flush-test.ts';
 import { findLocalServer, type LocalServer, outputOf } from './local-server.ts';
-import { idFindings, nameFindings, reachabilityFindings } from './network-findings.ts';
+import { idFindings, mtuFindings, nameFindings, reachabilityFindings } from './network-findings.ts';
 import {
   brokerFindings,
   portFindings,
@@ -122,6 +122,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
     ...clusterKeyFindings(survey),
     ...firewallFindings(local, survey, rules),
     ...reachabilityFindings(local, survey),
+    ...(await mtuFindings(local, survey)),
     ...(await brokerFindings(local, survey)),
     ...reportedFindings(local, survey),
     ...(await treeFindings(local, survey)),

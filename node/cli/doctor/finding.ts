@@ -14,6 +14,7 @@ export const FINDING_CODES = [
   'link-down',
   'name',
   'own-address',
+  'mtu',
   'disk-full',
   'data-in-use',
   'data',
@@ -79,10 +80,12 @@ export function finding(
   return { severity, code, text, ...(remedy === undefined ? {} : { remedy }) };
 }
 
-/** Sorts by severity and then by cause, and drops repeats. */
+/** Sorts by severity and then by cause, and drops what an earlier finding already says. */
 export function rankFindings(findings: Findings): Finding[] {
   const rank = ({ severity, code }: Finding): number =>
     SEVERITIES.indexOf(severity) * FINDING_CODES.length + FINDING_CODES.indexOf(code);
-  const distinct = new Map(Array.from(findings, (it) => [it.text, it]));
-  return [...distinct.values()].sort((a, b) => rank(a) - rank(b));
+  const ranked = [...findings].sort((a, b) => rank(a) - rank(b));
+  return ranked.filter((it, index) => {
+    return !ranked.slice(0, index).some(({ text }) => text.endsWith(it.text));
+  });
 }

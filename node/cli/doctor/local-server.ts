@@ -35,7 +35,7 @@ export interface ServerUser extends Pick<ProcessInfo, 'uid' | 'gid' | 'groups'> 
   readonly isGuessed: boolean;
 }
 
-const PROGRAM_TIMEOUT_MS = 5000;
+const PROGRAM_TIMEOUT_MS = 10_000;
 /** These are often missing from a user's PATH. */
 const SYSTEM_FOLDERS = ['/usr/sbin', '/sbin'];
 const UNIT_PROPERTIES =

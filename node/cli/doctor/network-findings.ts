@@ -1,5 +1,7 @@
 /** Explains the names, ids and ports that the survey found. */
 import { formatHostPort } from '../../client/connect-string.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import type { Endpoint } from '../../client/transport.ts';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { isLoopback } from '../../net/names.ts';
@@ -7,12 +9,22 @@ import { formatIdConflict } from '../../net/peer/election-identity.ts';
 import { SERVING_ROLES } from '../status/ensemble-status.ts';
 import { type Findings, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';
-import { boardOf, hasResponded, type Member, type Survey, viewOf } from './survey.ts';
+import {
+  boardOf,
+  hasResponded,
+  type Member,
+  QUERY_TIMEOUT_MS,
+  type Survey,
+  viewOf,
+} from './survey.ts';
 
 const CLONE_REMEDY =
   "write that board's own id into its myid file. If its card is a clone, also run " +
   'picket set-aside there';
-const THERE = 'run picket doctor on that board';
+const NAME_REMEDY = 'correct /etc/hosts, DNS or the server.N lines';
+export const THERE = 'run picket doctor on that board';
+/** The payload of a full TCP segment on Ethernet. */
+const SEGMENT_BYTES = 1448;
 
 export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey): Findings {
   const isOnLoopback = ({ addresses: [first = ''] }: Member): boolean =>
@@ -23,7 +35,7 @@ export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey)
     const subject = `${host}, the host of server ${sid},`;
     if (sid === ownSid) {
       // A server copes with Debian's 127.0.1.1 for its own name, but not with explicit loopback.
-      if (!(isSpread && (isLoopback(host) || host === 'localhost'))) continue;
+      if (!(isSpread && isLoopbackHost(host))) continue;
       const text = `server.${sid} has the loopback host ${host}, which other boards cannot reach`;
       yield finding('error', 'name', text, "use this board's name or address in that line");
     } else if (addresses.length === 0) {
@@ -41,7 +53,7 @@ export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey)
       const kind = isOnLoopback(member) ? 'loopback address' : 'address';
       const hosts = [...new Set([host, twin.host].sort())].join(' and ');
       const text = `${sids} (${hosts}) resolve to the same ${kind}, ${addresses[0]}, and ports`;
-      yield finding('error', 'name', text, 'correct /etc/hosts, DNS or the server.N lines');
+      yield finding('error', 'name', text, NAME_REMEDY);
     }
   }
 }
@@ -61,13 +73,22 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
       'picket set-aside. If it belongs in another board, put it back';
     yield finding('error', 'wrong-id', text, remedy);
   }
-  for (const { sid, contact, addresses } of members) {
+  for (const { sid, host, contact, addresses, ports } of members) {
     const view = sid === local.sid ? undefined : viewOf(contact);
     if (contact === undefined || view === undefined || view.askedSid === sid) continue;
     // If that server is where its own zoo.cfg expects it, then the lines or the names differ.
     const hostThere = view.boards.find((board) => board.sid === view.askedSid)?.host;
     const claimed = members.find((it) => it.sid === view.askedSid);
     if (hostThere !== claimed?.host || claimed?.addresses[0] === addresses[0]) continue;
+    // A server that has joined at this address, and answers at no other, has the right id.
+    const hasTwin = viewOf(claimed?.contact)?.askedSid === view.askedSid;
+    if (ports?.election === 'open' && view.leaderSid !== null && !hasTwin) {
+      const text =
+        `${host}, the host of server ${sid}, leads to ${addresses[0]} on this board, which is ` +
+        `the address of server ${view.askedSid}`;
+      yield finding('error', 'name', text, NAME_REMEDY);
+      continue;
+    }
     const at = formatHostPort(contact.endpoint);
     const text = `the server at ${at} should be server ${sid}, but has the id ${view.askedSid}`;
     yield finding('error', 'duplicate-id', text, `check the address, or ${CLONE_REMEDY}`);
@@ -87,6 +108,13 @@ export function* reachabilityFindings(local: LocalServer, survey: Survey): Findi
     const remedy = 'check its cable, address and firewall, and whether the other boards are on';
     yield finding('error', 'isolated', text, remedy);
   }
+  const { clientPort, clientPortAddress: address = '', secureClientPort } = local.config;
+  const isLocalOnly = clientPort !== 0 && secureClientPort === 0 && isLoopbackHost(address);
+  if (isLocalOnly && peers.some((it) => it.addresses.length > 0 && !it.isHere)) {
+    const text = `the client port listens only on ${address}, which other boards cannot reach`;
+    const remedy = "remove clientPortAddress, or the client address in this server's server.N line";
+    yield finding('warning', 'client-port', text, remedy);
+  }
   for (const member of survey.members) {
     const isSelf = member.sid === local.sid;
     if (isSelf && !member.isHere) continue;
@@ -95,13 +123,44 @@ export function* reachabilityFindings(local: LocalServer, survey: Survey): Findi
   }
 }
 
+/** Votes and heartbeats pass a path that loses large packets, but synchronization does not. */
+export async function mtuFindings(local: LocalServer, { members }: Survey): Promise<Findings> {
+  const losesLargePackets = async (endpoint: Endpoint): Promise<boolean> => {
+    // The response to `brds` is large too. Any reaction counts, since ZooKeeper only closes.
+    const words = ['srvr', 'brds'.padEnd(SEGMENT_BYTES)];
+    const [isSmallLost, isLargeLost] = await Promise.all(
+      words.map(async (word) => {
+        const signal = AbortSignal.timeout(QUERY_TIMEOUT_MS);
+        const request = { ...endpoint, signal, timeoutMs: 2 * QUERY_TIMEOUT_MS };
+        return (await sendFourLetterWord(word, request)) === '' && signal.aborted;
+      }),
+    );
+    return !isSmallLost && isLargeLost === true;
+  };
+  const affected = await Promise.all(
+    members.map(async ({ sid, contact }) => {
+      if (sid === local.sid || contact?.port !== 'open') return [];
+      const { endpoint } = contact;
+      // Twice, because a single packet may be lost by chance.
+      return (await losesLargePackets(endpoint)) && (await losesLargePackets(endpoint)) ? sid : [];
+    }),
+  );
+  const sids = affected.flat();
+  if (sids.length === 0) return [];
+  const peers = formatServers(sids);
+  const text = `large packets are lost between this board and ${peers}; small ones pass`;
+  const remedy = 'use the same MTU on the boards (see ip link), and on switches and tunnels';
+  return [finding('error', 'mtu', text, remedy)];
+}
+
 function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Findings {
   const { sid, host, ports, contact } = member;
   if (ports === undefined) return;
   const server = `server ${sid} (${host})`;
   const board = boardOf(survey, sid);
   const role = board?.role ?? null;
-  const isAlive = isSelf || hasResponded(contact) || (role !== null && role !== 'offline');
+  // A server that has stopped is listed as looking for some seconds, so that role proves nothing.
+  const isAlive = isSelf || hasResponded(contact) || (role !== null && SERVING_ROLES.has(role));
   const lastReport = board?.reason ? `; its last report: ${board.reason}` : '';
   const closed = (['election', 'quorum'] as const).filter((name) => ports[name] !== 'open');
   const named = closed.map((name) => `${name} port ${member[`${name}Port`]}`).join(' and ');
@@ -162,6 +221,10 @@ function* clientPortFindings(member: Member, survey: Survey): Findings {
     const advice = `check the firewall and clientPortAddress there. If the port differs, ${remedy}`;
     yield finding('warning', 'client-port', text, advice);
   }
+}
+
+function isLoopbackHost(host: string): boolean {
+  return isLoopback(host) || host === 'localhost';
 }
 
 function isSilent({ ports, contact }: Member): boolean {

@@ -14,10 +14,17 @@ import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import { listLocalPorts } from '../check/port-findings.ts';
 import { type Findings, finding } from './finding.ts';
 import { type LocalServer, statOf, type Unit } from './local-server.ts';
+import { THERE } from './network-findings.ts';
 import { describeProcess, findServerOn, readOrEmpty } from './processes.ts';
-import { boardOf, hasResponded, probePort, type Survey, viewOf } from './survey.ts';
+import {
+  boardOf,
+  hasResponded,
+  probePort,
+  QUERY_TIMEOUT_MS,
+  type Survey,
+  viewOf,
+} from './survey.ts';
 
-const QUERY_TIMEOUT_MS = 2000;
 const TREE_WARNING_SHARE = 0.8;
 const TREE_ERROR_SHARE = 0.95;
 const BROKER_PORTS: Readonly<Record<string, number>> = {
@@ -96,12 +103,8 @@ function* stoppedFindings(local: LocalServer, survey: Survey): Findings {
       ? ' . If it does not run as root, examine it with --user'
       : '';
   const remedy = `${exit?.remedy === undefined ? '' : `${exit.remedy}; `}${start}${userHint}`;
-  yield finding(
-    'error',
-    'not-running',
-    [`${subject} is not running`, ...reasons].join('; '),
-    remedy,
-  );
+  const text = [`${subject} is not running`, ...reasons].join('; ');
+  yield finding('error', 'not-running', text, remedy);
 }
 
 function describeExit(unit: Unit): { text: string; remedy?: string } | undefined {
@@ -199,24 +202,15 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
   const sidsByReason = new Map<string, number[]>();
   for (const { askedSid, waitsFor, reconfigured, mqtt, leaderSid } of survey.views.values()) {
     if (waitsFor !== undefined) {
-      const remedy =
-        'if this lasts, check that the other boards can connect to its election and quorum ' +
-        'ports: run picket doctor on one of them. See docs/troubleshooting.md, "No leader"';
-      yield finding(
-        'error',
-        'not-serving',
-        `server ${askedSid} is not serving: ${waitsFor}`,
-        remedy,
-      );
+      const text = `server ${askedSid} is not serving: ${waitsFor}`;
+      const step = askedSid === local.sid ? 'run picket doctor on another board too' : THERE;
+      const remedy = `if this lasts, ${step}. See docs/troubleshooting.md, "No leader"`;
+      yield finding('error', 'not-serving', text, remedy);
     }
     if (reconfigured?.isMember === false) {
       const text = `server ${askedSid} is not among the members in force, and has no vote`;
-      yield finding(
-        'warning',
-        'members-differ',
-        text,
-        'add it with picket members add, or stop it',
-      );
+      const remedy = 'add it with picket members add, or stop it';
+      yield finding('warning', 'members-differ', text, remedy);
     }
     if (!mqtt?.reason || (leaderSid === null && mqtt.state === 'paused')) continue;
     sidsByReason.set(mqtt.reason, [...(sidsByReason.get(mqtt.reason) ?? []), askedSid]);
@@ -224,12 +218,8 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
   for (const [reason, bridgeSids] of sidsByReason) {
     const servers = formatServers(bridgeSids.sort((a, b) => a - b));
     const remedy = 'check that the MQTT broker runs, and picket.mqtt.url, its login and its ACL';
-    yield finding(
-      'error',
-      'mqtt',
-      `the MQTT bridge of ${servers} has a problem: ${reason}`,
-      remedy,
-    );
+    const text = `the MQTT bridge of ${servers} has a problem: ${reason}`;
+    yield finding('error', 'mqtt', text, remedy);
   }
   for (const { sid, contact } of survey.members) {
     const lines = contact?.response.kind === 'srvr' ? contact.response.lines : [];

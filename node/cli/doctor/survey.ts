@@ -53,6 +53,7 @@ export interface Survey {
   readonly leaderView: BrdsResponse | undefined;
 }
 
+export const QUERY_TIMEOUT_MS = 2000;
 const LOOKUP_TIMEOUT_MS = 3000;
 /** Allows for one lost SYN, and for the second address of a name. */
 const CONNECT_TIMEOUT_MS = 2500;

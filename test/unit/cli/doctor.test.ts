@@ -14,8 +14,10 @@ describe('the findings of picket doctor', () => {
       finding('error', 'not-serving', 'b'),
       finding('error', 'handshake', 'c'),
       finding('error', 'not-serving', 'b'),
+      finding('error', 'config', 'line 4: d'),
+      finding('error', 'data', 'd'),
     ]);
-    assert.equal(ranked.map(({ text }) => text).join(''), 'cba');
+    assert.equal(ranked.map(({ text }) => text).join(), 'line 4: d,c,b,a');
   });
 
   it('are listed in the manual in their order', () => {
