@@ -3,10 +3,11 @@
  *
  * The file is for diagnosis only, so it yields to everything else. It is written at most once a
  * minute, and only when the caller allows it. Events that are still unwritten at the exit wait in
- * RAM for the next start. No error in this file may stop a server.
+ * the unit's runtime directory for the next start. No error in this file may stop a server.
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import process from 'node:process';
 import type { PeerEvent } from '../admin/web-ui/api-types.ts';
 import {
   type DecodedHistory,
@@ -18,13 +19,16 @@ import type { EventLog } from '../admin/web-ui/history/event-log.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
+import type { DataDirs } from '../log/data-dir.ts';
 import { type CallbackDisk, TEMPORARY_SUFFIX } from '../log/journal/segment-pool.ts';
+import { lockOwner } from '../log/lock/lock-file.ts';
 import { replaceFile } from '../log/replace-file.ts';
-import type { RamFile } from '../runtime/board/fault-store.ts';
-import { inferStop, type PreviousRun } from './previous-run.ts';
+import { RamFile, RunDirectoryFaultStore } from '../runtime/board/fault-store.ts';
+import { inferStop, type PreviousRun, readPreviousRun } from './previous-run.ts';
 
 export const HISTORY_FILE_NAME = 'fault-history';
 
+const CARRY_OVER_PREFIX = 'history';
 const WRITE_INTERVAL_MS = 60_000;
 const CHECK_INTERVAL_MS = 5000;
 
@@ -57,11 +61,7 @@ export class FaultHistory {
     this.options = options;
     const { sid, dataDir, events, carryOver } = options;
     this.file = path.join(dataDir, HISTORY_FILE_NAME);
-    const stored = this.load();
-    // Without a previous run, the events in RAM are those of a directory that has been emptied.
-    const carried = previous === null ? [] : decodeHistory(carryOver?.read() ?? '').events;
-    const earlier = carried.length > 0 ? carried : stored;
-    events.recordStart(sid, [...earlier, ...inferStop(sid, previous, earlier)]);
+    events.recordStart(sid, completeEvents(sid, this.load(), carryOver?.read() ?? '', previous));
   }
 
   get text(): string {
@@ -146,6 +146,25 @@ export class FaultHistory {
   }
 }
 
+/** Null without a runtime directory: nothing would remove the files of short-lived servers. */
+export function openCarryOver(dataDir: string): RamFile | null {
+  const { RUNTIME_DIRECTORY } = process.env;
+  return RUNTIME_DIRECTORY ? new RamFile(CARRY_OVER_PREFIX, dataDir) : null;
+}
+
+/** For tools: the history as the next start would find it. Throws if it cannot be read. */
+export function readLocalHistory(dirs: DataDirs): Pick<DecodedHistory, 'sid' | 'events'> | null {
+  const { dataDir } = dirs;
+  const stored = readHistoryFile(dataDir);
+  // The run of a hung server has not ended.
+  if (lockOwner(dataDir) !== undefined) return stored;
+  const carried = new RamFile(CARRY_OVER_PREFIX, dataDir).read() ?? '';
+  const sid = stored?.sid ?? decodeHistory(carried).sid;
+  if (sid === null) return stored;
+  const previous = readPreviousRun(dirs, new RunDirectoryFaultStore(dataDir).read());
+  return { sid, events: completeEvents(sid, stored?.events ?? [], carried, previous) };
+}
+
 /** Null if there is none. Throws if it cannot be read. */
 export function readHistoryFile(dataDir: string): DecodedHistory | null {
   const file = path.join(dataDir, HISTORY_FILE_NAME);
@@ -154,4 +173,17 @@ export function readHistoryFile(dataDir: string): DecodedHistory | null {
   if (!stat.isFile() || stat.size > HISTORY_BYTES_MAX)
     throw new Error(`${file} is not a file of at most ${HISTORY_BYTES_MAX} bytes`);
   return decodeHistory(fs.readFileSync(file, 'utf8'));
+}
+
+/** Adds to the events of the file those that were carried over, and the end of the last run. */
+function completeEvents(
+  sid: number,
+  stored: readonly PeerEvent[],
+  carriedText: string,
+  previous: PreviousRun | null,
+): PeerEvent[] {
+  // Without a previous run, the events in RAM are those of a directory that has been emptied.
+  const carried = previous === null ? [] : decodeHistory(carriedText).events;
+  const earlier = carried.length > 0 ? carried : stored;
+  return [...earlier, ...inferStop(sid, previous, earlier)];
 }

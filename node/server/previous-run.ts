@@ -52,27 +52,30 @@ export function readPreviousRun(dirs: DataDirs, fault: Fault | null): PreviousRu
   }
 }
 
-/** The event for the end of the previous run, unless `earlier` has it. */
+/** The events for the end of the previous run and for its start, unless `earlier` has them. */
 export function inferStop(
   sid: number,
   run: PreviousRun | null,
   earlier: readonly PeerEvent[],
 ): PeerEvent[] {
   if (run === null) return [];
-  const last = earlier.findLast(
-    (it) => it.sid === sid && (it.type === 'started' || it.type === 'stopped'),
-  );
+  // A server is also `stopped` while it waits to rejoin, so only its last event can be its end.
+  const last = earlier.findLast((it) => it.sid === sid);
+  const hasEnded = last === undefined || last.type === 'stopped';
   const lastMs = earlier.at(-1)?.timeMs ?? 0;
   // A board without a real-time clock may boot with a date before its last events.
   const timeMs = Math.max(run.endMs, lastMs);
   const stop = { timeMs, kind: 'fault', count: 1, type: 'stopped', sid } as const;
-  if (run.end === 'shutdown')
-    return last?.type === 'started' ? [{ ...stop, text: 'This server stopped' }] : [];
-  if (run.end === 'crash' && last?.type === 'stopped' && last.timeMs >= run.startMs) return [];
+  if (run.end === 'shutdown') return hasEnded ? [] : [{ ...stop, text: 'This server stopped' }];
+  const isUnrecorded = hasEnded && (last?.timeMs ?? -1) < run.startMs;
+  if (run.end === 'crash' && hasEnded && !isUnrecorded) return [];
   const cause =
     run.end === 'reboot'
       ? 'its board lost power or was reset'
       : (run.haltReason ?? 'it was killed or crashed');
   const afterMs = Math.min(timeMs, Math.max(run.aliveMs, lastMs));
-  return [{ ...stop, text: `This server stopped: ${cause}`, afterMs }];
+  const end = { ...stop, text: `This server stopped: ${cause}`, afterMs };
+  if (!isUnrecorded) return [end];
+  const start = { kind: 'recovery', type: 'started', text: 'This server started' } as const;
+  return [{ ...stop, ...start, timeMs: Math.min(run.startMs, afterMs) }, end];
 }

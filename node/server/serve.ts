@@ -42,7 +42,6 @@ import { readOrigin } from '../replica/ensemble-file.ts';
 import {
   type Fault,
   type FaultStore,
-  RamFile,
   RunDirectoryFaultStore,
 } from '../runtime/board/fault-store.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
@@ -54,7 +53,7 @@ import type { AuditLog } from '../sessions/audit-log.ts';
 import type { SaslUserTable } from '../sessions/sasl-users.ts';
 import { loadedExpiries } from '../tls/expiry.ts';
 import type { ClientTls } from './client-tls.ts';
-import { FaultHistory } from './fault-history.ts';
+import { FaultHistory, openCarryOver } from './fault-history.ts';
 import { HostAgentSocket } from './host-agent-socket.ts';
 import { HttpPorts, httpReservedFiles } from './http-ports.ts';
 import { LastBackup } from './last-backup.ts';
@@ -143,7 +142,7 @@ async function serveLocked(
   const log = events.wrap(sink);
   const disk = new OsDisk();
   const { sid, dataDir } = config;
-  const carryOver = faults === undefined ? null : new RamFile('history', dataDir);
+  const carryOver = faults === undefined ? null : openCarryOver(dataDir);
   // SIGPWR may also arrive during a shutdown, when the runtime no longer reacts to it.
   let isPowerFailing = false;
   const isHalted = (): boolean => shutdown.isFault || isPowerFailing;

@@ -73,6 +73,10 @@ test('a stop is not written while heat holds back snapshots', { skip }, async (t
   await ensemble.kill(1, 'SIGTERM');
   const file = fileOf(ensemble, 1, 'data/fault-history');
   assert.doesNotMatch(fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '', /SIGTERM/);
+  // The event is in the runtime directory.
+  const args = [MAIN, 'status', '--history', '--config', fileOf(ensemble, 1)];
+  const reader = new Program(process.execPath, args, { env: board.env });
+  assert.match(await reader.awaitSuccess(), /This server stopped: shutdown requested by SIGTERM/);
   await ensemble.restart(1);
   const { text } = await picketStatus(ensemble.server(1).clientPort, '--history');
   assert.match(text, /This server stopped: shutdown requested by SIGTERM/);

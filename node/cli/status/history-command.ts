@@ -15,7 +15,7 @@ import type { Endpoint } from '../../client/transport.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { readHistoryFile } from '../../server/fault-history.ts';
+import { readLocalHistory } from '../../server/fault-history.ts';
 import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { isFile, readConfiguredDirectories } from '../storage/config-directories.ts';
@@ -36,7 +36,7 @@ export async function runHistory(
 ): Promise<number> {
   const results = await Promise.all(hosts.map(queryHistory));
   if (server === undefined && typeof results[0] === 'string')
-    results.push(...readLocalHistory(config ?? BOARD_CONFIG_DEFAULT));
+    results.push(...readFromBoard(config ?? BOARD_CONFIG_DEFAULT));
   for (const result of results) {
     if (typeof result === 'string') process.stderr.write(`picket status: ${printable(result)}\n`);
   }
@@ -59,11 +59,11 @@ async function queryHistory(host: Endpoint): Promise<ServerHistory | string> {
   return `${source} keeps no fault history; that needs Picket 0.3.0 or later`;
 }
 
-function readLocalHistory(configFile: string): (ServerHistory | string)[] {
+function readFromBoard(configFile: string): (ServerHistory | string)[] {
   try {
     if (!isFile(configFile)) return [];
-    const { dataDir } = readConfiguredDirectories(configFile);
-    const history = readHistoryFile(dataDir);
+    const { dataDir, dataLogDir = dataDir } = readConfiguredDirectories(configFile);
+    const history = readLocalHistory({ dataDir, dataLogDir });
     return history === null ? [] : [{ source: dataDir, sid: history.sid, events: history.events }];
   } catch (error) {
     return [`cannot read the fault history on this board: ${errorMessage(error)}; try sudo`];

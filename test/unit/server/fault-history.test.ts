@@ -137,3 +137,16 @@ test('an inferred stop follows the last event, even if the clock is behind after
     ['This server stopped', lastMs, undefined],
   ]);
 });
+
+test('neither a wait to rejoin nor an earlier stop is taken for the end of a killed run', () => {
+  const earlier = (['started', 'stopped', 'online'] as const).map(
+    (type, timeMs) => ({ timeMs, type, sid: 1, kind: 'fault', count: 1, text: '' }) as const,
+  );
+  const infer = (startMs: number, count: number): string[] => {
+    const run = { end: 'crash', startMs, aliveMs: 6, endMs: 7 } as const;
+    return inferStop(1, run, earlier.slice(0, count)).map((it) => `${it.timeMs} ${it.text}`);
+  };
+  const killed = '7 This server stopped: it was killed or crashed';
+  assert.deepEqual(infer(0, 3), [killed]);
+  assert.deepEqual(infer(5, 2), ['5 This server started', killed]);
+});
