@@ -55,6 +55,10 @@ const SUITES: Readonly<Record<string, Suite>> = {
     about: 'random requests to Picket and ZooKeeper [--ops N --seed S --ensemble --reconfig]',
     steps: ['differential/main'],
   },
+  recovery: {
+    about: '`picket recover` with several survivors, after reconfigurations, and with new disks',
+    steps: ['operations/recovery'],
+  },
   'interrupted-recovery': {
     about: '`picket recover`, killed before each of its file operations',
     steps: ['operations/interrupted-recovery'],

@@ -1,157 +1,37 @@
-/** `picket recover` on real servers whose majority has been killed. */
+/** `picket recover` on real servers. The suite `recovery` has the longer cases. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
-import { readPicketData } from '../../node/cli/storage/picket-data.ts';
-import { shellQuote } from '../../node/formats/shell-quote.ts';
-import { isInstalled } from '../../node/lab/boards/commands.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import {
+  assertExit,
   awaitBoards,
+  awaitRefusal,
   fileOf,
   killAll,
   listRoot,
   recover,
-  startAll,
   writeTo,
 } from '../helpers/commands/recover-command.ts';
-import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../helpers/servers/picket.ts';
-import {
-  connectSuperUser,
-  linesOf,
-  RECONFIG_LINES,
-  readVoters,
-  reconfigureWhenReady,
-  startNewcomer,
-} from '../helpers/servers/reconfigurable.ts';
-import { MAIN, type ServerExit } from '../helpers/servers/server-home.ts';
-import { Program, until } from '../helpers/system/processes.ts';
 
-const WAIT_MS = 60_000;
-const OPTIONS = { clientAddresses: true, config: STABLE_LEADER, syncLimit: 60 };
-
-function assertExit({ code, output }: ServerExit, expected: number, pattern: RegExp): void {
-  assert.match(output, pattern);
-  assert.equal(code, expected, output);
-}
-
-function rootOfCopy(directory: string): string[] {
-  const { tree } = readPicketData({ dataDir: directory, dataLogDir: directory });
-  return ['/all', '/ahead'].filter((znode) => tree.get(znode));
-}
-
-async function awaitRefusal(ensemble: Ensemble, sid: number, newId: string | undefined) {
-  await startAll(ensemble, [sid]);
-  await until(`server ${sid} to be refused`, WAIT_MS, async () => {
-    const { foreignServers = [] } = await awaitBoards(ensemble, sid);
-    return foreignServers.some(({ ensembleId }) => ensembleId === newId);
-  });
-  assert.equal(await ensemble.mode(sid), undefined);
-}
-
-test('two of five survive: the one that is ahead leads the recovery, and a lost one is refused', async (t) => {
-  const ensemble = await PicketEnsemble.start(5, OPTIONS);
+test('the only survivor of three serves its data, and refuses a lost server', async (t) => {
+  const options = { clientAddresses: true, config: STABLE_LEADER, syncLimit: 60 };
+  const ensemble = await PicketEnsemble.start(3, options);
   t.after(() => ensemble.stop());
-  const [first, second] = [fileOf(ensemble, 1), fileOf(ensemble, 2)];
-  const flags = ['--off', 'server.3,server.4', '--off', 'server.5', '--yes'];
-  const { notRecovered, ok } = ExitCode;
-  await writeTo(ensemble, [1, 2, 3, 4, 5], '/all');
-  const { ensembleId: oldId } = await awaitBoards(ensemble, 1);
-  await ensemble.kill(2);
-  await writeTo(ensemble, [1, 3, 4, 5], '/ahead');
-  await ensemble.kill(1);
-  await writeTo(ensemble, [3, 4, 5], '/lost');
-  assertExit(await recover(first, flags), notRecovered, /There is nothing to recover/);
-  await killAll(ensemble, [3, 4, 5]);
-
-  await startAll(ensemble, [1]);
-  assertExit(await recover(second, flags), notRecovered, /server 1 .* has the most recent data/);
-  await startAll(ensemble, [2]);
-  await ensemble.kill(1);
-  const unconfirmed = await recover(first, ['--off', 'server.3', '--yes']);
-  assertExit(unconfirmed, notRecovered, /LOST[\s\S]*--off '?server.3,server.4,server.5'? --yes/);
-  assert.equal(fs.existsSync(fileOf(ensemble, 1, 'data/set-aside.1')), false);
-
-  // Each run gets further, until one is killed while its plan is stored.
-  for (let step = 20; !fs.existsSync(fileOf(ensemble, 1, 'data/picket.recovery')); step += 8)
-    assert.equal((await recover(first, flags, step)).code, null);
-  await ensemble.restart(1, false);
-  await until('server 1 to exit', WAIT_MS, () => ensemble.pid(1) === undefined);
-  assert.match(ensemble.log(1), /recovery from a lost majority has not finished/);
-  assertExit(await recover(first), ok, /Finishing[\s\S]*Stop server 2/);
-  assert.deepEqual(rootOfCopy(fileOf(ensemble, 1, 'data/set-aside.1')), ['/all', '/ahead']);
-
-  await startAll(ensemble, [1]);
-  await ensemble.kill(2);
-  assertExit(await recover(second, flags), ok, /which has the data of server 1/);
-  assert.deepEqual(rootOfCopy(fileOf(ensemble, 2, 'data/set-aside.1')), ['/all']);
-  await ensemble.restart(2);
-  await writeTo(ensemble, [1, 2], '/new');
-  const { ensembleId: newId, journal } = await awaitBoards(ensemble, 2);
-  assert.notEqual(newId, oldId);
-  assert.ok((journal?.epoch ?? 0) > 1000, 'zxids are above those of the lost servers');
-
-  await awaitRefusal(ensemble, 5, newId);
-  for (const sid of [1, 2])
-    assert.deepEqual(await listRoot(ensemble, sid), ['ahead', 'all', 'new']);
-});
-
-test('the only survivor of a reconfigured ensemble serves, refuses a lost server, and grows', async (t) => {
-  const config = [...RECONFIG_LINES, ...STABLE_LEADER];
-  const ensemble = await PicketEnsemble.start(4, { ...OPTIONS, config });
-  t.after(() => ensemble.stop());
-  await writeTo(ensemble, [1, 2, 3, 4], '/all');
-  const admin = await connectSuperUser(ensemble, 1);
-  await reconfigureWhenReady(admin, { leavingServers: '4' });
-  await admin.close();
-  await ensemble.kill(4);
-  await writeTo(ensemble, [1, 2, 3], '/ahead');
-  await killAll(ensemble, [1, 2, 3]);
-
-  // Server 4 is still in zoo.cfg, but no longer a member.
   const file = fileOf(ensemble, 1);
-  if (isInstalled('script')) {
-    const line = [process.execPath, MAIN, 'recover', file].map(shellQuote).join(' ');
-    const terminal = new Program('script', ['-qec', line, '/dev/null']);
-    for (const answer of ['server.2', 'server.3', 'yes']) {
-      await terminal.waitFor(new RegExp(`Type ${answer} to`));
-      terminal.write(`${answer}\n`);
-    }
-    assert.equal((await terminal.exited).code, ExitCode.ok, terminal.output);
-  } else assertExit(await recover(file, ['--off', 'server.2,server.3', '--yes']), 0, /Next steps/);
+  const flags = ['--off', 'server.2,server.3', '--yes'];
+  await writeTo(ensemble, [1, 2, 3], '/all');
+  const { ensembleId: oldId } = await awaitBoards(ensemble, 1);
+  await killAll(ensemble, [1, 3]);
+  assertExit(await recover(file, flags), ExitCode.notRecovered, /There is nothing to recover/);
+  await ensemble.kill(2);
+  assertExit(await recover(file, flags), ExitCode.ok, /board seems to be ON[\s\S]*LOST/);
+  assert.ok(fs.existsSync(fileOf(ensemble, 1, 'data/set-aside.1/ensemble')));
+
   await ensemble.restart(1);
   const { ensembleId } = await awaitBoards(ensemble, 1);
+  assert.notEqual(ensembleId, oldId);
   await awaitRefusal(ensemble, 3, ensembleId);
-
-  const newcomer = await startNewcomer(5, [ensemble.server(1)], { ...OPTIONS, config });
-  t.after(() => newcomer.stop());
-  const client = await connectSuperUser(ensemble, 1);
-  t.after(() => client.close().catch(() => undefined));
-  assert.deepEqual(await readVoters(client), [1]);
-  await reconfigureWhenReady(client, { joiningServers: linesOf(newcomer.servers) });
-  assert.deepEqual(await readVoters(client), [1, 5]);
-  await client.close();
-  assert.deepEqual(await listRoot(newcomer, 5), ['ahead', 'all']);
-});
-
-test('two of three disks are replaced, and the members stay', async (t) => {
-  const ensemble = await PicketEnsemble.start(3, OPTIONS);
-  t.after(() => ensemble.stop());
-  await writeTo(ensemble, [1, 2, 3], '/all');
-  await killAll(ensemble, [1, 2, 3]);
-  for (const sid of [2, 3]) {
-    for (const name of fs.readdirSync(fileOf(ensemble, sid, 'data'))) {
-      if (name !== 'myid') fs.rmSync(fileOf(ensemble, sid, `data/${name}`), { recursive: true });
-    }
-  }
-  await startAll(ensemble, [2, 3]);
-  const text = fs.readFileSync(fileOf(ensemble, 1), 'utf8');
-  assertExit(await recover(fileOf(ensemble, 1), ['--yes']), ExitCode.ok, /servers 1, 2 and 3/);
-  assert.equal(fs.readFileSync(fileOf(ensemble, 1), 'utf8'), text);
-  await startAll(ensemble, [1]);
-  await ensemble.kill(2);
-  assertExit(await recover(fileOf(ensemble, 2), ['--yes']), ExitCode.ok, /data of server 1/);
-  await ensemble.restart(2);
-  assert.deepEqual(await listRoot(ensemble, 3), ['all']);
+  assert.deepEqual(await listRoot(ensemble, 1), ['all']);
 });

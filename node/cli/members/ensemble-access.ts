@@ -27,6 +27,8 @@ export interface Report {
   readonly boards: BrdsResponse | undefined;
 }
 
+type PortState = 'open' | 'closed' | 'silent';
+
 export const COMMAND = 'members';
 export const POLL_MS = 200;
 const TIMEOUT_MS = 10_000;
@@ -125,7 +127,7 @@ export class EnsembleAccess {
     const named = this.named.get(sid);
     if (named === undefined || formatHostPort(named) === formatHostPort(fromLine)) return fromLine;
     // A server that answers elsewhere must not hide a mistake in its line.
-    return (await isListening(host, electionPort)) ? named : fromLine;
+    return (await probePort(host, electionPort)) === 'open' ? named : fromLine;
   }
 }
 
@@ -142,10 +144,13 @@ export async function queryEndpoint(endpoint: Endpoint): Promise<Report> {
   };
 }
 
-export function isListening(host: string, port: number): Promise<boolean> {
+export function probePort(host: string, port: number): Promise<PortState> {
   const socket = net.connect({ host, port, timeout: QUERY_TIMEOUT_MS });
-  return new Promise<boolean>((resolve) => {
-    socket.once('connect', () => resolve(true));
-    for (const event of ['error', 'timeout']) socket.on(event, () => resolve(false));
+  return new Promise<PortState>((resolve) => {
+    socket.once('connect', () => resolve('open'));
+    socket.on('timeout', () => resolve('silent'));
+    socket.on('error', ({ code }: NodeJS.ErrnoException) =>
+      resolve(code === 'ECONNREFUSED' ? 'closed' : 'silent'),
+    );
   }).finally(() => socket.destroy());
 }

@@ -92,7 +92,8 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   const [reporter] = recovered;
   if (reporter?.recovery !== undefined) return join(own, reporter.recovery, recovered);
 
-  const obstacle = findObstacle(situation, all.filter(isForeign));
+  const obstacle =
+    findOutsider(situation, missing) ?? findObstacle(situation, all.filter(isForeign));
   if (obstacle !== null) return obstacle;
   const ranked = rank(all, known.inForce);
   const [best] = ranked;
@@ -102,7 +103,7 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   }
   if (best !== own) {
     const name = `server ${best.sid} (${known.servers.find((it) => it.sid === best.sid)?.host})`;
-    const remedy = 'Start this server again, and run this command on that board first';
+    const remedy = 'With this server running, run this command on that board first';
     return refuse(`${name} has the most recent data`, remedy);
   }
   const informed = survivors.find(({ version }) => version > known.version);
@@ -160,6 +161,20 @@ function findMissing(situation: Situation, lists: readonly VoterList[]): Missing
   };
   const missing = [...sids].filter((sid) => !present.has(sid)).sort((a, b) => a - b);
   return missing.map((sid) => ({ sid, name: nameOf(sid) }));
+}
+
+/** A server of this ensemble that shows this board's list of members to be outdated. */
+function findOutsider(situation: Situation, missing: readonly MissingServer[]): Decision | null {
+  const { own, known, outsiders } = situation;
+  const outsider = outsiders.find(({ sid, ensembleId, recovery, hasLeader, version }) => {
+    const ids = [ensembleId, ...(recovery?.previousIds ?? [])];
+    if (own.ensembleId === null || !ids.includes(own.ensembleId)) return false;
+    return hasLeader || version > known.version || missing.some((it) => it.sid === sid);
+  });
+  if (outsider === undefined) return null;
+  const state = outsider.hasLeader ? 'has a leader' : 'is running';
+  const problem = `server ${outsider.sid} ${state}, but this server does not know it as a member`;
+  return refuse(problem, 'Update the server lines in zoo.cfg, and start this server');
 }
 
 /** Servers whose data cannot be compared with that of the others. */

@@ -1,19 +1,29 @@
 /** What `picket recover` prints: the servers, the plan with its risks, and the next steps. */
 import { formatServers } from '../../core/boards/domains.ts';
 import { findServer, type Membership } from '../../core/zab/membership/configuration.ts';
+import { parseVoterList } from '../../core/zab/voter-list.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import { formatTable } from '../board/table-lines.ts';
 import { describeEdit, type FileEdit } from './config-edit.ts';
 import { type Decision, hasData, type Situation } from './decision.ts';
 import type { Survivor } from './survey.ts';
 
-export function situationLines({ own, survivors, opaque, known }: Situation): string[] {
+export function situationLines(situation: Situation): string[] {
+  const { own, survivors, opaque, refusingSids, known } = situation;
+  const describeAbsence = (sid: number): string => {
+    if (opaque.some((it) => it.sid === sid)) return 'running, data unknown';
+    return refusingSids.includes(sid) ? 'not running, but its board seems to be ON' : 'no answer';
+  };
   const rows = known.servers.map(({ sid, host }) => {
     const survivor = [own, ...survivors].find((it) => it.sid === sid);
-    const absence = opaque.some((it) => it.sid === sid) ? 'running, data unknown' : 'no answer';
-    const state = survivor === undefined ? absence : describeData(survivor);
+    const state = survivor === undefined ? describeAbsence(sid) : describeData(survivor);
     return [String(sid), host, sid === own.sid ? `${state} (this server)` : state];
   });
+  const voters = known.lists.flatMap((list) => [...(parseVoterList(list)?.participants ?? [])]);
+  for (const sid of new Set(voters)) {
+    if (!known.servers.some((it) => it.sid === sid))
+      rows.push([String(sid), '?', 'NOT CHECKED: restore its line in zoo.cfg']);
+  }
   return [...formatTable([['server', 'host', 'data'], ...rows], ''), ''];
 }
 

@@ -43,6 +43,8 @@ import { decide, type RecoveryPlan, type Situation } from './decision.ts';
 import { nextStepLines, planLines, situationLines } from './plan-text.ts';
 import { queryServers, readKnownMembers, readLocalSurvivor } from './survey.ts';
 
+const GENERATED_FILE_ADVICE = 'If it is generated, change its source too, such as the inventory.';
+
 export interface RecoverOptions extends ConnectionOptions, ConfirmationOptions {}
 
 export function runRecover(file: string, options: RecoverOptions): Promise<number> {
@@ -73,10 +75,10 @@ export function runRecover(file: string, options: RecoverOptions): Promise<numbe
 /** With a running server: tells the operator whether this is the one to stop. */
 async function preview(config: PeerConfig, target: Target, locked: Error): Promise<ExitCode> {
   const known = readKnownMembers(config);
-  const { survivors, opaque } = await queryServers(target, known.servers);
+  const { survivors, ...rest } = await queryServers(target, known.servers, known.onlyInFile);
   const own = survivors.find(({ sid }) => sid === config.sid);
   if (own === undefined) throw locked;
-  const situation = { own, known, opaque, survivors: survivors.filter((it) => it !== own) };
+  const situation = { ...rest, own, known, survivors: survivors.filter((it) => it !== own) };
   print(situationLines(situation));
   const decision = decide(situation, '');
   if (decision.kind === 'refuse') return refuse(decision.reason);
@@ -94,7 +96,7 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   const own = readLocalSurvivor(config, known);
   const others = known.servers.filter(({ sid }) => sid !== config.sid);
   const survey = async (): Promise<Situation> => {
-    return { own, known, ...(await queryServers(target, others)) };
+    return { own, known, ...(await queryServers(target, others, known.onlyInFile)) };
   };
   const newId = randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex');
   const situation = await survey();
@@ -151,7 +153,7 @@ async function finish(config: PeerConfig, plan: RecoveryPlan, sids: number[]): P
   for (const edit of planEdits(config, members)) {
     try {
       asInvoker(() => writeEdit(edit));
-      print([`Updated ${edit.file}.`]);
+      print([`Updated ${edit.file}. ${GENERATED_FILE_ADVICE}`]);
     } catch (error) {
       const problem = `cannot replace ${edit.file}: ${errorMessage(error)}`;
       if (!isListInJournal(config, plan)) {

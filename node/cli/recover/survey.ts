@@ -19,7 +19,7 @@ import { Quarantine } from '../../replica/quarantine.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { createLogger } from '../../runtime/logger.ts';
 import type { Target } from '../connection/target.ts';
-import { EnsembleAccess, isListening } from '../members/ensemble-access.ts';
+import { EnsembleAccess, probePort, queryEndpoint } from '../members/ensemble-access.ts';
 import { readHistory, tryReadStoredMembership } from '../storage/picket-data.ts';
 
 export interface Survivor extends JournalView {
@@ -44,6 +44,8 @@ export interface KnownMembers {
   readonly inForce: Membership;
   /** Those in force, those of a pending reconfiguration, and this server. */
   readonly servers: readonly ServerSpec[];
+  /** The other lines of zoo.cfg: removed servers, or new ones that the journal has missed. */
+  readonly onlyInFile: readonly ServerSpec[];
   /** The version of the last committed or pending reconfiguration; 0 if there is none. */
   readonly version: number;
   readonly lists: readonly VoterList[];
@@ -53,6 +55,10 @@ export interface Responses {
   readonly survivors: readonly Survivor[];
   /** Servers that run, but do not report their data. */
   readonly opaque: readonly { readonly sid: number; readonly hasLeader: boolean }[];
+  /** Missing servers whose board refused the connection, and so is probably on. */
+  readonly refusingSids: readonly number[];
+  /** Servers that are not members as far as this board knows. Its knowledge may be outdated. */
+  readonly outsiders: readonly Survivor[];
 }
 
 /** The server may be running. Throws StorageError. */
@@ -68,6 +74,7 @@ export function readKnownMembers(config: PeerConfig): KnownMembers {
   return {
     inForce,
     servers: servers.sort((a, b) => a.sid - b.sid),
+    onlyInFile: config.servers.filter(({ sid }) => !servers.some((it) => it.sid === sid)),
     version: isReconfiguration(configVersion) ? configVersion : 0,
     lists: inForce === config ? [...lists, ...readVoters(new OsDisk(), config.dataDir)] : lists,
   };
@@ -107,15 +114,20 @@ export function readLocalSurvivor(config: PeerConfig, known: KnownMembers): Surv
   };
 }
 
-/** A server is missing only if neither its client port nor its election port answers. */
+/**
+ * A server is missing only if neither its client port nor its election port answers. Outsiders are
+ * looked for among `otherLines` and the servers that the user named.
+ */
 export async function queryServers(
   target: Target,
   servers: readonly ServerSpec[],
+  otherLines: readonly ServerSpec[] = [],
 ): Promise<Responses> {
   const access = new EnsembleAccess(target);
   await access.identifyNamedServers();
   const survivors: Survivor[] = [];
   const opaque: Responses['opaque'][number][] = [];
+  const refusingSids: number[] = [];
   const query = async (server: ServerSpec): Promise<void> => {
     const { sid, host, electionPort } = server;
     const { boards, mode } = await access.query(server);
@@ -123,12 +135,21 @@ export async function queryServers(
     const isOther = boards !== undefined && boards.askedSid !== sid;
     const hasLeader = !isOther && mode !== undefined;
     if (!isOther && boards?.journal) survivors.push(toSurvivor(boards, boards.journal));
-    else if ((!isOther && boards) || hasLeader || (await isListening(host, electionPort)))
-      opaque.push({ sid, hasLeader });
+    else {
+      const port = (!isOther && boards) || hasLeader ? 'open' : await probePort(host, electionPort);
+      if (port === 'open') opaque.push({ sid, hasLeader });
+      if (port === 'closed') refusingSids.push(sid);
+    }
   };
-  await Promise.all(servers.map(query));
+  const [reports] = await Promise.all([
+    Promise.all([...otherLines.map((it) => access.query(it)), ...target.hosts.map(queryEndpoint)]),
+    ...servers.map(query),
+  ]);
+  const outsiders = reports
+    .flatMap(({ boards }) => (boards?.journal ? toSurvivor(boards, boards.journal) : []))
+    .filter(({ sid }) => !servers.some((it) => it.sid === sid));
   const bySid = (a: { sid: number }, b: { sid: number }): number => a.sid - b.sid;
-  return { survivors: survivors.sort(bySid), opaque: opaque.sort(bySid) };
+  return { survivors: survivors.sort(bySid), opaque: opaque.sort(bySid), refusingSids, outsiders };
 }
 
 function toSurvivor(response: BrdsResponse, journal: JournalView): Survivor {

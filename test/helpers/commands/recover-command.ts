@@ -1,4 +1,5 @@
 /** Runs `picket recover` on the servers of a test ensemble, and prepares a lost majority. */
+import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { queryServer } from '../../../node/cli/status/query-server.ts';
@@ -27,6 +28,11 @@ export async function recover(
   return { code, output: program.output };
 }
 
+export function assertExit({ code, output }: ServerExit, expected: number, pattern: RegExp): void {
+  assert.match(output, pattern);
+  assert.equal(code, expected, output);
+}
+
 /** Waits until the server answers `brds`, with or without a leader. */
 export function awaitBoards(ensemble: Ensemble, sid: number) {
   return until(`server ${sid} to answer`, WAIT_MS, async () => {
@@ -42,6 +48,16 @@ export function awaitBoards(ensemble: Ensemble, sid: number) {
 export async function startAll(ensemble: Ensemble, sids: readonly number[]): Promise<void> {
   for (const sid of sids) await ensemble.restart(sid, false);
   for (const sid of sids) await awaitBoards(ensemble, sid);
+}
+
+/** Starts a lost server, and waits until it has met the recovered ensemble. */
+export async function awaitRefusal(ensemble: Ensemble, sid: number, newId: string | undefined) {
+  await startAll(ensemble, [sid]);
+  await until(`server ${sid} to be refused`, WAIT_MS, async () => {
+    const { foreignServers = [] } = await awaitBoards(ensemble, sid);
+    return foreignServers.some(({ ensembleId }) => ensembleId === newId);
+  });
+  assert.equal(await ensemble.mode(sid), undefined);
 }
 
 export async function killAll(ensemble: Ensemble, sids: readonly number[]): Promise<void> {

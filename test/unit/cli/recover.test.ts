@@ -31,7 +31,7 @@ function membersOf(sids: number[], observer = -1) {
 function decideFor(
   size: number,
   servers: (Partial<Survivor> & { sid: number })[],
-  { observer = -1, opaque = [] as Situation['opaque'], version = 0 } = {},
+  { observer = -1, opaque = [] as Situation['opaque'], version = 0, outsider = {} } = {},
 ): Decision {
   const sids = Array.from({ length: size }, (_, i) => i + 1);
   const inForce = membersOf(sids, observer);
@@ -39,8 +39,10 @@ function decideFor(
   const data = { ensembleId: OLD_ID, epoch: 2, zxid: ZXID, isDiverged: false, hasVote: true };
   const defaults = { ...data, hasLeader: false, version, lists };
   const [own = assert.fail(), ...survivors] = servers.map((it) => ({ ...defaults, ...it }));
-  const known = { inForce, servers: inForce.servers, version, lists };
-  return decide({ own, survivors, opaque, known }, NEW_ID);
+  const known = { inForce, servers: inForce.servers, onlyInFile: [], version, lists };
+  // By default, a server that was removed and still runs.
+  const outsiders = [{ ...defaults, sid: 9, ...outsider }];
+  return decide({ own, survivors, opaque, refusingSids: [], outsiders, known }, NEW_ID);
 }
 
 function reasonOf(decision: Decision): string {
@@ -63,6 +65,13 @@ test('nothing is recovered while a quorum answers, counting the stopped local se
   const zooKeeper = (hasLeader: boolean) => ({ opaque: [{ sid: 2, hasLeader }] });
   assert.match(reasonOf(decideFor(5, [{ sid: 1 }], zooKeeper(true))), /has a leader/);
   assert.match(reasonOf(decideFor(5, [{ sid: 1 }], zooKeeper(false))), /does not report its data/);
+});
+
+test('nothing is recovered while servers answer that this one does not know as members', () => {
+  const decideWith = (outsider: Partial<Survivor>) => decideFor(3, [{ sid: 1 }], { outsider });
+  for (const outsider of [{ hasLeader: true }, { version: ZXID }, recovered(9, false), { sid: 2 }])
+    assert.match(reasonOf(decideWith(outsider)), /does not know it as a member/);
+  accepted(decideWith({ hasLeader: true, ensembleId: NEW_ID }));
 });
 
 test('the source has the highest epoch, then the highest zxid, of the usable data', () => {
