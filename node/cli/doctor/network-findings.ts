@@ -80,6 +80,8 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
     const hostThere = view.boards.find((board) => board.sid === view.askedSid)?.host;
     const claimed = members.find((it) => it.sid === view.askedSid);
     if (hostThere !== claimed?.host || claimed?.addresses[0] === addresses[0]) continue;
+    // The name has led back to this board, which `nameFindings` reports.
+    if (addresses.some(isLoopback) && !claimed?.addresses.some(isLoopback)) continue;
     // A server that has joined at this address, and answers at no other, has the right id.
     const hasTwin = viewOf(claimed?.contact)?.askedSid === view.askedSid;
     if (ports?.election === 'open' && view.leaderSid !== null && !hasTwin) {
