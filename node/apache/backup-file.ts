@@ -163,7 +163,7 @@ function epochIn({ exportEpoch, dumpEndZxid }: ApacheSnapshotInfo): number {
   return Math.max(exportEpoch ?? 0, epochOf(dumpEndZxid));
 }
 
-function isInDataDirectory(file: string): boolean {
+export function isInDataDirectory(file: string): boolean {
   const parent = path.dirname(path.resolve(file));
   return path.basename(parent) === VERSION_DIRECTORY || fs.readdirSync(parent).some(isApacheLog);
 }

@@ -27,14 +27,14 @@ export class Destination {
   constructor(given: string, data: PicketDirectories | null, allowsSameDisk: boolean) {
     if (given === '') throw invalid('the destination is empty', 'Name a directory for the backups');
     const target = path.resolve(given);
-    const stat = fs.statSync(target, { throwIfNoEntry: false });
+    const stat = statIfExists(target);
     if (stat !== undefined && !stat.isDirectory())
       throw invalid(`${target} exists`, 'Nothing is overwritten: name a new file or a directory');
     const isFile = stat === undefined && given.endsWith(BACKUP_SUFFIX);
     this.directory = isFile ? path.dirname(target) : target;
     this.fileName = isFile ? path.basename(target) : null;
     // Never created here: below an empty mount point, the backups would end up on the SD card.
-    if (!fs.existsSync(this.directory)) {
+    if (!statIfExists(this.directory)?.isDirectory()) {
       const remedy = `Mount its disk, or create it. A file's name must end with ${BACKUP_SUFFIX}`;
       throw invalid(`the directory ${this.directory} does not exist`, remedy);
     }
@@ -71,6 +71,15 @@ export class Destination {
 
 function invalid(problem: string, remedy: string): ToolError {
   return new ToolError(ExitCode.invalidInvocation, problem, remedy);
+}
+
+function statIfExists(file: string): fs.Stats | undefined {
+  try {
+    return fs.statSync(file);
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR'].includes(errorCode(error))) return undefined;
+    throw error;
+  }
 }
 
 /** `journal` and `snapshots` may be links to other disks. */

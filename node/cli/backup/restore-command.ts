@@ -6,12 +6,18 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import readline from 'node:readline';
-import { isBackupFile, restoreBackup, verifyBackup } from '../../apache/backup-file.ts';
+import {
+  isBackupFile,
+  isInDataDirectory,
+  restoreBackup,
+  verifyBackup,
+} from '../../apache/backup-file.ts';
 import { NotApacheDataError } from '../../apache/errors.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { printable, printableLines } from '../../core/printable.ts';
+import { errorCode } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { StorageError } from '../../log/errors.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -30,12 +36,14 @@ export interface RestoreOptions {
   readonly yes: boolean;
 }
 
+const NAME_A_BACKUP =
+  'Name a backup file. To convert a data directory of ZooKeeper, use picket import';
+
 export function runRestore(source: string, options: RestoreOptions): Promise<number> {
   const progress = new Progress();
   return runTool(progress, async () => {
-    const stat = fs.statSync(source, { throwIfNoEntry: false });
-    if (stat === undefined) throw invalid(`${source} does not exist`, 'Name a backup file');
-    if (stat.isDirectory()) {
+    requireReadable(source);
+    if (fs.statSync(source).isDirectory()) {
       await showLastBackups(source, progress);
       if (options.dryRun) return ExitCode.ok;
       // The newest backup may be of an ensemble that came up empty, so the operator must choose.
@@ -75,9 +83,22 @@ function invalid(problem: string, remedy: string): ToolError {
   return new ToolError(ExitCode.invalidInvocation, problem, remedy);
 }
 
+function requireReadable(file: string): void {
+  try {
+    fs.accessSync(file, fs.constants.R_OK);
+  } catch (error) {
+    if (errorCode(error) === 'EACCES')
+      throw new ToolError(ExitCode.denied, `permission denied for ${file}`, 'Use sudo');
+    if (!['ENOENT', 'ENOTDIR'].includes(errorCode(error))) throw error;
+    throw invalid(`${file} does not exist`, 'Name a backup file by its full name');
+  }
+}
+
 async function show(file: string, progress: Progress): Promise<void> {
-  if (!isBackup(file))
-    throw invalid(`${file} is not a backup`, 'Name a backup file');
+  requireReadable(file);
+  if (!isBackup(file)) throw invalid(`${file} is not a backup`, NAME_A_BACKUP);
+  if (isInDataDirectory(file))
+    throw invalid(`${file} is in a data directory of ZooKeeper`, NAME_A_BACKUP);
   const summary = await verifyBackup(file, (fraction) => progress.show('verifying', fraction));
   progress.clear();
   process.stdout.write(describeBackup(file, summary));
@@ -102,15 +123,13 @@ async function showLastBackups(directory: string, progress: Progress): Promise<v
       print('');
       shownIds.add(ensembleId);
     } catch (error) {
-      if (!(error instanceof StorageError)) throw error;
+      const isDenied = error instanceof ToolError && error.exitCode === ExitCode.denied;
+      if (isDenied || !(error instanceof StorageError)) throw error;
       warn(error.problem);
     }
   }
   if (shownIds.size > 0) return;
-  throw invalid(
-    `${directory} has no intact backup named picket-*.backup`,
-    'Name a backup file. To convert a data directory of ZooKeeper, use picket import',
-  );
+  throw invalid(`${directory} has no intact backup named picket-*.backup`, NAME_A_BACKUP);
 }
 
 /** On a new disk, --sid stands in for the missing `myid`. */

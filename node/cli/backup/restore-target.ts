@@ -32,7 +32,9 @@ export async function checkTarget(config: PeerConfig): Promise<string[]> {
   const linked = foldersOf(config).find((it) => fs.existsSync(it) && isLinkOrMount(it));
   if (linked !== undefined) {
     const problem = `${linked} is a link or a mount point, which a restore cannot replace`;
-    const remedy = 'Remove it, and point dataDir or dataLogDir at that disk';
+    const remedy =
+      'Run picket set-aside, then remove the link or unmount the disk. To keep using that disk, ' +
+      'point dataDir or dataLogDir at it';
     throw new ToolError(ExitCode.dataDir, problem, remedy);
   }
   return config.mode === 'standalone' ? [] : await checkOtherServers(config);
