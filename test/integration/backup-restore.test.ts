@@ -1,5 +1,6 @@
 /** `picket backup` and `picket restore` on a real ensemble. The cases build on each other. */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';
@@ -28,7 +29,7 @@ import {
   ServerHome,
   unmount,
 } from '../helpers/servers/server-home.ts';
-import { claimPorts, Program, until } from '../helpers/system/processes.ts';
+import { claimPorts, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 /** Several pieces on the local link, and several chunks of the stream. */
@@ -42,9 +43,13 @@ interface Report {
   readonly digest: string;
 }
 
-async function picket(...args: string[]): Promise<{ code: number | null; output: string }> {
-  const program = new Program(process.execPath, [MAIN, ...args]);
-  return { code: (await program.exited).code, output: program.output };
+/** `output` is stdout followed by stderr: the order in which two pipes are read is arbitrary. */
+function picket(...args: string[]): Promise<{ code: unknown; stdout: string; output: string }> {
+  return new Promise((resolve) => {
+    execFile(process.execPath, [MAIN, ...args], (error, stdout, stderr) => {
+      resolve({ code: error === null ? 0 : error.code, stdout, output: stdout + stderr });
+    });
+  });
 }
 
 async function assertFails(code: number, message: RegExp, args: readonly string[]): Promise<void> {
@@ -69,9 +74,9 @@ describe('picket backup and restore', () => {
     return ['restore', good.file, '--config', configOf(sid), ...args];
   };
   const backUp = async (...args: string[]): Promise<Report> => {
-    const { code, output } = await picket(...backupArgs('--json', '--wait', '60', ...args));
+    const { code, stdout, output } = await picket(...backupArgs('--json', '--wait', '60', ...args));
     assert.equal(code, 0, output);
-    return JSON.parse(output.slice(output.indexOf('{')));
+    return JSON.parse(stdout);
   };
   const metricOf = async (sid: number): Promise<string | undefined> => {
     const metrics = await until('the metrics', WAIT_MS, async () => {
@@ -123,6 +128,7 @@ describe('picket backup and restore', () => {
       refused(/same file system.*--allow-same-disk/, ['backup', backups, '--config', configOf(1)]),
       refused(/unmounted does not exist/, backupArgs(path.join(backups, 'unmounted'))),
       refused(/timer exists/, backupArgs(timerLink)),
+      refused(/timer does not exist/, backupArgs(path.join(timerLink, 'tree.backup'))),
       refused(/destination is empty/, backupArgs('')),
     ]);
     assert.deepEqual(fs.readdirSync(backups), []);
@@ -218,6 +224,13 @@ describe('picket backup and restore', () => {
     const shown = new RegExp(`${ensembleId}\nstate .*zxid ${zxid}\ntree +6 znodes[^]*pass --yes`);
     await assertFails(ExitCode.invalidInvocation, shown, restoreArgs(1));
     assert.ok(!fs.existsSync(path.join(dataOf(1), 'set-aside.1')));
+  });
+
+  it('does not take the snapshot in a data directory for a backup', async () => {
+    const snapshot = path.join(home.dir, 'version-2/snapshot.1');
+    fs.cpSync(good.file, snapshot);
+    const args = ['restore', snapshot, '--dry-run'];
+    await assertFails(ExitCode.invalidInvocation, /is in a data directory.* import/, args);
   });
 
   it('restores the digest under a new ensemble id, on used and on new disks', async () => {

@@ -30,6 +30,7 @@ import {
 } from '../helpers/clients/client-tree.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { MAIN } from '../helpers/servers/server-home.ts';
 import { claimPorts, run, until } from '../helpers/system/processes.ts';
 import { computeShape, isKnownDifference } from './admin-server-shapes.ts';
 import { interopTest, withEnsemble, withTempDir } from './harness.ts';
@@ -171,7 +172,7 @@ async function compare(mode: string, apachePort: number, picketPort: number): Pr
   }
 }
 
-/** Both answer the same `snapshot` requests, and each can load the other's file. */
+/** Both answer `snapshot` requests and `picket backup` alike, and each loads the other's file. */
 async function compareBackups(apache: Target, picket: Target): Promise<void> {
   const login = { headers: { authorization: `digest ${BACKUP_LOGIN}` } };
   const askBoth = (call = {}) =>
@@ -182,6 +183,8 @@ async function compareBackups(apache: Target, picket: Target): Promise<void> {
   const statuses = (await askBoth(login)).map(({ status }) => status);
   assert.deepEqual(statuses, [200, 401], 'only ZooKeeper accepts any login while / is open');
   await withTempDir(async (dir) => {
+    const loginFile = path.join(dir, 'login');
+    fs.writeFileSync(loginFile, BACKUP_LOGIN, { mode: 0o600 });
     const backUp = async ({ ensemble, ports: [port = 0] }: Target, name: string) => {
       const tree = await withBackupUser(ensemble, async (client) => {
         await client.setAcl('/', [{ perms: Perms.all, id: { scheme: 'auth', id: '' } }]);
@@ -198,7 +201,18 @@ async function compareBackups(apache: Target, picket: Target): Promise<void> {
         ['application/octet-stream', formatZxid(loaded.tree.lastZxid), String(bytes.length)],
       );
       assert.equal(BigInt(`0x${loaded.tree.digest.text}`), computeTreeDigest(tree), name);
-      return { file, tree };
+      const stored = `${file}.backup`;
+      const options = ['--url', `http://127.0.0.1:${port}`, '--login-file', loginFile];
+      const report = await run(process.execPath, [
+        MAIN,
+        'backup',
+        stored,
+        ...options,
+        '--allow-same-disk',
+      ]);
+      assert.match(report, new RegExp(`^digest +${loaded.tree.digest.text}$`, 'm'));
+      assert.equal(/^ensemble +unknown$/m.test(report), name === 'from-apache', report);
+      return { file: stored, tree };
     };
     await backUp(apache, 'from-apache');
     const { file, tree } = await backUp(picket, 'from-picket');

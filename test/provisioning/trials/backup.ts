@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, test } from 'node:test';
+import { MAIN } from '../../helpers/servers/server-home.ts';
+import { run } from '../../helpers/system/processes.ts';
 import { Load } from '../load.ts';
 import { Site } from '../site.ts';
 
@@ -36,6 +38,13 @@ test('a backup under load falls back to the next board if one cannot write its c
     assert.match(await backUp(), new RegExp(`\\[${leader.name}\\] => \\{\\s+"msg": .* znodes`));
   });
   await site.runOnAll('umount /var/cache/picket', followers);
+});
+
+test("the manual's command extracts a backup with the ensemble id, which an export lacks", async () => {
+  const archive = path.join(BACKUPS, fs.readdirSync(BACKUPS).join());
+  const script = `tar -xOzf "$0" --wildcards '*/snapshot.*' >"$0.backup"; "$@" "$0.backup"`;
+  const show = [process.execPath, MAIN, 'restore', '--dry-run'];
+  assert.match(await run('sh', ['-c', script, archive, ...show]), /^ensemble +[0-9a-f]{16}$/m);
 });
 
 test('a backup succeeds with a warning while a disk is read-only', async () => {
