@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { readPicketData } from '../../node/cli/storage/picket-data.ts';
+import { listDataFiles } from '../../node/cli/storage/set-aside-command.ts';
 import { inspectDataDirs } from '../../node/log/data-dir.ts';
 import { OsDisk } from '../../node/log/os-disk.ts';
 import { readJournalId } from '../../node/replica/ensemble-file.ts';
@@ -56,7 +57,7 @@ test('a recovery can be finished after a kill at any step', async (t) => {
       const { code, output } = await run();
       assert.equal(code, ExitCode.ok, `step ${step}: ${output}`);
       assert.equal(readState(dir), after, `step ${step}`);
-      assert.ok(fs.readdirSync(`${dataDir}/set-aside.1/journal`).some((it) => it.endsWith('.seg')));
+      assert.deepEqual(findLostFiles(`${dir}.saved/data`, dataDir), [], `step ${step}`);
     }
     assert.ok(step > 10);
     process.stderr.write(`survivor ${sid}: killed at each of ${step - 1} steps\n`);
@@ -65,6 +66,19 @@ test('a recovery can be finished after a kill at any step', async (t) => {
   await ensemble.restart(2);
   assert.deepEqual(await listRoot(ensemble, 2), ['ahead', 'all']);
 });
+
+/** The old data files that no `set-aside.N` has. An interrupted move continues in the next one. */
+function findLostFiles(oldDataDir: string, dataDir: string): string[] {
+  const copies = fs.readdirSync(dataDir).filter((name) => name.startsWith('set-aside.'));
+  const names = ['journal', 'snapshots'].flatMap((folder) =>
+    listDataFiles(path.join(oldDataDir, folder)).map((it) => path.relative(oldDataDir, it)),
+  );
+  return [...names, 'ensemble', 'voters'].filter((name) => {
+    const bytes = fs.readFileSync(path.join(oldDataDir, name));
+    const files = copies.map((copy) => path.join(dataDir, copy, name));
+    return !files.some((file) => fs.existsSync(file) && fs.readFileSync(file).equals(bytes));
+  });
+}
 
 /** All that a starting server goes by, except the random ids. */
 function readState(dir: string): string {
