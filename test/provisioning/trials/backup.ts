@@ -40,7 +40,7 @@ test('a backup under load falls back to the next board if one cannot write its c
   await site.runOnAll('umount /var/cache/picket', followers);
 });
 
-test("the manual's command extracts a backup with the ensemble id, which an export lacks", async () => {
+test('the archive holds a backup with the ensemble id, which an export lacks', async () => {
   const archive = path.join(BACKUPS, fs.readdirSync(BACKUPS).join());
   const script = `tar -xOzf "$0" --wildcards '*/snapshot.*' >"$0.backup"; "$@" "$0.backup"`;
   const show = [process.execPath, MAIN, 'restore', '--dry-run'];
