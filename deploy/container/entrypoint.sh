@@ -4,8 +4,8 @@
 set -euf
 # The kernel discards a signal to process 1 unless it has a handler.
 trap 'exit 143' TERM INT
-# Also splits at the carriage returns of an env file that was saved on Windows.
-IFS=$' \t\r\n'
+# An env file that was saved on Windows may leave carriage returns in the values.
+for name in "${!ZOO@}"; do export "$name=${!name//$'\r'/}"; done
 
 RUN_DIR=${PICKET_RUN_DIR:-/run/picket}
 OWNER=1000
@@ -21,9 +21,25 @@ take_over_volumes() {
     find -H "${volumes[@]}" ! -uid $OWNER -exec chown -h $OWNER:$OWNER {} +
 }
 
+# The engine creates such a volume where the user mounts none, and names it with 64 hex digits.
+is_anonymous_volume() { # DIR
+  [[ $(findmnt --noheadings --output FSROOT --target "$1") =~ /volumes/[0-9a-f]{64}(/_data)?$ ]]
+}
+
+# Many Compose files mount only /data. The next container would then find snapshots but no journal.
+would_lose_journal() {
+  is_anonymous_volume "$ZOO_DATA_LOG_DIR" && ! is_anonymous_volume "$ZOO_DATA_DIR" &&
+    [ -z "$(ls -A "$ZOO_DATA_LOG_DIR")" ]
+}
+
 print_config() {
   echo "dataDir=$ZOO_DATA_DIR"
-  echo "dataLogDir=$ZOO_DATA_LOG_DIR"
+  if would_lose_journal; then
+    echo "picket: keeping the journal in $ZOO_DATA_DIR, because no named volume or directory is" \
+      "mounted at $ZOO_DATA_LOG_DIR" >&2
+  else
+    echo "dataLogDir=$ZOO_DATA_LOG_DIR"
+  fi
   echo "tickTime=${ZOO_TICK_TIME:-2000}"
   echo "initLimit=${ZOO_INIT_LIMIT:-5}"
   echo "syncLimit=${ZOO_SYNC_LIMIT:-2}"

@@ -30,7 +30,8 @@ print_additions() { # FILE
     case $flag in
       -Dzookeeper.?*=* | -Djute.maxbuffer=*) key=${flag#-D} key=${key#zookeeper.} ;;
       -Djava.security.auth.login.config=*) key=picket.sasl.jaasFile ;;
-      *) ignored+=("${flag%%=*}") && continue ;;
+      -*) ignored+=("${flag%%=*}") && continue ;;
+      *) ignored+=('(text after a blank)') && continue ;;
     esac
     key=${key%%=*} value=${flag#*=}
     [ "$key" != admin.serverAddress ] || unset 'keys[0]'

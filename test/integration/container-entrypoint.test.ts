@@ -19,7 +19,7 @@ const skip = process.platform !== 'linux' && 'needs bash and the GNU tools';
 function createContainer(t: TestContext) {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-entrypoint-'));
   t.after(() => fs.rmSync(dir, { recursive: true }));
-  for (const name of ['bin', 'conf', 'data', 'run']) fs.mkdirSync(path.join(dir, name));
+  for (const name of ['bin', 'conf', 'data', 'datalog', 'run']) fs.mkdirSync(path.join(dir, name));
   const write = (name: string, content: string | Buffer): void =>
     fs.writeFileSync(path.join(dir, name), content, { mode: 0o755 });
   write('bin/picket', `#!/bin/sh\nexec '${process.execPath}' '${MAIN}' "$@"\n`);
@@ -48,8 +48,9 @@ const configOf = (text: string) => loadConfig(text, { file: 'zoo.cfg' }).config;
 
 describe("the container's entry point", { skip }, () => {
   it('writes zoo.cfg and myid from the variables, and keeps both afterward', (t) => {
-    const { start } = createContainer(t);
+    const { dir, start } = createContainer(t);
     const first = start({
+      ZOO_DATA_DIR: `${dir}/data\r`,
       ZOO_MY_ID: '2\r',
       ZOO_SERVERS: 'server.1=a:2888:3888;2181 server.2=0.0.0.0:2888:3888;2182\r\nserver.3=c:1:2',
       ZOO_TICK_TIME: '1234',
@@ -80,7 +81,7 @@ describe("the container's entry point", { skip }, () => {
     write('conf/java.env', 'SERVER_JVMFLAGS=-Djava.security.auth.login.config=/conf/jaas');
     const { stdout, stderr } = start({
       JVMFLAGS: `-Xmx1g -Dzookeeper.maxCnxns=9 -Dzookeeper.skipACL=yes -Djute.maxbuffer=4096
-        -Djavax.net.ssl.keyStorePassword=secret -Dzookeeper.ssl.keyStore.password=a\\b=c
+        -Djavax.net.ssl.keyStorePassword=two words -Dzookeeper.ssl.keyStore.password=a\\b=c
         -Dzookeeper.admin.serverAddress=127.0.0.1`,
     });
     assert.deepEqual(stdout.match(/^[^#\r\n]+/gm), [
@@ -88,7 +89,10 @@ describe("the container's entry point", { skip }, () => {
       ...['jute.maxbuffer=4096', 'ssl.keyStore.password=a\\\\b=c', 'admin.serverAddress=127.0.0.1'],
     ]);
     assert.match(stderr, /ignoring -Dzookeeper.maxCnxns in JVMFLAGS/);
-    assert.match(stderr, /no JVM: -Xmx1g -Djavax.net.ssl.keyStorePassword\n/);
+    assert.match(
+      stderr,
+      /no JVM: -Xmx1g -Djavax.net.ssl.keyStorePassword \(text after a blank\)\n/,
+    );
     assert.deepEqual(fs.readFileSync(`${dir}/conf/zoo.cfg`), mounted);
   });
 
@@ -97,6 +101,23 @@ describe("the container's entry point", { skip }, () => {
     write('conf/zoo.cfg', 'admin.serverAddress=127.0.0.1\n');
     assert.equal(start({}).stdout, 'admin.serverAddress=127.0.0.1\n');
     assert.equal(fs.readlinkSync(`${dir}/run/zoo.cfg`), `${dir}/conf/zoo.cfg`);
+  });
+
+  it('keeps the journal in /data if only that volume outlives the container', (t) => {
+    const { dir, write, start } = createContainer(t);
+    write('bin/findmnt', '#!/bin/sh\nprintenv "ROOT_$(basename "$5")"\n');
+    const anonymous = `/var/lib/docker/volumes/${'0f'.repeat(32)}/_data`;
+    const named = '/var/lib/docker/volumes/zk/_data';
+    const hasLogDir = (ROOT_data: string, ROOT_datalog: string): boolean => {
+      fs.rmSync(`${dir}/conf/zoo.cfg`, { force: true });
+      const { stdout } = start({ ROOT_data, ROOT_datalog }, ['cat', 'run/zoo.cfg']);
+      return /^dataLogDir=/m.test(stdout);
+    };
+    assert.equal(hasLogDir(named, anonymous), false);
+    assert.equal(hasLogDir(named, named), true);
+    assert.equal(hasLogDir(anonymous, anonymous), true);
+    write('datalog/journal', '');
+    assert.equal(hasLogDir(named, anonymous), true);
   });
 
   it('writes no myid for a bad id or for a tool, and refuses a directory as zoo.cfg', (t) => {

@@ -62,6 +62,7 @@ test("a Compose file for ZooKeeper's image works with only the image name change
   );
   assert.match(await get('http://127.0.0.1:8081/commands/ruok'), /"error" : null/);
   await podman.run('exec', leader, 'wget', '-qO-', 'http://zoo3:8080/commands/ruok');
+  await podman.run('exec', leader, 'curl', '-f', 'http://localhost:8080/commands/ruok');
   assert.match(await podman.run('logs', leader), /ignoring these JVMFLAGS.*: -Xmx512m$/m);
   assert.match(await podman.run('exec', leader, 'cat', '/proc/1/status'), /^Uid:(\t1000){4}$/m);
   assert.equal(fs.statSync(path.join(dir, 'data1/myid')).uid, 1000);
@@ -103,6 +104,26 @@ test("a single server refuses ZooKeeper's data until it is imported", async () =
   await podman.run('run', '-d', '--name=new', ...mounts, IMAGE);
   await awaitMode('new');
   assert.equal(await podman.run('exec', 'new', 'picket', 'get', '/kept'), 'value');
+});
+
+test('with only /data mounted, it keeps its data, takes a backup and restores it', async () => {
+  const backups = path.dirname(podman.write('backups/README', ''));
+  const mounts = ['--volume=data:/data', `--volume=${backups}:/backup`];
+  const recreate = async (): Promise<void> => {
+    await podman.run('run', '-d', '--replace', '--name=zoo', ...mounts, IMAGE);
+    await awaitMode('zoo');
+  };
+  const picket = (...args: string[]) => podman.run('exec', 'zoo', 'picket', ...args);
+  await recreate();
+  await picket('cli', 'create', '/a', 'old');
+  await picket('backup', '/backup/a.backup', '--allow-same-disk');
+  await picket('cli', 'set', '/a', 'new');
+  await recreate();
+  assert.equal(await picket('get', '/a'), 'new');
+  await assertStops('zoo');
+  await podman.run('run', ...mounts, IMAGE, 'picket', 'restore', '/backup/a.backup', '--yes');
+  await recreate();
+  assert.equal(await picket('get', '/a'), 'old');
 });
 
 test('it serves on a read-only root, as root and with --user', async () => {
