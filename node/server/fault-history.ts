@@ -166,7 +166,7 @@ export function readLocalHistory(dirs: DataDirs): Pick<DecodedHistory, 'sid' | '
 }
 
 /** Null if there is none. Throws if it cannot be read. */
-export function readHistoryFile(dataDir: string): DecodedHistory | null {
+function readHistoryFile(dataDir: string): DecodedHistory | null {
   const file = path.join(dataDir, HISTORY_FILE_NAME);
   const stat = fs.statSync(file, { throwIfNoEntry: false });
   if (stat === undefined) return null;

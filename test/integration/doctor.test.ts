@@ -8,6 +8,7 @@ import dgram from 'node:dgram';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { encodeHistory } from '../../node/admin/web-ui/history/event-format.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import { HISTORY_FILE_NAME } from '../../node/server/fault-history.ts';
@@ -155,6 +156,19 @@ describe('picket doctor on an ensemble', () => {
     await awaitFirstFinding(on(3), 'not-running', /server 3/);
     fs.writeFileSync(path.join(ensemble.server(3).dir, 'data/myid'), '2');
     await awaitFirstFinding(on(3), 'duplicate-id', /myid is 2/);
+  });
+
+  it('includes in the bundle a last stop that the server could not record', async () => {
+    await ensemble.kill(2, 'SIGKILL');
+    const { dir } = ensemble.server(2);
+    // The server may not have written its history yet.
+    const start = { timeMs: 1, kind: 'recovery', count: 1, type: 'started', sid: 2 } as const;
+    const history = encodeHistory(2, [{ ...start, text: 'This server started' }]);
+    fs.writeFileSync(path.join(dir, 'data', HISTORY_FILE_NAME), history);
+    const archive = path.join(dir, 'report.tar.gz');
+    await runDoctor({ ...on(2), args: ['--bundle', archive] });
+    const args = ['-xzOf', archive, 'picket-doctor/history.txt'];
+    assert.match(execFileSync('tar', args, { encoding: 'utf8' }), /This server stopped: .*\n$/);
   });
 });
 

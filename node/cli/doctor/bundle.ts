@@ -16,7 +16,7 @@ import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { detectFileSystem } from '../../log/file-system.ts';
-import { readHistoryFile } from '../../server/fault-history.ts';
+import { readLocalHistory } from '../../server/fault-history.ts';
 import { SettingsError } from '../connection/client-properties.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.ts';
 import { accessError } from './access-findings.ts';
@@ -159,9 +159,9 @@ async function queryMetrics({ own }: Survey): Promise<string> {
   return lines.join('\n') || 'The server does not serve, or does not allow mntr.';
 }
 
-function describeHistory({ dataDir }: PeerConfig, redact: (text: string) => string): string {
+function describeHistory(config: PeerConfig, redact: (text: string) => string): string {
   try {
-    const events = readHistoryFile(dataDir)?.events ?? [];
+    const events = readLocalHistory(config)?.events ?? [];
     return events.map((it) => `${new Date(it.timeMs).toISOString()} ${redact(it.text)}`).join('\n');
   } catch (error) {
     return `The fault history cannot be read (${errorCode(error)}).`;
