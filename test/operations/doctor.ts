@@ -230,6 +230,18 @@ describe('picket doctor on three boards', () => {
     await three.expect('client-port', /only on 127\.0\.0\.1/);
   });
 
+  it('a member that runs standalone, with and without myid', async () => {
+    for (const prepare of ['echo 3 > data/myid', 'true']) {
+      await three.stop();
+      three.sh(`rm -r data/*; ${prepare}`);
+      await three.restart('server.1', 'server.2', 'server.3');
+      await one.expect('members-differ', /^server 3 \(board3\) runs standalone/);
+      const { findings } = await doctorReport(one);
+      const misleading = ['port-blocked', 'duplicate-id', 'foreign-data'];
+      assert.ok(!findings.some(({ code }) => misleading.includes(code)), JSON.stringify(findings));
+    }
+  });
+
   it('a board that is cut off', async () => {
     three.sh('iptables -A INPUT -i eth0 -j DROP');
     await three.expect('isolated', /board1, board2/);
@@ -331,7 +343,7 @@ describe('picket doctor on three boards', () => {
     for (const board of [three, one]) await board.expect('members-differ', /3999 on server 3/);
     await three.restart('server.1', 'server.2', 'server.3');
     await three.expect('members-differ', /standalone/);
-    await one.expect('members-differ', /server 3/);
+    await one.expect('members-differ', /server 3 .* standalone/);
     await three.repair();
     await three.restart('tickTime=2000');
     await one.expect('settings-differ', /tickTime is 2000 on server 3/);

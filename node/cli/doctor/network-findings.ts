@@ -12,6 +12,7 @@ import type { LocalServer } from './local-server.ts';
 import {
   boardOf,
   hasResponded,
+  isStandalone,
   type Member,
   QUERY_TIMEOUT_MS,
   type Survey,
@@ -76,6 +77,7 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
   for (const { sid, host, contact, addresses, ports } of members) {
     const view = sid === local.sid ? undefined : viewOf(contact);
     if (contact === undefined || view === undefined || view.askedSid === sid) continue;
+    if (isStandalone(view)) continue;
     // If that server is where its own zoo.cfg expects it, then the lines or the names differ.
     const hostThere = view.boards.find((board) => board.sid === view.askedSid)?.host;
     const claimed = members.find((it) => it.sid === view.askedSid);
@@ -174,6 +176,12 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
       contact?.port === 'open' ? 'answers no query, so it may be hung' : 'is not serving';
     const text = `${server} accepts connections, but ${state}${lastReport}`;
     yield finding('error', 'peer-absent', text, THERE);
+  } else if (!isSelf && isStandalone(viewOf(contact))) {
+    const text = `${server} runs standalone, with its own tree: its zoo.cfg has no other server`;
+    const remedy =
+      `stop it, copy the server.N lines to that board, write ${sid} into its myid, and start it. ` +
+      'If the others already serve a tree, run picket set-aside there before the start';
+    yield finding('error', 'members-differ', text, remedy);
   } else if (!isAlive && isSilent(member)) {
     const text = `${server} is unreachable: none of its ports answers${lastReport}`;
     const remedy = 'check that the board has power and a network link, its address, and firewalls';

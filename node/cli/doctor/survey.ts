@@ -82,7 +82,8 @@ export async function surveyEnsemble(
   if (newer?.settings !== undefined && config.reconfigEnabled) {
     members = await visitAll(serversOf(newer.settings));
   }
-  const others = viewsOf(members).filter(({ askedSid }) => askedSid !== local.sid);
+  // A standalone server leads, but says nothing about this ensemble.
+  const others = viewsOf(members).filter((it) => it.askedSid !== local.sid && !isStandalone(it));
   const views = [...(ownView === undefined ? [] : [ownView]), ...others];
   return {
     members,
@@ -96,6 +97,11 @@ export async function surveyEnsemble(
 
 export function viewOf(contact: Contact | undefined): BrdsResponse | undefined {
   return contact?.response.kind === 'boards' ? contact.response.boards : undefined;
+}
+
+/** False if the server does not report its settings. */
+export function isStandalone(view: BrdsResponse | undefined): boolean {
+  return view?.settings !== undefined && serversOf(view.settings).length === 0;
 }
 
 export function hasResponded(contact: Contact | undefined): boolean {
