@@ -158,9 +158,11 @@ export function* portFindings(
     const keys = { portKey: 'admin.serverPort', hostKey: '', host: '' };
     ports.push({ purpose: 'admin', port: adminPort, ...keys, isOptional: true });
   }
+  // In a container, even root may not see which sockets another user's process has.
+  const seesOwnPorts = process !== undefined && listeners.some(({ pid }) => pid === process.pid);
   for (const { purpose, port, portKey, isOptional } of ports) {
     const holders = listeners.filter((it) => it.port === port).map(({ pid }) => pid);
-    const isLost = process !== undefined && holders.length > 0 && !holders.includes(process.pid);
+    const isLost = seesOwnPorts && holders.length > 0 && !holders.includes(process?.pid);
     if (!(isRunning ? isLost && isOptional : takenPorts.includes(port))) continue;
     const holder = describeProcess(holders.length === 1 ? holders[0] : undefined);
     const otherSid = findServerOn(port, listeners)?.sid ?? viewOf(own)?.askedSid;
