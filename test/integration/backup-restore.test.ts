@@ -203,9 +203,18 @@ describe('picket backup and restore', () => {
     // Without --yes, an attempt on which the others answer too late changes nothing.
     const refusal = await until('the refusal', WAIT_MS, async () => {
       const result = await picket(...restoreArgs(3));
-      return result.code === ExitCode.rejected && result;
+      return /the ensemble is serving/.test(result.output) && result;
     });
-    assert.match(refusal.output, /the ensemble is serving/);
+    assert.equal(refusal.code, ExitCode.rejected);
+  });
+
+  it('recognizes running servers whose lines name no client port', async () => {
+    const file = path.join(home.dir, 'no-client-ports.cfg');
+    const text = fs.readFileSync(configOf(3), 'utf8');
+    const ownPort = `clientPort=${ensemble.server(3).clientPort}`;
+    fs.writeFileSync(file, `${text.replace(/;.*|^clientPort=.*/gm, '')}\n${ownPort}\n`);
+    const args = ['restore', good.file, '--config', file];
+    await assertFails(ExitCode.rejected, /most servers are running/, args);
   });
 
   it('takes no backup without a quorum', async () => {

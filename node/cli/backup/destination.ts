@@ -59,11 +59,12 @@ export class Destination {
       ? RESERVE_BYTES + totalBytes
       : Math.min(RESERVE_BYTES, blocks * bsize * RESERVE_SHARE);
     if (bavail * bsize >= remainingBytes + reserveBytes) return;
-    const mib = (bytes: number): string => `${(bytes / MIB).toFixed(1)} MiB`;
+    const size = (bytes: number): string =>
+      bytes < MIB ? `${Math.ceil(bytes / 1024)} KiB` : `${(bytes / MIB).toFixed(1)} MiB`;
     throw new ToolError(
       ExitCode.snapshotIo,
-      `${this.directory} has ${mib(bavail * bsize)} free, but the backup needs ` +
-        `${mib(remainingBytes)} and must leave ${mib(reserveBytes)}`,
+      `${this.directory} has ${size(bavail * bsize)} free, but the backup needs ` +
+        `${size(remainingBytes)} and must leave ${size(reserveBytes)}`,
       'Free up space. Old backups are deleted only after a new one is verified',
     );
   }

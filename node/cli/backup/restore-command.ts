@@ -134,8 +134,12 @@ async function showLastBackups(directory: string, progress: Progress): Promise<v
 
 /** On a new disk, --sid stands in for the missing `myid`. */
 function loadOwnConfig({ config: file, sid }: RestoreOptions): PeerConfig {
-  const readText = (name: string): string | undefined =>
-    readTextIfExists(name) ?? (path.basename(name) === 'myid' ? sid?.toString() : undefined);
+  const readText = (name: string): string | undefined => {
+    const text = readTextIfExists(name);
+    if (text !== undefined || sid === undefined || path.basename(name) !== 'myid') return text;
+    warn(`${name} is missing; assuming that it contains ${sid}, as given with --sid`);
+    return String(sid);
+  };
   const { config } = loadConfigFile(file, { readText });
   if (sid === undefined || sid === config.sid) return config;
   const problem = `${path.join(config.dataDir, 'myid')} contains ${config.sid}, not ${sid}`;

@@ -12,6 +12,7 @@ import {
 } from '../../log/errors.ts';
 import { KERNEL_LOCK_NAME, LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { probePort } from '../members/ensemble-access.ts';
 import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 import {
   journalDirectoryOf,
@@ -91,20 +92,23 @@ async function checkOtherServers(config: PeerConfig): Promise<string[]> {
   const servers = [...new Map(listed.map((it) => [it.sid, it])).values()];
   const ensemble = createEnsembleProbe({ ...config, servers });
   const results = await Promise.all(servers.map(({ sid }) => ensemble.probe(sid)));
+  // A server line need not name the client port, but always names the election port.
+  const ports = await Promise.all(servers.map((it) => probePort(it.host, it.electionPort)));
+  const running = servers.filter((_, i) => results[i]?.isResponding || ports[i] === 'open');
   // Only a leader knows whether a server is online.
-  if (results.some(({ isOnline }) => isOnline !== null)) {
+  const isServing = results.some(({ isOnline }) => isOnline !== null);
+  if (isServing || 2 * running.length > servers.length) {
+    const state = isServing ? 'the ensemble is serving' : 'most servers are running';
     throw new ToolError(
       ExitCode.rejected,
-      'the ensemble is serving, and restoring one member could lose acknowledged writes',
+      `${state}, and restoring one member could lose acknowledged writes`,
       'To restore the whole ensemble, stop all servers first. To repair only this server, run ' +
         'picket set-aside and start it',
     );
   }
-  return servers
-    .filter((_server, index) => results[index]?.isResponding)
-    .map(
-      ({ sid, host }) =>
-        `server ${sid} (${host}) is running. Unless it has been restored, stop it, or its data ` +
-        'may win the next election',
-    );
+  return running.map(
+    ({ sid, host }) =>
+      `server ${sid} (${host}) is running. Unless it has been restored, stop it, or its data ` +
+      'may win the next election',
+  );
 }
