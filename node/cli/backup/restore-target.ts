@@ -12,7 +12,7 @@ import {
 } from '../../log/errors.ts';
 import { KERNEL_LOCK_NAME, LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { probePort } from '../members/ensemble-access.ts';
+import { probePort } from '../connection/probe-port.ts';
 import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 import {
   journalDirectoryOf,
@@ -93,7 +93,9 @@ async function checkOtherServers(config: PeerConfig): Promise<string[]> {
   const ensemble = createEnsembleProbe({ ...config, servers });
   const results = await Promise.all(servers.map(({ sid }) => ensemble.probe(sid)));
   // A server line need not name the client port, but always names the election port.
-  const ports = await Promise.all(servers.map((it) => probePort(it.host, it.electionPort)));
+  const ports = await Promise.all(
+    servers.map((it) => probePort({ host: it.host, port: it.electionPort })),
+  );
   const running = servers.filter((_, i) => results[i]?.isResponding || ports[i] === 'open');
   // Only a leader knows whether a server is online.
   const isServing = results.some(({ isOnline }) => isOnline !== null);

@@ -9,6 +9,7 @@ import { checkConfig } from '../check/check-command.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import { SettingsError } from '../connection/client-properties.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
+import type { PortState } from '../connection/probe-port.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { packageVersion } from '../package-files.ts';
 import { accessFindings } from './access-findings.ts';
@@ -35,7 +36,7 @@ import {
   reportedFindings,
   treeFindings,
 } from './server-findings.ts';
-import { boardOf, type PortState, type Survey, surveyEnsemble } from './survey.ts';
+import { boardOf, type Survey, surveyEnsemble } from './survey.ts';
 
 export interface ExaminationOptions extends ConnectionOptions {
   readonly user?: string | undefined;

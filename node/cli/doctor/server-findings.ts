@@ -12,18 +12,12 @@ import { shellQuote } from '../../formats/shell-quote.ts';
 import { SERVER_SOCKET } from '../../net/local/host-messages.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import { listLocalPorts } from '../check/port-findings.ts';
+import { probePort } from '../connection/probe-port.ts';
 import { type Findings, finding } from './finding.ts';
 import { type LocalServer, statOf, type Unit } from './local-server.ts';
 import { THERE } from './network-findings.ts';
 import { describeProcess, findServerOn, readOrEmpty } from './processes.ts';
-import {
-  boardOf,
-  hasResponded,
-  probePort,
-  QUERY_TIMEOUT_MS,
-  type Survey,
-  viewOf,
-} from './survey.ts';
+import { boardOf, hasResponded, QUERY_TIMEOUT_MS, type Survey, viewOf } from './survey.ts';
 
 const TREE_WARNING_SHARE = 0.8;
 const TREE_ERROR_SHARE = 0.95;

@@ -6,21 +6,17 @@
 import { isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
-import type { HostPort } from '../../client/connect-string.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import type { ServerSpec } from '../../config/peer-config.ts';
 import type { BoardView } from '../../core/boards/board-report.ts';
-import { errorCode } from '../../core/system-error.ts';
 import { parseServerLine } from '../../core/zab/membership/server-line.ts';
-import { dial, isLoopback, systemResolver } from '../../net/names.ts';
+import { isLoopback, systemResolver } from '../../net/names.ts';
+import { type PortState, probePort } from '../connection/probe-port.ts';
 import { SERVING_ROLES } from '../status/ensemble-status.ts';
 import { queryServer, type StatusResponse } from '../status/query-server.ts';
 import type { LocalServer } from './local-server.ts';
 import { findServerOn } from './processes.ts';
-
-/** `silent`: no answer in time, or no route. */
-export type PortState = 'open' | 'refused' | 'silent';
 
 /** The result of a query on a client port. */
 export interface Contact {
@@ -55,8 +51,6 @@ export interface Survey {
 
 export const QUERY_TIMEOUT_MS = 2000;
 const LOOKUP_TIMEOUT_MS = 3000;
-/** Allows for one lost SYN, and for the second address of a name. */
-const CONNECT_TIMEOUT_MS = 2500;
 
 /** `endpoint` is the local server's client port. `extra` are those of other servers. */
 export async function surveyEnsemble(
@@ -142,26 +136,6 @@ export function serversOf(settings: NonNullable<BrdsResponse['settings']>): Serv
 export function lookUp(host: string): Promise<readonly string[]> {
   const timeout = delay(LOOKUP_TIMEOUT_MS, [], { ref: false });
   return Promise.race([systemResolver.lookUp(host).catch(() => []), timeout]);
-}
-
-/** Connects and closes. */
-export function probePort(address: HostPort): Promise<PortState> {
-  return new Promise((resolve) => {
-    const socket = dial(address);
-    const finish = (state: PortState): void => {
-      clearTimeout(timer);
-      socket.destroy();
-      resolve(state);
-    };
-    // First notice a connection that was made while this process was paused.
-    const timer = setTimeout(() => setImmediate(finish, 'silent'), CONNECT_TIMEOUT_MS);
-    socket.once('connect', () => finish('open'));
-    socket.on('error', (error) => {
-      const code = errorCode(error);
-      // A server that does not lead resets connections to its quorum port at once.
-      finish(code === 'ECONNREFUSED' ? 'refused' : code === 'ECONNRESET' ? 'open' : 'silent');
-    });
-  });
 }
 
 interface VisitContext {

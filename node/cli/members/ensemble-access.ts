@@ -2,7 +2,7 @@
  * Finds and queries the servers of an ensemble, with the user's TLS settings and logins.
  * It needs only `srvr` and the config znode, so it also works on ZooKeeper servers.
  */
-import net from 'node:net';
+
 import { setTimeout as delay } from 'node:timers/promises';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
@@ -13,6 +13,7 @@ import { parseConfiguration } from '../../core/zab/membership/parse-membership.t
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import type { Client } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { probePort } from '../connection/probe-port.ts';
 import type { Target } from '../connection/target.ts';
 import { Failure } from '../script/failure.ts';
 import { connectTo } from '../script/session.ts';
@@ -26,8 +27,6 @@ export interface Report {
   /** Undefined for a ZooKeeper server. */
   readonly boards: BrdsResponse | undefined;
 }
-
-type PortState = 'open' | 'closed' | 'silent';
 
 export const COMMAND = 'members';
 export const POLL_MS = 200;
@@ -127,7 +126,7 @@ export class EnsembleAccess {
     const named = this.named.get(sid);
     if (named === undefined || formatHostPort(named) === formatHostPort(fromLine)) return fromLine;
     // A server that answers elsewhere must not hide a mistake in its line.
-    return (await probePort(host, electionPort)) === 'open' ? named : fromLine;
+    return (await probePort({ host, port: electionPort })) === 'open' ? named : fromLine;
   }
 }
 
@@ -142,15 +141,4 @@ export async function queryEndpoint(endpoint: Endpoint): Promise<Report> {
     zxid: Number(/^Zxid: (0x[0-9a-f]+)$/m.exec(text)?.[1] ?? 0),
     boards: response.kind === 'boards' ? response.boards : undefined,
   };
-}
-
-export function probePort(host: string, port: number): Promise<PortState> {
-  const socket = net.connect({ host, port, timeout: QUERY_TIMEOUT_MS });
-  return new Promise<PortState>((resolve) => {
-    socket.once('connect', () => resolve('open'));
-    socket.on('timeout', () => resolve('silent'));
-    socket.on('error', ({ code }: NodeJS.ErrnoException) =>
-      resolve(code === 'ECONNREFUSED' ? 'closed' : 'silent'),
-    );
-  }).finally(() => socket.destroy());
 }

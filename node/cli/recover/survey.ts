@@ -18,8 +18,9 @@ import { readEnsembleId, readJournalId, readOrigin } from '../../replica/ensembl
 import { Quarantine } from '../../replica/quarantine.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { createLogger } from '../../runtime/logger.ts';
+import { probePort } from '../connection/probe-port.ts';
 import type { Target } from '../connection/target.ts';
-import { EnsembleAccess, probePort, queryEndpoint } from '../members/ensemble-access.ts';
+import { EnsembleAccess, queryEndpoint } from '../members/ensemble-access.ts';
 import { readHistory, tryReadStoredMembership } from '../storage/picket-data.ts';
 
 export interface Survivor extends JournalView {
@@ -136,9 +137,10 @@ export async function queryServers(
     const hasLeader = !isOther && mode !== undefined;
     if (!isOther && boards?.journal) survivors.push(toSurvivor(boards, boards.journal));
     else {
-      const port = (!isOther && boards) || hasLeader ? 'open' : await probePort(host, electionPort);
+      const port =
+        (!isOther && boards) || hasLeader ? 'open' : await probePort({ host, port: electionPort });
       if (port === 'open') opaque.push({ sid, hasLeader });
-      if (port === 'closed') refusingSids.push(sid);
+      if (port === 'refused') refusingSids.push(sid);
     }
   };
   const [reports] = await Promise.all([
