@@ -167,6 +167,10 @@ const SUITES: Readonly<Record<string, Suite>> = {
     about: 'the Windows commands; on Linux under Wine [PATH/node.exe]',
     steps: ['windows/main'],
   },
+  'bench-regression': {
+    about: 'CPU and memory beside the last release',
+    steps: ['bench/regression'],
+  },
   'bench-failover': { about: 'write outage when the leader fails', steps: ['bench/failover'] },
   'bench-unplug': { about: 'the same with host agents and supervisor', steps: ['supervised/gaps'] },
   'bench-tls': { about: 'cost of TLS between servers [--against COMMIT]', steps: ['bench/tls'] },

@@ -90,7 +90,7 @@ export class Campaign {
     if (selected.length === 0 && !this.options.tests.has(START)) return;
     let servers = await this.start(kind, { isMeasured: this.options.tests.has(START) });
     try {
-      if (selected.length > 0) await warmUp(this.createContext(kind, servers));
+      if (selected.length > 0) await warmUp(this.createContext(kind, servers), 15_000);
       for (const [name, test] of selected) {
         if (await this.attempt(kind, name, () => test(this.createContext(kind, servers)))) continue;
         // Restart the servers so that the failure does not affect the next test.

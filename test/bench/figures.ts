@@ -10,6 +10,7 @@ export interface Figure {
 
 export const FIGURES = {
   'write-1x1': higherIsBetter('write throughput, 1 client, 1 outstanding', '/s'),
+  'write-1x1-latency': charted(lowerIsBetter('median latency of a single write', 'ms')),
   'write-8x16': higherIsBetter('write throughput, 8 clients, 16 outstanding each', '/s'),
   'write-64x16': charted(higherIsBetter('write throughput, 64 clients, 16 outstanding each', '/s')),
   create: charted(higherIsBetter('create throughput, 64 × 16', '/s')),
@@ -25,9 +26,14 @@ export const FIGURES = {
   ),
   'write-cpu': charted(lowerIsBetter('CPU time of all servers per 100,000 writes', 's')),
   'read-cpu': lowerIsBetter('CPU time of all servers per 100,000 reads', 's'),
+  'write-1x1-cpu': lowerIsBetter('CPU time of all servers per 100,000 single writes', 's'),
   start: charted(lowerIsBetter('startup time until all three serve', 'ms')),
   'memory-idle': lowerIsBetter('memory per server after startup', 'MB'),
   memory: charted(lowerIsBetter('memory per server after load', 'MB')),
+  'idle-cpu': charted(lowerIsBetter('CPU time per idle server', 'ms/s')),
+  'idle-rss': lowerIsBetter('memory per idle server', 'MB'),
+  'idle-agent-cpu': lowerIsBetter('CPU time per idle server with its host agent', 'ms/s'),
+  'idle-agent-pss': lowerIsBetter('memory (PSS) per idle server with its host agent', 'MB'),
   'failover-kill': charted(lowerIsBetter('write outage when the leader is killed', 'ms')),
   'failover-stop': lowerIsBetter('write outage when the leader is stopped gracefully', 'ms'),
   'device-bytes': lowerIsBetter(

@@ -13,14 +13,14 @@ import { Campaign, RATE_FIGURE, TEST_NAMES } from './campaign.ts';
 import { renderSvg } from './chart.ts';
 import { PAGE, updatePage } from './docs-page.ts';
 import { etcd } from './etcd-kind.ts';
-import { parseResults, type Results } from './results.ts';
+import { PicketBuild } from './picket-build.ts';
+import { PICKET_KIND, parseResults, type Results } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
 import type { ServerKind } from './server-kind.ts';
 import { formatMarkdown, formatText } from './table.ts';
-import { picket, zookeeper } from './zookeeper-kinds.ts';
+import { picketKind, zookeeper } from './zookeeper-kinds.ts';
 
-const KINDS: readonly ServerKind[] = [picket, zookeeper, etcd];
-const NAMES = KINDS.map(({ name }) => name.toLowerCase());
+const NAMES = ['picket', 'zookeeper', 'etcd'];
 const CHART = 'figures.svg';
 
 const HELP = `usage: npm run bench -- [test...] [options]
@@ -78,12 +78,12 @@ function selectTests(): ReadonlySet<string> {
   return new Set(selected.includes('latency') ? [...selected, RATE_FIGURE] : selected);
 }
 
-function selectKinds(): ServerKind[] {
+function selectKinds(build: PicketBuild): ServerKind[] {
   const requested = values.servers?.toLowerCase().split(',');
   const unknown = requested?.find((name) => !NAMES.includes(name));
   if (unknown !== undefined)
     throw new Error(`--servers takes a list of ${NAMES}, not '${unknown}'`);
-  return KINDS.filter((kind) => {
+  return [picketKind(PICKET_KIND, build), zookeeper, etcd].filter((kind) => {
     if (requested !== undefined && !requested.includes(kind.name.toLowerCase())) return false;
     const skipReason = kind.skipReason();
     if (skipReason !== undefined) log(`without ${kind.name}: ${skipReason}`);
@@ -94,7 +94,7 @@ function selectKinds(): ServerKind[] {
 async function measure(): Promise<Results> {
   useScratchDirectory();
   const campaign = new Campaign({
-    kinds: selectKinds(),
+    kinds: selectKinds(await PicketBuild.current(process.execPath)),
     tests: selectTests(),
     rounds: parseCount('rounds', values.quick ? 1 : 3),
     seconds: parseCount('seconds', values.quick ? 1.5 : 5),

@@ -20,6 +20,22 @@ export function parseCpuSeconds(stat: string): number {
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 
+/**
+ * Returns a function that reads the CPU milliseconds since this call. It is exact where
+ * `cpuSeconds` counts in steps of 10 ms, but it misses threads that exit meanwhile.
+ */
+export function startCpuMeter(pids: readonly number[]): () => number {
+  const before = readThreadCpuNs(pids);
+  return () =>
+    [...readThreadCpuNs(pids)].reduce((sum, [id, ns]) => sum + ns - (before.get(id) ?? 0), 0) / 1e6;
+}
+
+/** The sum of the proportional set sizes, in which a shared page counts once. */
+export function proportionalMb(pids: readonly number[]): number {
+  const read = (pid: number): string => fs.readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8');
+  return pids.reduce((sum, pid) => sum + parseMb(read(pid), 'Pss'), 0);
+}
+
 /** The largest resident set among the processes, in MB (1,000,000 bytes). */
 export function residentMb(pids: readonly number[]): number {
   return Math.max(
@@ -28,7 +44,25 @@ export function residentMb(pids: readonly number[]): number {
 }
 
 export function parseResidentMb(status: string): number {
-  const kib = /^VmRSS:\s*(\d+) kB$/m.exec(status)?.[1];
-  if (kib === undefined) throw new Error('no VmRSS: the process has exited');
+  return parseMb(status, 'VmRSS');
+}
+
+function parseMb(text: string, field: string): number {
+  const kib = new RegExp(`^${field}:\\s*(\\d+) kB$`, 'm').exec(text)?.[1];
+  if (kib === undefined) throw new Error(`no ${field}: the process has exited`);
   return (Number(kib) * 1024) / MB;
+}
+
+function readThreadCpuNs(pids: readonly number[]): Map<string, number> {
+  const times = new Map<string, number>();
+  for (const pid of pids) {
+    for (const id of fs.readdirSync(`/proc/${pid}/task`)) {
+      try {
+        times.set(id, Number.parseInt(fs.readFileSync(`/proc/${id}/schedstat`, 'utf8'), 10));
+      } catch (error) {
+        if (fs.existsSync(`/proc/${id}`)) throw error;
+      }
+    }
+  }
+  return times;
 }

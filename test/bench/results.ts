@@ -54,13 +54,13 @@ export function parseResults(text: string): Results {
   return value;
 }
 
-export function describeMachine(): string {
+export function describeMachine(nodeVersion = process.versions.node): string {
   const [{ model = 'unknown processor' } = {}] = os.cpus();
   const memoryGb = Math.round(os.totalmem() / 2 ** 30);
   const cpus = `${os.cpus().length}-core ${model.trim()}`;
   // Drop the distribution's suffix from the kernel version.
   const [kernel] = os.release().split('-');
-  return `${cpus}, ${memoryGb} GB, ${os.type()} ${kernel}, Node ${process.versions.node}`;
+  return `${cpus}, ${memoryGb} GB, ${os.type()} ${kernel}, Node ${nodeVersion}`;
 }
 
 function isFigureId(id: string): id is FigureId {

@@ -12,6 +12,8 @@ export type BenchWork = Omit<WorkloadSettings, 'servers'>;
 export interface LaunchOptions {
   /** Data directory of each server; temporary by default. */
   readonly dataDirs?: readonly string[];
+  /** Also starts a host agent for each server, if this kind has one. */
+  readonly hasAgents?: boolean;
 }
 
 export interface ServerKind {
@@ -24,6 +26,7 @@ export interface ServerKind {
 
 export interface RunningServers {
   readonly pids: readonly number[];
+  readonly agentPids?: readonly number[];
   /** Opens a connection to server `index`, which becomes ready once that server is serving. */
   readonly probe: OpenLoadClient;
   /** Set if servers can be stopped and started individually. */
@@ -44,6 +47,23 @@ export interface PreparedWork {
 /** Short enough to time the startup, long enough not to slow it down. */
 const RETRY_MS = 10;
 const SERVING_TIMEOUT_MS = 60_000;
+
+/** Starts several ensembles, calls `use` once all of them serve, and stops them. */
+export async function withServers(
+  launches: readonly (() => Promise<RunningServers>)[],
+  use: (running: readonly RunningServers[]) => Promise<unknown>,
+): Promise<void> {
+  // All start together, so that they have the same age when they are measured.
+  const outcomes = await Promise.allSettled(launches.map((launch) => launch()));
+  const running = outcomes.flatMap((it) => (it.status === 'fulfilled' ? [it.value] : []));
+  try {
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+    for (const servers of running) await awaitServing(servers);
+    await use(running);
+  } finally {
+    await Promise.all(running.map((servers) => servers.stop()));
+  }
+}
 
 /** Resolves when each server has answered a request that needs a leader. */
 export async function awaitServing({ probe }: RunningServers): Promise<void> {

@@ -10,11 +10,16 @@ import {
 } from './results.ts';
 
 export function formatText(results: Results): string {
-  const rows = buildRows(results);
+  const lines = alignColumns(buildRows(results));
+  return [...lines, '', formatSummary(results), ...results.problems].join('\n');
+}
+
+/** Aligns the first column to the left, and the others to the right. */
+export function alignColumns(rows: readonly (readonly string[])[]): string[] {
   const widths = (rows[0] ?? []).map((_, column) =>
     Math.max(...rows.map((row) => [...(row[column] ?? '')].length)),
   );
-  const lines = rows.map((row) =>
+  return rows.map((row) =>
     row
       .map((cell, column) => {
         const width = widths[column] ?? 0;
@@ -23,7 +28,6 @@ export function formatText(results: Results): string {
       .join('')
       .trimEnd(),
   );
-  return [...lines, '', formatSummary(results), ...results.problems].join('\n');
 }
 
 export function formatMarkdown(results: Results): string {

@@ -22,10 +22,14 @@ const REQUESTS = 100_000;
 const LOG_BYTES_BEFORE = 96_000_000;
 /** Repetitions per failure type and round, because election times vary. */
 const FAILOVERS = 3;
+const WARMUP_SHARES = [
+  ['read', 0.2],
+  ['write', 0.8],
+] as const;
 
 /** Tests that share one set of servers, in this order. */
 export const TESTS = {
-  'write-1x1': createLoadTest('write-1x1', 'write', 1, 1),
+  'write-1x1': createLoadTest('write-1x1', 'write', 1, 1, 'write-1x1-cpu'),
   'write-8x16': createLoadTest('write-8x16', 'write', 8, 16),
   'write-64x16': createLoadTest('write-64x16', 'write', 64, 16, 'write-cpu'),
   create: createLoadTest('create', 'create', 64, 16),
@@ -56,11 +60,12 @@ export const TESTS = {
   },
 } as const satisfies Record<string, (context: BenchContext) => Promise<void>>;
 
-/** Warms up JIT compilers and caches. */
-export async function warmUp(context: BenchContext): Promise<void> {
-  for (const workload of ['write', 'read'] as const) {
+/** Warms up JIT compilers and caches with `totalMs` of full load, most of it writes. */
+export async function warmUp(context: BenchContext, totalMs: number): Promise<void> {
+  for (const [workload, share] of WARMUP_SHARES) {
     const work = { workload, connections: 64, outstanding: 16, rate: null };
-    await withDriver(context, work, (driver) => driver.run());
+    const times = { durationMs: share * totalMs, warmupMs: 0 };
+    await withDriver({ ...context, ...times }, work, (driver) => driver.run());
   }
 }
 
@@ -113,8 +118,10 @@ function createLoadTest(
     const work = { workload, connections, outstanding, rate: null };
     await withDriver(context, work, async (driver) => {
       const before = cpuSeconds(pids);
-      const { perSecond, answered } = await runChecked(driver);
+      const { perSecond, answered, latency } = await runChecked(driver);
       context.record(figure, perSecond);
+      if (figure === 'write-1x1' && latency.count > 0)
+        context.record('write-1x1-latency', latency.percentileMs(50));
       if (cpuFigure === undefined) return;
       context.record(cpuFigure, ((cpuSeconds(pids) - before) * REQUESTS) / answered);
     });
@@ -141,6 +148,6 @@ async function runChecked(driver: LoadDriver): Promise<LoadResult> {
   const loadResult = await driver.run();
   const failed = [...loadResult.errors].map(([name, count]) => `${count} ${name}`);
   if (failed.length > 0) throw new Error(`operations failed: ${failed.join(', ')}`);
-  if (loadResult.latency.count === 0) throw new Error('no operation was answered');
+  if (loadResult.answered === 0) throw new Error('no operation was answered');
   return loadResult;
 }

@@ -2,21 +2,19 @@
  * `npm run suite -- bench-tls`: what `picket.cluster.tls=require` costs in write throughput,
  * failover time and idle memory, compared with plain links in the same run.
  */
-import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { errorMessage } from '../../node/core/system-error.ts';
-import { buildReleased } from '../helpers/apache/released.ts';
-import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Campaign } from './campaign.ts';
+import { log, parsePositive, parseRounds, print, runMain } from './command-line.ts';
 import { FIGURES } from './figures.ts';
+import { PicketBuild } from './picket-build.ts';
 import { residentMb } from './process-usage.ts';
 import { measuredFigures, medianOf, type Results, valueFor } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
-import { awaitServing, type RunningServers, type ServerKind } from './server-kind.ts';
+import { type ServerKind, withServers } from './server-kind.ts';
 import { formatSummary, withUnit } from './table.ts';
 import { picketKind } from './zookeeper-kinds.ts';
 
@@ -38,44 +36,20 @@ const { values } = parseArgs({
   },
 });
 
-function print(text: string): void {
-  process.stdout.write(`${text}\n`);
-}
-
-function log(line: string): void {
-  process.stderr.write(`${line}\n`);
-}
-
-function parseCount(name: 'rounds' | 'seconds' | 'idle'): number {
-  const value = Number(values[name]);
-  if (!(value > 0)) throw new Error(`--${name} must be a number above 0, not '${values[name]}'`);
-  return value;
-}
-
-/** The main program of a commit, which is built on first use. */
-function buildCommit(name: string): string {
-  const args = ['rev-parse', '--verify', '--end-of-options', `${name}^{commit}`];
-  const commit = execFileSync('git', args, { cwd: REPO_DIR, encoding: 'utf8' }).trim();
-  return buildReleased({ commit }).main;
+function parseCount(name: 'seconds' | 'idle'): number {
+  return parsePositive(name, values[name]);
 }
 
 /** The median resident memory of each kind. All kinds idle at the same time. */
-async function measureIdleMb(kinds: readonly ServerKind[]): Promise<number[]> {
+async function measureIdleMb(kinds: readonly ServerKind[], rounds: number): Promise<number[]> {
   const samples = kinds.map((): number[] => []);
-  for (let round = 1; round <= parseCount('rounds'); round += 1) {
+  const launches = kinds.map((kind) => () => kind.launch({}));
+  for (let round = 1; round <= rounds; round += 1) {
     log(`idle memory, round ${round}`);
-    const running: RunningServers[] = [];
-    try {
-      for (const kind of kinds) {
-        const servers = await kind.launch({});
-        running.push(servers);
-        await awaitServing(servers);
-      }
+    await withServers(launches, async (running) => {
       await setTimeout(parseCount('idle') * 1000);
       for (const [i, { pids }] of running.entries()) samples[i]?.push(residentMb(pids));
-    } finally {
-      await Promise.all(running.map((servers) => servers.stop()));
-    }
+    });
   }
   return samples.map((each) => medianOf(each) ?? Number.NaN);
 }
@@ -102,18 +76,21 @@ function formatDelta(delta: number, unit: string): string {
 }
 
 async function main(): Promise<void> {
-  const [rounds, seconds] = [parseCount('rounds'), parseCount('seconds')];
+  const [rounds, seconds] = [parseRounds(values.rounds), parseCount('seconds')];
   const keyFile = path.join(useScratchDirectory(), 'key');
   fs.writeFileSync(keyFile, `${randomBytes(32).toString('base64')}\n`, { mode: 0o600 });
   // All kinds have the key, so that all send dying gasps.
   const config = [`picket.cluster.keyFile=${keyFile}`];
-  const plain = picketKind('plain', { config });
-  const secure = picketKind('require', { config: [...config, 'picket.cluster.tls=require'] });
+  const build = await PicketBuild.current(process.execPath);
+  const plain = picketKind('plain', build, config);
+  const secure = picketKind('require', build, [...config, 'picket.cluster.tls=require']);
   const { against } = values;
-  const older =
-    against === undefined ? [] : [picketKind(against, { config, main: buildCommit(against) })];
+  const older = against === undefined ? [] : [picketKind(against, build.atCommit(against), config)];
   const kinds = [plain, secure];
-  const [plainMb = 0, secureMb = 0, olderMb = 0] = await measureIdleMb([...kinds, ...older]);
+  const [plainMb = 0, secureMb = 0, olderMb = 0] = await measureIdleMb(
+    [...kinds, ...older],
+    rounds,
+  );
   const onRound = (): void => undefined;
   const results = await new Campaign({ kinds, tests: TESTS, rounds, seconds, log, onRound }).run();
   print('');
@@ -125,11 +102,4 @@ async function main(): Promise<void> {
 }
 
 if (values.help) print(HELP);
-else {
-  try {
-    await main();
-  } catch (error) {
-    log(errorMessage(error));
-    process.exitCode = 1;
-  }
-}
+else await runMain(main);

@@ -5,13 +5,14 @@ import { roundRobin } from '../../node/cli/bench/load-client.ts';
 import { RequestLoad } from '../../node/cli/bench/request-load.ts';
 import type { Requests } from '../../node/cli/bench/requests.ts';
 import { prepareWorkload } from '../../node/cli/bench/workloads.ts';
-import { packageVersion } from '../../node/cli/package-files.ts';
 import { parseConnectString } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import { ApacheEnsemble, apacheUnavailableReason } from '../helpers/apache/apache.ts';
+import { startHosts } from '../helpers/boards/board-host.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
-import { PicketEnsemble, type PicketOptions, picketSkipReason } from '../helpers/servers/picket.ts';
+import { PicketEnsemble, picketSkipReason } from '../helpers/servers/picket.ts';
+import type { PicketBuild } from './picket-build.ts';
 import { type RunningServers, SERVERS, type ServerKind } from './server-kind.ts';
 
 /** ZooKeeper's defaults, which override the test helpers' shorter timeouts. */
@@ -20,23 +21,36 @@ export const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5, wait: f
 const HEAP = '-Xmx256m';
 const NO_REQUESTS: Requests = { send: () => undefined };
 
-export const picket = picketKind('Picket');
-
-/** Picket with other zoo.cfg lines, or another build. */
+/** `config` has additional lines for zoo.cfg. */
 export function picketKind(
   name: string,
-  variant: Pick<PicketOptions, 'config' | 'main'> = {},
+  build: PicketBuild,
+  config: readonly string[] = [],
 ): ServerKind {
   return {
     name,
     skipReason: picketSkipReason,
-    launch: async (options) => {
+    launch: async ({ hasAgents = false, ...options }) => {
+      const commandOf = (sid: number) => build.command(hasAgents ? sid : undefined);
+      // Install first, so that no server starts while files are being copied.
+      for (let sid = 1; sid <= SERVERS; sid += 1) commandOf(sid);
       // Enable the admin port, because by default the web UI runs and records every change.
       const configOf = () => ['admin.enableServer=true', 'admin.serverPort=0'];
-      const ensembleOptions = { ...DEFAULTS, ...options, ...variant, nodeFlags: [], configOf };
-      return toRunningServers(await PicketEnsemble.start(SERVERS, ensembleOptions), () =>
-        packageVersion(),
-      );
+      const ensembleOptions = { ...DEFAULTS, ...options, config, configOf, commandOf };
+      const ensemble = await PicketEnsemble.start(SERVERS, ensembleOptions);
+      const servers = toRunningServers(ensemble, () => build.version);
+      if (!hasAgents) return servers;
+      try {
+        const agents = [...(await startHosts(ensemble, commandOf)).values()];
+        const stop = async (): Promise<void> => {
+          await Promise.all(agents.map((agent) => agent.stop()));
+          await servers.stop();
+        };
+        return { ...servers, agentPids: agents.map(({ pid }) => pid), stop };
+      } catch (error) {
+        await servers.stop();
+        throw error;
+      }
     },
   };
 }
@@ -71,8 +85,14 @@ function toRunningServers(
       new RequestLoad(roundRobin(hosts, index), NO_REQUESTS, events),
     prepare: async (work) => {
       const tree = await BenchTree.create(connectString);
-      const driver = await prepareWorkload({ ...work, servers: hosts }, tree, systemTimers);
-      return { driver, remove: () => tree.remove() };
+      try {
+        const driver = await prepareWorkload({ ...work, servers: hosts }, tree, systemTimers);
+        return { driver, remove: () => tree.remove() };
+      } catch (error) {
+        // An open session would keep reconnecting, and the benchmark would never exit.
+        await tree.close();
+        throw error;
+      }
     },
     stop: () => ensemble.stop(),
   };

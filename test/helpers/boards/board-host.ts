@@ -12,14 +12,18 @@ export function startHost(
   file: string,
   options: readonly string[] = [],
   env: Readonly<Record<string, string>> = {},
+  picket: readonly string[] = [process.execPath, ...SOURCE_MAPS, MAIN],
 ): Program {
   assertNoPoweroff(file);
-  const args = [...SOURCE_MAPS, MAIN, 'host', ...options, file];
-  return new Program(process.execPath, args, { env: { ...NO_FAULT_STORE_ENV, ...env } });
+  const [program = '', ...args] = [...picket, 'host', ...options, file];
+  return new Program(program, args, { env: { ...NO_FAULT_STORE_ENV, ...env } });
 }
 
 /** Starts a watch-only host agent for each running server. Returns them by sid. */
-export async function startHosts(ensemble: Ensemble): Promise<ReadonlyMap<number, Program>> {
+export async function startHosts(
+  ensemble: Ensemble,
+  commandOf?: (sid: number) => readonly string[],
+): Promise<ReadonlyMap<number, Program>> {
   // The agents share this machine, so each needs its own port.
   const ports = await claimPorts(ensemble.servers.length);
   for (const [i, { dir }] of ensemble.servers.entries()) {
@@ -27,9 +31,18 @@ export async function startHosts(ensemble: Ensemble): Promise<ReadonlyMap<number
   }
   const hosts = new Map(
     ensemble.servers.map(({ sid, dir }) => {
-      return [sid, startHost(path.join(dir, 'zoo.cfg'), ['--watch'])] as const;
+      return [
+        sid,
+        startHost(path.join(dir, 'zoo.cfg'), ['--watch'], {}, commandOf?.(sid)),
+      ] as const;
     }),
   );
-  for (const host of hosts.values()) await host.waitFor(/the host agent is up/);
+  try {
+    // Release 0.2.0 logs "the host is up".
+    for (const host of hosts.values()) await host.waitFor(/the host (?:agent )?is up/);
+  } catch (error) {
+    await Promise.all([...hosts.values()].map((host) => host.stop()));
+    throw error;
+  }
   return hosts;
 }

@@ -45,6 +45,8 @@ export interface PicketOptions extends ProcessEnsembleOptions {
   readonly openFilesMax?: number;
   /** The main program of another build, for all servers or by sid. */
   readonly main?: string | ReadonlyMap<number, string>;
+  /** A server's `picket` command, such as a package's launcher. Overrides `main`. */
+  readonly commandOf?: (sid: number) => readonly string[];
 }
 
 /** Why Picket cannot run, or undefined. */
@@ -97,7 +99,8 @@ export class PicketEnsemble extends ProcessEnsemble<PicketOptions> {
     const flags = this.options.nodeFlags ?? SOURCE_MAPS;
     const { main: mainOption = MAIN } = this.options;
     const main = typeof mainOption === 'string' ? mainOption : (mainOption.get(server.sid) ?? MAIN);
-    const command = [process.execPath, ...flags, main, 'server', path.join(server.dir, 'zoo.cfg')];
+    const picket = this.options.commandOf?.(server.sid) ?? [process.execPath, ...flags, main];
+    const command = [...picket, 'server', path.join(server.dir, 'zoo.cfg')];
     const commandPrefix = this.options.commandPrefix?.(server.sid) ?? [];
     const [program = '', ...args] = [...commandPrefix, ...this.withUlimit(command)];
     const child = spawn(program, args, {

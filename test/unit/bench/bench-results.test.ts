@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { renderSvg } from '../../bench/chart.ts';
+import { compareCosts } from '../../bench/comparison.ts';
 import { parseDiskStat } from '../../bench/data-disks.ts';
 import { updatePage } from '../../bench/docs-page.ts';
 import { computeTrend } from '../../bench/memory-trend.ts';
@@ -55,6 +56,26 @@ describe('benchmark results', () => {
       '0.123',
       '0',
     ]);
+  });
+});
+
+describe('the comparison with an older build', () => {
+  const before = [100, 200, 150];
+
+  it('reports a steady change, even if the load differs between rounds', () => {
+    const { ratio, verdict } = compareCosts(before, [110, 221, 164]);
+    assert.deepEqual([ratio.toFixed(2), verdict], ['1.10', 'regression']);
+    assert.equal(compareCosts(before, [90, 181, 134]).verdict, 'improvement');
+  });
+
+  it('ignores a change that is tiny, or that the rounds disagree on', () => {
+    assert.equal(compareCosts(before, [101, 202, 151.5]).verdict, 'within noise');
+    assert.equal(compareCosts(before, [140, 190, 170]).verdict, 'within noise');
+  });
+
+  it('gives no verdict without enough values', () => {
+    assert.throws(() => compareCosts([100], [200]), /cannot compare/);
+    assert.throws(() => compareCosts([], before), /cannot compare/);
   });
 });
 

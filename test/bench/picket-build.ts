@@ -1,0 +1,87 @@
+/** A build of Picket, started as the Debian package starts it: with its launcher and Node.js. */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { ARCHITECTURES } from '../../deploy/debian/architectures.ts';
+import { fetchNodeRuntime } from '../../deploy/debian/node-runtime.ts';
+import { errorMessage } from '../../node/core/system-error.ts';
+import { buildReleased } from '../helpers/apache/released.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { runCommand } from '../helpers/system/system-commands.ts';
+import { log } from './command-line.ts';
+
+const LAUNCHER = 'deploy/debian/files/picket.sh';
+
+export class PicketBuild {
+  private readonly directory: string;
+  private readonly node: string;
+  private readonly commands = new Map<number | undefined, readonly string[]>();
+
+  /** This checkout, with the Node.js binary `node` or else the packaged one. */
+  static async current(node?: string): Promise<PicketBuild> {
+    if (node !== undefined && spawnSync(node, ['--version']).status !== 0)
+      throw new Error(`--node must name a Node.js binary, not '${node}'`);
+    const binary = runCommand(node ?? (await fetchPackagedNode()), '-p', 'process.execPath');
+    return new PicketBuild(REPO_DIR, binary.trim());
+  }
+
+  private constructor(directory: string, node: string) {
+    this.directory = directory;
+    this.node = node;
+  }
+
+  get nodeVersion(): string {
+    return runCommand(this.node, '-p', 'process.versions.node').trim();
+  }
+
+  get version(): string {
+    return JSON.parse(fs.readFileSync(path.join(this.directory, 'package.json'), 'utf8')).version;
+  }
+
+  /** Another commit with the same Node.js. It is built on first use. */
+  atCommit(name: string): PicketBuild {
+    const args = ['rev-parse', '--verify', '--end-of-options', `${name}^{commit}`];
+    const { status, stdout } = spawnSync('git', args, { cwd: REPO_DIR, encoding: 'utf8' });
+    if (status !== 0) throw new Error(`--against must name a commit of this clone, not '${name}'`);
+    return new PicketBuild(buildReleased({ commit: stdout.trim() }).directory, this.node);
+  }
+
+  /**
+   * The `picket` command. Each `board` has its own copy of Node.js, so that its processes share
+   * the binary's pages only with each other, and their PSS is what a real board would show.
+   */
+  command(board?: number): readonly string[] {
+    const command = this.commands.get(board) ?? this.install(board !== undefined);
+    this.commands.set(board, command);
+    return command;
+  }
+
+  private install(hasOwnNode: boolean): readonly string[] {
+    const home = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-package-'));
+    const [node, picket] = [path.join(home, 'bin/node'), path.join(home, 'bin/picket')];
+    fs.mkdirSync(path.dirname(node));
+    // Flush the copy now, or its writeback would delay the servers' flushes.
+    if (hasOwnNode)
+      fs.writeFileSync(node, fs.readFileSync(this.node), { mode: 0o755, flush: true });
+    else fs.symlinkSync(this.node, node);
+    fs.symlinkSync(path.join(this.directory, 'dist'), path.join(home, 'dist'));
+    const launcher = path.join(this.directory, LAUNCHER);
+    // Release 0.1.0 has no package.
+    if (!fs.existsSync(launcher)) return [node, path.join(home, 'dist/node/cli/main.js')];
+    fs.copyFileSync(launcher, picket);
+    return ['sh', picket];
+  }
+}
+
+/** Falls back to the running Node.js. */
+async function fetchPackagedNode(): Promise<string> {
+  const architecture = Object.values(ARCHITECTURES).find((it) => it.nodeArch === process.arch);
+  if (process.platform !== 'linux' || architecture === undefined) return process.execPath;
+  try {
+    return (await fetchNodeRuntime(architecture))?.binary ?? process.execPath;
+  } catch (error) {
+    log(`without the packaged Node.js: ${errorMessage(error)}`);
+    return process.execPath;
+  }
+}
