@@ -171,6 +171,7 @@ const SUITES: Readonly<Record<string, Suite>> = {
     about: 'CPU and memory beside the last release',
     steps: ['bench/regression'],
   },
+  'bench-observers': { about: 'read throughput with observers; root', steps: ['bench/observers'] },
   'bench-failover': { about: 'write outage when the leader fails', steps: ['bench/failover'] },
   'bench-unplug': { about: 'the same with host agents and supervisor', steps: ['supervised/gaps'] },
   'bench-tls': { about: 'cost of TLS between servers [--against COMMIT]', steps: ['bench/tls'] },

@@ -4,24 +4,39 @@
  * and the run continues.
  */
 import { errorMessage } from '../../node/core/system-error.ts';
+import { type BoardModel, ModelBoards } from './board-model.ts';
+import { cgroupsMissing } from './cgroup.ts';
 import { DataDisks, disksMissing } from './data-disks.ts';
 import { FIGURES, type FigureId } from './figures.ts';
+import { measureIdle, SETTLE_SECONDS } from './idle.ts';
 import { residentMb } from './process-usage.ts';
-import { BASELINE, describeMachine, type Results } from './results.ts';
+import { BASELINE, describeMachine, PICKET_KIND, type Results } from './results.ts';
 import {
   awaitServing,
   type LaunchOptions,
   type RunningServers,
   SERVERS,
   type ServerKind,
+  withServers,
 } from './server-kind.ts';
 import { withUnit } from './table.ts';
-import { type BenchContext, measureDevice, TESTS, warmUp } from './tests.ts';
+import {
+  type BenchContext,
+  type BenchTest,
+  BOARD_TESTS,
+  measureDevice,
+  measureZnodes,
+  TESTS,
+  warmUp,
+} from './tests.ts';
 
-/** Tests that are selected by name like those in TESTS, but start their own servers. */
-export const START = 'start';
-export const DEVICE = 'device';
-export const TEST_NAMES: readonly string[] = [START, ...Object.keys(TESTS), DEVICE];
+const START = 'start';
+/** These start their own servers. They vary little, and run only in the first round. */
+const [IDLE, ZNODES, DEVICE] = ['idle', 'znodes', 'device'];
+export const TEST_NAMES: readonly string[] = [START, ...Object.keys(TESTS), IDLE, ZNODES, DEVICE];
+export const BOARD_TEST_NAMES: readonly string[] = Object.keys(BOARD_TESTS);
+
+const IDLE_TIMES = { settleSeconds: SETTLE_SECONDS, seconds: 20 };
 
 /** Latencies are compared at this fraction of the baseline's maximum write throughput. */
 const LATENCY_SHARE = 0.3;
@@ -29,7 +44,10 @@ export const RATE_FIGURE = 'write-64x16' satisfies FigureId;
 
 export interface CampaignOptions {
   readonly kinds: readonly ServerKind[];
-  /** A subset of TEST_NAMES. */
+  readonly board?: BoardModel | undefined;
+  /** The version of Picket's Node.js, if it differs from that of this process. */
+  readonly nodeVersion?: string;
+  /** A subset of TEST_NAMES, or with a board of BOARD_TEST_NAMES. */
   readonly tests: ReadonlySet<string>;
   readonly rounds: number;
   readonly seconds: number;
@@ -38,8 +56,12 @@ export interface CampaignOptions {
   readonly onRound: (results: Results) => void;
 }
 
+/** `isMeasured` records the startup time and the memory afterwards. */
+type StartOptions = LaunchOptions & { readonly isMeasured?: boolean };
+
 export class Campaign {
   private readonly options: CampaignOptions;
+  private readonly tests: Set<string>;
   private readonly values: Partial<Record<FigureId, Record<string, number[]>>> = {};
   private readonly versions = new Map<string, string>();
   private readonly problems: string[] = [];
@@ -48,25 +70,31 @@ export class Campaign {
 
   constructor(options: CampaignOptions) {
     this.options = options;
+    this.tests = new Set(options.tests);
   }
 
   get results(): Results {
-    const { kinds, rounds, seconds } = this.options;
+    const { kinds, rounds, seconds, board, nodeVersion } = this.options;
     return {
-      machine: describeMachine(),
+      machine: describeMachine(nodeVersion),
       rounds: Math.min(this.round, rounds),
       seconds,
-      kinds: kinds.map(({ name }) => ({ name, version: this.versions.get(name) ?? '' })),
+      kinds: kinds.map(({ name, warmupSeconds }) => ({
+        name,
+        version: this.versions.get(name) ?? '',
+        warmupSeconds,
+      })),
       values: this.values,
+      ...(board === undefined ? {} : { board }),
       problems: this.problems,
     };
   }
 
   async run(): Promise<Results> {
-    const { kinds, tests, rounds, log, onRound } = this.options;
-    const disksSkipReason = tests.has(DEVICE) ? disksMissing() : undefined;
-    if (disksSkipReason !== undefined)
-      this.recordProblem(`skipping the disk measurements: ${disksSkipReason}`);
+    const { kinds, rounds, log, onRound } = this.options;
+    this.skipIfMissing(DEVICE, disksMissing);
+    this.skipIfMissing('quarter', cgroupsMissing);
+    if (this.tests.has(IDLE)) await this.attempt('all servers', IDLE, () => this.runIdleTest());
     // The baseline runs first in round 1, because it sets the rate for the latency test.
     const order = [...kinds].sort(
       (a, b) => Number(b.name === BASELINE) - Number(a.name === BASELINE),
@@ -74,9 +102,12 @@ export class Campaign {
     for (this.round = 1; this.round <= rounds; this.round += 1) {
       for (const kind of order) {
         log(`round ${this.round} of ${rounds}: ${kind.name}`);
-        await this.attempt(kind, 'tests', () => this.runTests(kind));
-        if (!tests.has(DEVICE) || disksSkipReason !== undefined) continue;
-        await this.attempt(kind, DEVICE, () => this.runDeviceTest(kind));
+        await this.attempt(kind.name, 'tests', () => this.runTests(kind));
+        if (this.round > 1) continue;
+        if (this.tests.has(ZNODES))
+          await this.attempt(kind.name, ZNODES, () => this.runAlone(kind, {}, measureZnodes));
+        if (this.tests.has(DEVICE))
+          await this.attempt(kind.name, DEVICE, () => this.runDeviceTest(kind));
       }
       order.push(...order.splice(0, 1));
       onRound(this.results);
@@ -84,42 +115,89 @@ export class Campaign {
     return this.results;
   }
 
-  /** Starts the servers and runs all tests on them. */
+  private skipIfMissing(test: string, findReason: () => string | undefined): void {
+    const reason = this.tests.has(test) ? findReason() : undefined;
+    if (reason === undefined) return;
+    this.tests.delete(test);
+    this.recordProblem(`skipping the test '${test}': ${reason}`);
+  }
+
+  /** Runs the tests that share servers. After a failure, the remaining tests get new ones. */
   private async runTests(kind: ServerKind): Promise<void> {
-    const selected = Object.entries(TESTS).filter(([name]) => this.options.tests.has(name));
-    if (selected.length === 0 && !this.options.tests.has(START)) return;
-    let servers = await this.start(kind, { isMeasured: this.options.tests.has(START) });
-    try {
-      if (selected.length > 0) await warmUp(this.createContext(kind, servers), 15_000);
-      for (const [name, test] of selected) {
-        if (await this.attempt(kind, name, () => test(this.createContext(kind, servers)))) continue;
-        // Restart the servers so that the failure does not affect the next test.
-        await servers.stop();
-        servers = await this.start(kind);
+    const { board } = this.options;
+    const all: Record<string, BenchTest> = board === undefined ? TESTS : BOARD_TESTS;
+    const pending = Object.entries(all).filter(([name]) => this.tests.has(name));
+    for (
+      let isMeasured = this.tests.has(START);
+      isMeasured || pending.length > 0;
+      isMeasured = false
+    ) {
+      const boards = board === undefined ? undefined : new ModelBoards(board);
+      try {
+        await this.runAlone(kind, { ...boards?.launchOptions, isMeasured }, async (context) => {
+          if (pending.length > 0) await warmUp(context, kind.warmupSeconds * 1000);
+          boards?.limitCpu();
+          for (const [name, test] of [...pending]) {
+            pending.shift();
+            if (!(await this.attempt(kind.name, name, () => test(context)))) return;
+          }
+        });
+      } finally {
+        boards?.remove();
       }
-    } finally {
-      await servers.stop();
     }
+  }
+
+  /** All kinds idle at the same time, and so does a second Picket ensemble with host agents. */
+  private async runIdleTest(): Promise<void> {
+    const { kinds, log } = this.options;
+    log(`idle for ${IDLE_TIMES.settleSeconds + IDLE_TIMES.seconds} s`);
+    const ensembles = kinds.flatMap((kind) => [
+      { kind, hasAgents: false },
+      ...(kind.name === PICKET_KIND ? [{ kind, hasAgents: true }] : []),
+    ]);
+    const launches = ensembles.map(
+      ({ kind, hasAgents }) =>
+        () =>
+          kind.launch({ hasAgents }),
+    );
+    await withServers(launches, (running) =>
+      Promise.all(
+        ensembles.map(async ({ kind }, index) => {
+          const servers = running[index];
+          if (servers === undefined) return;
+          this.versions.set(kind.name, await servers.version());
+          await measureIdle(servers, IDLE_TIMES, (id, value) => this.record(kind, id, value));
+        }),
+      ),
+    );
   }
 
   /** Runs the device test, with a separate disk for each server. */
   private async runDeviceTest(kind: ServerKind): Promise<void> {
     const disks = new DataDisks(SERVERS);
     try {
-      const servers = await this.start(kind, { dataDirs: disks.dataDirs });
-      try {
-        await measureDevice(this.createContext(kind, servers), disks);
-      } finally {
-        await servers.stop();
-      }
+      await this.runAlone(kind, { dataDirs: disks.dataDirs }, (context) =>
+        measureDevice(context, disks),
+      );
     } finally {
       disks.remove();
     }
   }
 
+  /** Runs `test` on new servers. */
+  private async runAlone(kind: ServerKind, options: StartOptions, test: BenchTest): Promise<void> {
+    const servers = await this.start(kind, options);
+    try {
+      await test(this.createContext(kind, servers));
+    } finally {
+      await servers.stop();
+    }
+  }
+
   private async start(
     kind: ServerKind,
-    { isMeasured = false, ...options }: LaunchOptions & { readonly isMeasured?: boolean } = {},
+    { isMeasured = false, ...options }: StartOptions,
   ): Promise<RunningServers> {
     const startMs = performance.now();
     const servers = await kind.launch(options);
@@ -157,12 +235,12 @@ export class Campaign {
     this.values[figure] = byKind;
     byKind[name] = [...(byKind[name] ?? []), value];
     if (figure === RATE_FIGURE) this.rate ??= Math.max(1, Math.round(value * LATENCY_SHARE));
-    this.options.log(`  ${FIGURES[figure].title}: ${withUnit(value, figure)}`);
+    this.options.log(`  ${name}, ${FIGURES[figure].title}: ${withUnit(value, figure)}`);
   }
 
   /** Records a failure and returns false. */
   private async attempt(
-    { name }: ServerKind,
+    name: string,
     testName: string,
     run: () => Promise<void>,
   ): Promise<boolean> {

@@ -1,8 +1,9 @@
 /**
  * Gives each server a separate file system on a loop device. The kernel counts all writes to the
- * device, including file system metadata and journaling.
+ * device, including file system metadata and journaling. Flushes can be slowed down.
  */
 
+import { spawn, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -12,6 +13,7 @@ import { removeDisks, runCommand, tryCommand } from '../helpers/system/system-co
 /** ZooKeeper preallocates 64 MiB for each log file. */
 const IMAGE_BYTES = 768 * 1024 * 1024;
 const SECTOR_BYTES = 512;
+const SLOW_IMAGE = path.join(import.meta.dirname, 'slow-image.js');
 
 export interface DiskTraffic {
   readonly bytes: number;
@@ -19,10 +21,10 @@ export interface DiskTraffic {
 }
 
 /** Why loop devices are unavailable, or undefined. */
-export function disksMissing(): string | undefined {
+export function disksMissing(flushMs?: number): string | undefined {
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
     return 'mounting an image needs root';
-  const disks = new DataDisks(0);
+  const disks = new DataDisks(0, flushMs);
   try {
     disks.add();
     return undefined;
@@ -37,9 +39,12 @@ export class DataDisks {
   private readonly dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-disks-'));
   private readonly devices: string[] = [];
   private readonly mountPoints: string[] = [];
+  private readonly flushMs: number | undefined;
   private readonly atExit = (): void => removeDisks(this.dir);
 
-  constructor(count: number) {
+  /** With `flushMs`, each flush takes that long instead of reaching this machine's disk. */
+  constructor(count: number, flushMs?: number) {
+    this.flushMs = flushMs;
     // Must run before the handler that removes the parent of the mount points.
     process.prependListener('exit', this.atExit);
     for (let i = 0; i < count; i += 1) this.add();
@@ -63,11 +68,13 @@ export class DataDisks {
     // Lazy initialization would write for minutes and distort the counts.
     const noLazyInit = 'lazy_itable_init=0,lazy_journal_init=0';
     runCommand('mkfs.ext4', '-q', '-E', noLazyInit, image);
-    runCommand('mount', '-o', 'loop,noatime', image, mountPoint);
+    const source = this.flushMs === undefined ? image : mountSlowImage(image, this.flushMs);
+    runCommand('mount', '-t', 'ext4', '-o', 'loop,noatime', source, mountPoint);
     this.mountPoints.push(mountPoint);
     const device = runCommand('findmnt', '-n', '-o', 'SOURCE', mountPoint).trim();
     this.devices.push(path.basename(device));
     fs.mkdirSync(path.join(mountPoint, 'data'));
+    if (this.flushMs !== undefined) expectSlowFlush(path.join(mountPoint, 'probe'), this.flushMs);
   }
 
   /** Syncs, then returns the totals of all devices. */
@@ -85,6 +92,44 @@ export class DataDisks {
   remove(): void {
     process.off('exit', this.atExit);
     removeDisks(this.dir);
+  }
+}
+
+/** Returns a file with the contents of `image`, whose flushes take `flushMs`. */
+function mountSlowImage(image: string, flushMs: number): string {
+  const file = `${image}.slow`;
+  fs.writeFileSync(file, '');
+  const fuse = fs.openSync('/dev/fuse', 'r+');
+  try {
+    const options = 'fd=3,rootmode=100000,user_id=0,group_id=0';
+    const args = ['-i', '-n', '-c', '-t', 'fuse', '-o', options, 'slow-image', file];
+    const { status, stderr } = spawnSync('mount', args, {
+      stdio: ['ignore', 'ignore', 'pipe', fuse],
+    });
+    if (status !== 0) throw new Error(`cannot mount a FUSE file system: ${stderr}`);
+    // Detached, because it must outlive Ctrl-C: unmounting the disk still writes to the image.
+    spawn(process.execPath, [SLOW_IMAGE, image, String(flushMs)], {
+      stdio: ['ignore', 'ignore', 'inherit', fuse],
+      detached: true,
+    }).unref();
+  } finally {
+    fs.closeSync(fuse);
+  }
+  return file;
+}
+
+/** A kernel that did not pass flushes on would make every result too good. */
+function expectSlowFlush(file: string, flushMs: number): void {
+  const fd = fs.openSync(file, 'w');
+  try {
+    fs.writeSync(fd, 'probe');
+    const startMs = performance.now();
+    fs.fdatasyncSync(fd);
+    const tookMs = performance.now() - startMs;
+    if (tookMs < flushMs)
+      throw new Error(`a flush took ${tookMs.toFixed(1)} ms, not ${flushMs} ms`);
+  } finally {
+    fs.closeSync(fd);
   }
 }
 

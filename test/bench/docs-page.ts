@@ -1,18 +1,37 @@
-/** Updates the results in the manual, between two marker comments. */
+/** Updates results in the manual. A block starts with a comment that names its command. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
 import type { Results } from './results.ts';
 import { formatMarkdown } from './table.ts';
 
 export const PAGE = 'docs/benchmarks.md';
-const BEGIN = '<!-- npm run bench -- --docs -->';
 const END = '<!-- end -->';
+
+export function rewritePage(edit: (page: string) => string): void {
+  const file = path.join(REPO_DIR, PAGE);
+  fs.writeFileSync(file, edit(fs.readFileSync(file, 'utf8')));
+}
 
 /** Returns `page` with the table and chart replaced. `chart` is relative to the page. */
 export function updatePage(page: string, results: Results, chart: string): string {
-  const from = page.indexOf(BEGIN);
-  const to = page.indexOf(END, from);
-  if (from === -1 || to === -1) throw new Error(`${PAGE} lacks the markers ${BEGIN} … ${END}`);
-  const names = results.kinds.map(({ name }) => name).join(', ');
+  const { board, kinds } = results;
+  const names = kinds.map(({ name }) => name).join(', ');
   const picture = `![${names}: benchmark results as a bar chart](${chart})`;
-  const body = `${BEGIN}\n\n${formatMarkdown(results)}\n\n${picture}\n\n`;
-  return `${page.slice(0, from)}${body}${page.slice(to)}`;
+  const body = `${formatMarkdown(results)}\n\n${picture}`;
+  if (board === undefined) return replaceBlock(page, 'npm run bench -- --docs', body);
+  const heading = `## On a model of a ${board.title}`;
+  return replaceBlock(
+    page,
+    `npm run bench -- --board ${board.name} --docs`,
+    `${heading}\n\n${body}`,
+  );
+}
+
+export function replaceBlock(page: string, command: string, body: string): string {
+  const begin = `<!-- ${command} -->`;
+  const from = page.indexOf(begin);
+  const to = page.indexOf(END, from);
+  if (from === -1 || to === -1) throw new Error(`${PAGE} lacks the markers ${begin} … ${END}`);
+  return `${page.slice(0, from)}${begin}\n\n${body}\n\n${page.slice(to)}`;
 }

@@ -29,8 +29,9 @@ const ARM_ENV = { ETCD_UNSUPPORTED_ARCH: process.arch };
 
 export const etcd: ServerKind = {
   name: 'etcd',
+  warmupSeconds: 2,
   skipReason: () => (version() === undefined ? 'apt-get install etcd-server' : undefined),
-  launch: async ({ dataDirs }) => {
+  launch: async ({ dataDirs, commandPrefix }) => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-etcd-'));
     const ports = await claimPorts(2 * SERVERS);
     const members = Array.from({ length: SERVERS }, (_, index) => ({
@@ -40,19 +41,16 @@ export const etcd: ServerKind = {
       dataDir: dataDirs?.[index] ?? path.join(dir, String(index)),
     }));
     const cluster = members.map(({ name, peer }) => `${name}=${url(peer)}`).join(',');
-    const programs = members.map(
-      ({ name, client, peer, dataDir }) =>
-        new Program(
-          'etcd',
-          [
-            ...['--name', name, '--data-dir', dataDir],
-            ...['--listen-client-urls', url(client), '--advertise-client-urls', url(client)],
-            ...['--listen-peer-urls', url(peer), '--initial-advertise-peer-urls', url(peer)],
-            ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
-          ],
-          { env: process.arch.startsWith('arm') ? ARM_ENV : {} },
-        ),
-    );
+    const programs = members.map(({ name, client, peer, dataDir }, index) => {
+      const [program = '', ...args] = [
+        ...(commandPrefix?.(index + 1) ?? []),
+        ...['etcd', '--name', name, '--data-dir', dataDir],
+        ...['--listen-client-urls', url(client), '--advertise-client-urls', url(client)],
+        ...['--listen-peer-urls', url(peer), '--initial-advertise-peer-urls', url(peer)],
+        ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
+      ];
+      return new Program(program, args, { env: process.arch.startsWith('arm') ? ARM_ENV : {} });
+    });
     const hosts = members.map(({ client }) => ({ host: '127.0.0.1', port: client }));
     return toRunningServers(hosts, programs, dir);
   },

@@ -22,6 +22,8 @@ export interface RoundOptions {
   readonly end: LeaderFailure;
   readonly writersPerServer: number;
   readonly dataBytes: number;
+  /** Does not bring the leader back, because the ensemble is not used again. */
+  readonly isLast?: boolean;
 }
 
 const WAIT_MS = 60_000;
@@ -31,7 +33,7 @@ const WRITES_BEFORE = 200;
 export const WRITES_AFTER = 20;
 const ROOT = '/failover';
 
-/** All servers are serving before and after the round. */
+/** All servers are serving before the round and, unless it is the last, after it. */
 export async function runRound(ensemble: Ensemble, options: RoundOptions): Promise<Gap> {
   const { end } = options;
   const leader = await awaitSingleLeader(ensemble);
@@ -50,11 +52,15 @@ export async function runRound(ensemble: Ensemble, options: RoundOptions): Promi
     return computeGap(writers, fromMs);
   } finally {
     for (const writer of writers) writer.stop();
-    // If the process is gone, a host agent killed it while it was stopped.
-    if (ensemble.pid(leader) !== undefined) await ensemble.kill(leader, 'SIGCONT');
-    else await ensemble.restart(leader);
-    await ensemble.awaitServing();
+    if (options.isLast !== true) await bringBack(ensemble, leader);
   }
+}
+
+async function bringBack(ensemble: Ensemble, sid: number): Promise<void> {
+  // If the process is gone, a host agent killed it while it was stopped.
+  if (ensemble.pid(sid) !== undefined) await ensemble.kill(sid, 'SIGCONT');
+  else await ensemble.restart(sid);
+  await ensemble.awaitServing();
 }
 
 /** Waits for a single leader: a resumed one may still report itself as leader. */

@@ -7,11 +7,12 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { errorMessage } from '../../node/core/system-error.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
-import { Campaign, RATE_FIGURE, TEST_NAMES } from './campaign.ts';
+import { BOARD_NAMES, boardModel, boardsMissing, DEFAULT_MIPS } from './board-model.ts';
+import { BOARD_TEST_NAMES, Campaign, RATE_FIGURE, TEST_NAMES } from './campaign.ts';
 import { renderSvg } from './chart.ts';
-import { PAGE, updatePage } from './docs-page.ts';
+import { log, parsePositive, parseRounds, print, runMain } from './command-line.ts';
+import { PAGE, rewritePage, updatePage } from './docs-page.ts';
 import { etcd } from './etcd-kind.ts';
 import { PicketBuild } from './picket-build.ts';
 import { PICKET_KIND, parseResults, type Results } from './results.ts';
@@ -21,14 +22,18 @@ import { formatMarkdown, formatText } from './table.ts';
 import { picketKind, zookeeper } from './zookeeper-kinds.ts';
 
 const NAMES = ['picket', 'zookeeper', 'etcd'];
-const CHART = 'figures.svg';
 
 const HELP = `usage: npm run bench -- [test...] [options]
 tests: ${TEST_NAMES.join(' ')}
+with --board: ${BOARD_TEST_NAMES.join(' ')}
   (a name selects all tests with that prefix; default: all)
-  --quick         one short round, about three minutes
+  --board NAME    limit each server to a model of a board: ${BOARD_NAMES.join(' or ')}; needs root
+  --mips N        for --board, the 7-Zip rating of one of these cores (default ${DEFAULT_MIPS})
+  --quick         one round with short workloads
   --rounds N      (default 3)
-  --seconds N     measurement time per workload (default 5)
+  --seconds N     measurement time per workload (default 3)
+  --warmup N      seconds of warm-up (default: what each kind of server needs)
+  --node FILE     Picket's Node.js (default: the packaged one)
   --servers LIST  any of ${NAMES.join(',')} (default: all installed)
   --json FILE     save all values after each round
   --markdown      print the table as markdown
@@ -39,6 +44,10 @@ tests: ${TEST_NAMES.join(' ')}
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
+    board: { type: 'string' },
+    mips: { type: 'string', default: String(DEFAULT_MIPS) },
+    warmup: { type: 'string' },
+    node: { type: 'string' },
     quick: { type: 'boolean', default: false },
     rounds: { type: 'string' },
     seconds: { type: 'string' },
@@ -52,27 +61,13 @@ const { values, positionals } = parseArgs({
   },
 });
 
-function print(text: string): void {
-  process.stdout.write(`${text}\n`);
-}
-
-function log(line: string): void {
-  process.stderr.write(`${line}\n`);
-}
-
-function parseCount(name: 'rounds' | 'seconds', fallback: number): number {
-  const text = values[name];
-  const value = text === undefined ? fallback : Number(text);
-  if (!(value > 0)) throw new Error(`--${name} must be a number above 0, not '${text}'`);
-  return value;
-}
-
 function selectTests(): ReadonlySet<string> {
-  if (positionals.length === 0) return new Set(TEST_NAMES);
+  const names = values.board === undefined ? TEST_NAMES : BOARD_TEST_NAMES;
+  if (positionals.length === 0) return new Set(names);
   const selected = positionals.flatMap((name) => {
-    const matches = TEST_NAMES.filter((test) => test.startsWith(name));
+    const matches = names.filter((test) => test.startsWith(name));
     if (matches.length > 0) return matches;
-    throw new Error(`unknown test '${name}'; choose from ${TEST_NAMES.join(', ')}`);
+    throw new Error(`unknown test '${name}'; choose from ${names.join(', ')}`);
   });
   // The latency test runs at a fraction of the throughput that `RATE_FIGURE` measures.
   return new Set(selected.includes('latency') ? [...selected, RATE_FIGURE] : selected);
@@ -83,21 +78,34 @@ function selectKinds(build: PicketBuild): ServerKind[] {
   const unknown = requested?.find((name) => !NAMES.includes(name));
   if (unknown !== undefined)
     throw new Error(`--servers takes a list of ${NAMES}, not '${unknown}'`);
-  return [picketKind(PICKET_KIND, build), zookeeper, etcd].filter((kind) => {
+  const kinds = [picketKind(PICKET_KIND, build), zookeeper, etcd].filter((kind) => {
     if (requested !== undefined && !requested.includes(kind.name.toLowerCase())) return false;
     const skipReason = kind.skipReason();
     if (skipReason !== undefined) log(`without ${kind.name}: ${skipReason}`);
     return skipReason === undefined;
   });
+  if (values.warmup === undefined) return kinds;
+  const warmupSeconds = parsePositive('warmup', values.warmup);
+  return kinds.map((kind) => ({ ...kind, warmupSeconds }));
 }
 
 async function measure(): Promise<Results> {
+  const tests = selectTests();
+  const rounds = parseRounds(values.rounds ?? (values.quick ? '1' : '3'));
+  const seconds = parsePositive('seconds', values.seconds ?? (values.quick ? '1.5' : '3'));
+  const mips = parsePositive('mips', values.mips);
+  const board = values.board === undefined ? undefined : boardModel(values.board, mips);
   useScratchDirectory();
+  const skipReason = board === undefined ? undefined : boardsMissing(board);
+  if (skipReason !== undefined) throw new Error(`--board cannot be used here: ${skipReason}`);
+  const build = await PicketBuild.current(values.node);
   const campaign = new Campaign({
-    kinds: selectKinds(await PicketBuild.current(process.execPath)),
-    tests: selectTests(),
-    rounds: parseCount('rounds', values.quick ? 1 : 3),
-    seconds: parseCount('seconds', values.quick ? 1.5 : 5),
+    kinds: selectKinds(build),
+    board,
+    nodeVersion: build.nodeVersion,
+    tests,
+    rounds,
+    seconds,
     log,
     onRound: (results) => {
       if (values.json !== undefined) {
@@ -116,17 +124,10 @@ async function main(): Promise<void> {
   print(values.markdown ? formatMarkdown(results) : `\n${formatText(results)}`);
   if (values.svg !== undefined) fs.writeFileSync(values.svg, renderSvg(results));
   if (!values.docs) return;
-  const file = path.join(REPO_DIR, PAGE);
-  fs.writeFileSync(path.join(path.dirname(file), CHART), renderSvg(results));
-  fs.writeFileSync(file, updatePage(fs.readFileSync(file, 'utf8'), results, CHART));
+  const chart = results.board === undefined ? 'figures.svg' : `figures-${results.board.name}.svg`;
+  rewritePage((page) => updatePage(page, results, chart));
+  fs.writeFileSync(path.join(REPO_DIR, path.dirname(PAGE), chart), renderSvg(results));
 }
 
 if (values.help) print(HELP);
-else {
-  try {
-    await main();
-  } catch (error) {
-    log(errorMessage(error));
-    process.exitCode = 1;
-  }
-}
+else await runMain(main);

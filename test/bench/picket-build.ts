@@ -61,9 +61,7 @@ export class PicketBuild {
     const home = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-package-'));
     const [node, picket] = [path.join(home, 'bin/node'), path.join(home, 'bin/picket')];
     fs.mkdirSync(path.dirname(node));
-    // Flush the copy now, or its writeback would delay the servers' flushes.
-    if (hasOwnNode)
-      fs.writeFileSync(node, fs.readFileSync(this.node), { mode: 0o755, flush: true });
+    if (hasOwnNode) copyUncached(this.node, node);
     else fs.symlinkSync(this.node, node);
     fs.symlinkSync(path.join(this.directory, 'dist'), path.join(home, 'dist'));
     const launcher = path.join(this.directory, LAUNCHER);
@@ -72,6 +70,15 @@ export class PicketBuild {
     fs.copyFileSync(launcher, picket);
     return ['sh', picket];
   }
+}
+
+/**
+ * Leaves the copy on disk only, as after a boot. Linux may cache a newly written file in huge
+ * pages, which adds 30 MB to the resident set of Node.js, and its writeback would delay flushes.
+ */
+function copyUncached(from: string, to: string): void {
+  fs.writeFileSync(to, fs.readFileSync(from), { mode: 0o755, flush: true });
+  runCommand('dd', `if=${to}`, 'iflag=nocache', 'count=0');
 }
 
 /** Falls back to the running Node.js. */

@@ -1,5 +1,6 @@
 /** The values of a benchmark run, and their medians and ratios. */
 import os from 'node:os';
+import type { BoardModel } from './board-model.ts';
 import { FIGURES, type FigureId } from './figures.ts';
 
 export interface Results {
@@ -9,9 +10,15 @@ export interface Results {
   /** Measurement time per workload. */
   readonly seconds: number;
   /** Name and version of each kind of server, in the order of the columns. */
-  readonly kinds: readonly { readonly name: string; readonly version: string }[];
+  readonly kinds: readonly {
+    readonly name: string;
+    readonly version: string;
+    readonly warmupSeconds?: number;
+  }[];
   /** The values of all rounds, by figure and server kind. */
   readonly values: Partial<Record<FigureId, Record<string, readonly number[]>>>;
+  /** Set if the servers ran on model boards. */
+  readonly board?: BoardModel;
   /** What could not be measured, and why. */
   readonly problems: readonly string[];
 }

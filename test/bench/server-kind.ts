@@ -12,12 +12,18 @@ export type BenchWork = Omit<WorkloadSettings, 'servers'>;
 export interface LaunchOptions {
   /** Data directory of each server; temporary by default. */
   readonly dataDirs?: readonly string[];
+  /** A command prefix for each server; sids start at 1. */
+  readonly commandPrefix?: (sid: number) => readonly string[];
+  /** The number of observers, in addition to the voters. Not for etcd. */
+  readonly observers?: number;
   /** Also starts a host agent for each server, if this kind has one. */
   readonly hasAgents?: boolean;
 }
 
 export interface ServerKind {
   readonly name: string;
+  /** How long it needs under full load to reach its full speed. */
+  readonly warmupSeconds: number;
   /** Why it cannot be run here, or undefined when it can. */
   skipReason(): string | undefined;
   /** Starts three servers at default settings and returns before they serve. */
@@ -66,9 +72,9 @@ export async function withServers(
 }
 
 /** Resolves when each server has answered a request that needs a leader. */
-export async function awaitServing({ probe }: RunningServers): Promise<void> {
+export async function awaitServing({ pids, probe }: RunningServers): Promise<void> {
   const deadlineMs = performance.now() + SERVING_TIMEOUT_MS;
-  for (let index = 0; index < SERVERS; index += 1) {
+  for (let index = 0; index < pids.length; index += 1) {
     for (;;) {
       const problem = await tryProbe(probe, index);
       if (problem === null) break;

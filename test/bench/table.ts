@@ -1,4 +1,5 @@
 /** Formats results as a text or Markdown table. */
+import { describeModel } from './board-model.ts';
 import { FIGURES, type FigureId } from './figures.ts';
 import {
   BASELINE,
@@ -31,12 +32,14 @@ export function alignColumns(rows: readonly (readonly string[])[]): string[] {
 }
 
 export function formatMarkdown(results: Results): string {
-  const [heading = [], ...rows] = buildRows(results);
+  return `${toMarkdown(buildRows(results))}\n\n${formatSummary(results)}`;
+}
+
+/** The first row is the heading. */
+export function toMarkdown([heading = [], ...rows]: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
   const rule = heading.map((_, column) => (column === 0 ? '---' : '--:'));
-  return [line(heading), `|${rule.join('|')}|`, ...rows.map(line), '', formatSummary(results)].join(
-    '\n',
-  );
+  return [line(heading), `|${rule.join('|')}|`, ...rows.map(line)].join('\n');
 }
 
 /** Rounds to three significant digits, but never rounds the integer part. */
@@ -52,12 +55,20 @@ export function withUnit(value: number, figure: FigureId): string {
     : `${formatNumber(value)} ${unit}`;
 }
 
-export function formatSummary({ machine, rounds, seconds }: Results): string {
-  const medians = rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`;
-  return (
-    `${medians}, ${seconds} s per workload. Three servers of each kind and the load generator ` +
-    `ran on one machine: ${machine}.`
+export function formatSummary({ machine, rounds, seconds, kinds, board }: Results): string {
+  const warmups = kinds.flatMap(({ name, warmupSeconds }) =>
+    warmupSeconds === undefined ? [] : [`${name} ${warmupSeconds} s`],
   );
+  return [
+    ...(board === undefined ? [] : [describeModel(board)]),
+    `${describeRounds(rounds)}, ${seconds} s per workload.`,
+    ...(warmups.length === 0 ? [] : [`Warm-up: ${warmups.join(', ')}.`]),
+    `Three servers of each kind and the load generator ran on one machine: ${machine}.`,
+  ].join(' ');
+}
+
+export function describeRounds(rounds: number): string {
+  return rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`;
 }
 
 function buildRows(results: Results): string[][] {

@@ -1,6 +1,7 @@
 /** The benchmark's tests, by name. */
 import type { LoadDriver, LoadResult } from '../../node/cli/bench/load-driver.ts';
 import type { Workload } from '../../node/cli/bench/workloads.ts';
+import { withCpuLimit } from './cgroup.ts';
 import type { DataDisks, DiskTraffic } from './data-disks.ts';
 import { runRound } from './failover-round.ts';
 import type { FigureId } from './figures.ts';
@@ -21,11 +22,17 @@ const REQUESTS = 100_000;
 /** Bytes written to each disk before measuring: more log than any of the servers retains. */
 const LOG_BYTES_BEFORE = 96_000_000;
 /** Repetitions per failure type and round, because election times vary. */
-const FAILOVERS = 3;
+const FAILOVERS = 2;
+const FAILOVER_LOAD = { writersPerServer: 4, dataBytes: DATA_BYTES };
 const WARMUP_SHARES = [
   ['read', 0.2],
   ['write', 0.8],
 ] as const;
+const ZNODES = 50_000;
+const CREATE_TIMEOUT_MS = 300_000;
+const POLL_MS = 5;
+
+export type BenchTest = (context: BenchContext) => Promise<void>;
 
 /** Tests that share one set of servers, in this order. */
 export const TESTS = {
@@ -48,17 +55,43 @@ export const TESTS = {
     context.record('memory', residentMb(context.servers.pids));
     return Promise.resolve();
   },
+  quarter: async (context: BenchContext): Promise<void> => {
+    for (const workload of ['write', 'read'] as const) {
+      await withDriver(
+        context,
+        { workload, connections: 16, outstanding: 16, rate: null },
+        async (driver) => {
+          const result = await withCpuLimit(context.servers.pids, 1 / 4, () => runChecked(driver));
+          context.record(`quarter-${workload}`, result.perSecond);
+        },
+      );
+    }
+  },
   // Runs last, because restarted servers lose their warm-up.
   failover: async ({ servers, record }: BenchContext): Promise<void> => {
     if (servers.ensemble === undefined) return;
     for (let repetition = 0; repetition < FAILOVERS; repetition += 1) {
       for (const end of ['kill', 'stop'] as const) {
-        const options = { end, writersPerServer: 4, dataBytes: DATA_BYTES };
+        const options = { end, ...FAILOVER_LOAD };
         record(`failover-${end}`, (await runRound(servers.ensemble, options)).anyMs);
       }
     }
   },
-} as const satisfies Record<string, (context: BenchContext) => Promise<void>>;
+} as const satisfies Record<string, BenchTest>;
+
+/** The same for servers on model boards, which fewer clients saturate. */
+export const BOARD_TESTS = {
+  'write-1x1': createLoadTest('write-1x1', 'write', 1, 1),
+  'write-16x16': createLoadTest('write-16x16', 'write', 16, 16),
+  'read-16x16': createLoadTest('read-16x16', 'read', 16, 16),
+  memory: TESTS.memory,
+  // Once per round: a JVM that restarts at a board's speed would be cold for minutes.
+  failover: async ({ servers, record }: BenchContext): Promise<void> => {
+    if (servers.ensemble === undefined) return;
+    const gap = await runRound(servers.ensemble, { end: 'kill', ...FAILOVER_LOAD, isLast: true });
+    record('failover-kill', gap.anyMs);
+  },
+} as const satisfies Record<string, BenchTest>;
 
 /** Warms up JIT compilers and caches with `totalMs` of full load, most of it writes. */
 export async function warmUp(context: BenchContext, totalMs: number): Promise<void> {
@@ -67,6 +100,21 @@ export async function warmUp(context: BenchContext, totalMs: number): Promise<vo
     const times = { durationMs: share * totalMs, warmupMs: 0 };
     await withDriver({ ...context, ...times }, work, (driver) => driver.run());
   }
+}
+
+/** Measures the memory of fresh servers with equal numbers of znodes, however fast they are. */
+export async function measureZnodes(context: BenchContext): Promise<void> {
+  const load = { connections: 16, outstanding: 16, rate: null };
+  const untimed = { ...context, durationMs: CREATE_TIMEOUT_MS, warmupMs: 0 };
+  await withDriver(untimed, { ...load, workload: 'create' }, async (driver) => {
+    const poll = setInterval(() => driver.operations >= ZNODES && driver.stop(), POLL_MS);
+    const { answered } = await runChecked(driver).finally(() => clearInterval(poll));
+    if (answered < ZNODES) throw new Error(`only ${answered} of ${ZNODES} znodes were created`);
+    await withDriver(context, { ...load, workload: 'mixed' }, async (mixed) => {
+      await runChecked(mixed);
+      context.record('memory-znodes', residentMb(context.servers.pids));
+    });
+  });
 }
 
 /**
@@ -112,7 +160,7 @@ function createLoadTest(
   connections: number,
   outstanding: number,
   cpuFigure?: FigureId,
-): (context: BenchContext) => Promise<void> {
+): BenchTest {
   return async (context) => {
     const { pids } = context.servers;
     const work = { workload, connections, outstanding, rate: null };
@@ -129,8 +177,8 @@ function createLoadTest(
 }
 
 /** Returns undefined if the servers do not support the workload. */
-async function withDriver<T>(
-  { servers, durationMs, warmupMs }: BenchContext,
+export async function withDriver<T>(
+  { servers, durationMs, warmupMs }: Omit<BenchContext, 'rate' | 'record'>,
   work: Omit<BenchWork, 'dataBytes' | 'durationMs' | 'warmupMs'> & { readonly dataBytes?: number },
   use: (driver: LoadDriver) => Promise<T>,
 ): Promise<T | undefined> {
@@ -144,7 +192,7 @@ async function withDriver<T>(
 }
 
 /** Throws if any operation failed, because the result would not be comparable. */
-async function runChecked(driver: LoadDriver): Promise<LoadResult> {
+export async function runChecked(driver: LoadDriver): Promise<LoadResult> {
   const loadResult = await driver.run();
   const failed = [...loadResult.errors].map(([name, count]) => `${count} ${name}`);
   if (failed.length > 0) throw new Error(`operations failed: ${failed.join(', ')}`);

@@ -81,7 +81,7 @@ async function main(): Promise<void> {
   fs.writeFileSync(keyFile, `${randomBytes(32).toString('base64')}\n`, { mode: 0o600 });
   // All kinds have the key, so that all send dying gasps.
   const config = [`picket.cluster.keyFile=${keyFile}`];
-  const build = await PicketBuild.current(process.execPath);
+  const build = await PicketBuild.current();
   const plain = picketKind('plain', build, config);
   const secure = picketKind('require', build, [...config, 'picket.cluster.tls=require']);
   const { against } = values;
@@ -92,7 +92,15 @@ async function main(): Promise<void> {
     rounds,
   );
   const onRound = (): void => undefined;
-  const results = await new Campaign({ kinds, tests: TESTS, rounds, seconds, log, onRound }).run();
+  const results = await new Campaign({
+    kinds,
+    nodeVersion: build.nodeVersion,
+    tests: TESTS,
+    rounds,
+    seconds,
+    log,
+    onRound,
+  }).run();
   print('');
   printComparison(results, plain, secure);
   printMemory('plain', plainMb, 'require', secureMb);

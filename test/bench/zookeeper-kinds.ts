@@ -13,7 +13,12 @@ import { startHosts } from '../helpers/boards/board-host.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, picketSkipReason } from '../helpers/servers/picket.ts';
 import type { PicketBuild } from './picket-build.ts';
-import { type RunningServers, SERVERS, type ServerKind } from './server-kind.ts';
+import {
+  type LaunchOptions,
+  type RunningServers,
+  SERVERS,
+  type ServerKind,
+} from './server-kind.ts';
 
 /** ZooKeeper's defaults, which override the test helpers' shorter timeouts. */
 export const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5, wait: false };
@@ -29,6 +34,7 @@ export function picketKind(
 ): ServerKind {
   return {
     name,
+    warmupSeconds: 8,
     skipReason: picketSkipReason,
     launch: async ({ hasAgents = false, ...options }) => {
       const commandOf = (sid: number) => build.command(hasAgents ? sid : undefined);
@@ -37,7 +43,7 @@ export function picketKind(
       // Enable the admin port, because by default the web UI runs and records every change.
       const configOf = () => ['admin.enableServer=true', 'admin.serverPort=0'];
       const ensembleOptions = { ...DEFAULTS, ...options, config, configOf, commandOf };
-      const ensemble = await PicketEnsemble.start(SERVERS, ensembleOptions);
+      const ensemble = await PicketEnsemble.start(countServers(options), ensembleOptions);
       const servers = toRunningServers(ensemble, () => build.version);
       if (!hasAgents) return servers;
       try {
@@ -57,15 +63,22 @@ export function picketKind(
 
 export const zookeeper: ServerKind = {
   name: 'ZooKeeper',
+  // After 5 s of writes the JVM has only half its final speed; it needs at least 15 s.
+  warmupSeconds: 20,
   skipReason: apacheUnavailableReason,
   launch: async (options) => {
     const ensembleOptions = { ...DEFAULTS, ...options, jvmSize: [HEAP] };
     // `3.9.6-<commit>, built on ...`
-    return toRunningServers(await ApacheEnsemble.start(SERVERS, ensembleOptions), (reported) =>
-      reported.replace(/-.*/, ''),
+    return toRunningServers(
+      await ApacheEnsemble.start(countServers(options), ensembleOptions),
+      (reported) => reported.replace(/-.*/, ''),
     );
   },
 };
+
+function countServers({ observers = 0 }: LaunchOptions): number {
+  return SERVERS + observers;
+}
 
 /** `parseVersion` extracts the version from the string that `srvr` reports. */
 function toRunningServers(

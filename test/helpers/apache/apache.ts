@@ -105,9 +105,11 @@ export class ApacheEnsemble extends ProcessEnsemble<ApacheOptions> {
 
   protected spawnServer(server: EnsembleServer): ChildProcess {
     const console = fs.openSync(path.join(server.dir, 'console.log'), 'a');
+    const [program, ...args] = [...(this.options.commandPrefix?.(server.sid) ?? []), 'java'];
     const child = spawn(
-      'java',
+      program,
       [
+        ...args,
         ...(this.options.jvmSize ?? SMALL_JVM),
         ...['-Djava.net.preferIPv4Stack=true', '-Dzookeeper.jmx.log4j.disable=true'],
         `-Dzookeeper.log.dir=${server.dir}`,

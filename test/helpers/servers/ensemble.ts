@@ -78,6 +78,8 @@ export interface ProcessEnsembleOptions {
   readonly dataDirs?: readonly string[];
   /** The port at which the other servers reach a member's quorum port, such as a proxy's. */
   readonly quorumPortOf?: (member: ServerLine) => number;
+  /** A command prefix for each server, such as `unshare` with its options. */
+  readonly commandPrefix?: (sid: number) => readonly string[];
   /** If false, `start` returns before the servers are serving. */
   readonly wait?: boolean;
 }

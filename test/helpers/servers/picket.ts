@@ -39,8 +39,6 @@ export interface PicketOptions extends ProcessEnsembleOptions {
   readonly nodeFlags?: readonly string[];
   /** Creates the `initialize` file, so that a majority can start without the others. */
   readonly hasBootstrapMarker?: boolean;
-  /** A command prefix for each server, such as `unshare` with its options. */
-  readonly commandPrefix?: (sid: number) => readonly string[];
   /** `ulimit -n` for the servers. */
   readonly openFilesMax?: number;
   /** The main program of another build, for all servers or by sid. */

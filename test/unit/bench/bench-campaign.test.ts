@@ -71,7 +71,7 @@ function createFakeKind(
     });
   };
   const fakeKind: FakeKind = {
-    kind: { name, skipReason: () => undefined, launch },
+    kind: { name, warmupSeconds: 0.005, skipReason: () => undefined, launch },
     workloads,
     running: 0,
   };

@@ -1,14 +1,18 @@
 /** Benchmark reporting: medians, ratios, tables, the chart and the manual page. */
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
 import { describe, it } from 'node:test';
+import { BOARD_NAMES, boardModel } from '../../bench/board-model.ts';
 import { renderSvg } from '../../bench/chart.ts';
 import { compareCosts } from '../../bench/comparison.ts';
 import { parseDiskStat } from '../../bench/data-disks.ts';
-import { updatePage } from '../../bench/docs-page.ts';
+import { PAGE, updatePage } from '../../bench/docs-page.ts';
 import { computeTrend } from '../../bench/memory-trend.ts';
 import { parseCpuSeconds, parseResidentMb } from '../../bench/process-usage.ts';
 import { computeSpeedup, medianOf, parseResults, type Results } from '../../bench/results.ts';
 import { formatMarkdown, formatNumber, formatText } from '../../bench/table.ts';
+import { REPO_DIR } from '../../helpers/servers/picket.ts';
 
 const RESULTS: Results = {
   machine: '2 × <board>',
@@ -112,6 +116,17 @@ describe('the benchmark table', () => {
     );
     assert.equal(updatePage(filled, RESULTS, 'figures.svg'), filled);
     assert.throws(() => updatePage('# Picket\n', RESULTS, 'figures.svg'), /\.md lacks the markers/);
+  });
+
+  it('of a board goes to the top of the manual page, and is called a model', () => {
+    const page = fs.readFileSync(path.join(REPO_DIR, PAGE), 'utf8');
+    const otherSections = page.slice(page.indexOf('## Throughput'));
+    for (const name of BOARD_NAMES) {
+      const filled = updatePage(page, { ...RESULTS, board: boardModel(name, 4000) }, 'board.svg');
+      assert.ok(filled.endsWith(otherSections));
+      assert.match(filled, /## On a model of a Raspberry Pi \d\n\n\| {2}\| Picket 0\.1\.0 /);
+      assert.match(filled, /not a measurement of one: each server had 0\.(26|44) cores/);
+    }
   });
 });
 
