@@ -5,13 +5,13 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { cutCardPower } from '../../../node/lab/boards/virtual/card.ts';
-import { addressOf, namespaceFile, setCable } from '../../../node/lab/boards/virtual/network.ts';
+import { namespaceFile, setCable } from '../../../node/lab/boards/virtual/network.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';
 import { runCommand } from '../../helpers/system/system-commands.ts';
 import type { CardImage } from './card-image.ts';
 import { CGROUP_ROOT, cgroupOfLab, removeCgroupCommand } from './cgroups.ts';
-import { quoteForShell, type SshAccess } from './ssh.ts';
+import { BoardShell, type SshAccess } from './ssh.ts';
 
 const BOOT = path.join(REPO_DIR, 'test/provisioning/rig/boot-board.sh');
 const TIMEOUT_MS = 180_000;
@@ -24,10 +24,7 @@ export interface BoardOptions {
   readonly binds: readonly string[];
 }
 
-export class Board {
-  readonly number: number;
-  readonly name: string;
-  readonly address: string;
+export class Board extends BoardShell {
   private readonly options: BoardOptions;
   private readonly card: string;
   private readonly mountPoint: string;
@@ -36,25 +33,11 @@ export class Board {
   private container: Program | undefined;
 
   constructor(number: number, options: BoardOptions) {
-    this.number = number;
-    this.name = `board${number}`;
-    this.address = addressOf(number);
+    super(number, options.ssh, TIMEOUT_MS);
     this.options = options;
     this.card = path.join(options.dir, `${this.name}.img`);
     this.mountPoint = path.join(options.dir, `${this.name}.mount`);
     this.cgroup = path.join(cgroupOfLab(options.labPid), this.name);
-  }
-
-  /** Runs a script as root with `bash -e`. Resolves to its output, or rejects if it fails. */
-  sh(script: string): Promise<string> {
-    return this.shWithInput(script, '/dev/null');
-  }
-
-  /** Copies a file with its mode and creates its parent directories. Does not flush. */
-  async put(localPath: string, boardPath: string): Promise<void> {
-    const mode = (fs.statSync(localPath).mode & 0o777).toString(8);
-    const [dir, file] = [path.dirname(boardPath), boardPath].map(quoteForShell);
-    await this.shWithInput(`mkdir -p ${dir}; cat >${file}; chmod ${mode} ${file}`, localPath);
   }
 
   /** The board stops sending packets, and its unflushed data is lost. */
@@ -126,12 +109,5 @@ export class Board {
       this.container = undefined;
     });
     return container;
-  }
-
-  private shWithInput(script: string, inputFile: string): Promise<string> {
-    const ssh = [this.name, `sudo bash -ec ${quoteForShell(script)}`];
-    const env = { CONFIG: this.options.ssh.configFile, INPUT: inputFile };
-    const call = 'exec ssh -F "$CONFIG" "$0" "$1" <"$INPUT"';
-    return run('sh', ['-c', call, ...ssh], { env, timeoutMs: TIMEOUT_MS });
   }
 }

@@ -1,4 +1,4 @@
-/** ssh access to the boards for tests and Ansible: as `pi`, with a key generated for this rig. */
+/** ssh access to the boards for tests and Ansible, with a key generated for this rig. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { addressOf } from '../../../node/lab/boards/virtual/network.ts';
@@ -8,13 +8,55 @@ export interface SshAccess {
   /** For `ssh -F`. It also maps board names to addresses. */
   readonly configFile: string;
   readonly publicKeyFile: string;
+  readonly user: string;
 }
 
-export async function makeSshAccess(dir: string, numbers: readonly number[]): Promise<SshAccess> {
+/** Runs commands on one board. */
+export class BoardShell {
+  readonly number: number;
+  readonly name: string;
+  readonly address: string;
+  private readonly ssh: SshAccess;
+  private readonly timeoutMs: number;
+
+  constructor(number: number, ssh: SshAccess, timeoutMs: number) {
+    this.number = number;
+    this.name = `board${number}`;
+    this.address = addressOf(number);
+    this.ssh = ssh;
+    this.timeoutMs = timeoutMs;
+  }
+
+  /** Runs a script as root with `bash -e`. Resolves to its output, or rejects if it fails. */
+  sh(script: string): Promise<string> {
+    return this.shWithInput(script, '/dev/null');
+  }
+
+  /** Copies a file with its mode and creates its parent directories. Does not flush. */
+  async put(localPath: string, boardPath: string): Promise<void> {
+    const mode = (fs.statSync(localPath).mode & 0o777).toString(8);
+    const [dir, file] = [path.dirname(boardPath), boardPath].map(quoteForShell);
+    await this.shWithInput(`mkdir -p ${dir}; cat >${file}; chmod ${mode} ${file}`, localPath);
+  }
+
+  private shWithInput(script: string, inputFile: string): Promise<string> {
+    const sudo = this.ssh.user === 'root' ? '' : 'sudo ';
+    const ssh = [this.name, `${sudo}bash -ec ${quoteForShell(script)}`];
+    const env = { CONFIG: this.ssh.configFile, INPUT: inputFile };
+    const call = 'exec ssh -F "$CONFIG" "$0" "$1" <"$INPUT"';
+    return run('sh', ['-c', call, ...ssh], { env, timeoutMs: this.timeoutMs });
+  }
+}
+
+export async function makeSshAccess(
+  dir: string,
+  numbers: readonly number[],
+  { user = 'pi', timeoutSeconds = 5 } = {},
+): Promise<SshAccess> {
   const key = path.join(dir, 'ssh-key');
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
   const lines = [
-    'User pi',
+    `User ${user}`,
     `IdentityFile ${key}`,
     'IdentitiesOnly yes',
     'BatchMode yes',
@@ -24,14 +66,14 @@ export async function makeSshAccess(dir: string, numbers: readonly number[]): Pr
     // The default key exchange takes several times as long.
     'KexAlgorithms curve25519-sha256',
     // A board without power sends nothing, so only these timeouts close a connection to it.
-    'ConnectTimeout 5',
+    `ConnectTimeout ${timeoutSeconds}`,
     'ServerAliveInterval 1',
-    'ServerAliveCountMax 5',
+    `ServerAliveCountMax ${timeoutSeconds}`,
     ...numbers.flatMap((n) => [`Host board${n}`, `  HostName ${addressOf(n)}`]),
   ];
   const configFile = path.join(dir, 'ssh-config');
   fs.writeFileSync(configFile, `${lines.join('\n')}\n`);
-  return { configFile, publicKeyFile: `${key}.pub` };
+  return { configFile, publicKeyFile: `${key}.pub`, user };
 }
 
 /** Quotes `text` as one shell word. */
