@@ -147,6 +147,10 @@ const SUITES: Readonly<Record<string, Suite>> = {
     about: 'package and playbooks on boards that boot systemd; root, 1 hour [TRIAL --only PATTERN]',
     steps: ['provisioning/main'],
   },
+  arm: {
+    about: 'the arm64 package on an emulated board with 1 GB; root, QEMU [PAGE-KIB...]',
+    steps: [`${INSTALL} boards qemu`, 'provisioning/arm/main'],
+  },
   containers: {
     about: 'the container image and its Compose files under podman; root, 10 minutes',
     steps: [`${INSTALL} podman zookeeper packaging`, 'operations/containers/trial'],

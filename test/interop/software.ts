@@ -196,6 +196,13 @@ export const SOFTWARE = {
       programsPresent('systemd-nspawn', 'mmdebstrap', 'dpkg-scanpackages', 'ssh') &&
       programsPresent('ansible-playbook', 'ip', 'nft', 'mkfs.ext4', 'perl'),
   },
+  qemu: {
+    description: 'QEMU and the tools that build an ARM board and its package',
+    packages: ['qemu-system-arm', 'cpio', 'xz-utils', 'binutils-aarch64-linux-gnu'],
+    isOptional: true,
+    isPresent: () =>
+      programsPresent('qemu-system-aarch64', 'cpio', 'unxz', 'aarch64-linux-gnu-strip'),
+  },
   podman: {
     description: 'podman, podman-compose and mmdebstrap',
     packages: [

@@ -26,7 +26,7 @@ export async function buildPackage({
   return file;
 }
 
-/** Fills the cache, so that `buildPackage` works offline for this machine's architecture. */
-export async function fetchNodeForPackage(): Promise<void> {
-  await fetchNodeRuntime(ARCHITECTURES[OWN_ARCH]);
+/** Fills the cache, so that `buildPackage` works offline for `arch`. */
+export async function fetchNodeForPackage(arch: ArchName = OWN_ARCH): Promise<void> {
+  await fetchNodeRuntime(ARCHITECTURES[arch]);
 }

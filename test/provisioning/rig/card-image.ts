@@ -11,6 +11,7 @@ import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run } from '../../helpers/system/processes.ts';
 
 const BUILD_SCRIPT = path.join(REPO_DIR, 'test/provisioning/rig/build-image.sh');
+const ARM_BUILD_SCRIPT = path.join(REPO_DIR, 'test/provisioning/arm/build-image.sh');
 const CACHE_DIR = path.join(os.tmpdir(), 'picket-board-images');
 const BUILD_TIMEOUT_MS = 20 * 60_000;
 const SUITES: Readonly<Record<string, string>> = { 12: 'bookworm', 13: 'trixie' };
@@ -22,9 +23,14 @@ export interface CardImage {
 
 export async function buildCardImage(hasZooKeeper: boolean): Promise<CardImage> {
   const suite = selectSuite();
-  const base = await buildLayer('base', suite, ...(await aptArguments(suite)));
-  const top = hasZooKeeper ? await buildLayer('zookeeper', base) : base;
+  const base = await buildLayer(BUILD_SCRIPT, 'base', suite, ...(await aptArguments(suite)));
+  const top = hasZooKeeper ? await buildLayer(BUILD_SCRIPT, 'zookeeper', base) : base;
   return { file: path.join(top, 'card.img'), repositoryDir: path.join(base, 'apt') };
+}
+
+/** Resolves to the folder with the ARM board's card and kernels. Debian 12 has no 16 KB kernel. */
+export async function buildArmImage(): Promise<string> {
+  return await buildLayer(ARM_BUILD_SCRIPT, 'arm', 'trixie', ...(await aptArguments('trixie')));
 }
 
 function selectSuite(): string {
@@ -48,8 +54,12 @@ export async function aptArguments(suite: string): Promise<string[]> {
   return [`deb ${mirror} ${suite} main`, ...(settings ?? []).map((it) => `--aptopt=${it}`)];
 }
 
-async function buildLayer(layer: string, ...args: readonly string[]): Promise<string> {
-  const hash = createHash('sha256').update(fs.readFileSync(BUILD_SCRIPT)).update(args.join('\n'));
+async function buildLayer(
+  script: string,
+  layer: string,
+  ...args: readonly string[]
+): Promise<string> {
+  const hash = createHash('sha256').update(fs.readFileSync(script)).update(args.join('\n'));
   const dir = path.join(CACHE_DIR, `${layer}-${hash.digest('hex').slice(0, 16)}`);
   fs.mkdirSync(CACHE_DIR, { recursive: true, mode: 0o755 });
   // Check the owner: root boots these images, and any user could have created the folder.
@@ -57,7 +67,7 @@ async function buildLayer(layer: string, ...args: readonly string[]): Promise<st
     throw new Error(`${CACHE_DIR} is not owned by root: remove it`);
   if (fs.existsSync(dir)) return dir;
   process.stderr.write(`building the boards' image ${dir}, which takes a minute or two\n`);
-  const build = ['unshare', '--mount', 'sh', BUILD_SCRIPT, dir, layer, ...args];
+  const build = ['unshare', '--mount', 'sh', script, dir, layer, ...args];
   await run('flock', [`${dir}.lock`, ...build], { timeoutMs: BUILD_TIMEOUT_MS });
   return dir;
 }
