@@ -41,16 +41,19 @@ export class InputBuffer {
   /** Consumes the next `count` bytes and returns a view of them. */
   take(count: number): Buffer {
     const view = this.bytes.subarray(this.start, this.start + count);
-    this.start += count;
-    if (this.start === this.end) {
-      this.bytes = EMPTY;
-      this.start = 0;
-      this.end = 0;
-    }
+    this.skip(count);
     return view;
   }
 
+  skip(count: number): void {
+    this.start += count;
+    if (this.start < this.end) return;
+    this.bytes = EMPTY;
+    this.start = 0;
+    this.end = 0;
+  }
+
   clear(): void {
-    this.take(this.length);
+    this.skip(this.length);
   }
 }

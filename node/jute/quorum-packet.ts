@@ -148,8 +148,8 @@ function writeNullIds(writer: JuteWriter): JuteWriter {
 }
 
 /** Decodes one packet from a learner. Byte arrays in the message are views of `bytes`. */
-export function decodeFromLearner(bytes: Buffer): ZabMessage {
-  const { type, zxid, data, ids } = readPacket(bytes);
+export function decodeFromLearner(bytes: Buffer, start = 0, end = bytes.length): ZabMessage {
+  const { type, zxid, data, ids } = readPacket(new JuteReader(bytes, start, end));
   switch (type) {
     case PacketType.followerInfo:
     case PacketType.observerInfo: {
@@ -199,8 +199,8 @@ export function decodeFromLearner(bytes: Buffer): ZabMessage {
 }
 
 /** Decodes one packet from a leader. A snap message has no image yet: the stream adds it. */
-export function decodeFromLeader(bytes: Buffer): ZabMessage {
-  const { type, zxid, data } = readPacket(bytes);
+export function decodeFromLeader(bytes: Buffer, start = 0, end = bytes.length): ZabMessage {
+  const { type, zxid, data } = readPacket(new JuteReader(bytes, start, end));
   switch (type) {
     case PacketType.leaderInfo: {
       const epoch = parseEpoch(zxid, 'LEADERINFO');
@@ -281,14 +281,24 @@ interface Packet {
   readonly ids: readonly Id[];
 }
 
-function readPacket(bytes: Buffer): Packet {
-  const reader = new JuteReader(bytes);
+function readPacket(reader: JuteReader): Packet {
   const type = reader.int();
   const zxid = readZxid(reader, 'packet zxid');
   const data = reader.bufferOrNull();
-  const ids = readIds(reader);
+  const ids = type === PacketType.request ? readRequestIds(reader) : readIds(reader);
   reader.finish('QuorumPacket');
   return { type, zxid, data, ids };
+}
+
+/** Every forwarded request carries its client's ids, so consecutive ones mostly share a list. */
+let lastIds: { readonly bytes: Buffer; readonly ids: readonly Id[] } | null = null;
+
+function readRequestIds(reader: JuteReader): readonly Id[] {
+  if (lastIds !== null && reader.skip(lastIds.bytes)) return lastIds.ids;
+  const start = reader.position;
+  const ids = readIds(reader);
+  lastIds = { bytes: reader.copySince(start), ids };
+  return ids;
 }
 
 function dataReader(data: Buffer | null, name: string): JuteReader {

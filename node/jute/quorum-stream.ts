@@ -72,11 +72,12 @@ export class QuorumStream {
   private parse(): ZabMessage | null {
     if (this.snap !== null) return this.continueSnapshot();
     const { input } = this;
-    const length = this.scanner.scan(input.bytes, input.start, input.end);
+    const { bytes, start } = input;
+    const length = this.scanner.scan(bytes, start, input.end);
     if (length === null) return null;
-    const packet = input.take(length);
-    if (this.options.from === 'learner') return decodeFromLearner(packet);
-    const message = decodeFromLeader(packet);
+    input.skip(length);
+    if (this.options.from === 'learner') return decodeFromLearner(bytes, start, start + length);
+    const message = decodeFromLeader(bytes, start, start + length);
     if (message.type !== 'snap') return message;
     if (message.zxid < 0) throw new JuteError('SNAP without a zxid');
     const sink = this.options.newImage();

@@ -109,10 +109,11 @@ export class JuteReader {
   /** Skips `expected` if exactly those bytes come next. Returns whether they did. */
   skip(expected: Buffer): boolean {
     const { at, bytes } = this;
-    const next = at + expected.length;
-    if (next > this.end) return false;
-    if (bytes.compare(expected, 0, expected.length, at, next) !== 0) return false;
-    this.at = next;
+    const { length } = expected;
+    if (at + length > this.end) return false;
+    // For a few dozen bytes, a loop is faster than the native call of `Buffer.compare`.
+    for (let i = 0; i < length; i += 1) if (bytes[at + i] !== expected[i]) return false;
+    this.at = at + length;
     return true;
   }
 
@@ -121,6 +122,11 @@ export class JuteReader {
     const at = this.at;
     this.at = this.end;
     return this.bytes.subarray(at, this.end);
+  }
+
+  /** A copy of the bytes that were read since `position` was `start`. */
+  copySince(start: number): Buffer {
+    return Buffer.from(this.bytes.subarray(start, this.at));
   }
 
   finish(record: string): void {

@@ -2,6 +2,7 @@
  * Finds the end of a record in a stream without length prefixes. Each scan resumes where the last
  * one stopped, so every byte is scanned only once, even if bytes arrive one at a time.
  */
+import { int32At } from '../core/int32.ts';
 import { JuteError } from './errors.ts';
 
 /** A fixed size in bytes, or 'bytes' for a field with an int32 length prefix (-1 for null). */
@@ -63,7 +64,7 @@ export class RecordScanner {
   }
 
   private lengthAt(bytes: Buffer, start: number): number {
-    const length = bytes.readInt32BE(start + this.scanned);
+    const length = int32At(bytes, start + this.scanned);
     if (length < -1) throw new JuteError(`${this.layout.name}: length ${length} is negative`);
     this.take(LENGTH_BYTES);
     return length;

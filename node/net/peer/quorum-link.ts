@@ -200,13 +200,15 @@ export class QuorumLink {
         batch.push(toTxnRecord(message));
         continue;
       }
-      if (batch.length > 0) this.deliver(batch);
+      if (batch.length > 0) {
+        this.deliver(batch);
+        batch = [];
+      }
       if (message === null || !this.isUsable) return;
       if (message.type === 'learnerInfo') {
         const mismatch = this.socket.rejectClaim?.(message.sid) ?? null;
         if (mismatch !== null) return this.fail(mismatch);
       }
-      batch = [];
       this.counts.recordReceived(message);
       this.handlers.onMessage(this, message);
     }
@@ -217,8 +219,8 @@ export class QuorumLink {
     const [first] = batch;
     if (first === undefined || !this.isOpen) return;
     const { zxid, txn } = first;
-    const message = { type: 'proposal', zxid, txn } as const;
-    this.handlers.onMessage(this, batch.length === 1 ? message : { ...message, batch });
+    if (batch.length === 1) this.handlers.onMessage(this, { type: 'proposal', zxid, txn });
+    else this.handlers.onMessage(this, { type: 'proposal', zxid, txn, batch });
   }
 
   /** A malformed stream or snapshot closes this link; only a Picket bug stops the process. */

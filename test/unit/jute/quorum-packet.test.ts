@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
+import { NO_SESSION } from '../../../node/core/session-id.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import {
   decodeFromLeader,
@@ -32,6 +33,25 @@ for (const { name, messages, decode } of DIRECTIONS) {
     assert.ok(counts.decoded > 100 && counts.refused > 100, JSON.stringify(counts));
   });
 }
+
+test('a forwarded request never gets the ids of the previous one', () => {
+  const [ann, amy] = ['ann:hash', 'amy:hash'].map((id) => ({ scheme: 'digest', id }));
+  assert.ok(ann && amy);
+  const body = Buffer.alloc(0);
+  // The same buffer for all, so that a decoder that kept a view of it would be misled.
+  const bytes = Buffer.alloc(256);
+  for (const ids of [[ann], [ann], [amy], [amy, ann], [amy], [], [ann]]) {
+    const message = {
+      type: 'request',
+      session: NO_SESSION,
+      cxid: 1,
+      opCode: 5,
+      body,
+      ids,
+    } as const;
+    assert.deepEqual(decodeFromLearner(bytes, 3, 3 + encode(message).copy(bytes, 3)), message);
+  }
+});
 
 test('packets have the same bytes as in ZooKeeper', () => {
   const expected: [ZabMessage | undefined, string][] = [
