@@ -20,12 +20,8 @@ export class InvariantError extends Error {
 }
 
 /** Throws InvariantError with `fields` unless `condition` holds. `name` states the invariant. */
-export function invariant(
-  condition: boolean,
-  name: string,
-  fields: LogFields = {},
-): asserts condition {
-  if (!condition) throw new InvariantError(name, fields);
+export function invariant(condition: boolean, name: string, fields?: LogFields): asserts condition {
+  if (!condition) throw new InvariantError(name, fields ?? {});
 }
 
 /** Throws InvariantError. For hot paths, where `invariant` would format its fields every time. */

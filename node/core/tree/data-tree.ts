@@ -6,7 +6,7 @@
  * already validated each one and computed its results. If one does not apply cleanly, this server
  * has diverged from the ensemble, which is an invariant violation and is never repaired.
  */
-import { assertNever, invariant } from '../invariant.ts';
+import { assertNever, failInvariant, invariant } from '../invariant.ts';
 import { ErrorCode } from '../request/error-code.ts';
 import { OpCode } from '../request/op-code.ts';
 import { NO_SESSION, type SessionId, SessionMap } from '../session-id.ts';
@@ -142,13 +142,15 @@ export class DataTree {
   }
 
   apply(header: TxnHeader, txn: Txn): TxnResult {
-    const zxids = { zxid: header.zxid, lastZxid: this.zxid };
-    invariant(header.zxid > this.zxid, 'transactions are applied once, in order', zxids);
-    invariant(!this.isApplying, 'a transaction is applied before the next', zxids);
+    const { zxid } = header;
+    if (!(zxid > this.zxid))
+      failInvariant('transactions are applied once, in order', { zxid, lastZxid: this.zxid });
+    if (this.isApplying)
+      failInvariant('a transaction is applied before the next', { zxid, lastZxid: this.zxid });
     this.isApplying = true;
     const result =
       txn.type === OpCode.multi ? this.applyMulti(header, txn) : this.applyOne(header, txn);
-    this.zxid = header.zxid;
+    this.zxid = zxid;
     this.isApplying = false;
     return result;
   }
@@ -423,11 +425,8 @@ export class DataTree {
 
   private mustGet(path: string): Znode {
     const node = this.get(path);
-    invariant(node !== undefined, 'the target znode of a transaction exists', {
-      path,
-      zxid: this.zxid,
-    });
-    return node;
+    if (node !== undefined) return node;
+    return failInvariant('the target znode of a transaction exists', { path, zxid: this.zxid });
   }
 
   private nodeAt(row: number): Znode {

@@ -1,7 +1,7 @@
 /** Checks ACLs against a connection's authenticated ids, and validates submitted ACLs. */
 import { ErrorCode } from '../../request/error-code.ts';
 import type { Ids } from '../../request/requests.ts';
-import type { Acl, AclList, Id } from './acl.ts';
+import { type Acl, type AclList, type Id, OPEN_ACL_UNSAFE } from './acl.ts';
 import { grantedPermissions } from './acl-grants.ts';
 import { rangeBits } from './ip-match.ts';
 import { isX500Name } from './x500-name.ts';
@@ -15,6 +15,7 @@ export const OPTIONAL_SCHEMES: readonly string[] = ['sasl', 'x509'];
  * (letAnySaslUserDoX) apply to every SASL user.
  */
 export function checkAcl(acl: AclList, perm: number, ids: Ids, anySaslUser?: string): boolean {
+  if (acl === OPEN_ACL_UNSAFE) return true;
   if (acl.length === 0 || ids.some((id) => id.scheme === 'super')) return true;
   return (grantedPermissions(ids, acl, anySaslUser) & perm) !== 0;
 }

@@ -36,20 +36,25 @@ export function contentDigest(path: string, data: Data): number {
 
 /** Extends a content digest with the stat. Returns the znode's digest as a signed number. */
 export function statDigest(content: number, node: ZnodeRecord): number {
-  let crc = crc32Long(content, node.czxid);
-  crc = crc32Long(crc, node.mzxid);
-  crc = crc32Long(crc, node.pzxid);
-  crc = crc32Long(crc, node.ctime);
-  crc = crc32Long(crc, node.mtime);
+  const { czxid, mzxid, pzxid, ctime, mtime, ephemeralOwner } = node;
+  // Split here, because V8 allocates each number above 32 bits that is passed to a call.
+  let crc = crc32Long(content, highHalf(czxid), czxid | 0);
+  crc = crc32Long(crc, highHalf(mzxid), mzxid | 0);
+  crc = crc32Long(crc, highHalf(pzxid), pzxid | 0);
+  crc = crc32Long(crc, highHalf(ctime), ctime | 0);
+  crc = crc32Long(crc, highHalf(mtime), mtime | 0);
   crc = crc32Int(crc, node.version);
   crc = crc32Int(crc, node.cversion);
   crc = crc32Int(crc, node.aversion);
-  const { hi, lo } = node.ephemeralOwner;
-  return ~crc32Int(crc32Int(crc, hi), lo);
+  return ~crc32Long(crc, ephemeralOwner.hi, ephemeralOwner.lo);
 }
 
-function crc32Long(start: number, value: number): number {
-  return crc32Int(crc32Int(start, Math.floor(value / 2 ** 32)), value >>> 0);
+function highHalf(value: number): number {
+  return Math.floor(value / 2 ** 32) | 0;
+}
+
+function crc32Long(start: number, high: number, low: number): number {
+  return crc32Int(crc32Int(start, high), low);
 }
 
 function crc32Text(start: number, text: string): number {
