@@ -120,34 +120,45 @@ export class MetricsRegistry {
   /** Journal writes for transactions since startup. Not reset by `srst`. */
   readonly journal = { txns: 0, txnBytes: 0, flushes: 0, journalBytes: 0 };
 
+  private lastNamespace = '';
+
   reset(): void {
     Object.assign(this.counters, zeroCounters());
     for (const summary of Object.values(this.summaries)) summary.reset();
     for (const summary of Object.values(this.detailed)) summary.reset();
     for (const set of Object.values(this.namespaces)) set.reset();
     for (const set of Object.values(this.peers)) set.reset();
+    this.lastNamespace = '';
   }
 
   /** Records a read of `path` that returned `bytes` of data or names. */
   recordRead(path: string, bytes: number): void {
-    const namespace = namespaceOf(path);
+    const namespace = this.namespaceOf(path);
     if (namespace === null) return;
     const size = path.length + bytes + STAT_BYTES;
     this.namespaces.read_per_namespace.record(namespace, size);
   }
 
   recordWrite(path: string, bytes: number): void {
-    const namespace = namespaceOf(path);
+    const namespace = this.namespaceOf(path);
     if (namespace === null) return;
     this.namespaces.write_per_namespace.record(namespace, path.length + bytes);
   }
+
+  /** The first segment of a path; null for the root. Reuses the last, which is already hashed. */
+  private namespaceOf(path: string): string | null {
+    if (path.length < 2) return null;
+    if (!isInNamespace(path, this.lastNamespace)) {
+      const end = path.indexOf('/', 1);
+      this.lastNamespace = end === -1 ? path.slice(1) : path.slice(1, end);
+    }
+    return this.lastNamespace;
+  }
 }
 
-/** The first segment of a path; null for the root. */
-function namespaceOf(path: string): string | null {
-  if (path.length < 2) return null;
-  const end = path.indexOf('/', 1);
-  return end === -1 ? path.slice(1) : path.slice(1, end);
+function isInNamespace(path: string, namespace: string): boolean {
+  const end = 1 + namespace.length;
+  return path.startsWith(namespace, 1) && (path.length === end || path[end] === '/');
 }
 
 /** Counters only increase, until `srst` resets them all. */

@@ -65,9 +65,10 @@ export class Summary {
 
   private halve(buckets: Uint32Array): void {
     this.recentCount = 0;
-    for (const [index, bucketCount] of buckets.entries()) {
-      buckets[index] = bucketCount >>> 1;
-      this.recentCount += bucketCount >>> 1;
+    for (let index = 0; index < BUCKETS; index += 1) {
+      const halved = (buckets[index] ?? 0) >>> 1;
+      buckets[index] = halved;
+      this.recentCount += halved;
     }
   }
 }

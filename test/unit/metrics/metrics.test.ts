@@ -103,6 +103,15 @@ describe('tree metrics', () => {
     assert.equal(read_per_namespace.byKey.get('app')?.sum, 4 + 1 + 68 + 7 + 68);
   });
 
+  it('distinguish namespaces that begin alike', () => {
+    const metrics = new MetricsRegistry();
+    for (const path of ['/app/a', '/apple', '/app', '/ap/p', '/app/b'])
+      metrics.recordWrite(path, 0);
+    const { byKey } = metrics.namespaces.write_per_namespace;
+    const counts = Array.from(byKey, ([name, { count }]) => `${name} ${count}`);
+    assert.deepEqual(counts, ['app 3', 'apple 1', 'ap 1']);
+  });
+
   it('count changes and fired watches', () => {
     const driver = new TreeDriver();
     const metrics = new MetricsRegistry();
