@@ -129,9 +129,9 @@ export class ClientSession implements HostedSession {
   }
 
   /** Handles one request frame. With `isThrottled`, it has waited too long and is rejected. */
-  handleFrame(frame: Buffer, isThrottled = false): void {
+  handleFrame(frame: Buffer, isThrottled = false, nowMs = this.host.nowMs()): void {
     if (this.isClosing || this.login.isRejected) return;
-    this.lastRequestAtMs = this.host.nowMs();
+    this.lastRequestAtMs = nowMs;
     const reader = new JuteReader(frame);
     try {
       const { xid, type } = decodeRequestHeader(reader);

@@ -80,6 +80,13 @@ async function metric(port: number, name: string): Promise<number> {
   return Number(parseMntr(await fourLetter(port, 'mntr')).get(`zk_${name}`));
 }
 
+test('a login applies to the next read, even after earlier reads', async () => {
+  const client = await LoginClient.open(lenient);
+  assert.notEqual(await client.whoAmI(), 'sasl:bob');
+  assert.equal(await client.logIn('bob'), 0);
+  assert.equal(await client.whoAmI(), 'sasl:bob');
+});
+
 test('a SASL user owns its znodes on every server, whatever the leader supports', async () => {
   const bob = await LoginClient.openAs(lenient, 'bob');
   assert.equal(await bob.whoAmI(), 'sasl:bob');

@@ -9,6 +9,7 @@
 
 import type { LargeRequestRules, ThrottleRules } from '../../config/keys/throttle-rules.ts';
 import type { Cancel, Clock } from '../../core/clock.ts';
+import { int32At } from '../../core/int32.ts';
 import type { Limits } from '../../core/limits.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { isWrite } from '../../core/request/op-code.ts';
@@ -25,7 +26,7 @@ export interface AdmittedSession extends Requester {
   readonly connection: ClientConnection;
   readonly pendingWeight: number;
   pendingWrites(): IterableIterator<WriteInFlight>;
-  handleFrame(frame: Buffer, isThrottled?: boolean): void;
+  handleFrame(frame: Buffer, isThrottled?: boolean, nowMs?: number): void;
   throttle(isOverloaded: boolean): void;
 }
 
@@ -72,9 +73,9 @@ export class Admission {
   submit(session: AdmittedSession, frame: Buffer): void {
     if (!this.admitLarge(session, frame)) return;
     const sinceMs = this.options.clock.monotonicMs();
-    const opCode = frame.length < 8 ? 0 : frame.readInt32BE(4);
+    const opCode = frame.length < 8 ? 0 : int32At(frame, 4);
     if (this.gate.admit({ client: session, opCode, frame, sinceMs }, this.load)) {
-      session.handleFrame(frame);
+      session.handleFrame(frame, false, sinceMs);
       return;
     }
     this.options.metrics.counters.request_throttle_wait_count += 1;

@@ -27,6 +27,8 @@ export class SessionReads {
   private job: SlicedReadJob | null = null;
   /** Watch events held until the reply of `job` is sent. */
   private events: (() => void)[] = [];
+  private lastReader: Reader | null = null;
+  private hasHitWatchLimit = false;
 
   constructor(options: SessionReadsOptions) {
     this.options = options;
@@ -39,13 +41,9 @@ export class SessionReads {
   /** Serves a read from the current tree. `hasWaited` means that it was queued behind a write. */
   serve(item: PendingRead, hasWaited: boolean): void {
     const { xid, request } = item;
-    const zxid = this.options.host.replica.tree.lastZxid;
-    this.reply(
-      item,
-      hasWaited,
-      zxid,
-      (reader) => (writer) => serveRead(reader, xid, request, writer),
-    );
+    const { reader } = this;
+    const zxid = reader.replica.tree.lastZxid;
+    this.reply(item, hasWaited, zxid, (writer) => serveRead(reader, xid, request, writer));
   }
 
   /**
@@ -71,7 +69,7 @@ export class SessionReads {
       onDone: (zxid, buildReply) => {
         this.job = null;
         pending.shift();
-        this.reply(item, hasWaited, zxid, buildReply);
+        this.reply(item, hasWaited, zxid, buildReply(this.reader));
         for (const send of this.events.splice(0)) send();
         this.options.onSlicedDone();
       },
@@ -102,20 +100,28 @@ export class SessionReads {
     { xid, request, startMs }: PendingRead,
     hasWaited: boolean,
     zxid: Zxid,
-    buildReply: (reader: Reader) => ReplyContent,
+    content: ReplyContent,
   ): void {
     const { session, host, pending, replies } = this.options;
     const dequeuedAtMs = hasWaited ? host.nowMs() : startMs;
-    let hitWatchLimit = false;
-    const reader = this.newReader(() => {
-      hitWatchLimit = true;
-    });
-    const bytes = replies.send(request.type, xid, zxid, startMs, buildReply(reader));
+    const bytes = replies.send(request.type, xid, zxid, startMs, content);
     pending.recordRead(dequeuedAtMs - startMs, replies.lastAtMs - dequeuedAtMs);
     if (bytes === null || bytes > host.frameBytesMax) {
       host.readLimits.logLargeReply(session.connection, request, bytes);
     }
-    if (hitWatchLimit) host.readLimits.onWatchLimit(session.connection, request);
+    if (!this.hasHitWatchLimit) return;
+    this.hasHitWatchLimit = false;
+    host.readLimits.onWatchLimit(session.connection, request);
+  }
+
+  /** Shared by the session's reads, until a login changes its ids. */
+  private get reader(): Reader {
+    if (this.lastReader?.ids !== this.options.session.ids) {
+      this.lastReader = this.newReader(() => {
+        this.hasHitWatchLimit = true;
+      });
+    }
+    return this.lastReader;
   }
 
   private newReader(onWatchLimit: () => void): Reader {
