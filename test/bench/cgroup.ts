@@ -14,6 +14,10 @@ const REMOVE = `for try in $(seq 40); do
 done`;
 
 let created = 0;
+const existing = new Set<Cgroup>();
+process.on('exit', () => {
+  for (const group of existing) group.remove();
+});
 
 /** Why servers cannot be limited here, or undefined. */
 export function cgroupsMissing(): string | undefined {
@@ -51,7 +55,6 @@ export class Cgroup {
   private readonly isV2: boolean;
   /** By controller; on v2 both have the same one. `origin` is the cgroup of this process. */
   private readonly directories = new Map<string, { dir: string; origin: string }>();
-  private readonly atExit = (): void => this.remove();
 
   /** `root` contains `proc` and `sys`. */
   constructor({ memoryBytes, root = '/' }: { memoryBytes?: number; root?: string } = {}) {
@@ -65,7 +68,7 @@ export class Cgroup {
       const enable = controllers.map((controller) => `+${controller}`).join(' ');
       fs.writeFileSync(path.join(mount, 'cgroup.subtree_control'), enable);
     }
-    process.on('exit', this.atExit);
+    existing.add(this);
     for (const controller of controllers) {
       const origin = this.isV2
         ? path.join(mount, ownCgroup(membership, ''))
@@ -99,7 +102,7 @@ export class Cgroup {
 
   /** Processes that are still running lose their limits. */
   remove(): void {
-    process.off('exit', this.atExit);
+    existing.delete(this);
     for (const { dir, origin } of this.directories.values())
       if (fs.existsSync(dir)) tryCommand('sh', '-c', REMOVE, dir, origin);
   }

@@ -78,7 +78,7 @@ async function measureReads(servers: RunningServers, durationMs: number): Promis
   const connections = CLIENTS_PER_SERVER * pids.length;
   const work = { workload: 'read', connections, outstanding: OUTSTANDING, rate: null } as const;
   // The servers share the machine while they warm up, so more of them need longer.
-  const warmUp = { servers, durationMs: (pids.length * durationMs) / 4, warmupMs: 0 };
+  const warmUp = { servers, durationMs: (pids.length * durationMs) / 3, warmupMs: 0 };
   await withDriver(warmUp, work, runChecked);
   const result = await withDriver({ servers, durationMs, warmupMs: 1000 }, work, (driver) =>
     withCpuLimit(pids, CORES, () => runChecked(driver)),
