@@ -73,8 +73,8 @@ it('followers of a healthy ensemble send each other nothing', async () => {
     if (host === one.host) sent += 1;
   };
   await boards.runFor(10_000);
-  // A hundred heartbeat responses, and a few board reports.
-  assert.ok(sent >= 90 && sent < 115, `${sent} packets`);
+  // A heartbeat response every 150 ms, and a few board reports.
+  assert.ok(sent >= 60 && sent < 80, `${sent} packets`);
 });
 
 for (const how of ['whose disk is slow', 'whose process stalls'] as const) {

@@ -3,6 +3,7 @@
 import type { FlashConfig } from '../../../firmware-host/signals/flash-wear.ts';
 import { LIMITS } from '../../core/limits.ts';
 import { bufferBytes, defaultTreeBytes, usableBytes } from '../../core/memory-budget.ts';
+import { MISSED_HEARTBEATS_MAX } from '../../core/zab/heartbeats.ts';
 import type { HeartbeatConfig, JournalConfig, PeerConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 
@@ -57,10 +58,11 @@ export function readMemoryLimits(
 export function readHeartbeats(settings: Settings): HeartbeatConfig {
   const ms = { min: 0, max: 60_000 };
   const key = 'picket.heartbeat.intervalMs';
-  const interval = { ...ms, fallback: 100 };
-  const intervalMs = settings.integer(key, interval, 'milliseconds (0 for none)');
   const limitKey = 'picket.heartbeat.limitMs';
   const limitMs = settings.integer(limitKey, { ...ms, min: 1, fallback: 600 }, 'milliseconds');
+  // Heartbeats are most of an idle server's work, so send no more than the timeout needs.
+  const fallback = Math.max(100, Math.min(150, Math.floor(limitMs / MISSED_HEARTBEATS_MAX)));
+  const intervalMs = settings.integer(key, { ...ms, fallback }, 'milliseconds (0 for none)');
   if (intervalMs > 0 && limitMs < 3 * intervalMs) {
     settings.problem(limitKey, `must be at least three heartbeats, ${3 * intervalMs} ms`);
   }

@@ -20,7 +20,7 @@ export interface HeartbeatConfig {
 type Limits = Pick<HeartbeatConfig, 'heartbeatLimitMs' | 'syncLimitTicks' | 'tickTimeMs'>;
 
 /** A peer may always miss this many heartbeats, regardless of the configured timeout. */
-const MISSED_HEARTBEATS_MAX = 4;
+export const MISSED_HEARTBEATS_MAX = 4;
 
 /** The timeout for a peer that sends a heartbeat every `intervalMs`. */
 export function heartbeatTimeoutMs(config: Limits, intervalMs: number): number {

@@ -422,3 +422,9 @@ describe('files', () => {
     assert.deepEqual([config.http.isosPort, config.http.admin?.page], [undefined, 'local']);
   });
 });
+
+it('the default heartbeat interval never lengthens a timeout of at least 400 ms', () => {
+  const intervalMs = (limitMs: number): number =>
+    load(`${STANDALONE}picket.heartbeat.limitMs=${limitMs}`).config.heartbeats.intervalMs;
+  assert.deepEqual([300, 400, 500, 600, 5000].map(intervalMs), [100, 100, 125, 150, 150]);
+});

@@ -92,6 +92,9 @@ export class LeaderHeartbeat {
         this.ctx.send(handler.link, { type: 'ping', zxid, sessions: [] });
       }
       this.nextMs = Math.min(this.nextMs, handler.nextPingMs);
+      // Check the quorum as soon as this learner times out, not only at the following ping.
+      const timedOutMs = this.responsiveUntilMs(handler) + 1;
+      if (handler.isCounted && timedOutMs > nowMs) this.nextMs = Math.min(this.nextMs, timedOutMs);
     }
   }
 
@@ -124,8 +127,11 @@ export class LeaderHeartbeat {
 
   /** Whether the learner responded recently, not counting stalls of this process. */
   isResponsive(handler: LearnerHandler): boolean {
-    const sinceMs = Math.max(handler.lastReceivedMs, this.lastStallMs);
-    return this.ctx.nowMs - sinceMs <= this.limitMs(handler);
+    return this.ctx.nowMs <= this.responsiveUntilMs(handler);
+  }
+
+  private responsiveUntilMs(handler: LearnerHandler): number {
+    return Math.max(handler.lastReceivedMs, this.lastStallMs) + this.limitMs(handler);
   }
 
   private checkSoon(): void {

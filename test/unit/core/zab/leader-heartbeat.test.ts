@@ -60,6 +60,13 @@ describe('a leader keeps serving', () => {
     ]);
   });
 
+  it('no longer than the timeout, even if the next ping is due later', () => {
+    const driver = startLeader();
+    runTicks(driver, 100);
+    assert.equal(driver.peer.deadlineMs, driver.nowMs + 1);
+    assert.deepEqual(driver.advance(1), [`close 20: ${LOST_QUORUM}`, ...ELECTION_OUTPUTS]);
+  });
+
   it('while any data arrives from a quorum', () => {
     const driver = startLeader();
     for (let i = 0; i < 5; i += 1) {
