@@ -21,7 +21,7 @@ export function watchConfigFile(
   // The file may have changed since this process loaded it.
   let isRead = seen.changedAtMs < performance.timeOrigin;
   const poll = (): void => {
-    cancel = timers.after(POLL_MS, poll);
+    cancel = timers.after(POLL_MS, poll, 'coarse');
     const stamp = stampOf(file);
     // A file that is still being written could end in the middle of a relay's number.
     const isSettled = stamp.text === seen.text;
@@ -29,7 +29,7 @@ export function watchConfigFile(
     if (isSettled && !isRead) reload(file, log, onChange);
     isRead = isSettled;
   };
-  let cancel = timers.after(POLL_MS, poll);
+  let cancel = timers.after(POLL_MS, poll, 'coarse');
   return () => cancel();
 }
 

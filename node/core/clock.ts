@@ -8,8 +8,11 @@ export type Cancel = () => void;
 export interface Timers {
   /** Monotonic milliseconds from an arbitrary start. */
   nowMs(): number;
-  /** Runs `action` once after `delayMs`, unless canceled. */
-  after(delayMs: number, action: () => void): Cancel;
+  /**
+   * Runs `action` once after `delayMs`, unless canceled. A `coarse` delay may count from
+   * `nearestCoarseStepMs` instead of from now, so that periodic tasks share their wake-ups.
+   */
+  after(delayMs: number, action: () => void, precision?: 'coarse'): Cancel;
   /** Runs `action` after the event loop has read the pending input. */
   afterIteration(action: () => void): void;
 }
@@ -19,6 +22,12 @@ export interface Clock extends Timers {
   monotonicMs(): number;
   /** Milliseconds since the Unix epoch. */
   wallMs(): number;
+}
+
+export const COARSE_STEP_MS = 500;
+
+export function nearestCoarseStepMs(nowMs: number): number {
+  return Math.round(nowMs / COARSE_STEP_MS) * COARSE_STEP_MS;
 }
 
 /** How long the offset between the two clocks is cached. */

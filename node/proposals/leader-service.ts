@@ -395,9 +395,8 @@ export class LeaderService implements Upstream {
     const delayMs = Math.floor(tickTimeMs / 2);
     const scheduledAtMs = this.nowMs() + delayMs;
     // Read any pings that arrived during a process pause before expiring sessions.
-    this.cancelExpiry = clock.after(delayMs, () =>
-      clock.afterIteration(() => this.expire(scheduledAtMs)),
-    );
+    const expire = (): void => clock.afterIteration(() => this.expire(scheduledAtMs));
+    this.cancelExpiry = clock.after(delayMs, expire, 'coarse');
   }
 
   private expire(scheduledAtMs: number): void {

@@ -159,18 +159,20 @@ export class DivergenceGuard {
   }
 
   private schedulePoll(): void {
-    this.cancelPoll = this.options.timers.after(POLL_INTERVAL_MS, () => {
-      const { tree } = this.options.replica;
-      const corruptNode = this.scrub.next(tree);
-      if (corruptNode !== null) {
-        return this.markAndHalt(`${corruptNode.path} changed in memory without a transaction`);
-      }
-      this.schedulePoll();
-      const isIdle = tree.lastZxid === this.lastPolledZxid;
-      this.lastPolledZxid = tree.lastZxid;
-      // Report when idle: with few writes, the next 128th zxid may be days away.
-      if (isIdle && tree.lastZxid !== this.reportedZxid) this.reportDigest(tree.lastZxid);
-    });
+    this.cancelPoll = this.options.timers.after(POLL_INTERVAL_MS, () => this.poll(), 'coarse');
+  }
+
+  private poll(): void {
+    const { tree } = this.options.replica;
+    const corruptNode = this.scrub.next(tree);
+    if (corruptNode !== null) {
+      return this.markAndHalt(`${corruptNode.path} changed in memory without a transaction`);
+    }
+    this.schedulePoll();
+    const isIdle = tree.lastZxid === this.lastPolledZxid;
+    this.lastPolledZxid = tree.lastZxid;
+    // Report when idle: with few writes, the next 128th zxid may be days away.
+    if (isIdle && tree.lastZxid !== this.reportedZxid) this.reportDigest(tree.lastZxid);
   }
 
   private markAndHalt(reason: string): void {

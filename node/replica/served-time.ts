@@ -53,10 +53,11 @@ export class ServedTime {
 
   private scheduleSample(): void {
     const { clock, intervalMs, onSample } = this.options;
-    this.cancelSample = clock.after(intervalMs, () => {
+    const sample = (): void => {
       this.sample();
       this.scheduleSample();
       onSample();
-    });
+    };
+    this.cancelSample = clock.after(intervalMs, sample, 'coarse');
   }
 }

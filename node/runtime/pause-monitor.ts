@@ -1,5 +1,5 @@
 /** Detects event-loop pauses from how late a timer fires, like ZooKeeper's JvmPauseMonitor. */
-import type { Cancel, Timers } from '../core/clock.ts';
+import { type Cancel, nearestCoarseStepMs, type Timers } from '../core/clock.ts';
 
 /** Same as in ZooKeeper. A shorter interval would wake the CPU more often. */
 const SLEEP_MS = 500;
@@ -8,11 +8,13 @@ const SLEEP_MS = 500;
 export function monitorPauses(onPause: (pauseMs: number) => void, timers: Timers): Cancel {
   let cancel: Cancel = () => undefined;
   const sleep = (): void => {
-    const startMs = timers.nowMs();
-    cancel = timers.after(SLEEP_MS, () => {
-      onPause(Math.max(0, timers.nowMs() - startMs - SLEEP_MS));
+    const wake = (): void => {
+      onPause(Math.max(0, timers.nowMs() - dueMs));
       sleep();
-    });
+    };
+    cancel = timers.after(SLEEP_MS, wake, 'coarse');
+    // Read the clock after the timer does, or it could round to the step before the timer's.
+    const dueMs = nearestCoarseStepMs(timers.nowMs()) + SLEEP_MS;
   };
   sleep();
   return () => cancel();

@@ -426,6 +426,8 @@ export class PeerRuntime {
     const delayMs = Math.max(0, Math.ceil(deadlineMs - this.options.clock.monotonicMs()));
     this.cancelTick = this.options.clock.after(delayMs, () => {
       this.tickAtMs = Number.POSITIVE_INFINITY;
+      // Usually the deadline has moved, as it does with each heartbeat from the leader.
+      if (this.zab.deadlineMs > this.options.clock.monotonicMs()) return this.scheduleTick();
       // Read any packets that arrived during a process pause before checking timeouts.
       this.options.clock.afterIteration(() => this.step({ type: 'tick' }));
     });

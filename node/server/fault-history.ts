@@ -71,10 +71,11 @@ export class FaultHistory {
   /** Call when the server is up. A write begins only while `mayWrite` returns true. */
   start(mayWrite: () => boolean): void {
     this.isStarted = true;
-    this.cancelCheck = this.options.clock.after(CHECK_INTERVAL_MS, () => {
+    const check = (): void => {
       if (mayWrite()) void this.writeIfDue();
       this.start(mayWrite);
-    });
+    };
+    this.cancelCheck = this.options.clock.after(CHECK_INTERVAL_MS, check, 'coarse');
   }
 
   /** Records the end of this run. Nothing is written after this, except by `writeIfDue`. */

@@ -6,6 +6,7 @@ import { SampleLog, type ServerSample } from '../admin/web-ui/history/sample-log
 import { WEB_UI_LIMITS } from '../admin/web-ui/limits.ts';
 import type { ServerLoad, ServerStats } from '../core/boards/server-stats.ts';
 import type { BridgeReport } from '../core/bridge-report.ts';
+import type { Cancel } from '../core/clock.ts';
 import { LoadMeter } from '../metrics/load-meter.ts';
 import { systemClock } from '../net/system-clock.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
@@ -32,12 +33,16 @@ export class StatsSampler {
   /** Returns a function that stops the sampling. */
   start(): () => void {
     const meter = new LoadMeter(this.runtime.metrics, systemClock.monotonicMs());
-    const timer = setInterval(() => {
+    const sample = (): void => {
+      cancel = schedule();
       const { commitsPerSecond, ...load } = meter.measure(systemClock.monotonicMs());
       this.load = load;
       if (this.webUiUrl !== null) this.record(commitsPerSecond);
-    }, WEB_UI_LIMITS.sampleIntervalMs).unref();
-    return () => clearInterval(timer);
+    };
+    const schedule = (): Cancel =>
+      systemClock.after(WEB_UI_LIMITS.sampleIntervalMs, sample, 'coarse');
+    let cancel = schedule();
+    return () => cancel();
   }
 
   stats(): ServerStats {

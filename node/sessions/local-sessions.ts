@@ -106,9 +106,8 @@ export class LocalSessions {
     const { clock, tickTimeMs } = this.options;
     this.cancelExpiry?.();
     // Read any input that arrived during a process pause before expiring sessions.
-    this.cancelExpiry = clock.after(tickTimeMs / 2, () =>
-      clock.afterIteration(() => this.expire()),
-    );
+    const expire = (): void => clock.afterIteration(() => this.expire());
+    this.cancelExpiry = clock.after(tickTimeMs / 2, expire, 'coarse');
   }
 
   private expire(): void {

@@ -130,7 +130,7 @@ export class BoardMonitor {
     this.backoff?.handlePoll(state);
     boards.rejoinWait = this.backoff?.wait ?? null;
     if (this.isStopped) return;
-    this.cancelPoll = clock.after(SENSOR_POLL_MS, () => void this.start());
+    this.cancelPoll = clock.after(SENSOR_POLL_MS, () => void this.start(), 'coarse');
   }
 
   /** Stops polling. A poll in progress has no effect. */

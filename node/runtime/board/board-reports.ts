@@ -67,6 +67,8 @@ export interface BoardReportsOptions {
 const POLL_MS = 1000;
 /** Interval for metrics such as the temperature. State changes are reported sooner. */
 const REPORT_INTERVAL_MS = 5000;
+/** Keeps timer jitter from delaying a report by a whole poll. */
+const JITTER_MS = 100;
 /** A server in the LOOKING state repeats its notification within this time. */
 const LOOKING_TIMEOUT_MS = 10_000;
 export const ONLINE_ROLES: ReadonlySet<BoardRole | null> = new Set([
@@ -326,7 +328,7 @@ export class BoardReports {
     if (isEncrypted !== this.wasEncrypted) this.reportedAtMs = Number.NEGATIVE_INFINITY;
     this.wasEncrypted = isEncrypted;
     this.refresh();
-    this.cancel = this.options.clock.after(POLL_MS, () => this.poll());
+    this.cancel = this.options.clock.after(POLL_MS, () => this.poll(), 'coarse');
   }
 
   /** Sends a report if something changed or the last one is too old. */
@@ -335,7 +337,7 @@ export class BoardReports {
     const isChanged = this.publishView();
     // Only the leader can notify the learners that a board is missing.
     if (isChanged && zab.leading !== null) this.reportedAtMs = Number.NEGATIVE_INFINITY;
-    if (!zab.isServing || this.nowMs - this.reportedAtMs < REPORT_INTERVAL_MS) return;
+    if (!zab.isServing || this.nowMs - this.reportedAtMs < REPORT_INTERVAL_MS - JITTER_MS) return;
     this.reportedAtMs = this.nowMs;
     const allStats = this.serverStats();
     const withStats = <T extends { readonly sid: number }>(board: T): T => {

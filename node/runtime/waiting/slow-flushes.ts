@@ -45,8 +45,10 @@ export class SlowFlushMonitor {
 
   /** `getPendingMs` returns the duration of the flush in progress. */
   startMonitoring(getPendingMs: () => number): void {
-    this.cancel = this.timers.after(HUNG_THRESHOLD_MS / 2, () =>
-      this.startMonitoring(getPendingMs),
+    this.cancel = this.timers.after(
+      HUNG_THRESHOLD_MS / 2,
+      () => this.startMonitoring(getPendingMs),
+      'coarse',
     );
     const elapsedMs = getPendingMs();
     if (this.isHung || elapsedMs < Math.max(HUNG_THRESHOLD_MS, this.thresholdMs)) return;

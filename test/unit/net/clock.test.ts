@@ -1,5 +1,8 @@
 /** The real, virtual and simulated clocks all pass the same contract tests. */
 
+import assert from 'node:assert/strict';
+import { performance } from 'node:perf_hooks';
+import { test } from 'node:test';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { type ClockUnderTest, clockContract } from '../../contract/clock-contract.ts';
 import { eventually } from '../../helpers/net/ports.ts';
@@ -8,6 +11,36 @@ import { Crystal, SimClock } from '../../sim/world/sim-clock.ts';
 import { SimMachine } from '../../sim/world/sim-machine.ts';
 
 clockContract('real clock', () => ({ clock: systemClock, until: eventually }));
+
+test('coarse timers of the real clock share a wake-up, and can be canceled singly', (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  let nowMs = 10_100;
+  t.mock.method(performance, 'now', () => nowMs);
+  const fired: string[] = [];
+  const start = (name: string, delayMs: number) =>
+    systemClock.after(delayMs, () => fired.push(`${name} ${nowMs}`), 'coarse');
+  const runFor = (ms: number): void => {
+    for (const endMs = nowMs + ms; nowMs < endMs; ) {
+      nowMs += 50;
+      t.mock.timers.tick(50);
+    }
+  };
+  start('early', 1000);
+  start('no multiple of the step', 750);
+  start('canceled alone', 500)();
+  start('after the canceled one', 500);
+  runFor(200);
+  const cancel = start('canceled', 500);
+  start('late', 500);
+  cancel();
+  runFor(2000);
+  assert.deepEqual(fired, [
+    'after the canceled one 10500',
+    'no multiple of the step 10850',
+    'early 11000',
+    'late 11000',
+  ]);
+});
 
 /** Returns an `until` function that runs virtual-time events until the condition holds. */
 function createUntil(time: VirtualTime): ClockUnderTest['until'] {
