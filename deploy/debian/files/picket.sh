@@ -6,6 +6,10 @@ home=${self%/bin/*}
 node=$home/bin/node
 # The package for armhf brings no Node.js and depends on Debian's.
 [ -e "$node" ] || node=/usr/bin/node
+# glibc gives each of V8's threads its own arena, and each keeps megabytes after a compilation. The
+# host agent also maps larger blocks singly, so that they are returned; that would slow a server.
+case ${1-} in server | host) export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-1}" ;; esac
+[ "${1-} ${2-}" != 'host --watch' ] || export MALLOC_MMAP_THRESHOLD_=32768
 # With 16 KB pages, a transparent huge page has 32 MiB, and V8's first compiled function occupies a
 # whole one. Only prctl(PR_SET_THP_DISABLE) opts out, which neither Node.js nor systemd can call.
 # It is system call 167 on arm64. Other commands skip it, since users' programs would inherit it.
