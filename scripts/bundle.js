@@ -9,14 +9,30 @@ import { build } from 'esbuild';
 import { bundleLibrary } from './bundle-library.js';
 import { bundleWebUi } from './bundle-web-ui.js';
 
-const SERVER = 'node/cli/daemon/server-command.ts';
+const BASE_LAYERS = ['node/config/load-config.ts', 'node/runtime/logger.ts'];
+/** Each daemon's entry point, and the modules at which its code is cut into files. */
+const DAEMONS = new Map([
+  [
+    'node/cli/daemon/server-command.ts',
+    [
+      ...BASE_LAYERS,
+      'node/core/zab/peer.ts',
+      'node/replica/store.ts',
+      'node/sessions/client-service.ts',
+    ],
+  ],
+  ['node/cli/daemon/host-command.ts', [...BASE_LAYERS, 'firmware-host/host/host.ts']],
+]);
 const COMMANDS = fs
   .readdirSync('node/cli', { recursive: true })
   .filter((file) => file.endsWith('-command.ts'))
   .map((file) => path.posix.join('node/cli', ...file.split(path.sep)));
 
-/** Frequently started commands share no chunks with the others, so that they load faster. */
-const GROUPS = [['node/cli/main.ts'], [SERVER], COMMANDS.filter((file) => file !== SERVER)];
+/** The entry point and the daemons share no chunks with others, so they load only what they use. */
+const GROUPS = [
+  ...['node/cli/main.ts', ...DAEMONS.keys()].map((file) => [file]),
+  COMMANDS.filter((file) => !DAEMONS.has(file)),
+];
 
 /** Command bundles are written next to main.js, which imports them on demand. */
 const otherCommands = {
@@ -24,7 +40,7 @@ const otherCommands = {
   setup({ onResolve }) {
     onResolve({ filter: /^\..*-command\.ts$/ }, ({ path: from, kind }) =>
       kind === 'dynamic-import'
-        ? { path: `./${path.basename(from, '.ts')}.js`, external: true }
+        ? { path: `../cli/${path.basename(from, '.ts')}.js`, external: true }
         : null,
     );
   },
@@ -45,27 +61,36 @@ const SMALL_SHARED_MODULES = [
 
 /**
  * esbuild creates a chunk for each set of modules that the same dynamic imports need, which would
- * split the server into dozens of files. Making every dynamic import depend on the whole server
- * keeps it in one chunk.
+ * split a daemon into dozens of files. Making every dynamic import depend on the whole daemon
+ * keeps it in one chunk. But V8 needs four times a file's size to parse it, and malloc seldom
+ * returns that memory. So unused entry points, each with one more layer, cut it into a few chunks.
  */
-const wholeServer = {
-  name: 'whole-server',
+const wholeDaemon = (daemon) => ({
+  name: 'whole-daemon',
   setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^layers:/ }, ({ path: name }) => ({ path: name, namespace: 'layers' }));
+    onLoad({ filter: /./, namespace: 'layers' }, ({ path: name }) => ({
+      contents: DAEMONS.get(daemon)
+        .slice(0, Number(name.slice('layers:'.length)))
+        .map((file) => `import './${file}';`)
+        .join(''),
+      resolveDir: '.',
+    }));
     onResolve({ filter: /^\..*\.ts$/ }, ({ path: from, kind, resolveDir }) =>
       kind === 'dynamic-import'
         ? { path: path.relative('.', path.resolve(resolveDir, from)), namespace: 'later' }
         : null,
     );
     onLoad({ filter: /./, namespace: 'later' }, ({ path: file }) => ({
-      contents: `import './${SERVER}'; export * from ${JSON.stringify(`./${file}`)};`,
+      contents: `import './${daemon}'; export * from ${JSON.stringify(`./${file}`)};`,
       resolveDir: '.',
     }));
-    onLoad({ filter: /server-command\.ts$/ }, () => {
+    onLoad({ filter: /server-command\.ts$/ }, ({ path: entry }) => {
       const imports = SMALL_SHARED_MODULES.map((file) => `import '../../../${file}';`);
-      return { contents: [fs.readFileSync(SERVER, 'utf8'), ...imports].join('\n'), loader: 'ts' };
+      return { contents: [fs.readFileSync(entry, 'utf8'), ...imports].join('\n'), loader: 'ts' };
     });
   },
-};
+});
 
 /** `serialport` is a separate file, in a sibling folder of every bundle that imports it. */
 const serialPortFile = {
@@ -168,9 +193,13 @@ export async function bundle(out) {
   const page = await bundleWebUi(out);
   const results = [...page.results];
   for (const files of GROUPS) {
+    const layers = DAEMONS.get(files[0]) ?? [];
     const result = await build({
       ...COMMON,
-      entryPoints: files.map((file) => ({ in: file, out: `cli/${path.basename(file, '.ts')}` })),
+      entryPoints: [
+        ...files.map((file) => ({ in: file, out: `cli/${path.basename(file, '.ts')}` })),
+        ...layers.map((_, index) => ({ in: `layers:${index + 1}`, out: `unused/${index}` })),
+      ],
       outdir: out,
       // Optional parts, such as the MQTT client, become chunks that load on demand.
       splitting: true,
@@ -184,13 +213,14 @@ export async function bundle(out) {
         serialPortFile,
         lazyBuiltins,
         page.plugin,
-        ...(files.includes(SERVER) ? [wholeServer] : []),
+        ...files.filter((file) => DAEMONS.has(file)).map(wholeDaemon),
       ],
       // The bundled CommonJS packages call `require` only for built-in modules.
       banner: { js: 'const require = process.getBuiltinModule;' },
     });
     results.push(result);
   }
+  fs.rmSync(`${out}/unused`, { recursive: true });
   // The logger loads this synchronously, and only on a terminal.
   results.push(
     await build({

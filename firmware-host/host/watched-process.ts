@@ -2,8 +2,7 @@
 import fs from 'node:fs';
 import process from 'node:process';
 
-/** Field indexes in /proc/PID/stat, counted from after the program name. */
-const STATE_FIELD = 0;
+/** The field index in /proc/PID/stat, counted from the state. */
 const START_TIME_FIELD = 19;
 /** States of a dead process, including a zombie. */
 const DEAD_STATES: ReadonlySet<string> = new Set(['Z', 'X', 'x', '']);
@@ -32,12 +31,12 @@ export class WatchedProcess {
   private constructor(pid: number, fd: number) {
     this.pid = pid;
     this.fd = fd;
-    this.name = `${pid} ${this.readStatFields()[START_TIME_FIELD] ?? ''}`;
+    this.name = `${pid} ${this.readStatFields().split(' ')[START_TIME_FIELD] ?? ''}`;
   }
 
   /** Returns the state letter, or null once the process has definitely exited. */
   state(): string | null {
-    const state = this.hasExited ? '' : (this.readStatFields()[STATE_FIELD] ?? '');
+    const state = this.hasExited ? '' : this.readStatFields().charAt(0);
     if (!DEAD_STATES.has(state)) return state;
     this.release();
     return null;
@@ -62,15 +61,16 @@ export class WatchedProcess {
     this.hasExited = true;
   }
 
-  private readStatFields(): readonly string[] {
+  /** The fields after the program name, of which the state is the first. */
+  private readStatFields(): string {
     try {
       const length = fs.readSync(this.fd, this.bytes, 0, STAT_BYTES_MAX, 0);
       const stat = this.bytes.toString('latin1', 0, length);
       // The program name, in parentheses, can contain any character; the later fields cannot.
-      return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+      return stat.slice(stat.lastIndexOf(')') + 2);
     } catch {
       // The process no longer exists.
-      return [];
+      return '';
     }
   }
 }

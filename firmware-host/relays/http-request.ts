@@ -1,6 +1,5 @@
 /** Sends one HTTP request to a device, on a new connection. */
-import http from 'node:http';
-import https from 'node:https';
+import process from 'node:process';
 import { describeError } from './device-response.ts';
 import type { NetworkDevice } from './network-device.ts';
 import { RelayError } from './relay.ts';
@@ -106,7 +105,10 @@ function exchange(
       },
       agent: false,
     };
-    const { request } = url.startsWith('https:') ? https : http;
+    // Loaded on demand: the two modules take 2 MB, and most host agents never switch over HTTP.
+    const { request } = url.startsWith('https:')
+      ? process.getBuiltinModule('node:https')
+      : process.getBuiltinModule('node:http');
     const outgoing = request(`${url}${path}`, options, (response) => {
       let text = '';
       response.setEncoding('utf8');

@@ -4,20 +4,22 @@
  * does not load the server's code. Commands print a message with a remedy rather than a stack trace
  * wherever possible, and each exit code has exactly one meaning.
  */
-import { CommanderError } from 'commander';
-import { ExitCode } from '../runtime/exit-codes.ts';
-import { createProgram } from './command-line.ts';
-import { ownCommand } from './invocation.ts';
-import { normalizeArguments } from './pasted-options.ts';
+import process from 'node:process';
 
-try {
-  const program = createProgram(ownCommand(), (exitCode) => {
-    process.exitCode = exitCode;
-  });
-  await program.parseAsync(normalizeArguments(program, process.argv.slice(2)), { from: 'user' });
-} catch (error) {
-  // Commander has already printed the error. `--help` and `--version` also throw, with code 0.
-  if (!(error instanceof CommanderError)) throw error;
-  // Commander's exit code for a usage error is 1, unless the subcommand has chosen another.
-  process.exitCode = error.exitCode === 1 ? ExitCode.invalidInvocation : error.exitCode;
+const words = process.argv.slice(2);
+const command = words.slice(0, -1).join(' ');
+const file = words.at(-1) ?? '';
+// The daemons would keep the option parser in memory, so their usual forms bypass it. Any other
+// last word may be an option, possibly with a pasted dash.
+const isFile = /^[\w./]/.test(file);
+
+if (isFile && command === 'server') {
+  const { runServer } = await import('./daemon/server-command.ts');
+  process.exitCode = await runServer(file);
+} else if (isFile && (command === 'host' || command === 'host --watch')) {
+  const { runHost } = await import('./daemon/host-command.ts');
+  process.exitCode = await runHost(file, { watch: command !== 'host' });
+} else {
+  const { runCommandLine } = await import('./run-command-line.ts');
+  await runCommandLine(words);
 }

@@ -6,9 +6,10 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
-import fs from 'node:fs/promises';
+import fs from 'node:fs';
 import net from 'node:net';
 import process from 'node:process';
+import { promisify } from 'node:util';
 
 /** The child ignores signals sent to the whole service: a stopping server still needs DNS. */
 const PROGRAM = `process.title = 'picket-resolver';
@@ -58,7 +59,7 @@ export function moveLookupsToChild(idleMs = IDLE_MS): void {
 
 /** These names need no name server, so a board that uses only them never starts the child. */
 async function isInHostsFile(host: string): Promise<boolean> {
-  const text = await fs.readFile('/etc/hosts', 'latin1').catch(() => '');
+  const text = await promisify(fs.readFile)('/etc/hosts', 'latin1').catch(() => '');
   return text.replace(/#.*/g, '').split(/\s+/).includes(host);
 }
 

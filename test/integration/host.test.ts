@@ -9,7 +9,7 @@ import { createRequest } from '../../node/client/create-request.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
-import { serverReport } from '../helpers/admin/four-letter.ts';
+import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
 import { startHost, startHosts } from '../helpers/boards/board-host.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -58,6 +58,13 @@ describe('a host agent that starts its server', () => {
     const first = await awaitServerPid(host);
     process.kill(first, 'SIGKILL');
     assert.notEqual(await awaitServerPid(host), first);
+  });
+
+  it("reports the board's hardware, which a child process reads", async () => {
+    await until('the hardware description', WAIT_MS, async () => {
+      const response = await fourLetter(port, 'brds');
+      return / GB \([\d.]+ free\)/.test(response);
+    });
   });
 
   it('locks out a second host agent', async () => {

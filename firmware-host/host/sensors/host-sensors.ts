@@ -13,7 +13,6 @@ import { findInputVoltage } from '../../signals/sources/input-voltage.ts';
 import { findThrottling } from '../../signals/sources/throttling.ts';
 import { type RunProgram, VCGENCMD_INTERVAL_MS } from '../../signals/sources/vcgencmd.ts';
 import type { HostComponent, HostContext } from '../component.ts';
-import { readHardwareInfo } from './read-facts.ts';
 import { runProgram } from './run-program.ts';
 import { SupplySensor } from './supply-sensor.ts';
 
@@ -25,7 +24,7 @@ export interface HostSensorsOptions {
   /** The directory that contains the board's `sys` and `proc`. */
   readonly root?: string;
   readonly run?: RunProgram;
-  readonly readHardwareInfo?: () => Promise<BoardFacts>;
+  readonly readHardwareInfo: () => Promise<BoardFacts>;
 }
 
 export class HostSensors implements HostComponent {
@@ -36,9 +35,9 @@ export class HostSensors implements HostComponent {
   private hardwareInfo: BoardFacts = {};
   private isStopped = false;
 
-  constructor(context: HostContext, options: HostSensorsOptions = {}) {
+  constructor(context: HostContext, options: HostSensorsOptions) {
     this.context = context;
-    this.options = { root: '/', run: runProgram, readHardwareInfo, ...options };
+    this.options = { root: '/', run: runProgram, ...options };
     const { config, clock: timers, log, server } = context;
     const { supplies } = config;
     const hasSupply = supplies.ups !== undefined || supplies.mainsLost !== undefined;

@@ -1,7 +1,6 @@
 /** The options that every command uses to reach an ensemble: its address, TLS and logins. */
 import { type Command, Option } from 'commander';
-
-export const SERVER_DEFAULT = 'localhost:2181';
+import { SERVER_DEFAULT } from './default-server.ts';
 
 export interface ConnectionOptions {
   readonly server?: string | undefined;

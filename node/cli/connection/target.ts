@@ -21,7 +21,8 @@ import {
 import { readJaasLogin, readLoginFile } from './client-logins.ts';
 import { ClientProperties, SettingsError } from './client-properties.ts';
 import type { ClientStores } from './client-tls.ts';
-import { type ConnectionOptions, SERVER_DEFAULT } from './connection-options.ts';
+import type { ConnectionOptions } from './connection-options.ts';
+import { SERVER_DEFAULT } from './default-server.ts';
 
 export interface Target {
   /** The connect string. */

@@ -25,6 +25,8 @@ import { MAIN_FILE } from '../package-files.ts';
 import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 import { readMembersInForce } from '../storage/picket-data.ts';
 import { setUpDaemon } from './daemon.ts';
+import { readHardwareInfo } from './hardware-process.ts';
+import { keepHeapMinimal } from './small-heap.ts';
 
 export interface HostCommandOptions {
   /** Only watch the server, which is started externally. */
@@ -44,6 +46,7 @@ const NO_RESTART_CODES: ReadonlySet<number> = new Set([
 export async function runHost(file: string, { watch }: HostCommandOptions): Promise<number> {
   const log = setUpDaemon();
   if (log === null) return ExitCode.invalidInvocation;
+  keepHeapMinimal();
   // Log uncaught errors, because Node.js would print them without a log level, and not as JSON.
   process.once('uncaughtException', (error) => {
     log.error(`the host agent exits after an unexpected error: ${error.stack ?? error}`);
@@ -109,5 +112,5 @@ function createComponents(
   wiring.listeners.add(listRelays);
   const ensemble = createEnsembleProbe(config);
   const power = new PowerControl(context, { relays, ensemble, wiring });
-  return [supervisor, power, new HostSensors(context)];
+  return [supervisor, power, new HostSensors(context, { readHardwareInfo })];
 }

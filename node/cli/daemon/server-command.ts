@@ -17,9 +17,9 @@ import { keepHeapSmall } from './small-heap.ts';
 
 /** Resolves to the exit code when the server has stopped. */
 export async function runServer(file: string): Promise<number> {
-  keepHeapSmall();
   const log = setUpDaemon();
   if (log === null) return ExitCode.invalidInvocation;
+  const stopSizingHeap = keepHeapSmall();
   const manager = ServiceManager.open(log);
   try {
     const { config, warnings, note } = loadConfigFile(file);
@@ -35,5 +35,7 @@ export async function runServer(file: string): Promise<number> {
     if (exitCode === ExitCode.unexpected && error instanceof Error) log.error(String(error.stack));
     await reportFailedStart(manager, exitCode, error);
     return exitCode;
+  } finally {
+    stopSizingHeap();
   }
 }

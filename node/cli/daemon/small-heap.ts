@@ -7,10 +7,12 @@
  */
 import process from 'node:process';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import type { Cancel } from '../../core/clock.ts';
+import { systemTimers } from '../../net/system-clock.ts';
 
 /** Target size of both semi-spaces together. V8 shrinks them when the server is idle. */
 const YOUNG_BYTES = 8 * 1024 * 1024;
-/** Same interval as the pause monitor. */
+/** Same interval as the pause monitor, whose wake-ups it shares. */
 const POLL_MS = 500;
 
 /**
@@ -18,7 +20,7 @@ const POLL_MS = 500;
  * size that it reaches during recovery. Any earlier, and the changed flags would make V8 reject the
  * code cache of Node's built-in modules, which would then take four times as long to load.
  */
-export function keepHeapSmall(): void {
+export function keepHeapSmall(): Cancel {
   // Preload node:cluster, which the first `listen` would otherwise load after the flags change.
   process.getBuiltinModule('node:cluster');
   // Collect the old generation when it has doubled since the last collection.
@@ -26,10 +28,22 @@ export function keepHeapSmall(): void {
   // Waking other threads for a young generation of a few megabytes costs more than it saves.
   setFlagsFromString('--no-parallel-scavenge');
   let factor = setGrowthFactor(1);
-  setInterval(() => {
+  const poll = (): void => {
     const targetFactor = readYoungGenerationBytes() < YOUNG_BYTES ? 2 : 1;
     if (targetFactor !== factor) factor = setGrowthFactor(targetFactor);
-  }, POLL_MS).unref();
+    cancel = systemTimers.after(POLL_MS, poll, 'coarse');
+  };
+  let cancel = systemTimers.after(POLL_MS, poll, 'coarse');
+  return () => cancel();
+}
+
+/** For the host agent, which allocates little. Call it at the same point as `keepHeapSmall`. */
+export function keepHeapMinimal(): void {
+  process.getBuiltinModule('node:cluster');
+  // Also makes V8 collect the garbage of the startup within seconds.
+  setFlagsFromString('--optimize-for-size');
+  setFlagsFromString('--no-parallel-scavenge');
+  setGrowthFactor(1);
 }
 
 /** V8 grows the young generation by this factor once the surviving bytes exceed its capacity. */

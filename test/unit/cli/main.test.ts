@@ -90,6 +90,7 @@ for (const [argv, message] of [
   [['help', 'nosuch'], /unknown command 'nosuch'/],
   [['log', 'help', 'dunp'], /unknown command 'dunp'\n\(Did you mean dump\?\)/],
   [['server'], /missing required argument 'file'/],
+  [['server', '--watch'], /unknown option '--watch'/],
   [['up', '--peers', '0'], /whole number from 1 to 7/],
   [['up', '--base-port', '70000'], /whole number from 1 to 65535/],
   [['bench', '--server', 'a:b:c'], /more than one colon/],

@@ -1,4 +1,4 @@
-/** Checks the bundle: the server loads few files, and no optional features. */
+/** Checks the bundle: the daemons load few files, and no optional features. */
 import { deepEqual, ok } from 'node:assert/strict';
 import fs from 'node:fs';
 import { isBuiltin } from 'node:module';
@@ -7,6 +7,8 @@ import { test } from 'node:test';
 const COMMANDS = new URL('../../../node/cli/', import.meta.url);
 /** Each file adds about half a millisecond to startup. */
 const FILES_MAX = 8;
+/** Parsing a larger file leaves megabytes resident: add a layer to `DAEMONS` in bundle.js. */
+const FILE_BYTES_MAX = 600_000;
 
 /** Matches both compiler output and minified bundler output. */
 const IMPORT = /\b(?:from|import) ?['"]([^'"]+)['"];/g;
@@ -43,19 +45,21 @@ test('the bundle imports no package, statically or dynamically', () => {
   }
 });
 
-test('the server loads neither serialport nor systeminformation', () => {
-  const { files } = collectStaticImports(new URL('server-command.js', COMMANDS));
-  for (const file of files) {
-    const text = fs.readFileSync(new URL(file), 'utf8');
-    ok(!/serialport|systeminformation/.test(text), file);
-  }
-});
+for (const [name, unwanted] of [
+  ['main.js', /CommanderError/],
+  ['server-command.js', /CommanderError|serialport|systeminformation/],
+  ['host-command.js', /CommanderError|systeminformation/],
+] as const) {
+  test(`${name} loads nothing that matches ${unwanted.source}`, () => {
+    for (const file of collectStaticImports(new URL(name, COMMANDS)).files)
+      ok(!unwanted.test(fs.readFileSync(new URL(file), 'utf8')), file);
+  });
 
-for (const name of ['main.js', 'server-command.js']) {
   test(`${name} loads only a few bundled files`, () => {
     const { files, bareImports } = collectStaticImports(new URL(name, COMMANDS));
     // No bare imports, not even of Node's built-in modules: see `lazyBuiltins` in bundle.js.
     deepEqual(bareImports, []);
+    for (const file of files) ok(fs.statSync(new URL(file)).size <= FILE_BYTES_MAX, file);
     ok(files.size <= FILES_MAX, `${files.size} files: was the bundling step skipped?`);
   });
 }

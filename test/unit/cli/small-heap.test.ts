@@ -15,12 +15,12 @@ function youngBytes(): number {
   );
 }
 
-test('the young generation grows under load', { timeout: 60_000 }, async ({ signal }) => {
-  keepHeapSmall();
+test('the young generation grows under load', { timeout: 60_000 }, async (t) => {
+  t.after(keepHeapSmall());
   const initialBytes = youngBytes();
   // Keep the newest few thousand objects alive, as requests in flight would.
   const liveObjects: number[][] = [];
-  for (let i = 0; youngBytes() < 8 * MIB && !signal.aborted; i += 1) {
+  for (let i = 0; youngBytes() < 8 * MIB && !t.signal.aborted; i += 1) {
     for (let n = 0; n < 3000; n += 1) liveObjects[n] = new Array(50).fill(i);
     await setImmediate();
   }
