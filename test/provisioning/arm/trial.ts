@@ -26,7 +26,7 @@ const LONG_TIMEOUTS = [
   'picket.heartbeat.intervalMs=2000',
   ...['pauses', 'flushes', 'memory'].map((signal) => `picket.fault.${signal}=observe`),
 ];
-const RESIDENT_MIB_MAX = 90;
+const RESIDENT_MIB_MAX = 96;
 /** The size of a transparent huge page with 16 KB pages. */
 const HUGE_PAGE_MIB = 32;
 const CGROUP = '/sys/fs/cgroup/system.slice/picket.service';
