@@ -18,6 +18,7 @@ import { connectAsAna, WEB_UI_CONFIG, WebUiClient } from '../helpers/admin/web-u
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { bytes, create } from '../helpers/tree/tree-driver.ts';
 import { Bystander } from './bystander.ts';
+import { cgroupsMissing, withCpuLimit } from './cgroup.ts';
 import { cpuSeconds } from './process-usage.ts';
 import { medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
@@ -48,50 +49,38 @@ const rounds = Number(values.rounds);
 
 /** Time from the request until the boards and the charts are displayed, with an empty cache. */
 async function measureStartup({ pid, adminPort }: BenchServer): Promise<void> {
+  const obstacle = cgroupsMissing();
+  if (obstacle !== undefined) return print(`load time not measured: ${obstacle}`);
   const browser = await openBrowser();
-  // The browser's first page is slow whatever it shows, and the charts need a sample.
-  await (await browser.newPage()).setContent('<h1>Warm-up</h1>');
-  await delay(WEB_UI_LIMITS.sampleIntervalMs);
-  const stopThrottling = throttleProcess(pid);
+  const load = async (port: number): Promise<{ usableMs: number; chartsMs: number }> => {
+    const page = await browser.newPage();
+    await page.addInitScript(`new MutationObserver(() => {
+      if (document.querySelector('article')) window.usableMs ??= performance.now();
+      if (document.querySelector('canvas')) window.chartsMs ??= performance.now();
+    }).observe(document, { childList: true, subtree: true })`);
+    await page.goto(`http://127.0.0.1:${port}/`);
+    await page.locator('canvas').first().waitFor();
+    const usableMs = Number(await page.evaluate('window.usableMs'));
+    const chartsMs = Number(await page.evaluate('window.chartsMs'));
+    await page.close();
+    return { usableMs, chartsMs };
+  };
   try {
-    const [times, chartTimes]: [number[], number[]] = [[], []];
-    while (times.length <= rounds) {
-      const page = await browser.newPage();
-      await page.addInitScript(`new MutationObserver(() => {
-        if (document.querySelector('article')) window.usableMs ??= performance.now();
-        if (document.querySelector('canvas')) window.chartsMs ??= performance.now();
-      }).observe(document, { childList: true, subtree: true })`);
-      await page.goto(`http://127.0.0.1:${adminPort}/`);
-      await page.locator('canvas').first().waitFor();
-      times.push(Number(await page.evaluate('window.usableMs')));
-      chartTimes.push(Number(await page.evaluate('window.chartsMs')));
-      await page.close();
-    }
-    print(`usable with a quarter of a core: ${median(times.slice(1))} ms`);
-    print(`  at the first request after server startup: ${median(times.slice(0, 1))} ms`);
-    print(`  with the charts: ${median(chartTimes.slice(1))} ms`);
+    // A browser's first page is slow whatever the server does. Waiting for the charts of another
+    // server also gives this one the time to take a sample.
+    const other = await PicketEnsemble.start(1, { config: WEB_UI_CONFIG });
+    await load(await awaitAdminPort(other, 1)).finally(() => other.stop());
+    await withCpuLimit([pid], 1 / 4, async () => {
+      const first = await load(adminPort);
+      const later = [];
+      while (later.length < rounds) later.push(await load(adminPort));
+      print(`usable with a quarter of a core: ${median(later.map((it) => it.usableMs))} ms`);
+      print(`  at the first request after server startup: ${first.usableMs.toFixed(1)} ms`);
+      print(`  with the charts: ${median(later.map((it) => it.chartsMs))} ms`);
+    });
   } finally {
-    await stopThrottling();
     await browser.close();
   }
-}
-
-/** Throttles the process to 25 % with SIGSTOP and SIGCONT. */
-function throttleProcess(pid: number): () => Promise<void> {
-  let isStopped = false;
-  const throttleLoop = (async () => {
-    while (!isStopped) {
-      const sinceMs = performance.now();
-      await delay(4);
-      process.kill(pid, 'SIGSTOP');
-      await delay(3 * (performance.now() - sinceMs));
-      process.kill(pid, 'SIGCONT');
-    }
-  })();
-  return () => {
-    isStopped = true;
-    return throttleLoop;
-  };
 }
 
 /** An idle page only holds its event stream open. Every write affects every stream. */
