@@ -107,6 +107,18 @@ export class MembershipMemory {
     };
   }
 
+  /**
+   * The quorum rule for joining a leader that the others have elected. It counts the former voters,
+   * because an observer that has a leader answers no vote. The leader still applies THE RULE.
+   */
+  get joinVerifier(): QuorumVerifier {
+    const { verifier, formerVoters } = this;
+    return {
+      ...verifier,
+      containsQuorum: (sids) => verifier.containsQuorum(new Set([...formerVoters.keys(), ...sids])),
+    };
+  }
+
   /** Configured observers that are voters in a remembered list, with their weights. */
   private get formerVoters(): ReadonlyMap<number, number> {
     const former = new Map<number, number>();

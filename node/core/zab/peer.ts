@@ -98,7 +98,8 @@ export class ZabPeer {
   private get electionConfig(): ElectionConfig {
     const { config, members, affiliations } = this.ctx;
     const mayElect = (sid: number): boolean => affiliations.mayElect(sid);
-    const electionConfig = { ...config, verifier: members.verifier, mayElect };
+    const { verifier, joinVerifier } = members;
+    const electionConfig = { ...config, verifier, joinVerifier, mayElect };
     return this.exchange?.adaptElection(electionConfig) ?? electionConfig;
   }
 

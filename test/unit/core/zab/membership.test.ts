@@ -263,3 +263,13 @@ describe('a new voter with the highest sid does not block an election', () => {
     }
   });
 });
+
+test('a voter joins its leader although most of its remembered list are observers by now', () => {
+  const ensemble = new Ensemble(1, [1, 2, 3, 4]);
+  ensemble.crash(5);
+  ensemble.change([1, 2, 3], [5]);
+  ensemble.change([2, 3, 5], [5]);
+  ensemble.restart(5, [2, 3, 5]);
+  ensemble.runUntilCommitted();
+  assert.deepEqual(ensemble.node(5).remembered, ensemble.node(2).remembered);
+});
