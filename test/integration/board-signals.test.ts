@@ -30,8 +30,8 @@ const SIDS = [1, 2, 3];
 const PROGRAM = path.resolve(import.meta.dirname, '../helpers/boards/quick-board.js');
 const BATTERY = 'sys/class/power_supply/battery';
 const PRESSURE_FILE = 'proc/pressure/memory';
-/** Longer than a flush or a process pause may take before it counts as slow. */
-const STALL_MS = 1200;
+/** A pause counts from 1 s, measured from the monitor's next timer, which is up to 750 ms away. */
+const PAUSE_MS = 1800;
 /** The maximum number of pauses to inject. Two are enough, except on a busy machine. */
 const PAUSES_MAX = 10;
 const NO_PRESSURE = !fs.existsSync(`/${PRESSURE_FILE}`) && 'this kernel does not measure pressure';
@@ -128,10 +128,10 @@ const DEGRADING: readonly SignalFault[] = [
     inject: async (sid, isLogged) => {
       for (let attempt = 0; attempt < PAUSES_MAX && !isLogged(); attempt += 1) {
         await ensemble.kill(sid, 'SIGSTOP');
-        await pause(STALL_MS);
+        await pause(PAUSE_MS);
         await ensemble.kill(sid, 'SIGCONT');
         // The server needs a moment to notice the pause.
-        await pause(STALL_MS / 4);
+        await pause(300);
       }
     },
     repair: () => undefined,
