@@ -54,6 +54,10 @@ export class PowerLossDetector {
       if (!isFresh) return [];
       this.reset();
       this.supervisorClock = new SupervisorClock(boot, now, atMs);
+    } else if (isFresh && this.supervisorClock.delayOf(now, atMs) >= DELAY_MS_MAX) {
+      // A fresh response cannot be this late, so the supervisor's clock has lost time. With the old
+      // estimate, every power loss would look stale, and every command would be refused.
+      this.supervisorClock = new SupervisorClock(boot, now, atMs);
     }
     this.supervisorClock.observe(now, atMs);
     const isTimely = this.supervisorClock.delayOf(now, atMs) < DELAY_MS_MAX;

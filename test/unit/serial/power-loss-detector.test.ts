@@ -58,7 +58,7 @@ describe('a power loss', () => {
   it('is ignored if its message is late, unless the board is still without power', () => {
     assert.equal(detector.handlePowerLoss(powerLoss(100), 5000), false);
     assert.equal(detector.needsConfirmation, true);
-    assert.deepEqual(detector.handleStatus(status(200, 'lost'), 5000), []);
+    assert.deepEqual(detector.handleStatus(status(200, 'lost'), 5000, false), []);
     assert.deepEqual(detector.handleStatus(status(4990, 'powered'), 5001), []);
     assert.equal(detector.needsConfirmation, false);
 
@@ -80,6 +80,12 @@ describe('a power loss', () => {
     assert.deepEqual(detector.handleStatus(status(300, 'lost'), 9002, false), []);
     assert.deepEqual(detector.handleStatus(status(9010, 'powered'), 9011, true), []);
     assert.equal(detector.handlePowerLoss(powerLoss(9500), 9502), true);
+  });
+
+  it("is reported after the supervisor's clock has lost time", () => {
+    assert.deepEqual(detector.handleStatus(status(500, 'powered'), 20_000, true), []);
+    assert.equal(detector.clock?.estimateAt(20_100), addMs(START, 600));
+    assert.equal(detector.handlePowerLoss(powerLoss(700), 20_202), true);
   });
 
   it('is not reported for a board first seen without power after a timeout', () => {
