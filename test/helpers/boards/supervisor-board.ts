@@ -5,6 +5,7 @@
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
+import os from 'node:os';
 import path from 'node:path';
 import readline from 'node:readline';
 import { REPO_DIR } from '../servers/picket.ts';
@@ -65,6 +66,8 @@ export class SupervisorBoard extends EventEmitter<Events> {
       ...(firmware === null ? [] : [firmware]),
     ]);
     killOnExit(this.chip);
+    // A real chip has its own processor, so a busy machine should not slow this one down.
+    if (options.isStopped !== true) raisePriority(this.chip.pid);
     this.chip.stderr.pipe(process.stderr);
     this.chip.stdin.on('error', () => undefined);
     readline
@@ -190,5 +193,13 @@ export class SupervisorBoard extends EventEmitter<Events> {
       this.nowUs = atUs;
       this.emit('ran', atUs);
     }
+  }
+}
+
+function raisePriority(pid: number | undefined): void {
+  try {
+    if (pid !== undefined) os.setPriority(pid, os.constants.priority.PRIORITY_HIGHEST);
+  } catch {
+    // Only root may raise a priority.
   }
 }
