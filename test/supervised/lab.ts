@@ -8,7 +8,9 @@ import { after, before, describe, it } from 'node:test';
 import type { Boards } from '../../node/lab/boards/boards.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import { boardsContract } from '../contract/boards-contract.ts';
+import { Program } from '../helpers/system/processes.ts';
 import { defineKillTests, type Subject } from '../lab/killed/killed-runs.ts';
+import { Scratch } from '../lab/killed/scratch.ts';
 import { SupervisedBoards } from './boards.ts';
 import { namespacesSkipReason, rerunInNamespaces } from './namespaces.ts';
 
@@ -50,11 +52,17 @@ function defineTests(): void {
     }
   });
 
-  it('refuses a board without a relay', async () => {
+  it('refuses a board without a relay', async (t) => {
     await assert.rejects(
       boards.inject({ kind: 'power', sids: [2] }),
       /no host agent can reach a relay for board 2: see/,
     );
+    const scratch = new Scratch();
+    t.after(() => scratch.remove());
+    const args = scratch.command(['unplug board 2 for 1s'], subject.flags());
+    const lab = new Program(process.execPath, args, scratch);
+    await lab.exited;
+    assert.match(lab.output, /No host agent can reach a relay for board 2/);
   });
 
   it('does not cut the power for a cable fault or a graceful stop', async () => {
@@ -66,10 +74,6 @@ function defineTests(): void {
     () => boards,
     () => assert.rejects(boards.inject({ kind: 'power', sids: [2] }), QUORUM_REFUSAL),
   );
-
-  // On a busy machine, the simulated chip's clock lags until it rejects every command as too far in
-  // the future. A reset makes the host agents read its clock again.
-  const resetClock = (): void => ensemble.supervisor.pressReset();
 
   const subject: Subject = {
     flags: () => [
@@ -84,11 +88,9 @@ function defineTests(): void {
     verifyCleanup: async () => {
       await ensemble.awaitEnsemble();
       for (const { sid } of ensemble.boards) assert.equal(ensemble.supervisor.relayOf(sid), 'on');
-      resetClock();
     },
   };
   describe('interrupted runs', () => {
-    before(resetClock);
     defineKillTests(subject, process.argv.includes('--all') ? 'all' : 'few');
   });
 }

@@ -43,12 +43,14 @@ export class StepExecutor {
       if (action.type !== 'fault') continue;
       const absent = findAbsentTarget([...action.target, ...action.other], boards.all);
       if (absent !== undefined) this.abortAt(action.sentence, `there is no ${absent}`);
-      const reasons = sids.flatMap((sid) => {
+      const named = action.target.filter((part) => typeof part === 'number');
+      const candidates = named.length > 0 ? named : sids;
+      const reasons = candidates.flatMap((sid) => {
         const others = sids.filter((other) => other !== sid);
         const support = boards.support(action.createFault([sid], others));
         return support.level === 'none' ? [support.reason] : [];
       });
-      if (reasons.length === sids.length) this.abortAt(action.sentence, reasons[0] ?? '');
+      if (reasons.length === candidates.length) this.abortAt(action.sentence, reasons[0] ?? '');
     }
   }
 
