@@ -8,6 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import v8 from 'node:v8';
 import vm from 'node:vm';
+import type { Page } from 'playwright-core';
 import { SampleLog } from '../../node/admin/web-ui/history/sample-log.ts';
 import { WEB_UI_LIMITS } from '../../node/admin/web-ui/limits.ts';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
@@ -19,6 +20,7 @@ import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { bytes, create } from '../helpers/tree/tree-driver.ts';
 import { Bystander } from './bystander.ts';
 import { cgroupsMissing, withCpuLimit } from './cgroup.ts';
+import { PicketBuild } from './picket-build.ts';
 import { cpuSeconds } from './process-usage.ts';
 import { medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
@@ -30,6 +32,11 @@ interface BenchServer {
   readonly client: ZooKeeperClient;
 }
 
+interface Times {
+  readonly usableMs: number;
+  readonly chartsMs: number;
+}
+
 const PARTS = new Map(
   Object.entries({
     start: measureStartup,
@@ -38,12 +45,16 @@ const PARTS = new Map(
     million: measureLargeTree,
   }),
 );
-const HELP = `usage: npm run suite -- bench-page [${[...PARTS.keys()].join('|')}...] [--rounds N]`;
+const HELP = `usage: npm run suite -- bench-page [${[...PARTS.keys()].join('|')}...] [--rounds N] [--node FILE]`;
 const DATA = bytes('a reading of some sensor '.repeat(4));
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { rounds: { type: 'string', default: '5' }, help: { type: 'boolean', default: false } },
+  options: {
+    rounds: { type: 'string', default: '5' },
+    node: { type: 'string' },
+    help: { type: 'boolean', default: false },
+  },
 });
 const rounds = Number(values.rounds);
 
@@ -51,33 +62,46 @@ const rounds = Number(values.rounds);
 async function measureStartup({ pid, adminPort }: BenchServer): Promise<void> {
   const obstacle = cgroupsMissing();
   if (obstacle !== undefined) return print(`load time not measured: ${obstacle}`);
+  const build = await PicketBuild.current(values.node);
   const browser = await openBrowser();
-  const load = async (port: number): Promise<{ usableMs: number; chartsMs: number }> => {
-    const page = await browser.newPage();
-    await page.addInitScript(`new MutationObserver(() => {
+  const load = async (server: number, port: number, last: string, tab: Page): Promise<Times> => {
+    await tab.addInitScript(`new MutationObserver(() => {
       if (document.querySelector('article')) window.usableMs ??= performance.now();
       if (document.querySelector('canvas')) window.chartsMs ??= performance.now();
     }).observe(document, { childList: true, subtree: true })`);
-    await page.goto(`http://127.0.0.1:${port}/`);
-    await page.locator('canvas').first().waitFor();
-    const usableMs = Number(await page.evaluate('window.usableMs'));
-    const chartsMs = Number(await page.evaluate('window.chartsMs'));
-    await page.close();
-    return { usableMs, chartsMs };
-  };
-  try {
-    // A browser's first page is slow whatever the server does. Waiting for the charts of another
-    // server also gives this one the time to take a sample.
-    const other = await PicketEnsemble.start(1, { config: WEB_UI_CONFIG });
-    await load(await awaitAdminPort(other, 1)).finally(() => other.stop());
-    await withCpuLimit([pid], 1 / 4, async () => {
-      const first = await load(adminPort);
-      const later = [];
-      while (later.length < rounds) later.push(await load(adminPort));
-      print(`usable with a quarter of a core: ${median(later.map((it) => it.usableMs))} ms`);
-      print(`  at the first request after server startup: ${first.usableMs.toFixed(1)} ms`);
-      print(`  with the charts: ${median(later.map((it) => it.chartsMs))} ms`);
+    await withCpuLimit([server], 1 / 4, async () => {
+      await tab.goto(`http://127.0.0.1:${port}/`);
+      await tab.locator(last).first().waitFor();
     });
+    const times = await tab.evaluate<Times>('({ usableMs, chartsMs: window.chartsMs })');
+    await tab.close();
+    return times;
+  };
+  const loadFirst = async (): Promise<number> => {
+    // Open the tab first, because starting its process keeps the machine busy for a while.
+    const tab = await browser.newPage();
+    const options = { config: WEB_UI_CONFIG, commandOf: () => build.command() };
+    const fresh = await PicketEnsemble.start(1, options);
+    try {
+      const port = await awaitAdminPort(fresh, 1);
+      return (await load(Number(fresh.pid(1)), port, 'article', tab)).usableMs;
+    } finally {
+      await fresh.stop();
+    }
+  };
+  const loadLater = async (): Promise<Times> =>
+    load(pid, adminPort, 'canvas', await browser.newPage());
+  try {
+    // A browser's first page is slow whatever the server does.
+    await loadLater();
+    const later: Times[] = [];
+    while (later.length < rounds) later.push(await loadLater());
+    print(`usable with a quarter of a core: ${median(later.map((it) => it.usableMs))} ms`);
+    print(`  with the charts: ${median(later.map((it) => it.chartsMs))} ms`);
+    const first: number[] = [];
+    while (first.length < rounds) first.push(await loadFirst());
+    const times = `${median(first)} ms, at most ${Math.max(...first).toFixed(1)} ms`;
+    print(`  at the first request after startup, on Node.js ${build.nodeVersion}: ${times}`);
   } finally {
     await browser.close();
   }
