@@ -45,7 +45,8 @@ const PARTS = new Map(
     million: measureLargeTree,
   }),
 );
-const HELP = `usage: npm run suite -- bench-page [${[...PARTS.keys()].join('|')}...] [--rounds N] [--node FILE]`;
+const HELP = `usage: npm run suite -- bench-page [PART...] [--rounds N] [--node FILE]
+parts: ${[...PARTS.keys()].join(', ')}`;
 const DATA = bytes('a reading of some sensor '.repeat(4));
 
 const { values, positionals } = parseArgs({
