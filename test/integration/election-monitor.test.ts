@@ -134,3 +134,20 @@ for (const [answer, leader, conflicts] of [
     );
   });
 }
+
+test('a connection that was reset before it was read does not count as a clone', async (t) => {
+  const { port, neighbor, received } = await startPort(t);
+  const greeting = Buffer.concat([
+    encodeInitialMessage(3, `127.0.0.1:${neighbor.port}`),
+    framed(encodeNotification({ ...VOTE, boot: 'three' })),
+  ]);
+  const abandoned = await RawSocket.connect(port.port);
+  abandoned.write(greeting);
+  abandoned.socket.resetAndDestroy();
+  (await RawSocket.connect(port.port)).write(greeting);
+  await eventually('the vote', () => received.length > 0);
+  // An identity probe would reach the neighbor before this connection.
+  const marker = await RawSocket.connect(neighbor.port);
+  await eventually('the connection', () => neighbor.accepted.length > 0);
+  assert.equal(neighbor.accepted[0]?.socket.remotePort, marker.socket.localPort);
+});

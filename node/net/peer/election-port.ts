@@ -351,7 +351,12 @@ export class ElectionPort {
     if (slot === null) return;
     const address = peers.get(sid);
     if (boot !== undefined && address !== undefined) {
-      const { remoteAddress = '' } = socket;
+      const { remoteAddress } = socket;
+      // The sender has given up and reset the connection, and will dial again.
+      if (remoteAddress === undefined) {
+        socket.destroy();
+        return;
+      }
       const port = addresses[0]?.port ?? address.port;
       if (port !== address.port || !this.identity.isExpected(sid, remoteAddress)) {
         const from = formatAddress(unmapIpv4(remoteAddress), port);
