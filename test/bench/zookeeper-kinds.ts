@@ -24,6 +24,8 @@ import {
 export const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5, wait: false };
 /** A realistic heap for a board with 1 GB. */
 const HEAP = '-Xmx256m';
+/** Both V8 and the JVM still compile after 10 s of full load. */
+const WARMUP_SECONDS = 20;
 const NO_REQUESTS: Requests = { send: () => undefined };
 
 /** `config` has additional lines for zoo.cfg. */
@@ -34,7 +36,7 @@ export function picketKind(
 ): ServerKind {
   return {
     name,
-    warmupSeconds: 8,
+    warmupSeconds: WARMUP_SECONDS,
     skipReason: picketSkipReason,
     launch: async ({ hasAgents = false, ...options }) => {
       const commandOf = (sid: number) => build.command(hasAgents ? sid : undefined);
@@ -63,8 +65,7 @@ export function picketKind(
 
 export const zookeeper: ServerKind = {
   name: 'ZooKeeper',
-  // After 5 s of writes the JVM has only half its final speed; it needs at least 15 s.
-  warmupSeconds: 20,
+  warmupSeconds: WARMUP_SECONDS,
   skipReason: apacheUnavailableReason,
   launch: async (options) => {
     const ensembleOptions = { ...DEFAULTS, ...options, jvmSize: [HEAP] };
