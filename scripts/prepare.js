@@ -46,7 +46,8 @@ function prepare() {
     npm('ci', '--no-global', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund');
   }
   if (isGlobal && path.basename(process.cwd()).startsWith('git-clone')) replaceLinkToClone();
-  if (hasTools()) npm('run', '--silent', 'build');
+  // Compiling the tests takes most of a full build. The scripts that need them do it.
+  if (hasTools()) npm('run', '--silent', 'build', '--', 'program');
 }
 
 prepare();
