@@ -103,7 +103,14 @@ export class PicketEnsemble extends ProcessEnsemble<PicketOptions> {
     const [program = '', ...args] = [...commandPrefix, ...this.withUlimit(command)];
     const child = spawn(program, args, {
       stdio: ['ignore', log, log],
-      env: { ...process.env, ...NO_FAULT_STORE_ENV, PICKET_LOG_LEVEL: 'info', ...this.options.env },
+      env: {
+        ...process.env,
+        ...NO_FAULT_STORE_ENV,
+        // Only npm needs these certificates, and reading them slows down every start.
+        NODE_EXTRA_CA_CERTS: undefined,
+        PICKET_LOG_LEVEL: 'info',
+        ...this.options.env,
+      },
     });
     fs.closeSync(log);
     killOnExit(child);
