@@ -25,7 +25,8 @@ import { closeAllNodeClients } from './node-client.ts';
 import { startCluster, withPatroni } from './patroni-database.ts';
 import type { SoftwareName } from './software.ts';
 
-const TIMEOUT_MS = (KILLS + 1) * LOAD_TIMEOUT_MS;
+/** The start, each round and the final checks have their own timeouts, with better messages. */
+const TIMEOUT_MS = (Math.max(1, KILLS) + 2) * LOAD_TIMEOUT_MS;
 /** Six kills take one minute. */
 const PATRONI_KILLS = 6;
 /** Number of checks that UnderKills.java prints. */
