@@ -16,6 +16,7 @@ export const BOARD_NAMES = Object.keys(BOARDS);
 
 /** The same rating for a typical x86 core. */
 export const DEFAULT_MIPS = 4000;
+const MIPS_MAX = 20_000;
 /** What Linux leaves of 1 GB. */
 const MEMORY_MIB = 900;
 /** With less to spare, the machine would limit the servers before their quotas do. */
@@ -38,6 +39,8 @@ export function boardModel(name: string, machineMips: number): BoardModel {
   const { title, mips, flushMs } = board;
   if (machineMips < mips)
     throw new Error(`--mips ${machineMips} is slower than a ${title}; it must be at least ${mips}`);
+  if (machineMips > MIPS_MAX)
+    throw new Error(`--mips is the rating of one core, at most ${MIPS_MAX}, not ${machineMips}`);
   return { name, title, machineMips, cores: mips / machineMips, flushMs };
 }
 
@@ -50,10 +53,14 @@ export function describeModel({ title, machineMips, cores, flushMs }: BoardModel
 }
 
 /** Why boards cannot be modeled here, or undefined. */
-export function boardsMissing({ cores, flushMs }: BoardModel): string | undefined {
+export function boardsMissing({ cores, flushMs, machineMips }: BoardModel): string | undefined {
   const neededCores = SERVERS * cores + LOAD_GENERATOR_CORES;
-  if (neededCores > os.availableParallelism())
-    return `the servers and the load generator need ${neededCores.toFixed(1)} cores`;
+  if (neededCores > os.availableParallelism()) {
+    return (
+      `with --mips ${machineMips}, the servers and the load generator need ` +
+      `${neededCores.toFixed(1)} cores, not ${os.availableParallelism()}; use a larger machine`
+    );
+  }
   return cgroupsMissing() ?? disksMissing(flushMs);
 }
 

@@ -74,7 +74,7 @@ export class Campaign {
   }
 
   get results(): Results {
-    const { kinds, rounds, seconds, board, nodeVersion } = this.options;
+    const { kinds, rounds, seconds, board, nodeVersion, tests } = this.options;
     return {
       machine: describeMachine(nodeVersion),
       rounds: Math.min(this.round, rounds),
@@ -86,6 +86,7 @@ export class Campaign {
       })),
       values: this.values,
       ...(board === undefined ? {} : { board }),
+      isPartial: tests.size < (board === undefined ? TEST_NAMES : BOARD_TEST_NAMES).length,
       problems: this.problems,
     };
   }

@@ -22,7 +22,7 @@ process.on('exit', () => {
 /** Why servers cannot be limited here, or undefined. */
 export function cgroupsMissing(): string | undefined {
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
-    return 'limiting CPU time needs root on Linux';
+    return 'limiting CPU time needs root on Linux; try sudo';
   try {
     new Cgroup().remove();
     return undefined;

@@ -7,10 +7,20 @@ import { formatMarkdown } from './table.ts';
 
 export const PAGE = 'docs/benchmarks.md';
 const END = '<!-- end -->';
+const KINDS = 3;
 
 export function rewritePage(edit: (page: string) => string): void {
   const file = path.join(REPO_DIR, PAGE);
   fs.writeFileSync(file, edit(fs.readFileSync(file, 'utf8')));
+}
+
+/** Throws unless `results` can replace a table without losing any of its figures. */
+export function expectComplete({ isPartial, kinds, problems }: Results): void {
+  const [problem] = problems;
+  if (problem !== undefined) throw new Error(`--docs needs a run without failures: ${problem}`);
+  if (isPartial) throw new Error('--docs needs a run of all tests: name no test');
+  if (kinds.length < KINDS)
+    throw new Error('--docs needs Picket, ZooKeeper and etcd: install them, and omit --servers');
 }
 
 /** Returns `page` with the table and chart replaced. `chart` is relative to the page. */

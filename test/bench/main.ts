@@ -7,12 +7,13 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { errorMessage } from '../../node/core/system-error.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { BOARD_NAMES, boardModel, boardsMissing, DEFAULT_MIPS } from './board-model.ts';
 import { BOARD_TEST_NAMES, Campaign, RATE_FIGURE, TEST_NAMES } from './campaign.ts';
 import { renderSvg } from './chart.ts';
 import { log, parsePositive, parseRounds, print, runMain } from './command-line.ts';
-import { PAGE, rewritePage, updatePage } from './docs-page.ts';
+import { expectComplete, PAGE, rewritePage, updatePage } from './docs-page.ts';
 import { etcd } from './etcd-kind.ts';
 import { PicketBuild } from './picket-build.ts';
 import { PICKET_KIND, parseResults, type Results } from './results.ts';
@@ -38,33 +39,39 @@ with --board: ${BOARD_TEST_NAMES.join(' ')}
   --json FILE     save all values after each round
   --markdown      print the table as markdown
   --svg FILE      draw a chart
-  --docs          update the table in ${PAGE} and its chart
-  --from FILE     load values saved with --json instead of measuring`;
+  --docs          update the table in ${PAGE} and its chart; needs a complete run
+  --from FILE     load values saved with --json instead of measuring
+Exits with code 1 if a test fails or is skipped.`;
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    board: { type: 'string' },
-    mips: { type: 'string', default: String(DEFAULT_MIPS) },
-    warmup: { type: 'string' },
-    node: { type: 'string' },
-    quick: { type: 'boolean', default: false },
-    rounds: { type: 'string' },
-    seconds: { type: 'string' },
-    servers: { type: 'string' },
-    json: { type: 'string' },
-    markdown: { type: 'boolean', default: false },
-    svg: { type: 'string' },
-    docs: { type: 'boolean', default: false },
-    from: { type: 'string' },
-    help: { type: 'boolean', default: false },
-  },
-});
+function parseOptions() {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      board: { type: 'string' },
+      mips: { type: 'string', default: String(DEFAULT_MIPS) },
+      warmup: { type: 'string' },
+      node: { type: 'string' },
+      quick: { type: 'boolean', default: false },
+      rounds: { type: 'string' },
+      seconds: { type: 'string' },
+      servers: { type: 'string' },
+      json: { type: 'string' },
+      markdown: { type: 'boolean', default: false },
+      svg: { type: 'string' },
+      docs: { type: 'boolean', default: false },
+      from: { type: 'string' },
+      help: { type: 'boolean', default: false },
+    },
+  });
+  return { ...values, testNames: positionals };
+}
 
-function selectTests(): ReadonlySet<string> {
-  const names = values.board === undefined ? TEST_NAMES : BOARD_TEST_NAMES;
-  if (positionals.length === 0) return new Set(names);
-  const selected = positionals.flatMap((name) => {
+type Options = ReturnType<typeof parseOptions>;
+
+function selectTests({ board, testNames }: Options): ReadonlySet<string> {
+  const names = board === undefined ? TEST_NAMES : BOARD_TEST_NAMES;
+  if (testNames.length === 0) return new Set(names);
+  const selected = testNames.flatMap((name) => {
     const matches = names.filter((test) => test.startsWith(name));
     if (matches.length > 0) return matches;
     throw new Error(`unknown test '${name}'; choose from ${names.join(', ')}`);
@@ -73,26 +80,25 @@ function selectTests(): ReadonlySet<string> {
   return new Set(selected.includes('latency') ? [...selected, RATE_FIGURE] : selected);
 }
 
-function selectKinds(build: PicketBuild): ServerKind[] {
-  const requested = values.servers?.toLowerCase().split(',');
+function selectKinds(build: PicketBuild, servers: string | undefined): ServerKind[] {
+  const requested = servers?.toLowerCase().split(',');
   const unknown = requested?.find((name) => !NAMES.includes(name));
   if (unknown !== undefined)
     throw new Error(`--servers takes a list of ${NAMES}, not '${unknown}'`);
-  const kinds = [picketKind(PICKET_KIND, build), zookeeper, etcd].filter((kind) => {
+  return [picketKind(PICKET_KIND, build), zookeeper, etcd].filter((kind) => {
     if (requested !== undefined && !requested.includes(kind.name.toLowerCase())) return false;
     const skipReason = kind.skipReason();
     if (skipReason !== undefined) log(`without ${kind.name}: ${skipReason}`);
     return skipReason === undefined;
   });
-  if (values.warmup === undefined) return kinds;
-  const warmupSeconds = parsePositive('warmup', values.warmup);
-  return kinds.map((kind) => ({ ...kind, warmupSeconds }));
 }
 
-async function measure(): Promise<Results> {
-  const tests = selectTests();
+async function measure(values: Options): Promise<Results> {
+  const tests = selectTests(values);
   const rounds = parseRounds(values.rounds ?? (values.quick ? '1' : '3'));
   const seconds = parsePositive('seconds', values.seconds ?? (values.quick ? '1.5' : '3'));
+  const warmup =
+    values.warmup === undefined ? {} : { warmupSeconds: parsePositive('warmup', values.warmup) };
   const mips = parsePositive('mips', values.mips);
   const board = values.board === undefined ? undefined : boardModel(values.board, mips);
   useScratchDirectory();
@@ -100,7 +106,7 @@ async function measure(): Promise<Results> {
   if (skipReason !== undefined) throw new Error(`--board cannot be used here: ${skipReason}`);
   const build = await PicketBuild.current(values.node);
   const campaign = new Campaign({
-    kinds: selectKinds(build),
+    kinds: selectKinds(build, values.servers).map((kind) => ({ ...kind, ...warmup })),
     board,
     nodeVersion: build.nodeVersion,
     tests,
@@ -113,21 +119,42 @@ async function measure(): Promise<Results> {
       }
     },
   });
+  if (values.docs) expectComplete(campaign.results);
   return await campaign.run();
 }
 
+function load(file: string): Results {
+  try {
+    return parseResults(fs.readFileSync(file, 'utf8'));
+  } catch (error) {
+    throw new Error(`--from cannot load ${file}: ${errorMessage(error)}`);
+  }
+}
+
+/** Fails now, and not after minutes of measuring. */
+function expectWritable(option: string, file: string | undefined): void {
+  if (file === undefined) return;
+  try {
+    fs.accessSync(fs.existsSync(file) ? file : path.dirname(file), fs.constants.W_OK);
+  } catch (error) {
+    throw new Error(`--${option} cannot write ${file}: ${errorMessage(error)}`);
+  }
+}
+
 async function main(): Promise<void> {
-  const results =
-    values.from === undefined
-      ? await measure()
-      : parseResults(fs.readFileSync(values.from, 'utf8'));
+  const values = parseOptions();
+  if (values.help) return print(HELP);
+  expectWritable('json', values.json);
+  expectWritable('svg', values.svg);
+  const results = values.from === undefined ? await measure(values) : load(values.from);
+  if (results.problems.length > 0) process.exitCode = 1;
   print(values.markdown ? formatMarkdown(results) : `\n${formatText(results)}`);
   if (values.svg !== undefined) fs.writeFileSync(values.svg, renderSvg(results));
   if (!values.docs) return;
+  expectComplete(results);
   const chart = results.board === undefined ? 'figures.svg' : `figures-${results.board.name}.svg`;
   rewritePage((page) => updatePage(page, results, chart));
   fs.writeFileSync(path.join(REPO_DIR, path.dirname(PAGE), chart), renderSvg(results));
 }
 
-if (values.help) print(HELP);
-else await runMain(main);
+await runMain(main);

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { ARCHITECTURES } from '../../deploy/debian/architectures.ts';
 import { fetchNodeRuntime } from '../../deploy/debian/node-runtime.ts';
 import { errorMessage } from '../../node/core/system-error.ts';
-import { buildReleased } from '../helpers/apache/released.ts';
+import { buildReleased, RELEASES } from '../helpers/apache/released.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { runCommand } from '../helpers/system/system-commands.ts';
 import { log } from './command-line.ts';
@@ -20,7 +20,7 @@ export class PicketBuild {
 
   /** This checkout, with the Node.js binary `node` or else the packaged one. */
   static async current(node?: string): Promise<PicketBuild> {
-    if (node !== undefined && spawnSync(node, ['--version']).status !== 0)
+    if (node !== undefined && !/^v\d/.test(`${spawnSync(node, ['--version']).stdout}`))
       throw new Error(`--node must name a Node.js binary, not '${node}'`);
     const binary = runCommand(node ?? (await fetchPackagedNode()), '-p', 'process.execPath');
     return new PicketBuild(REPO_DIR, binary.trim());
@@ -39,11 +39,15 @@ export class PicketBuild {
     return JSON.parse(fs.readFileSync(path.join(this.directory, 'package.json'), 'utf8')).version;
   }
 
-  /** Another commit with the same Node.js. It is built on first use. */
+  /** Another commit or a released version, with the same Node.js. It is built on first use. */
   atCommit(name: string): PicketBuild {
-    const args = ['rev-parse', '--verify', '--end-of-options', `${name}^{commit}`];
-    const { status, stdout } = spawnSync('git', args, { cwd: REPO_DIR, encoding: 'utf8' });
-    if (status !== 0) throw new Error(`--against must name a commit of this clone, not '${name}'`);
+    const commit = RELEASES.find(({ version }) => version === name)?.commit ?? name;
+    const args = ['rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`];
+    const { status, stdout, stderr } = spawnSync('git', args, { cwd: REPO_DIR, encoding: 'utf8' });
+    if (status !== 0) {
+      const remedy = '--against takes a released version or a commit, and needs a full clone';
+      throw new Error(`cannot find '${name}': ${remedy}\n${stderr}`.trim());
+    }
     return new PicketBuild(buildReleased({ commit: stdout.trim() }).directory, this.node);
   }
 

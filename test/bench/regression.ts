@@ -21,7 +21,7 @@ import { picketKind } from './zookeeper-kinds.ts';
 const HELP = `usage: npm run suite -- bench-regression [idle] [load] [options]
   idle              CPU time and PSS of an idle server with its host agent
   load              CPU time per write, read and single write, and memory afterwards
-  --against COMMIT  (default: the last release)
+  --against COMMIT  or a released version (default: the last release)
   --rounds N        at least 2 (default 5)
   --seconds N       length of a turn under load; each workload has two (default 1)
   --idle N          measurement time while idle (default 10)
@@ -84,8 +84,8 @@ async function main(): Promise<void> {
 
   useScratchDirectory();
   const current = await PicketBuild.current(values.node);
-  const older = current.atCommit(values.against ?? RELEASES.at(-1)?.commit ?? '');
-  const olderName = values.against ?? older.version;
+  const olderName = values.against ?? RELEASES.at(-1)?.version ?? '';
+  const older = current.atCommit(olderName);
   const kinds = [picketKind(olderName, older), picketKind('this checkout', current)];
   const [before, after]: [Samples[], Samples[]] = [[], []];
   for (let failures = 0; after.length < rounds; ) {

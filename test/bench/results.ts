@@ -19,6 +19,8 @@ export interface Results {
   readonly values: Partial<Record<FigureId, Record<string, readonly number[]>>>;
   /** Set if the servers ran on model boards. */
   readonly board?: BoardModel;
+  /** Whether only some of the tests were selected. */
+  readonly isPartial?: boolean;
   /** What could not be measured, and why. */
   readonly problems: readonly string[];
 }

@@ -17,9 +17,8 @@ const NATIVE_BOARDS = 2;
 try {
   const known = Object.keys(CPU_BY_PAGE_KIB);
   const chosen = process.argv.slice(2);
-  const unknown = chosen.find((pageKib) => !known.includes(pageKib));
-  if (unknown !== undefined) {
-    throw new Error(`the page size is "${unknown}": choose ${known.join(' or ')}`);
+  if (chosen.some((pageKib) => !known.includes(pageKib))) {
+    throw new Error(`usage: npm run suite -- arm [PAGE-KIB...], with ${known.join(' or ')}`);
   }
   const skipReason = rigSkipReason();
   if (skipReason !== undefined) throw new Error(`no virtual boards on this machine: ${skipReason}`);
