@@ -81,6 +81,8 @@ export interface LeaderServiceOptions {
 }
 
 const NO_CXID = 0;
+/** A session id and a timeout. */
+const REVALIDATE_BYTES = 12;
 /** The forwarding server may have made up the client's ids. */
 const UNTRUSTED: SessionVerdict = {
   sessionError: ErrorCode.noAuth,
@@ -96,7 +98,8 @@ export class LeaderService implements Upstream {
   private readonly window: ProposalWindow;
   private isDrainScheduled = false;
   private readonly txnBuilder: TxnBuilder;
-  private readonly syncs = new Map<number, RequestOrigin>();
+  /** What to do when a quorum has confirmed the sync with this token. */
+  private readonly syncs = new Map<number, () => void>();
   private lastSync = 0;
   /** Revalidation callbacks that wait for a closing session's closeSession to be applied. */
   private readonly awaitingClose = new SessionMap<((isValid: boolean) => void)[]>();
@@ -185,12 +188,12 @@ export class LeaderService implements Upstream {
   }
 
   sync(session: SessionId): void {
-    this.enqueueSync(null, 0, session);
+    this.enqueueSync(null, 0, session, () => this.options.clients.syncDone(true));
   }
 
   revalidate(session: SessionId, timeoutMs: number): void {
     const { clients, sid } = this.options;
-    this.revalidateFor(session, timeoutMs, sid, (isValid) => {
+    this.revalidateFor(null, session, timeoutMs, sid, (isValid) => {
       clients.revalidated(session, isValid, this.options.proposer.lastZxid);
     });
   }
@@ -208,7 +211,7 @@ export class LeaderService implements Upstream {
         return;
       case 'revalidate': {
         const { session, timeoutMs } = message;
-        this.revalidateFor(session, timeoutMs, sid, (isValid) => {
+        this.revalidateFor(link, session, timeoutMs, sid, (isValid) => {
           const { lastZxid } = this.options.proposer;
           this.options.proposer.send(link, { type: 'revalidated', session, isValid, lastZxid });
         });
@@ -216,7 +219,10 @@ export class LeaderService implements Upstream {
       }
       case 'request': {
         const { session, cxid, opCode, body, ids } = message;
-        if (opCode === OpCode.sync) return this.enqueueSync(link, body.length, session);
+        if (opCode === OpCode.sync) {
+          const respond = (): void => this.options.proposer.send(link, { type: 'sync' });
+          return this.enqueueSync(link, body.length, session, respond);
+        }
         const verdict = message.isUntrusted === true ? UNTRUSTED : null;
         const action = (): void => this.propose(session, cxid, opCode, body, ids, sid, verdict);
         return this.enqueue(link, body.length, action);
@@ -228,10 +234,9 @@ export class LeaderService implements Upstream {
 
   /** Everything before the sync has been applied locally; the reply queues behind the commits. */
   syncDone(token: number): void {
-    const waiter = this.syncs.get(token);
+    const respond = this.syncs.get(token);
     this.syncs.delete(token);
-    if (waiter === null) this.options.clients.syncDone(true);
-    else if (waiter !== undefined) this.options.proposer.send(waiter, { type: 'sync' });
+    respond?.();
   }
 
   applied(header: TxnHeader, txn: Txn): void {
@@ -345,11 +350,14 @@ export class LeaderService implements Upstream {
   }
 
   /**
-   * Revalidates a session that a client is resuming on server `sid`. If a closeSession is proposed
-   * but not committed, the response is deferred: should this leader fail, the session may survive,
-   * and a rejected client would wrongly assume that the session and its ephemerals are gone.
+   * Revalidates a session that a client is resuming on server `sid`. A rejected client assumes that
+   * the session and its ephemerals are gone, so a rejection waits until that is certain:
+   *
+   * - for the commit of a proposed closeSession, which the next leader could discard;
+   * - for a sync if the session is unknown, because a later leader may have created it.
    */
   private revalidateFor(
+    origin: RequestOrigin,
     session: SessionId,
     timeoutMs: number,
     sid: number,
@@ -359,7 +367,8 @@ export class LeaderService implements Upstream {
       respond(this.tracker.setOwner(session, sid));
       return;
     }
-    if (!this.tracker.has(session)) return respond(false);
+    if (!this.tracker.has(session))
+      return this.enqueueSync(origin, REVALIDATE_BYTES, session, () => respond(false));
     const waiters = this.awaitingClose.get(session);
     if (waiters === undefined) this.awaitingClose.set(session, [respond]);
     else waiters.push(respond);
@@ -369,7 +378,12 @@ export class LeaderService implements Upstream {
    * A reply to a sync guarantees that the session was renewed for a full timeout. An expired
    * session must get no reply, so it is closed first, which also closes its connection.
    */
-  private enqueueSync(origin: RequestOrigin, bytes: number, session: SessionId): void {
+  private enqueueSync(
+    origin: RequestOrigin,
+    bytes: number,
+    session: SessionId,
+    respond: () => void,
+  ): void {
     const { proposer } = this.options;
     if (origin !== null && this.syncs.size >= LIMITS.pendingSyncsMax) {
       this.window.drop(origin);
@@ -379,7 +393,7 @@ export class LeaderService implements Upstream {
     this.enqueue(origin, bytes, () => {
       this.closeIfExpired(session);
       this.lastSync += 1;
-      this.syncs.set(this.lastSync, origin);
+      this.syncs.set(this.lastSync, respond);
       proposer.sync(this.lastSync);
     });
   }

@@ -113,11 +113,12 @@ export class LeaderHarness {
     return txn?.type === OpCode.error ? `error ${txn.err}` : `type ${txn?.type}`;
   }
 
-  /** Whether a session can be resumed on learner `sid`. */
-  revalidate(sid: number, session: SessionId, timeoutMs: number): boolean {
+  /** Whether a session can be resumed on learner `sid`; undefined if the response is deferred. */
+  revalidate(sid: number, session: SessionId, timeoutMs: number): boolean | undefined {
+    const index = this.sent.length;
     this.service?.fromLearner(sid, sid, { type: 'revalidate', session, timeoutMs });
-    const response = this.sent.at(-1);
-    return response?.type === 'revalidated' && response.isValid;
+    const response = this.sent[index];
+    return response?.type === 'revalidated' ? response.isValid : undefined;
   }
 
   private last(): RecordedProposal {

@@ -15,6 +15,13 @@ const UNKNOWN_SESSION = new SessionId(0x03000000, 1);
 const WRITE = createRequest('/a', CreateMode.persistentSequential);
 const EPHEMERAL = createRequest('/e', CreateMode.ephemeralSequential);
 
+const rejectionOf = (session: SessionId) => ({
+  type: 'revalidated',
+  session,
+  isValid: false,
+  lastZxid: 0,
+});
+
 test('a new leader gives every session in the tree its full timeout, rounded up to a tick', () => {
   const harness = new LeaderHarness();
   harness.restoreSession(SHORT, 2000);
@@ -44,14 +51,13 @@ test('an unknown session can write only if local sessions are enabled', () => {
   globalOnly.lead();
   assert.equal(globalOnly.forward(3, UNKNOWN_SESSION, WRITE), 'error -112');
   const harness = new LeaderHarness(true);
-  harness.lead();
+  const service = harness.lead();
   assert.equal(harness.forward(3, UNKNOWN_SESSION, WRITE), 'type 1');
   assert.equal(harness.forward(3, UNKNOWN_SESSION, EPHEMERAL), 'error -112');
-  assert.equal(
-    harness.revalidate(2, UNKNOWN_SESSION, 5000),
-    false,
-    'a local session cannot move to another server',
-  );
+  harness.revalidate(2, UNKNOWN_SESSION, 5000);
+  service.syncDone(1);
+  const rejection = rejectionOf(UNKNOWN_SESSION);
+  assert.deepEqual(harness.sent, [rejection], 'a local session cannot move to another server');
   const timeoutMs = 3000;
   assert.equal(
     harness.forward(3, UNKNOWN_SESSION, { type: OpCode.createSession, timeoutMs }),
@@ -83,9 +89,16 @@ test('revalidating a closing session fails only once the close is committed', ()
   // The next leader might lack that proposal, and then the session would survive.
   assert.deepEqual(harness.sent, []);
   harness.commit();
-  const response = { type: 'revalidated', session: SHORT, isValid: false, lastZxid: 0 };
-  assert.deepEqual(harness.sent, [response, response]);
-  assert.equal(harness.revalidate(2, SHORT, 2000), false);
+  assert.deepEqual(harness.sent, [rejectionOf(SHORT), rejectionOf(SHORT)]);
+});
+
+test('an unknown session is rejected only once a quorum has confirmed the leader', () => {
+  const harness = new LeaderHarness();
+  const service = harness.lead();
+  assert.equal(harness.revalidate(2, UNKNOWN_SESSION, 2000), undefined);
+  assert.equal(harness.syncs.length, 1);
+  service.syncDone(1);
+  assert.deepEqual(harness.sent, [rejectionOf(UNKNOWN_SESSION)]);
 });
 
 test('a session can move while its upgrade is in flight', () => {
