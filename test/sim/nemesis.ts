@@ -14,7 +14,7 @@ import type { SimBoard } from './world/sim-board.ts';
 import type { SimClient } from './world/sim-client.ts';
 import { ROOM_CELSIUS } from './world/sim-sensors.ts';
 
-const SLOW = { delayMaxMs: 300, lateOneIn: 10, lateMaxMs: 3000 };
+export const SLOW = { delayMaxMs: 300, lateOneIn: 10, lateMaxMs: 3000 };
 
 export class Nemesis implements Checker {
   /** Number of injected faults, by kind. */

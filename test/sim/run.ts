@@ -34,7 +34,7 @@ import { SyncedReads } from './checkers/synced-reads.ts';
 import { Transients } from './checkers/transients.ts';
 import { addressOf, SimEnsemble } from './ensemble.ts';
 import { createForeignCards } from './foreign-data.ts';
-import { Nemesis } from './nemesis.ts';
+import { Nemesis, SLOW } from './nemesis.ts';
 import type { Plan } from './plan.ts';
 import { CREDENTIALS } from './regions.ts';
 import { Workload } from './workload.ts';
@@ -232,7 +232,9 @@ class Run {
   private async runIdlePhase(): Promise<void> {
     this.notify((checker) => checker.onIdlePhase?.());
     if (!this.plan.vanishes) return;
-    const endMs = this.ensemble.time.nowMs + idlePhaseMs(this.plan);
+    // A request that a slow network has delayed still renews the session when it arrives.
+    const lateMs = this.plan.faults.some(({ kind }) => kind === 'slow') ? SLOW.lateMaxMs : 0;
+    const endMs = this.ensemble.time.nowMs + lateMs + idlePhaseMs(this.plan);
     await this.runUntil(endMs, () => false);
   }
 
