@@ -65,8 +65,9 @@ export class PicketBuild {
     const home = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-package-'));
     const [node, picket] = [path.join(home, 'bin/node'), path.join(home, 'bin/picket')];
     fs.mkdirSync(path.dirname(node));
-    if (hasOwnNode) copyUncached(this.node, node);
+    if (hasOwnNode) fs.copyFileSync(this.node, node);
     else fs.symlinkSync(this.node, node);
+    if (process.platform === 'linux') evictFromCache(node);
     fs.symlinkSync(path.join(this.directory, 'dist'), path.join(home, 'dist'));
     const launcher = path.join(this.directory, LAUNCHER);
     // Release 0.1.0 has no package.
@@ -77,12 +78,12 @@ export class PicketBuild {
 }
 
 /**
- * Leaves the copy on disk only, as after a boot. Linux may cache a newly written file in huge
+ * Leaves the file on disk only, as after a boot. Linux may cache a newly written file in huge
  * pages, which adds 30 MB to the resident set of Node.js, and its writeback would delay flushes.
  */
-function copyUncached(from: string, to: string): void {
-  fs.writeFileSync(to, fs.readFileSync(from), { mode: 0o755, flush: true });
-  runCommand('dd', `if=${to}`, 'iflag=nocache', 'count=0');
+function evictFromCache(file: string): void {
+  runCommand('sync', file);
+  runCommand('dd', `if=${file}`, 'iflag=nocache', 'count=0');
 }
 
 /** Falls back to the running Node.js. */
