@@ -451,6 +451,8 @@ export class PeerRuntime {
       case 'storeVoters':
         return this.votersFile.store(formatVotersFile(output.lists), output.token);
       case 'storeId':
+        // A later connection would repeat a vote without the id, which a foreign server could count.
+        if (output.ensemble.isSettled) this.net?.election.forgetSentVotes();
         return this.ensembleFile.store(
           formatEnsembleFile(output.ensemble, this.journalId),
           output.token,

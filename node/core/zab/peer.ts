@@ -377,7 +377,6 @@ export class ZabPeer {
     const mayLead = this.ctx.mayVote && !this.ctx.mustResync;
     if (!mayLead && notification.leader === this.ctx.config.sid) return;
     if (this.election !== null) {
-      if (this.followsOtherData(notification)) return;
       const successor = detectSuccessor(this.ctx, from, notification);
       this.finishElection(successor ?? this.election.receive(from, notification, this.ctx.nowMs));
       if (!this.candidacy.isDeclinedByQuorum(from, notification)) return;
@@ -404,17 +403,6 @@ export class ZabPeer {
     if (!mayServe) leader.heartbeat.recordLooking(from, notification);
     if (!this.isVoter(config.sid)) return;
     this.notify(from, this.leaderNotification());
-  }
-
-  /**
-   * Whether the sender elected this server id with other data, such as a previous SD card. A new
-   * connection repeats the sender's last vote, which may be too old to have its ensemble id.
-   */
-  private followsOtherData({ state, leader, zxid, ensemble }: Notification): boolean {
-    const { config, identity, history } = this.ctx;
-    if (state !== PeerState.following || leader !== config.sid || zxid === history.last)
-      return false;
-    return identity.current?.isSettled === true && !identity.isSharedBy(ensemble);
   }
 
   /** Includes the voters of a reconfiguration that this peer has only heard of. */

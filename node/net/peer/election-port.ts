@@ -213,6 +213,11 @@ export class ElectionPort {
     else if (this.options.peers.has(sid)) this.scheduleDial(slot);
   }
 
+  /** New connections get no vote until the next `send`. */
+  forgetSentVotes(): void {
+    for (const slot of this.slots.values()) slot.lastNotification = null;
+  }
+
   /**
    * Dials those `sids` that have no connection. Also replaces connections from a local address that
    * no longer exists, on which the kernel would retransmit for 15 minutes.
