@@ -143,7 +143,10 @@ export class SimBoard {
       this.peer = new PeerRuntime({
         ...limits,
         config,
-        disk: this.drive.disk,
+        disk: diskOfProcess(
+          this.drive.disk,
+          () => !this.host.isRunning || this.host.processNumber !== process,
+        ),
         clock: this.clock,
         network: network.of(this.host),
         newSeed: () => prng.next(),
@@ -379,4 +382,15 @@ export class SimBoard {
     };
     return drive;
   }
+}
+
+/** The promises of an exited process may still run, but its disk operations must never start. */
+function diskOfProcess(disk: SimDisk, hasExited: () => boolean): SimDisk {
+  return new Proxy(disk, {
+    get: (_, name) => {
+      const member: unknown = Reflect.get(disk, name);
+      if (typeof member !== 'function') return member;
+      return hasExited() && !String(name).endsWith('Sync') ? () => undefined : member.bind(disk);
+    },
+  });
 }

@@ -92,10 +92,11 @@ export class SimNetwork {
     return {
       createServer: ({ allowHalfOpen }, onConnection) =>
         new SimServer(host, hasExited, this.servers, allowHalfOpen, onConnection),
-      connect: (to) => this.connect(host, to),
+      // The promises of an exited process may still run, but must not act for the next one.
+      connect: (to) =>
+        hasExited() ? new SimSocket(host, this.wire, false) : this.connect(host, to),
       lookUp: async (name) => [name],
       isOwn: async () => true,
-      // The promises of an exited process may still run, but must not take the next one's port.
       bindDatagrams: (at, _peers, onDatagram) =>
         hasExited() ? new Promise(() => undefined) : this.bindDatagrams(host, at.port, onDatagram),
     };
