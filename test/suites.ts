@@ -160,8 +160,8 @@ const SUITES: Readonly<Record<string, Suite>> = {
     steps: [`${INSTALL} prometheus mosquitto`, 'run alert-rules', 'operations/monitoring/trial'],
   },
   packages: {
-    about: 'the three Debian packages as released, under lintian and emulation',
-    steps: [INSTALL, 'interop/debian-release'],
+    about: 'npm installs from git, and the three Debian packages under lintian and emulation',
+    steps: [INSTALL, 'interop/git-install', 'interop/debian-release'],
   },
   versions: {
     about: "unit and scenario tests and the library's guide on Node.js 20, 22 and 24 [PART...]",
