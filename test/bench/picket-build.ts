@@ -67,7 +67,8 @@ export class PicketBuild {
     fs.mkdirSync(path.dirname(node));
     if (hasOwnNode) fs.copyFileSync(this.node, node);
     else fs.symlinkSync(this.node, node);
-    if (process.platform === 'linux') evictFromCache(node);
+    // Copying also caches the original, which other servers may be about to run.
+    if (process.platform === 'linux') for (const file of [node, this.node]) evictFromCache(file);
     fs.symlinkSync(path.join(this.directory, 'dist'), path.join(home, 'dist'));
     const launcher = path.join(this.directory, LAUNCHER);
     // Release 0.1.0 has no package.
