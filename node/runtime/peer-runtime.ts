@@ -451,7 +451,7 @@ export class PeerRuntime {
       case 'storeVoters':
         return this.votersFile.store(formatVotersFile(output.lists), output.token);
       case 'storeId':
-        // A later connection would repeat a vote without the id, which a foreign server could count.
+        // New connections resend the last vote. A foreign server would count one that lacks the id.
         if (output.ensemble.isSettled) this.net?.election.forgetSentVotes();
         return this.ensembleFile.store(
           formatEnsembleFile(output.ensemble, this.journalId),

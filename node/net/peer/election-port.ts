@@ -213,7 +213,7 @@ export class ElectionPort {
     else if (this.options.peers.has(sid)) this.scheduleDial(slot);
   }
 
-  /** New connections get no vote until the next `send`. */
+  /** Stops resending earlier votes on new connections. */
   forgetSentVotes(): void {
     for (const slot of this.slots.values()) slot.lastNotification = null;
   }

@@ -81,7 +81,7 @@ test('an unknown session can write only if local sessions are enabled', () => {
 test('revalidating a closing session fails only once the close is committed', () => {
   const harness = new LeaderHarness();
   harness.restoreSession(SHORT, 2000);
-  harness.lead(true);
+  const service = harness.lead(true);
   harness.clock.time.runFor(10_000);
   assert.deepEqual(harness.closedSessions(), [`${SHORT} at 3000`]);
   harness.revalidate(2, SHORT, 2000);
@@ -90,6 +90,9 @@ test('revalidating a closing session fails only once the close is committed', ()
   assert.deepEqual(harness.sent, []);
   harness.commit();
   assert.deepEqual(harness.sent, [rejectionOf(SHORT), rejectionOf(SHORT)]);
+  harness.revalidate(2, SHORT, 2000);
+  service.syncDone(1);
+  assert.deepEqual(harness.sent.slice(2), [rejectionOf(SHORT)], 'it stays closed');
 });
 
 test('an unknown session is rejected only once a quorum has confirmed the leader', () => {
