@@ -72,7 +72,10 @@ function hasFilesOfOtherUsers(directory: string): boolean {
   return checked.some((name) => isForeign(path.join(directory, name)));
 }
 
-/** True for this user's directories and for root-owned data directories, but not for /var/lib. */
+/**
+ * True for this user's directories and for root-owned Picket data directories, but not for a shared
+ * directory such as /var/lib.
+ */
 function isSafeToChown(directory: string): boolean {
   if (!isForeign(directory)) return true;
   const entries = listEntries(directory);

@@ -251,7 +251,7 @@ export function toError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
 }
 
-/** For creating or listing a directory: converts every system error to a StorageError. */
+/** Converts any system error from creating or listing a directory to a StorageError. */
 export function explainDirectoryError(error: unknown, directory: string): Error {
   const explained = explainDiskError(error, directory);
   const code = errorCode(error);

@@ -8,7 +8,7 @@ export type ListenAddress =
       readonly isAvailable: true;
       /** Empty for all addresses. */
       readonly address: string;
-      /** A warning for the operator if the address is not what the name suggests. */
+      /** A warning for the operator if the name unexpectedly resolves to loopback. */
       readonly warning?: string;
     }
   | { readonly isAvailable: false; readonly reason: string };

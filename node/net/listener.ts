@@ -115,7 +115,7 @@ export class Listener {
   }
 
   /**
-   * Listens at another address from now on. Open connections are not affected. A failure is retried
+   * Moves the port to another address. Open connections are not affected. A failure is retried
    * forever, because the address comes from the ensemble and a restart would not change it.
    */
   moveTo(host: string, port: number): void {

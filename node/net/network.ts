@@ -19,7 +19,10 @@ export interface Socket {
   readonly destroyed: boolean;
   /** TCP is connected, but a TLS or SASL handshake is not complete. */
   readonly isHandshaking?: boolean;
-  /** Why the other end's certificate does not let it use this server id; null if it may. */
+  /**
+   * Checks the server id that the peer claims against its certificate. Returns the reason for
+   * rejecting it, or null.
+   */
   rejectClaim?(sid: number | null): string | null;
   on(event: 'data', listener: (chunk: Buffer) => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
@@ -72,7 +75,7 @@ export interface Network extends NameResolver {
   ): Server;
   /**
    * Starts connecting; `connect`, or `error` and `close`, are emitted asynchronously. `sid` is the
-   * server that is expected there.
+   * server that is expected at that address.
    */
   connect(to: { readonly host: string; readonly port: number; readonly sid?: number }): Socket;
   /** Rejects if the port cannot be bound. `peers` are the destinations; `from` is `host:port`. */

@@ -46,7 +46,7 @@ export interface EnsembleNetOptions {
   readonly boot: string;
   readonly ensembleId?: () => EnsembleId | null;
   readonly clusterKey: ClusterKey | undefined;
-  /** If omitted, the ports use `network` as it is. */
+  /** If omitted, the ports use neither TLS nor SASL. */
   readonly security: PeerSecurity | undefined;
   /** Records how long links take to close. */
   readonly socketClosing: Summary;
@@ -184,8 +184,9 @@ export class EnsembleNet {
   }
 
   /**
-   * Follows a reconfiguration. `known` are all servers that this one may have to reach, and
-   * `members` those of the list in force. Without a line of its `own`, this server keeps its ports.
+   * Applies a reconfiguration. `known` lists all servers that this one may have to reach, and
+   * `members` those in the committed configuration. `own` is this server's entry; if it has none,
+   * it keeps its current ports.
    */
   setServers(
     known: readonly ServerSpec[],
@@ -203,7 +204,7 @@ export class EnsembleNet {
     if (security !== undefined) security.refusals.sids = this.otherSids;
     security?.hosts?.clear();
     for (const { sid, host } of known) security?.hosts?.set(sid, host);
-    // The port resolves its destinations when it opens.
+    // Reopen the dying gasp port, because it reads its list of destinations only when it opens.
     if (
       replaceAddresses(this.gaspAddresses, members.filter(isOther), (it) => it.electionPort)
         .length > 0
@@ -232,7 +233,8 @@ export class EnsembleNet {
   }
 
   /**
-   * Resolves once the ports are open or being retried. Throws HaltError if a bind fails for good.
+   * Resolves once the ports are open or being retried. Throws HaltError if a bind fails
+   * permanently.
    */
   async start(): Promise<void> {
     await startPort(ExitCode.electionPort, this.election.start());
@@ -277,7 +279,8 @@ export class EnsembleNet {
   closeLink(link: number, reason: string): void {
     this.dials.delete(link);
     this.keys.onClosed(link);
-    // That says nothing about the caller, which may be a port check, so it is not a refusal.
+    // Do not log NOT_THE_LEADER as a refusal: the other end, which may be only a port check, has
+    // done nothing wrong.
     this.quorum.close(link, reason === NOT_THE_LEADER ? undefined : reason);
   }
 
@@ -365,7 +368,7 @@ function buildAddressMap(
   );
 }
 
-/** Makes `addresses` those of `servers`. Returns the sids that are new or have moved. */
+/** Refills `addresses` from `servers`. Returns the sids that are new or have moved. */
 function replaceAddresses(
   addresses: Map<number, NetAddress>,
   servers: readonly ServerSpec[],

@@ -24,9 +24,10 @@ export const ExitCode = {
   invariantBroken: 25,
   failStop: 26,
   diverged: 27,
+  /** The disk that holds the journal has failed, whether or not it is an SD card. */
   cardFailed: 28,
   lostWrites: 29,
-  /** Returned by `picket status`. */
+  /** A board is offline or degraded. Returned by `picket status`. */
   impaired: 30,
   /** Returned by `picket status`. */
   noQuorum: 31,
@@ -36,9 +37,9 @@ export const ExitCode = {
   boardDegraded: 33,
   /** Returned by `picket board`. */
   boardFailed: 34,
-  /** Returned by `picket spare` and `picket power`. */
+  /** The board is not safe to take down. Returned by `picket spare` and `picket power`. */
   boardNeeded: 35,
-  /** Returned by `picket power`. */
+  /** The power was not switched, or that is unconfirmed. Returned by `picket power`. */
   notSwitched: 36,
   /** A guarantee was violated. Returned by `picket lab`. */
   promiseBroken: 37,
@@ -55,7 +56,10 @@ export const ExitCode = {
   notRecovered: 49,
   /** Returned by `picket doctor`. */
   problemFound: 50,
-  /** Rarely used codes, because `picket lock` and `elect` also return their command's code. */
+  /**
+   * 123 to 127 are returned by `picket lock` and `elect`. These also pass on their command's exit
+   * code, so they use codes that commands rarely return.
+   */
   lockLost: 123,
   lockBusy: 124,
   wrapperFailed: 125,

@@ -1,6 +1,6 @@
 /**
- * Makes a server follow the member list in force: its ports, the addresses of the others, the
- * config znode, and the `PeerConfig` that all its components read.
+ * Applies the current ensemble configuration to a running server. It updates the server's ports,
+ * the addresses of its peers, the config znode, and the `PeerConfig` that all components read.
  */
 import { describeOverride, memberLines, withMembers } from '../config/members-in-force.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
@@ -45,7 +45,7 @@ export class MemberList {
     this.updateZnode();
   }
 
-  /** Null while the server lines of zoo.cfg are in force. */
+  /** Null until the ensemble is reconfigured; until then, the server lines of zoo.cfg apply. */
   get reconfigured(): { version: string; matchesFile: boolean; isMember: boolean } | null {
     const { config, configurations } = this.parts;
     const { committed, isReconfigured } = configurations;
@@ -67,7 +67,10 @@ export class MemberList {
     return this.parts.configurations.committed.text;
   }
 
-  /** Takes the failure domains of a new version of zoo.cfg. Its server lines are only compared. */
+  /**
+   * Applies the failure domains from a changed zoo.cfg. Its server lines are not applied, only
+   * compared with the current configuration.
+   */
   reload(file: PeerConfig): void {
     this.file = file;
     Object.assign(this.parts.config, { domains: file.domains });
@@ -85,12 +88,13 @@ export class MemberList {
       if (override !== null) log.warn(override, { lines: memberLines(committed).join(' ') });
     }
     Object.assign(config, { isObserver: zab.isObserver });
-    // A new voter may have to lead before its addition is committed, at the address that it gives.
+    // A new voter may have to lead before its addition is committed, so it listens at the address
+    // in the pending configuration.
     const own = configurations.knownServers(true).find(({ sid }) => sid === config.sid);
     net.setServers(configurations.knownServers(zab.isServing), committed.servers, own);
   }
 
-  /** Writes the list in force to the config znode, unless a transaction has put it there. */
+  /** Writes the current configuration to the config znode, unless a transaction already has. */
   updateZnode(): void {
     const { configurations, replica } = this.parts;
     const { committed, isReconfigured, visibleVersion } = configurations;

@@ -13,7 +13,8 @@ export function monitorPauses(onPause: (pauseMs: number) => void, timers: Timers
       sleep();
     };
     cancel = timers.after(SLEEP_MS, wake, 'coarse');
-    // Read the clock after the timer does, or it could round to the step before the timer's.
+    // Read the clock after setting the timer. An earlier reading could round to an earlier coarse
+    // step than the timer's, which would look like a pause.
     const dueMs = nearestCoarseStepMs(timers.nowMs()) + SLEEP_MS;
   };
   sleep();

@@ -32,7 +32,7 @@ export interface PeerHooks {
   /** Server `sid` has sent a vote. Only Picket servers identify their incarnation. */
   readonly onVote?: (sid: number, boot: string | undefined) => void;
   readonly onElectionLinkDown?: (sid: number) => void;
-  /** The member list in force, `PeerRuntime.config.servers`, may have changed. */
+  /** The current member list, `PeerRuntime.config.servers`, may have changed. */
   readonly onMembers?: () => void;
   /** The reason why the server or its client port is waiting may have changed. */
   readonly onWaiting?: () => void;
@@ -50,7 +50,7 @@ export interface PeerRuntimeOptions {
   readonly clusterKey?: ClusterKey;
   /** TLS and SASL between servers. If omitted, the links are unprotected. */
   readonly peerSecurity?: PeerSecurity;
-  /** Returns a 32-bit random number, for journal segment seeds and the id of this process run. */
+  /** Returns a 32-bit random number, for journal segment seeds and the incarnation id. */
   readonly newSeed?: () => number;
   /** Minimum journal bytes before a snapshot is taken. Default: LOG_BYTES_MIN. */
   readonly snapshotLogBytesMin?: number;

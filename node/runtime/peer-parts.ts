@@ -42,7 +42,7 @@ export interface OpenedData extends OpenedStore {
   readonly journal: string;
   readonly isBootstrapping: boolean;
   readonly quarantine: Quarantine;
-  /** This server has diverged, and its tree has not yet been replaced by a leader's. */
+  /** This server's tree has diverged, and has not yet been replaced by a leader's. */
   readonly isSuspect: boolean;
 }
 

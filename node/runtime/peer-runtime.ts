@@ -66,7 +66,7 @@ import { SlowFlushMonitor } from './waiting/slow-flushes.ts';
 import { WaitMonitor } from './waiting/wait-monitor.ts';
 
 export class PeerRuntime {
-  /** Its members, role and client port follow each reconfiguration. */
+  /** Each reconfiguration updates the members, role and client port in this object. */
   readonly config: PeerConfig;
   /** Null unless dynamic reconfiguration is enabled. */
   readonly memberList: MemberList | null;
@@ -131,7 +131,8 @@ export class PeerRuntime {
     this.leaderSnapshot = new LeaderSnapshot(config, store);
     if (config.mode === 'replicated' && !config.reconfigEnabled)
       tree.setConfig(configText(config), config.configVersion);
-    // On a copy of an ensemble's data, clients would otherwise learn the servers of the original.
+    // A standalone server may run on a copy of an ensemble's data. Clear the config znode, or
+    // clients would discover that ensemble's servers.
     if (config.mode === 'standalone' && tree.get(CONFIG_PATH)?.data?.length) tree.setConfig('', 0);
     this.replica = new Replica(tree, hooks.onChange ?? null, this.metrics, this.limits);
     this.ages = newTransientAges(options, this.replica);
@@ -451,7 +452,8 @@ export class PeerRuntime {
       case 'storeVoters':
         return this.votersFile.store(formatVotersFile(output.lists), output.token);
       case 'storeId':
-        // New connections resend the last vote. A foreign server would count one that lacks the id.
+        // New connections resend the last vote. Discard votes that lack the ensemble id, because a
+        // server of another ensemble would count them.
         if (output.ensemble.isSettled) this.net?.election.forgetSentVotes();
         return this.ensembleFile.store(
           formatEnsembleFile(output.ensemble, this.journalId),

@@ -1,8 +1,9 @@
 /**
  * A server that is not listed in the local zoo.cfg may join as an observer. If its own zoo.cfg
  * makes it a voter, one of the two files is outdated. Its votes are then dropped, and it is sent
- * only the server list, so that both sides can report the mismatch. If it has the data of another
- * ensemble, as after `picket recover`, the core refuses it instead and tells it why.
+ * only the server list, so that both sides can report the mismatch. If its data belongs to another
+ * ensemble, for example after `picket recover`, its votes reach the Zab core, which refuses it and
+ * sends the reason.
  */
 import { configText } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';

@@ -1,6 +1,6 @@
 /**
- * TLS for clients: loads the `ssl.` stores and hands the client port its acceptor. While the stores
- * are unusable, the secure port stays closed and the server runs without it.
+ * TLS for clients: loads the `ssl.*` key and trust stores and enables TLS on the client port. While
+ * the stores are unusable, the secure port stays closed and the server runs without it.
  */
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { Cancel } from '../core/clock.ts';

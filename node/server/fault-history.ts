@@ -1,9 +1,10 @@
 /**
- * Keeps the faults, elections and stops of the event log across restarts, in a file in dataDir.
+ * Persists the event log's faults, elections and stops across restarts, in a file in dataDir.
  *
- * The file is for diagnosis only, so it yields to everything else. It is written at most once a
- * minute, and only when the caller allows it. Events that are still unwritten at the exit wait in
- * the unit's runtime directory for the next start. No error in this file may stop a server.
+ * The file is only for diagnosis, so writing it has the lowest priority. It is written at most once
+ * a minute, and only when the caller allows it. Events that are still unwritten at exit are saved
+ * in the systemd unit's runtime directory (in RAM) for the next start. An error in reading or
+ * writing the history must never stop the server.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -39,9 +40,9 @@ export interface FaultHistoryOptions {
   readonly disk: CallbackDisk;
   readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'wallMs'>;
   readonly log: Log;
-  /** Holds the unwritten events between two runs. */
+  /** Holds the unwritten events across a restart. */
   readonly carryOver: Pick<RamFile, 'read' | 'write' | 'remove'> | null;
-  /** Whether the server has halted. A write in progress then goes no further. */
+  /** Whether the server has halted. A write in progress is then abandoned. */
   readonly isHalted: () => boolean;
 }
 
@@ -56,7 +57,10 @@ export class FaultHistory {
   private cancelCheck: Cancel | null = null;
   private isStarted = false;
 
-  /** Puts the earlier events and this start into the event log. The caller holds the lock. */
+  /**
+   * Adds the earlier events and a start event to the event log. The caller must hold the lock on
+   * the data directory.
+   */
   constructor(options: FaultHistoryOptions, previous: PreviousRun | null) {
     this.options = options;
     const { sid, dataDir, events, carryOver } = options;
@@ -78,7 +82,7 @@ export class FaultHistory {
     this.cancelCheck = this.options.clock.after(CHECK_INTERVAL_MS, check, 'coarse');
   }
 
-  /** Records the end of this run. Nothing is written after this, except by `writeIfDue`. */
+  /** Records that the server stopped. Nothing is written after this, except by `writeIfDue`. */
   stop(reason: string): void {
     this.cancelCheck?.();
     if (this.isStarted) this.options.events.recordStop(this.options.sid, reason);
@@ -98,10 +102,11 @@ export class FaultHistory {
     return this.writing;
   }
 
-  /** Call when the process exits. It does not touch the disk. */
+  /** Saves the unwritten events in RAM, without touching the disk. Call when the process exits. */
   carryOver(): void {
     const { events, carryOver } = this.options;
-    // A service manager repeats a failed start every few seconds, which would displace all else.
+    // Do not record a failed start: a service manager retries every few seconds, and those events
+    // would displace all others.
     const text = this.isStarted ? this.text : this.encode(events.earlier);
     if (text !== this.writtenText) carryOver?.write(text);
   }
@@ -115,7 +120,7 @@ export class FaultHistory {
     try {
       const history = readHistoryFile(dataDir);
       if (history === null) return [];
-      // The limit also holds across restarts. The clock may have been set back since.
+      // The write rate limit also applies across restarts. The clock may have been set back since.
       const ageMs = clock.wallMs() - fs.statSync(this.file).mtimeMs;
       this.nextWriteMs = clock.monotonicMs() + WRITE_INTERVAL_MS - Math.max(0, ageMs);
       if (history.isDamaged) log.warn(`${this.file} is damaged; keeping its readable events`);
@@ -147,17 +152,20 @@ export class FaultHistory {
   }
 }
 
-/** Null without a runtime directory: nothing would remove the files of short-lived servers. */
+/**
+ * Null unless systemd provides a runtime directory. In any other directory, nothing would remove
+ * the files of short-lived servers.
+ */
 export function openCarryOver(dataDir: string): RamFile | null {
   const { RUNTIME_DIRECTORY } = process.env;
   return RUNTIME_DIRECTORY ? new RamFile(CARRY_OVER_PREFIX, dataDir) : null;
 }
 
-/** For tools: the history as the next start would find it. Throws if it cannot be read. */
+/** For tools: returns the history that the next start would load. Throws if it cannot be read. */
 export function readLocalHistory(dirs: DataDirs): Pick<DecodedHistory, 'sid' | 'events'> | null {
   const { dataDir } = dirs;
   const stored = readHistoryFile(dataDir);
-  // The run of a hung server has not ended.
+  // A server that still holds the lock has not stopped, even if it is hung.
   if (lockOwner(dataDir) !== undefined) return stored;
   const carried = new RamFile(CARRY_OVER_PREFIX, dataDir).read() ?? '';
   const sid = stored?.sid ?? decodeHistory(carried).sid;
@@ -176,14 +184,17 @@ function readHistoryFile(dataDir: string): DecodedHistory | null {
   return decodeHistory(fs.readFileSync(file, 'utf8'));
 }
 
-/** Adds to the events of the file those that were carried over, and the end of the last run. */
+/**
+ * Returns the events saved in RAM, or else those from the file, followed by the inferred events for
+ * how the previous process ended.
+ */
 function completeEvents(
   sid: number,
   stored: readonly PeerEvent[],
   carriedText: string,
   previous: PreviousRun | null,
 ): PeerEvent[] {
-  // Without a previous run, the events in RAM are those of a directory that has been emptied.
+  // Without a previous run, the data directory has been emptied, so the events in RAM are stale.
   const carried = previous === null ? [] : decodeHistory(carriedText).events;
   const earlier = carried.length > 0 ? carried : stored;
   return [...earlier, ...inferStop(sid, previous, earlier)];

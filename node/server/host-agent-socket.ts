@@ -27,7 +27,7 @@ export interface HostAgentSocketOptions {
   readonly state: () => Omit<ServerStateMessage, 'type' | 'pid'>;
   readonly onReadings: (readings: ReadingsMessage['readings']) => void;
   readonly onFacts: (facts: BoardInfoMessage['facts']) => void;
-  /** Receives the messages that are not the host agent's. */
+  /** Receives all other messages, such as those from `picket backup`. */
   readonly onOtherMessage: (fields: Fields, link: LocalLink) => void;
 }
 

@@ -12,7 +12,7 @@ const FILE_NAME = 'last-backup';
 export class LastBackup {
   private readonly path: string;
   private readonly file: StateFile;
-  /** Set by picket.service: a file that exists while the backup timer is enabled. */
+  /** The path of a file that exists while the backup timer is enabled. picket.service sets it. */
   private readonly timerLink: string | undefined;
   private storedSeconds = 0;
   private waiting: (() => void)[] = [];
@@ -45,7 +45,8 @@ export class LastBackup {
 
   /** Unix time; 0 if backups are expected but there is none; undefined if they are not set up. */
   get seconds(): number | undefined {
-    // Deleting the file ends the alerts for a board that takes no more backups.
+    // An operator can delete the file to silence the alerts for a board that is no longer backed
+    // up.
     if (this.storedSeconds > 0 && fs.existsSync(this.path)) return this.storedSeconds;
     return this.timerLink !== undefined && fs.existsSync(this.timerLink) ? 0 : undefined;
   }

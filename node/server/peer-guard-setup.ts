@@ -1,10 +1,15 @@
 /**
  * Turns `picket.cluster.tls`, `sslQuorum`, `portUnification` and `quorum.auth.*` into one policy.
  *
- *   dials with       the cluster key from `prefer` on; else certificates with sslQuorum; else plain
- *   accepts the key  from `accept` on
- *   certificates     with sslQuorum or portUnification, unless `require`
- *   plain            without sslQuorum or with portUnification, unless `require`
+ * Outgoing connections use the cluster key if `picket.cluster.tls` is `prefer` or `require`.
+ * Otherwise they use certificates if `sslQuorum` is set, and else no TLS.
+ *
+ * Incoming connections may use:
+ * - the cluster key, unless `picket.cluster.tls` is `off`;
+ * - certificates, if `sslQuorum` or `portUnification` is set;
+ * - no TLS, if `sslQuorum` is off or `portUnification` is set.
+ *
+ * With `picket.cluster.tls=require`, only the cluster key is accepted.
  */
 import { JaasError, readJaasFile } from '../config/jaas.ts';
 import { JAAS_FILE_KEY } from '../config/keys/sasl-keys.ts';

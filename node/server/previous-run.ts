@@ -1,7 +1,7 @@
 /**
  * Infers how the previous run of a server ended, from what it left behind. A server cannot record a
  * power cut or a kill, and writes nothing when it halts. It removes its lock file only in a clean
- * shutdown, and that file names the boot in which it ran.
+ * shutdown, and that file contains the kernel's boot id.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -18,7 +18,7 @@ export type PreviousRun =
       /** `reboot`: the board has booted since. */
       readonly end: 'crash' | 'reboot';
       readonly startMs: number;
-      /** Its last write to the journal. */
+      /** The last time at which it was known to be running: its last journal write, or its halt. */
       readonly aliveMs: number;
       /** The latest time at which it can have ended. */
       readonly endMs: number;
@@ -52,14 +52,14 @@ export function readPreviousRun(dirs: DataDirs, fault: Fault | null): PreviousRu
   }
 }
 
-/** The events for the end of the previous run and for its start, unless `earlier` has them. */
+/** Returns the stop event and the start event of the previous run, unless `earlier` has them. */
 export function inferStop(
   sid: number,
   run: PreviousRun | null,
   earlier: readonly PeerEvent[],
 ): PeerEvent[] {
   if (run === null) return [];
-  // A server is also `stopped` while it waits to rejoin, so only its last event can be its end.
+  // A server that waits to rejoin also records `stopped`, so only its last event can mark its exit.
   const last = earlier.findLast((it) => it.sid === sid);
   const hasEnded = last === undefined || last.type === 'stopped';
   const lastMs = earlier.at(-1)?.timeMs ?? 0;

@@ -341,7 +341,7 @@ async function serveLocked(
   if (exitCode !== ExitCode.ok) return await exitAfterFault(exitCode, bridge, metrics);
   agentSocket.close();
   await stopOrExit(exitCode, runtime, bridge, metrics);
-  // Last, so that a slow disk does not delay the leadership transfer.
+  // Write the history last, so that a slow disk does not delay the leadership transfer.
   if (writesHistory)
     await Promise.race([
       history.writeIfDue(),
@@ -392,7 +392,8 @@ async function exitAfterFault(
 
 async function openAuditLog(): Promise<AuditLog> {
   const { AuditLog } = await import('../sessions/audit-log.ts');
-  // A separate logger, so that neither PICKET_LOG_LEVEL nor the web UI's event list applies.
+  // Use a separate logger, so that audit lines ignore PICKET_LOG_LEVEL and stay out of the web UI's
+  // event list.
   const audit = new AuditLog(createLogger({ level: 'info' }), systemClock);
   // Run before the logger's own listener, which writes its backlog.
   process.prependOnceListener('exit', () => audit.onExit());

@@ -16,7 +16,10 @@ export class Shutdown {
   readonly done: Promise<number>;
   isFault = false;
   isRequested = false;
-  /** For the fault history. Only some reasons are sure not to name a znode or a client. */
+  /**
+   * The reason to record in the fault history. A reason that could name a znode or a client is
+   * replaced by the meaning of the exit code.
+   */
   publicReason = 'the process exited';
   private resolve: (exitCode: number) => void = () => {};
   private readonly manager: ServiceManager | null;

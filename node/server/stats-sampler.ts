@@ -1,6 +1,7 @@
 /**
- * Measures this server's load for the other servers, and records everyone's for the web UI's
- * charts. It runs from the start, so that the first visitor already sees the last hour.
+ * Measures this server's load, which is reported to the other servers, and records the load of all
+ * servers for the web UI's charts. It runs from startup, so that the first visitor already sees the
+ * last hour.
  */
 import { SampleLog, type ServerSample } from '../admin/web-ui/history/sample-log.ts';
 import { WEB_UI_LIMITS } from '../admin/web-ui/limits.ts';

@@ -17,17 +17,20 @@ export interface AcceptorOptions {
   readonly credentials: TlsCredentials | undefined;
   /** Replaces the context of `credentials`. Called for each handshake. */
   readonly context?: (() => SecureContext) | undefined;
-  /** With `want`, a caller may have no certificate, but an invalid one is still refused. */
+  /** With `want`, a client certificate is optional, but an invalid one is still refused. */
   readonly clientAuth: ClientAuth;
-  /** Returns the pre-shared key with this identity. It admits a caller without a certificate. */
+  /** Returns the pre-shared key with this identity. A client that has it needs no certificate. */
   readonly findKey?: ((identity: string) => Uint8Array | undefined) | undefined;
-  /** Port unification: a caller that does not start with TLS is returned as plain. */
+  /** Port unification: a connection that does not start with TLS is returned as plain. */
   readonly allowsPlain: boolean;
-  /** The limit for the first byte, and again for the handshake. */
+  /** The timeout for the first byte. The handshake then gets the same time again. */
   readonly timeoutMs: number;
-  /** Maximum connections that have no result yet. By default, the port must limit them. */
+  /** Maximum pending connections. Default: no limit, in which case the port must enforce one. */
   readonly pendingMax?: number;
-  /** Whether handshakes wait their turn. Those between servers must not: a failover needs them. */
+  /**
+   * Whether handshakes are queued. Those between servers must not be, because that would delay a
+   * failover.
+   */
   readonly isPaced: boolean;
   readonly timers: Timers;
 }
@@ -35,19 +38,21 @@ export interface AcceptorOptions {
 export interface SecureConnection {
   readonly kind: 'tls';
   readonly socket: TLSSocket;
-  /** The caller's verified certificate, if it showed one. */
+  /** The client's verified certificate, if it presented one. */
   readonly certificate: X509Certificate | undefined;
   /** That certificate's x509 id. */
   readonly subject: string | undefined;
-  /** The identity of the pre-shared key that the caller proved to have. */
+  /** The identity of the pre-shared key with which the client authenticated. */
   readonly keyIdentity: string | undefined;
 }
 
 export interface Refusal {
   readonly kind: 'refused';
-  /** `closed`: the caller left before a handshake began, as a port probe does. Do not log it. */
+  /**
+   * `closed`: the client disconnected before the handshake, as a port probe does. Do not log it.
+   */
   readonly cause: 'closed' | 'plain' | 'timeout' | 'limit' | 'handshake';
-  /** One line, to follow the caller's address. */
+  /** One line for the log, where it follows the client's address. */
   readonly reason: string;
   /** The error of a failed handshake. */
   readonly error?: Error;
@@ -59,8 +64,8 @@ export type AcceptResult =
   | Refusal;
 
 /**
- * What `tls.Server` calls on its sockets. That class cannot be used here: it does not tell which
- * connection a result belongs to, and it ignores `allowPartialTrustChain`.
+ * The Node.js internals that `tls.Server` uses on its sockets. That class cannot be used here: it
+ * does not report which connection a result belongs to, and it ignores `allowPartialTrustChain`.
  */
 interface ServerSideSocket extends TLSSocket {
   readonly ssl: { verifyError(): Error | null };
@@ -70,7 +75,7 @@ interface ServerSideSocket extends TLSSocket {
 
 /** The first byte of TLS. Plain traffic starts with 0x00, 0xff, 0x5f or a letter. */
 const HANDSHAKE_RECORD = 0x16;
-/** Twice the largest TLS record. A caller that waits its turn is not read any further. */
+/** Twice the largest TLS record. Reading from a queued connection pauses at this size. */
 const HELLO_BYTES_MAX = 32 * 1024;
 
 export class TlsAcceptor {
@@ -83,15 +88,15 @@ export class TlsAcceptor {
     this.queue = options.isPaced ? new HandshakeQueue(options.timers) : undefined;
   }
 
-  /** Connections that have no result yet. */
+  /** Connections that are neither accepted nor refused yet. */
   get pendingCount(): number {
     return this.pending.size;
   }
 
   /**
-   * Calls `onResult` exactly once. It must attach its listeners before it returns, because data
-   * flows from the next tick on. A refused connection is already closed. `allowsPlain` is for ports
-   * that share one acceptor.
+   * Calls `onResult` exactly once. The callback must attach its listeners before it returns,
+   * because data flows from the next tick on. A refused connection is already closed. `allowsPlain`
+   * overrides the option, for ports that share one acceptor.
    */
   accept(
     raw: Socket,
@@ -146,7 +151,7 @@ export class TlsAcceptor {
     }
   }
 
-  /** Closes the connections that have no result yet. */
+  /** Closes all pending connections. */
   close(): void {
     for (const abort of [...this.pending]) abort();
   }
@@ -176,7 +181,8 @@ export class TlsAcceptor {
     });
     socket.once('secure', () => {
       const secure = { kind: 'tls', socket, certificate: undefined, subject: undefined } as const;
-      // OpenSSL reports a handshake with a pre-shared key as resumed. No other may be.
+      // OpenSSL reports a handshake with a pre-shared key as resumed. Any other resumed session is
+      // refused.
       if (socket.isSessionReused()) {
         if (offeredIdentity !== undefined) finish({ ...secure, keyIdentity: offeredIdentity });
         else finish(refusal('handshake', 'it resumed a TLS session, which is not allowed'));
@@ -198,8 +204,8 @@ export class TlsAcceptor {
 }
 
 /**
- * Not `getPeerX509Certificate`: it removes the issuers from the connection and never frees them, so
- * any caller could exhaust the server's memory with long chains.
+ * Do not use `getPeerX509Certificate` here. It removes the issuers from the connection and never
+ * frees them, so any client could exhaust the server's memory with long chains.
  */
 function peerCertificate(socket: TLSSocket): X509Certificate | undefined {
   const raw: Buffer | undefined = socket.getPeerCertificate()?.raw;

@@ -1,4 +1,6 @@
-/** Connects MQTT.js to a broker. For `mqtts:` and `wss:`, it uses the current stores. */
+/**
+ * Connects MQTT.js to a broker. For `mqtts:` and `wss:`, it uses the current key and trust stores.
+ */
 import tls, { type TLSSocket } from 'node:tls';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
 import { buildMqttTls, CA_FILE_KEY, isTlsBroker } from '../config/keys/mqtt-tls-keys.ts';
@@ -23,8 +25,8 @@ export class BrokerDialer {
   }
 
   /**
-   * Reads the stores, and resolves to a function that connects with them. Unusable files cause a
-   * rejection, or a warning if the previous ones can stay in use.
+   * Reads the stores, and resolves to a function that connects with them. If the files are
+   * unusable, it warns and keeps the previous ones, or rejects if there are none.
    */
   async prepare(warn?: (reason: string) => void): Promise<Connect> {
     const { url } = this;
@@ -41,7 +43,7 @@ export class BrokerDialer {
     return (options) => connect({ ...options, wsOptions: { createConnection: dial } });
   }
 
-  /** Reloads between connections too, so that a renewal ends the expiry warning. */
+  /** Also reloads the stores periodically, so that a renewal clears the expiry warning. */
   watch(timers: Timers, log: Log): Cancel | undefined {
     return this.config && this.credentials?.watch(timers, log);
   }

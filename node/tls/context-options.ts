@@ -14,18 +14,21 @@ const CHACHA_SUITES = [
   ...['ECDHE-ECDSA-CHACHA20-POLY1305', 'ECDHE-RSA-CHACHA20-POLY1305'],
 ];
 
-/** Options that every context has, also one without certificates. */
+/** Options for every secure context, including those without certificates. */
 export const BASE_OPTIONS = {
   honorCipherOrder: true,
   // The fast curves come first. TLS 1.2 rejects a certificate whose curve is not listed.
   ecdhCurve: 'X25519:prime256v1:secp384r1:secp521r1',
-  // A resumed session skips the certificate check, so there are no tickets.
+  // A resumed session skips the certificate check, so session tickets are disabled.
   secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
   // Without it, a listener that asks for certificates cannot accept a pre-shared key.
   sessionIdContext: 'picket',
 } as const satisfies SecureContextOptions;
 
-/** OpenSSL's names. ChaCha20 is much faster on a CPU without AES instructions, such as a Pi 4's. */
+/**
+ * The default cipher suites, by their OpenSSL names. ChaCha20 is much faster on a CPU without AES
+ * instructions, such as a Pi 4's.
+ */
 export function defaultSuites(hasAes = hasAesInstructions()): string[] {
   return hasAes ? [...AES_SUITES, ...CHACHA_SUITES] : [...CHACHA_SUITES, ...AES_SUITES];
 }
@@ -68,7 +71,7 @@ function hasAesInstructions(): boolean {
   try {
     return /^(flags|Features)\s*:.* aes\b/m.test(fs.readFileSync('/proc/cpuinfo', 'latin1'));
   } catch {
-    // Computers that do not run Linux have them.
+    // Assume that a computer that does not run Linux has AES instructions.
     return true;
   }
 }

@@ -24,13 +24,16 @@ const MONITORED_CAS_MAX = 20;
 
 /** Which stores must be configured. */
 export interface StoreNeeds {
-  /** True for a listener, which always shows a certificate. */
+  /** True for a listener, which always presents a certificate. */
   readonly needsKeyStore: boolean;
-  /** True wherever a certificate admits a caller. Otherwise, the default is the public CAs. */
+  /**
+   * True if clients authenticate with certificates. If false, a missing trust store means that the
+   * public CAs are trusted.
+   */
   readonly needsTrustStore: boolean;
 }
 
-/** The content of the stores at one time. */
+/** One loaded version of the key store and the trust store. */
 export interface TlsMaterial {
   readonly context: SecureContext;
   /** What `context` was made from, with `key`, `cert` and `ca` in PEM. Never log it. */
@@ -53,10 +56,10 @@ interface StoreFiles {
   readonly digest: string;
 }
 
-/** The message names the key, the file and the remedy. */
+/** The message names the configuration key, the file and the remedy. */
 class UnusableError extends Error {}
 
-/** Resolves to usable credentials, or to one line that says why there are none. */
+/** Resolves to usable credentials, or to a one-line error message. */
 export async function loadCredentials(
   config: TlsConfig,
   { needsKeyStore, needsTrustStore }: StoreNeeds,
@@ -92,14 +95,15 @@ export class TlsCredentials {
     this.#recordExpiries();
   }
 
-  /** Read it for each new connection. Open connections keep what they started with. */
+  /** Read this for each new connection. A reload does not affect open connections. */
   get current(): TlsMaterial {
     return this.#current;
   }
 
   /**
-   * Resolves to whether changed files were loaded, or to the reason why they are unusable. Then
-   * `current` stays as it is, and the same files are not reported again.
+   * Resolves to true if changed files were loaded, false if nothing changed, or the reason why the
+   * files are unusable. In that case `current` is unchanged, and the same files are not reported
+   * again.
    */
   async reload(): Promise<boolean | string> {
     let files: StoreFiles | string;
@@ -143,7 +147,7 @@ export class TlsCredentials {
     };
   }
 
-  /** The certificates whose expiry causes a warning, with the key that names their store. */
+  /** The certificates whose expiry causes a warning, with the configuration key of their store. */
   get monitored(): Array<[key: string, certificates: readonly X509Certificate[]]> {
     const { keyStore, trustStore } = this.config;
     const { chain, authorities } = this.#current;
@@ -241,7 +245,7 @@ async function parseStore(file: StoreFile, wantsKeys: boolean): Promise<StoreCon
   }
 }
 
-/** The first key that has a certificate, and that certificate's chain in the order of TLS. */
+/** The first key that has a certificate, and that certificate's chain, leaf first. */
 function selectIdentity(
   file: StoreFile,
   { keys, certificates }: StoreContent,

@@ -3,7 +3,7 @@
  * lengths and split strings of BER, which some PKCS12 writers use.
  */
 
-/** Malformed or unusable content. The message completes a sentence about the file. */
+/** Malformed or unusable content. The message is written to follow the file name. */
 export class FormatError extends Error {
   override readonly name = 'FormatError';
 }

@@ -14,8 +14,9 @@ export type DialTarget = { readonly host: string } & (
 
 /**
  * Starts a handshake. `secureConnect` means that the server's certificate is trusted and names
- * `host`. With TLS 1.3, the server's verdict on ours comes later, as an error or a close. The
- * message of a TLS error is the line of `explainHandshake`; the code stays.
+ * `host`. With TLS 1.3, the server may still reject our certificate later, with an error or a
+ * close. The message of a TLS error is replaced by the result of `explainHandshake`; its code is
+ * kept.
  */
 export function dialTls(credentials: TlsCredentials, target: DialTarget): TLSSocket {
   const { host } = target;

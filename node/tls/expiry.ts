@@ -1,10 +1,10 @@
 /**
- * Tracks when the stores that this process has loaded expire. Every server imports this file, so it
- * must not load any TLS code.
+ * Tracks the expiry of the certificates that this process has loaded. Every server imports this
+ * file, so it must not load any TLS code.
  */
 import type { CertificateExpiry } from '../core/certificate-expiry.ts';
 
-/** By the key of the store. Several ports may load the same one. */
+/** Indexed by the store's configuration key, because several ports may load the same store. */
 const loaded = new Map<string, CertificateExpiry>();
 
 /** Call for each load and reload. `first` is the store's certificate that expires first. */

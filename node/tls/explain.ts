@@ -19,7 +19,10 @@ const OUR_CERTIFICATE_REJECTED = /ALERT_(BAD_CERT|UNSUPPORTED_CERT|CERTIFICATE_|
 export interface HandshakeFacts {
   /** Undefined for a handshake that uses no stores. */
   readonly credentials?: TlsCredentials | undefined;
-  /** Instead of `credentials`: our certificates, and the settings that they and the CAs are from. */
+  /**
+   * For use without `credentials`: our certificate chain, and the names of the settings for the key
+   * store and the trust store.
+   */
   readonly ownChain?: readonly X509Certificate[];
   readonly storeNames?: { readonly keyStore: string; readonly trustStore: string };
   /** The other side's certificates, from `peerChain`. */
@@ -30,10 +33,10 @@ export interface HandshakeFacts {
   readonly wallMs?: number;
 }
 
-/** The other side's certificate and its issuers, verified or not. Empty if it showed none. */
+/** The other side's certificate and its issuers, verified or not. Empty if it presented none. */
 export function peerChain(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
-  // Unlike getPeerX509Certificate, this call leaves the certificate in place for the next one.
+  // Unlike getPeerX509Certificate, this call leaves the certificate available to later calls.
   let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
   while (next?.raw !== undefined && chain.length < CHAIN_LENGTH_MAX) {
     chain.push(new X509Certificate(next.raw));
@@ -93,14 +96,20 @@ export function explainHandshake(error: unknown, facts: HandshakeFacts = {}): st
   return describeError(error);
 }
 
-/** Like `errorCode`, but also `ERR_SSL_…` for a TLS error that a pending write reports as EPROTO. */
+/**
+ * Like `errorCode`, but recovers the `ERR_SSL_…` code of a TLS error that a pending write reports
+ * as EPROTO.
+ */
 export function tlsErrorCode(error: unknown): string {
   const reason = errorCode(error) === 'EPROTO' ? openSslReason(error) : undefined;
   if (reason === undefined) return errorCode(error);
   return `ERR_SSL_${reason.toUpperCase().replaceAll(' ', '_')}`;
 }
 
-/** For a side that has rejected our certificate, or the lack of one. `alert` is its reason. */
+/**
+ * Explains that the other side rejected our certificate, or requires one that we do not have.
+ * `alert` is the TLS alert that it sent.
+ */
 export function explainRejection(facts: HandshakeFacts, alert?: unknown): string {
   const { ownChain, keyStore } = ownStores(facts);
   const [ours] = ownChain;
@@ -112,7 +121,7 @@ export function explainRejection(facts: HandshakeFacts, alert?: unknown): string
   return `${rejected}${alert === undefined ? '' : ` (${describeError(alert)})`}; ${remedy}`;
 }
 
-/** For a certificate that fails `matchesHost`. */
+/** Explains why a certificate fails `matchesHost`. */
 export function explainHostMismatch(certificate: X509Certificate, host: string): string {
   const names = certificate.subjectAltName?.replace(/(DNS|IP Address):/g, '');
   const actual = names === undefined ? '' : `, only for ${shorten(names)}`;
@@ -156,7 +165,7 @@ function describeError(error: unknown): string {
   return shorten(openSslReason(error) ?? errorMessage(error));
 }
 
-/** OpenSSL's message has several lines and source paths; only this part is of use. */
+/** OpenSSL's message has several lines and source paths; this extracts only the reason. */
 function openSslReason(error: unknown): string | undefined {
   return /:SSL routines:\w*:([^:\n]+)/.exec(errorMessage(error))?.[1];
 }

@@ -1,11 +1,12 @@
 /**
- * Paces TLS handshakes, which block the event loop for milliseconds each. One starts per iteration.
- * Only a few run at a time, because the second half of each runs whenever its caller answers.
+ * Rate-limits TLS handshakes, which block the event loop for milliseconds each. One starts per
+ * event-loop iteration. Only a few may be in progress at a time, because the second half of a
+ * handshake cannot be scheduled: it runs as soon as the client responds.
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 
 const RUNNING_MAX = 2;
-/** After this time a handshake no longer counts as running, so slow callers cannot block others. */
+/** After this time a handshake no longer counts as running, so slow clients cannot block others. */
 const SLOT_MS = 30;
 
 export class HandshakeQueue {
@@ -18,7 +19,10 @@ export class HandshakeQueue {
     this.timers = timers;
   }
 
-  /** Calls `start` later, in order of arrival. Call the result when the connection needs no slot. */
+  /**
+   * Calls `start` later, in FIFO order. Call the returned function to free the slot when the
+   * handshake ends or the connection closes.
+   */
   add(start: () => void): Cancel {
     this.waiting.add(start);
     this.schedule();

@@ -1,6 +1,7 @@
 /**
- * The names in a certificate. An x509 id is compared as exact text, so it must be what Java prints
- * (RFC 2253). Node.js's `subject` differs in order, keywords and escapes, and loses string types.
+ * Reads and matches the names in a certificate. An x509 id is compared as exact text, so it must be
+ * what Java prints (RFC 2253). Node.js's `subject` differs in order, keywords and escapes, and
+ * loses string types.
  */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -38,7 +39,7 @@ export function formatName(der: Buffer): string {
   return parts.reverse().join(',');
 }
 
-/** The alternative DNS names, without wildcards and names with unusual characters. */
+/** The DNS subject alternative names, without wildcards and names with unusual characters. */
 export function dnsNamesOf({ subjectAltName = '' }: X509Certificate): string[] {
   // Node.js escapes any comma inside a name.
   return subjectAltName.split(', ').flatMap((entry) => /^DNS:([\w.-]+)$/.exec(entry)?.[1] ?? []);
@@ -56,7 +57,7 @@ export function matchesHost(certificate: X509Certificate, host: string): boolean
   return hasOnlySubject && certificate.checkHost(address, { wildcards: false }) !== undefined;
 }
 
-/** Undefined for a name that OpenSSL accepts, but that is past the limits of `Der`. */
+/** Undefined for a name that OpenSSL accepts, but that exceeds the limits of `Der`. */
 function nameField(certificate: X509Certificate, index: number): string | undefined {
   try {
     const fields = new Der(certificate.raw).at(0);
@@ -77,7 +78,10 @@ function formatAttribute(attribute: Der): string {
   return `${keyword}=${escapeValue(text)}`;
 }
 
-/** Java 17 reads T61String and BMPString as UTF-8 too, which would give Zoë and Zoé one id. */
+/**
+ * Differs from Java 17, which also decodes T61String and BMPString as UTF-8 and would thus give Zoë
+ * and Zoé the same id.
+ */
 function decodeString({ tag, content }: Der): string | undefined {
   if (tag === UTF8_STRING) return content.toString('utf8');
   if (ONE_BYTE_STRINGS.has(tag)) return content.toString('latin1');

@@ -1,7 +1,8 @@
 /**
  * Computes a journal's state as a fold over its records. Recovery folds what it reads, and the
  * writer folds what it appends, so that it never writes anything that recovery would reject. The
- * state has only zxids, as one range per epoch; callers keep the transactions if they need them.
+ * state holds only the zxids of transactions, as one range per epoch; callers keep the transactions
+ * if they need them.
  */
 
 import { assertNever } from '../../core/invariant.ts';
@@ -25,7 +26,7 @@ export interface FoldState {
   /** ZooKeeper's `acceptedEpoch`. */
   readonly promisedEpoch: number;
   readonly currentEpoch: number;
-  /** The epochs joined, oldest first, back to the older of the two snapshots. */
+  /** The epochs that this server joined, oldest first, back to the older of the two snapshots. */
   readonly epochs: readonly EpochBase[];
   /** The highest zxid known to be committed. Nothing up to it is ever truncated. */
   readonly committed: Zxid;

@@ -69,7 +69,7 @@ export interface JournalReadResult {
   readonly segments: readonly SegmentInfo[];
   /** The first batch of the next segment, with copies of the records not proven durable. */
   readonly next: FirstBatch;
-  /** The key of the segment that `next` seals. */
+  /** The record key (checksum seed and mask) of the segment that `next` seals. */
   readonly previousKey: RecordKey | null;
   /** Segments that are empty or whose records are all in `next`. */
   readonly unusedSeqs: readonly number[];

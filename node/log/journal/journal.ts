@@ -212,7 +212,7 @@ export class Journal {
     else if (this.phase === 'deferred') this.writeNext();
   }
 
-  /** For a halted server: stops all writes and callbacks. */
+  /** Stops all writes and callbacks. Called when the server halts. */
   abandon(): void {
     if (this.phase === 'failed') return;
     this.phase = 'closed';
@@ -255,8 +255,9 @@ export class Journal {
   }
 
   /**
-   * As many whole appends as fit the batch limit and the open segment, but at least one. The
-   * exception is a segment whose format is too old: it gets an empty batch, so that it can be left.
+   * Dequeues as many whole appends as fit the batch limit and the open segment, but at least one.
+   * If the segment's format is too old for the first append, the batch is empty: a segment must
+   * have a batch before the journal can roll over to the next one.
    */
   private takeBatch(): Append[] {
     const bytesMax = Math.min(this.batchBytesMax, this.segments.remainingBytes);

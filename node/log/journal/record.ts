@@ -20,13 +20,15 @@ import { failInvariant } from '../../core/invariant.ts';
 export const RecordType = {
   /** The first record of a segment. */
   header: 1,
-  /** The first record of a batch. */
+  /** The batch header: the first record of every batch. */
   mark: 2,
   txn: 3,
+  /** An accepted epoch (ZooKeeper's `acceptedEpoch`). */
   promise: 4,
   epoch: 5,
   truncate: 6,
   snapshot: 7,
+  /** Whether this server may vote: see `FoldState.hasVote`. */
   vote: 8,
   /** Only in segments of version 3. */
   members: 9,
@@ -49,7 +51,7 @@ export interface RecordKey {
   readonly mask: number;
 }
 
-/** For the header of a segment, which holds the seed itself. */
+/** A segment header uses this fixed key, because the seed is stored in the header. */
 export const HEADER_KEY: RecordKey = { seed: 0, mask: 0 };
 
 export function recordKey(seed: number): RecordKey {
@@ -101,7 +103,7 @@ export function writeSegmentRecord(
   return crc;
 }
 
-/** The record at `offset`, or null when the bytes there are not a record of this key. */
+/** The record at `offset`, or null if the bytes there are not a valid record for this key. */
 export function readSegmentRecord(
   bytes: Buffer,
   offset: number,

@@ -10,9 +10,10 @@
  * seals the previous segment, so switching segments needs no extra flush that would delay writes.
  *
  * Format version 1, which can still be read, kept all metadata in the header and let files grow.
- * Version 3 has the layout of version 2, and may also store the membership. Release 0.2.0 would
- * take such a record for a torn write and drop it, but it refuses the version. A journal therefore
- * moves to version 3 just before its first such record, and not otherwise.
+ * Version 3 has the layout of version 2, and may also store the membership. The version was raised
+ * because release 0.2.0 would mistake a membership record for a torn write and drop it; instead, it
+ * refuses to open the segment. To keep downgrades possible, a journal moves to version 3 only just
+ * before its first membership record.
  */
 import {
   CborError,

@@ -24,7 +24,7 @@ const DIRECT_READ_BYTES = 4096;
 /** The callback methods of a disk. BlockingDisk implements them synchronously. */
 export interface CallbackDisk
   extends Pick<Disk, 'open' | 'rename' | 'remove' | 'syncDirectory' | 'readDirect'> {
-  /** Only BlockingDisk has this. */
+  /** Free disk space. Only BlockingDisk implements this, so it is checked only at startup. */
   freeBytes?(directory: string): number;
 }
 
@@ -54,8 +54,8 @@ export class SegmentPool {
   }
 
   /**
-   * Creates a segment that starts with `image` and returns it open for durable writes. With
-   * `grows`, the file is new and contains only `image`.
+   * Creates a segment that starts with `image` and returns it open for durable writes. If `grows`
+   * is set, the file is not preallocated: it is new and contains only `image`.
    */
   createSegment(image: SegmentImage, grows: boolean, done: FileDone): void {
     const { disk, directory } = this.options;
@@ -112,6 +112,7 @@ export class SegmentPool {
     this.isAbandoned = true;
   }
 
+  /** Counts an operation as active until the returned wrapper of `done` is called. */
   private begin<T extends unknown[]>(done: (...result: T) => void): (...result: T) => void {
     this.activeOperations += 1;
     return (...result) => {
@@ -178,7 +179,7 @@ export class SegmentPool {
     });
   }
 
-  /** Verifies that the device stored the write. Stale data cannot match: the seed in it differs. */
+  /** Verifies that the device stored the write. Stale data cannot match: its seed differs. */
   private verifyOnDisk(file: DiskFile, written: Buffer, done: Done): void {
     this.options.disk.readDirect(file.path, 0, DIRECT_READ_BYTES, (error, bytes) => {
       if (error !== null || bytes === null) return done(error);

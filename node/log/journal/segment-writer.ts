@@ -291,7 +291,7 @@ export class SegmentWriter {
   private get nextGrows(): boolean {
     const { offset, batch } = this.chain;
     const batchBlocks = offset / Math.max(1, batch) / this.options.blockBytes;
-    // Writes wait for an upgrade, so it has no time to preallocate.
+    // Writes are blocked during a format upgrade, so there is no time to preallocate.
     const isUrgent = this.isShuttingDown || this.nextVersion !== this.openVersion;
     const shouldPreallocate = batchBlocks <= LARGE_BATCH_BLOCKS && !isUrgent;
     return !shouldPreallocate && this.pool.spareNames.length === 0;

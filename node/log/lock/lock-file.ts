@@ -49,8 +49,9 @@ export interface DirectoryLock {
   /** Safe to call more than once. */
   release(): void;
   /**
-   * For process exit: leaves the file open. The kernel unlocks it only after the process, including
-   * any writes in progress on other threads, has terminated.
+   * Like `release`, but leaves the file open. Call it when the process exits. The kernel unlocks
+   * the file only after the process, including any writes in progress on other threads, has
+   * terminated.
    */
   releaseAtExit(): void;
 }

@@ -1,8 +1,8 @@
 /**
  * Persists the ages of transactions, which determine when containers and TTL znodes expire. The
  * file is one frame in the snapshot format and is replaced atomically. It is in the snapshot
- * directory because it belongs to the same history. If it is unreadable, the server treats all
- * transactions as new.
+ * directory because its zxids refer to the same transaction history as the snapshots. If it is
+ * unreadable, the server treats all transactions as new.
  */
 import path from 'node:path';
 import type { Zxid } from '../../core/zxid.ts';

@@ -40,7 +40,7 @@ export interface ClientConnectionOptions {
   /** True for an in-process connection: see `ClientPort.connectOnBehalfOf`. */
   readonly isInProcess?: boolean;
   readonly isOnSecurePort?: boolean;
-  /** Each write to `socket` ends a TLS record. */
+  /** True for a TLS connection, on which each write to `socket` ends a TLS record. */
   readonly isTls?: boolean;
   /** The RFC 2253 subject of the client's certificate, only if it has been verified. */
   readonly certificateSubject?: string | undefined;
@@ -62,7 +62,7 @@ export interface ClientConnectionOptions {
 
 const WORD_BYTES = 4;
 const LENGTH_BYTES = 4;
-/** As a frame length, these bytes would exceed any jute.maxbuffer. */
+/** The start of a TLS ClientHello. As a frame length, it would exceed any jute.maxbuffer. */
 const TLS_HELLO = '\x16\x03';
 /** How long a client has to close its side after `end`. */
 const LINGER_MS = 2000;
@@ -129,12 +129,17 @@ export class ClientConnection {
     return this.options.isInProcess === true;
   }
 
-  /** True on secureClientPort, but not for TLS on a unified port, as in ZooKeeper's lists. */
+  /**
+   * True on secureClientPort. TLS on a unified port does not count, as in ZooKeeper's connection
+   * lists.
+   */
   get isOnSecurePort(): boolean {
     return this.options.isOnSecurePort === true;
   }
 
-  /** The x509 id: the subject of the client's verified certificate, or null if it showed none. */
+  /**
+   * The x509 id: the subject of the client's verified certificate, or null if it presented none.
+   */
   get certificateSubject(): string | null {
     return this.options.certificateSubject ?? null;
   }

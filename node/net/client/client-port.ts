@@ -50,7 +50,7 @@ type ConnectionDetails = Pick<
 >;
 
 export interface ClientPortOptions extends Endpoint {
-  /** secureClientPort, which `enableTls` opens. */
+  /** The address of secureClientPort. `enableTls` opens it. */
   readonly secure?: Endpoint | undefined;
   /** Whether the plain port also accepts TLS, after `enableTls`. */
   readonly isUnified?: boolean;
@@ -131,7 +131,7 @@ export class ClientPort {
     return this.open.size;
   }
 
-  /** Connections that wait for the end of a TLS handshake. They count toward the limits. */
+  /** Connections whose TLS handshake is not complete. They count toward the limits. */
   get handshakeCount(): number {
     return this.acceptor?.pendingCount ?? 0;
   }

@@ -1,7 +1,7 @@
 /** Messages between a server and `picket backup` on the local link. */
 import type { Fields } from './local-link.ts';
 
-/** Leaves room for the rest of the message within the link's limit. */
+/** The chunk size. A chunk and the rest of its message must fit the link's size limit. */
 export const BACKUP_PIECE_BYTES = 32 * 1024;
 
 /** `backupStored` reports a verified backup, and is answered with `backupRecorded`. */
@@ -10,8 +10,8 @@ export interface BackupRequest {
 }
 
 /**
- * `backup` is answered at once, with `backupAccepted` or `backupFailed`. The size and the pieces of
- * the file follow. A later attempt may succeed after any failure.
+ * The server answers `backup` immediately, with `backupAccepted` or `backupFailed`. If it accepts,
+ * it then sends the file's size and its contents in chunks. Every failure can be retried.
  */
 export type BackupReply =
   | { readonly type: 'backupAccepted' | 'backupRecorded' }

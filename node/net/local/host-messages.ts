@@ -12,7 +12,7 @@ export interface ServerStateMessage {
   /** The latest incarnation of each server, including this one; `runs` is the wire field name. */
   readonly runs: ReadonlyMap<number, string>;
   readonly leaderSid: number | null;
-  /** The configuration in force, as text. Absent without `reconfigEnabled`. */
+  /** The current ensemble configuration, as text. Absent without `reconfigEnabled`. */
   readonly members?: string | undefined;
 }
 

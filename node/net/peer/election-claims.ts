@@ -15,11 +15,11 @@ export interface Claimant extends Omit<Claim, 'boot'> {
   readonly rest: Buffer;
   /** The server's address in zoo.cfg. */
   readonly address: NetAddress;
-  /** The sender has the smaller sid: it disconnects after its vote and expects a call back. */
+  /** The sender has the smaller sid: it disconnects after its vote and expects a callback. */
   readonly wantsCallback: boolean;
   /** The last vote that this server sent to the claimed sid, if any. */
   lastVote(): Buffer | null;
-  /** The link may already be closed. */
+  /** Called with the result of the identity check. The link may already be closed. */
   onChecked(link: ElectionLink, vote: Notification, verdict: IdentityVerdict): void;
   /** The connection closed without a vote. */
   onClosed(): void;

@@ -21,7 +21,10 @@ export interface Claim {
   readonly sid: number;
   /** The connection's source address, with the listening port that the sender advertises. */
   readonly from: string;
-  /** The sender's incarnation. ZooKeeper servers and earlier Picket versions send none. */
+  /**
+   * The sender's incarnation (the random id of its process). ZooKeeper servers and earlier Picket
+   * versions send none.
+   */
   readonly boot: string | undefined;
 }
 
@@ -70,7 +73,7 @@ export class ElectionIdentity {
     return source === host || source === this.reached.get(sid);
   }
 
-  /** `socket` is connected to the configured address of `sid`. */
+  /** Records the resolved address of `sid`. `socket` must be connected to its configured host. */
   recordReached(sid: number, { remoteAddress }: Socket): void {
     if (remoteAddress !== undefined) this.reached.set(sid, unmapIpv4(remoteAddress));
   }

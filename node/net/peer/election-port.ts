@@ -54,7 +54,10 @@ export interface ElectionLimits {
 
 export interface ElectionPortOptions {
   readonly sid: number;
-  /** This server's incarnation. If omitted, server ids are not verified. */
+  /**
+   * This server's incarnation (the random id of this process). If omitted, server ids are not
+   * verified.
+   */
   readonly boot?: string;
   /** If omitted, connections are not monitored. */
   readonly limits?: ElectionLimits;
@@ -68,7 +71,10 @@ export interface ElectionPortOptions {
   /** Timeout for outgoing dials and for the initial message of an incoming connection. */
   readonly cnxTimeoutMs: number;
   readonly handlers: ElectionHandlers;
-  /** Whether the sender of a vote, or this server, may not know the sender's new address yet. */
+  /**
+   * Whether the vote's sender may have a new address from a reconfiguration that one of the two
+   * servers has missed.
+   */
   readonly mayHaveMoved?: (sid: number, vote: Notification, remoteAddress: string) => boolean;
   /** Whether a server keeps refusing our handshakes. That is logged once, not for every retry. */
   readonly isRefusedBy?: (sid: number) => boolean;
@@ -96,7 +102,10 @@ interface PeerSlot {
   lacksPings: boolean;
   /** A connection timed out, and none has been shown to work since. */
   hasTimedOut: boolean;
-  /** Set while the peer on `link` does not respond at its configured address. */
+  /**
+   * Cancels the next identity check. Set while the peer on `link` does not respond at its
+   * configured address.
+   */
   cancelRecheck: Cancel | null;
   lastNotification: Buffer | null;
   backoffMs: number;
@@ -182,7 +191,8 @@ export class ElectionPort {
     const slot = this.slots.get(sid);
     if (slot === undefined) return;
     cancelDials(slot);
-    // A link that failed the check against the old address would stay ineligible.
+    // Drop a link that failed the identity check at the old address, or the peer's votes for itself
+    // would still be ignored.
     if (slot.cancelRecheck !== null) this.dropLink(slot);
   }
 
@@ -406,7 +416,8 @@ export class ElectionPort {
         // Refuse an unverified voter unless it has the largest sid. A server with a larger sid
         // dials the configured address, so it could never reach this voter or join its quorum.
         const isUnreachableByOthers = this.voters.has(sid) && sid < Math.max(...this.voters);
-        // The side that has missed a reconfiguration learns of it over this connection.
+        // Admit a server that may have moved: whichever side missed the reconfiguration learns of
+        // it over this connection.
         const mayHaveMoved =
           verdict === 'unreachable' &&
           this.options.mayHaveMoved?.(sid, vote, remoteAddress) === true;
@@ -439,7 +450,8 @@ export class ElectionPort {
       const address = this.options.peers.get(slot.sid) ?? claimant.address;
       slot.cancelRecheck = this.identity.verify(claim, address, (verdict) => {
         slot.cancelRecheck = null;
-        // A server now answers at the configured address. Drop the unverified link to let it in.
+        // A server now answers at the configured address. Drop the unverified link, so that it does
+        // not block a connection to that server.
         if (verdict === 'genuine' || verdict === 'duplicate') this.dropLink(slot);
         else
           this.scheduleRecheck(slot, link, claimant, Math.min(2 * backoffMs, RESOLVE_INTERVAL_MS));
@@ -569,7 +581,10 @@ export class ElectionPort {
     });
   }
 
-  /** Half-closes, as a smaller sid does after its request. The caller has set a deadline. */
+  /**
+   * Half-closes the socket after its only message, such as a callback request. The caller must have
+   * set a deadline for closing it.
+   */
   private halfClose(socket: Socket): void {
     this.halfClosed.add(socket);
     socket.on('close', () => this.halfClosed.delete(socket));
@@ -608,7 +623,8 @@ export class ElectionPort {
         slot.backoffMs = DIAL_BACKOFF_MIN_MS;
         slot.lacksPings = vote.heartbeatMs === undefined;
         if (slot.lacksPings) slot.hasTimedOut = false;
-        // Ignore the self-vote of a peer that cannot be dialed. Its votes for others still count.
+        // A peer that cannot be dialed cannot lead, so ignore its vote for itself. Its votes for
+        // others still count.
         const isIneligible = slot.cancelRecheck !== null && vote.leader === slot.sid;
         const effectiveVote = isIneligible ? { ...vote, leader: NO_VOTE.leader } : vote;
         this.options.handlers.onNotification(slot.sid, effectiveVote, remoteAddress);

@@ -1,14 +1,17 @@
 /**
- * The addresses of the listed servers. Without authentication between servers, only these may send
- * a configuration or forward a `reconfig`: one packet from any host could otherwise replace the
- * members.
+ * The IP addresses of the ensemble's members. If servers do not authenticate each other, only these
+ * addresses may send a configuration or forward a `reconfig`. Otherwise, one packet from any host
+ * could replace the membership.
  */
 import type { Timers } from '../../core/clock.ts';
 import { unmapIpv4 } from '../java-address.ts';
 import { isName } from '../listen-address.ts';
 import { isLoopback, type NameResolver } from '../names.ts';
 
-/** An unknown source may be a server with a new DHCP lease, so it triggers lookups, this often. */
+/**
+ * An unknown source address may be a server with a new DHCP lease, so it triggers new lookups, at
+ * most once per interval.
+ */
 const LOOKUP_INTERVAL_MS = 1000;
 
 export class MemberAddresses {
@@ -31,7 +34,7 @@ export class MemberAddresses {
   includes(remoteAddress: string): boolean {
     const source = unmapIpv4(remoteAddress);
     const addresses = [...this.addressesByHost.values()].flat();
-    // A connection between two loopback addresses may come from a third one.
+    // Treat all loopback addresses as equal: the kernel may choose any of them as the source.
     if (addresses.some((it) => it === source || (isLoopback(it) && isLoopback(source))))
       return true;
     if (this.timers.nowMs() < this.nextLookupAtMs) return false;
@@ -46,7 +49,7 @@ export class MemberAddresses {
       (addresses) => {
         if (this.addressesByHost.has(host)) this.addressesByHost.set(host, addresses);
       },
-      // The last addresses stay valid. The ports report a name that does not resolve.
+      // Keep the previous addresses. The ports already log names that do not resolve.
       () => undefined,
     );
   }

@@ -124,9 +124,12 @@ export class BoardReports {
   /** The id of each server's latest known incarnation. */
   private readonly latestIncarnations: Map<number, string>;
   private wasEncrypted: boolean | undefined;
-  /** Kept, so that `picket status` finds the other servers while there is no leader. */
+  /**
+   * The last known secureClientPort of each server, so that `picket status` can find the other
+   * servers while there is no leader.
+   */
   private readonly securePorts = new Map<number, number>();
-  /** Stands for this server if it is standalone, or if a reconfiguration has left it out. */
+  /** This server's entry in the view if it is standalone, or a reconfiguration has removed it. */
   private readonly unlistedSelf: ServerSpec;
   private publishedState = '';
   private publishedMetrics = '';
@@ -240,7 +243,7 @@ export class BoardReports {
     this.refresh();
   }
 
-  /** As leader: keeps the reason for a rejection until the server joins. True if it is new. */
+  /** As leader: records why a learner was rejected, until it joins. True if the reason is new. */
   recordRejection(sid: number, reason: string): boolean {
     if (this.haltNotices.get(sid)?.reason === reason) return false;
     this.haltNotices.set(sid, { reason, atMs: this.nowMs, link: undefined });

@@ -70,7 +70,7 @@ export class RamFile {
     this.name = `${prefix}-${hash.slice(0, 16)}.json`;
   }
 
-  /** The places where it may be. */
+  /** The possible locations of the file. */
   get paths(): string[] {
     return runtimeDirectories().map((directory) => path.join(directory, this.name));
   }

@@ -156,7 +156,7 @@ export class RejoinBackoff {
     return this.hasFreshReading ? undefined : { signal, reason };
   }
 
-  /** Returns the board's current state, and the time until it counts as healthy. */
+  /** Returns the reason for waiting, and the time until the board counts as healthy. */
   private estimateRecovery(
     fault: Fault,
     state: BoardState | null,

@@ -1,6 +1,6 @@
 /**
  * Password-based encryption of PKCS#8 and PKCS12 (RFC 8018, RFC 7292). Key derivation is slow by
- * design and runs while a server reloads its stores, so it never blocks the event loop for long.
+ * design and runs while a server reloads its stores, so it must not block the event loop for long.
  */
 import { createDecipheriv, createHash, pbkdf2 } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
@@ -27,7 +27,7 @@ const PKCS12_CIPHERS = new Map<string, Cipher>([
   ['1.2.840.113549.1.12.1.5', ['rc2', 16]],
   ['1.2.840.113549.1.12.1.6', ['rc2', 5]],
 ]);
-/** By the identifier of the hash, and by that of its HMAC. */
+/** Hash names, indexed by the OID of the hash and by the OID of its HMAC. */
 export const HASHES: ReadonlyMap<string, string> = new Map([
   ['1.3.14.3.2.26', 'sha1'],
   ['2.16.840.1.101.3.4.2.1', 'sha256'],
@@ -106,7 +106,7 @@ export async function derivePkcs12Key(
   return output.subarray(0, length);
 }
 
-/** `algorithm` is the AlgorithmIdentifier of PBKDF2. `length` applies unless it states one. */
+/** `algorithm` is the AlgorithmIdentifier of PBKDF2. `length` is the default key length. */
 export async function derivePbkdf2Key(
   algorithm: Der,
   password: string,

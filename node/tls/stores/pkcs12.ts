@@ -69,6 +69,7 @@ export async function readPkcs12(
   return content;
 }
 
+/** Whether a certificate belongs to a key or is marked as trusted, as opposed to a mere issuer. */
 function isOwnEntry(bag: Der): boolean {
   const attributes = bag.children[2]?.children ?? [];
   return attributes.some((it) => [LOCAL_KEY_ID, JAVA_TRUSTED].includes(it.at(0).oid));

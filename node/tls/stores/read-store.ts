@@ -1,4 +1,7 @@
-/** Reads a key store or trust store. Its content decides: `keytool` writes PKCS12 into `.jks`. */
+/**
+ * Reads a key store or trust store. The format is detected from the content, not the file name,
+ * because `keytool` writes PKCS12 into `.jks` files.
+ */
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { decodeText } from '../../config/text-file.ts';
 import { Der, damaged, FormatError, TAG } from '../der.ts';
@@ -27,7 +30,7 @@ export async function readStore(
   const magic = bytes.length < 4 ? 0 : bytes.readUInt32BE(0);
   if (magic === JKS_MAGIC) return readJks(bytes, password, wantsKeys);
   if (magic === JCEKS_MAGIC) throw new FormatError(`is a JCEKS store; ${CONVERT}`);
-  // The second byte tells a long ASN.1 sequence from text that starts with the digit 0.
+  // The second byte distinguishes a long ASN.1 sequence from text that starts with the digit 0.
   if (bytes[0] !== TAG.sequence || (bytes[1] ?? 0) < 0x80) {
     return await readPem(decodeText(bytes).text, password, wantsKeys);
   }

@@ -1,4 +1,4 @@
-/** What every store format yields, and the errors that the formats share. */
+/** The result type, errors and helpers shared by all key store formats. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { damaged, FormatError } from '../der.ts';
 
@@ -7,7 +7,7 @@ export interface StoreContent {
   readonly certificates: X509Certificate[];
 }
 
-/** More than the public authorities of a Java runtime, which some use as their trust store. */
+/** Large enough for a Java runtime's list of public CAs, which may be used as a trust store. */
 const ENTRIES_MAX = 1000;
 
 export class PasswordError extends FormatError {}

@@ -1,7 +1,8 @@
 /**
- * TLS with the certificates of `ssl.quorum.*`, as with ZooKeeper's `sslQuorum`. A certificate must
- * name the host in the `server.N` line of its owner. ZooKeeper checks a caller's address and its
- * reverse DNS name instead, which often fails and lets any server use any id.
+ * TLS with the certificates of `ssl.quorum.*`, as with ZooKeeper's `sslQuorum`. A server's
+ * certificate must be valid for the host in its `server.N` line. ZooKeeper checks the connecting
+ * peer's address and its reverse DNS name instead, which often fails and lets any server use any
+ * id.
  */
 import type { X509Certificate } from 'node:crypto';
 import type { Timers } from '../../../core/clock.ts';
@@ -20,15 +21,18 @@ import { acceptTls, type DialTarget, type TlsMethod } from './tls-method.ts';
 export interface CertificateTlsOptions {
   readonly sid: number;
   readonly credentials: TlsCredentials;
-  /** The host of each `server.N` line in force. */
+  /** The host of each server in the current configuration. */
   readonly hosts: ReadonlyMap<number, string>;
-  /** Admits joining and removed servers, which have no line. Null if the members cannot change. */
+  /**
+   * Resolves the certificate names of joining and removed servers, which have no `server.N` line.
+   * Null if reconfiguration is disabled.
+   */
   readonly names: NameResolver | null;
   readonly refusals: DialRefusals;
   readonly timers: Timers;
 }
 
-/** Limits the lookups for one connection. */
+/** Limits the DNS lookups for one connection. */
 const NAMES_MAX = 8;
 
 export class CertificateTls implements TlsMethod {
@@ -79,15 +83,16 @@ export class CertificateTls implements TlsMethod {
         if (matchesHost(certificate, host)) return null;
         return `it claims to be server ${sid}, but ${explainHostMismatch(certificate, host)}`;
       }
-      // A server without a line, or a probe, which has no server id.
+      // The peer is a server without a `server.N` line, or a probe, which has no server id.
       if (mayBeUnlisted) return null;
       return `it has no server line, and ${explainHostMismatch(certificate, address)}`;
     };
   }
 
   /**
-   * In TLS 1.3, the listener judges this server's certificate after the dial is complete. ZooKeeper
-   * then sends an alert. Picket only closes the connection, so the cause must be found here.
+   * In TLS 1.3, the peer verifies this server's certificate only after the dial is complete. If it
+   * rejects the certificate, ZooKeeper sends an alert. Picket only closes the connection, so this
+   * side must infer the cause.
    */
   private watchVerdict(socket: GuardedSocket, sid: number): void {
     let alert: Refusal | undefined;
@@ -101,7 +106,7 @@ export class CertificateTls implements TlsMethod {
     });
   }
 
-  /** Judges this server's certificate as a server with the same settings would. */
+  /** Checks this server's certificate as a peer with the same settings would. */
   private suspectOwnCertificate(): Refusal | undefined {
     const { credentials, hosts, sid } = this.options;
     const { chain, authorities } = credentials.current;
@@ -119,7 +124,10 @@ export class CertificateTls implements TlsMethod {
   }
 }
 
-/** Whether a name in the certificate has this address. Slow lookups of other names are not awaited. */
+/**
+ * Whether a DNS name in the certificate resolves to `address`. Returns at the first match, without
+ * waiting for slower lookups.
+ */
 export function resolvesTo(
   certificate: X509Certificate,
   address: string,

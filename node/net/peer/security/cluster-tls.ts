@@ -35,15 +35,17 @@ export class ClusterTls implements TlsMethod {
     this.key = key;
     this.keyId = deriveKeyId(key);
     this.keysById = new Map(acceptedKeys(key).map((it) => [deriveKeyId(it), it]));
-    // OpenSSL ties such a key to SHA-256, and ignores it if another suite is chosen.
+    // OpenSSL ties a pre-shared key to SHA-256, and ignores the key if another suite is chosen.
     const suites = defaultSuites().filter((name) => /^TLS_.*_SHA256$/.test(name));
     this.secureContext = tls.createSecureContext({
       ...BASE_OPTIONS,
-      // With a session context, OpenSSL's dialer rejects its own key as a foreign session.
+      // With a session id context, an OpenSSL client rejects its own pre-shared key as a session
+      // from another context.
       sessionIdContext: '',
       minVersion: 'TLSv1.3',
       ciphers: suites.join(':'),
-      // Otherwise a listener could show a certificate of a public CA instead of the key.
+      // Trust no CA, or a listener could authenticate with a public CA's certificate instead of the
+      // key.
       ca: [],
     });
     // The context has no certificate, so no handshake can succeed without a key.
@@ -80,7 +82,7 @@ export class ClusterTls implements TlsMethod {
     }
   }
 
-  /** A caller that names no accepted key is refused before it costs any cryptography. */
+  /** Refuses a peer with an unknown key id before doing any cryptographic work. */
   async accept(socket: GuardedSocket, port: PeerPortName): Promise<void> {
     const identity = findKeyIdentity(socket.received.toString('latin1'));
     if (identity === null || !this.keysById.has(identity.keyId)) {

@@ -19,7 +19,7 @@ export class GuardedSocket extends EventEmitter implements Socket {
   remotePort: number | undefined;
   isHandshaking = false;
   rejectClaim: NonNullable<Socket['rejectClaim']> = () => null;
-  /** `destroy` was called, so a failure says nothing about the other server. */
+  /** This side called `destroy`, so a failed handshake must not be blamed on the peer. */
   isAbandoned = false;
   /** Some data has arrived since the last completed handshake. */
   hasReceived = false;
@@ -82,7 +82,7 @@ export class GuardedSocket extends EventEmitter implements Socket {
     this.inner.setKeepAlive(isOn, initialDelayMs);
   }
 
-  // For the handshakes. Every wait rejects when the connection closes.
+  // The methods below are for the handshake code. Their promises reject if the connection closes.
 
   /** The bytes that have arrived and were not consumed. The port receives them after `open`. */
   get received(): Buffer {
@@ -127,7 +127,7 @@ export class GuardedSocket extends EventEmitter implements Socket {
     return this.held.shift()?.bytes ?? NO_BYTES;
   }
 
-  /** Gives up the TCP connection, with its unread bytes, for TLS to take over. */
+  /** Returns the raw TCP socket, with its unread bytes restored, so that TLS can wrap it. */
   detach(): net.Socket {
     const raw = this.inner;
     if (raw.destroyed || raw.readableEnded) throw this.error ?? new ClosedError();
@@ -137,7 +137,7 @@ export class GuardedSocket extends EventEmitter implements Socket {
     return raw;
   }
 
-  /** Continues on `socket`, the TLS connection on top of the detached one. */
+  /** Switches to `socket`, such as the TLS socket that wraps the detached one. */
   attach(socket: net.Socket): void {
     this.inner = socket;
     socket.on('data', this.onData);
@@ -182,7 +182,10 @@ export class GuardedSocket extends EventEmitter implements Socket {
     if (this.isInnerClosed) this.emitClose();
   }
 
-  /** Sends a last message. Input is then discarded, because closing now could lose the message. */
+  /**
+   * Sends the refusal notice and half-closes. Further input is read and discarded, because closing
+   * fully now could lose the notice.
+   */
   refuse(notice: Uint8Array): void {
     this.state = 'refused';
     this.isHandshaking = false;

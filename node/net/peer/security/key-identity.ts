@@ -7,7 +7,7 @@ const IDENTITY = /picket-cluster-key\/([0-9a-f]{16})\/(\d{1,16})\//;
 
 export interface KeyIdentity {
   readonly keyId: string;
-  /** The server that the caller means to reach. */
+  /** The server that the connecting peer expects to reach. */
   readonly sid: number;
 }
 

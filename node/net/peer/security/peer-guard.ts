@@ -21,9 +21,14 @@ import type { DialTarget, TlsMethod } from './tls-method.ts';
 export interface PeerPolicy {
   /** How this server connects; null for no TLS. There is no fallback. */
   readonly dialWith: TlsMethod | null;
-  /** How to accept a caller that sent this TLS record, or none. Throws Refusal. */
+  /**
+   * Selects the TLS method for an incoming connection; null for no TLS. `clientHello` is null if
+   * the peer does not use TLS. Throws Refusal.
+   */
   acceptWith(clientHello: Buffer | null): TlsMethod | null;
-  /** The method whose first handshake should not be left to a failover. */
+  /**
+   * The method to warm up at startup, so that its slow first handshake does not delay a failover.
+   */
   readonly warmUpWith: TlsMethod | null;
   readonly sasl: QuorumSasl | null;
 }
@@ -109,7 +114,7 @@ export class PeerGuard implements PeerSecurity {
       if (sasl?.logsIn === true) await this.logIn(sasl, socket);
     } catch (error) {
       if (error instanceof InvariantError || !(error instanceof Error)) throw error;
-      // Closing comes first: the TLS method may then record a more specific cause.
+      // Close first, because the TLS method's close handler may record a more specific cause.
       socket.fail(error);
       if (error instanceof Refusal) this.refusals.record(target.sid, error);
       return;
@@ -200,7 +205,7 @@ function guard(raw: Socket): GuardedSocket {
   return new GuardedSocket(raw);
 }
 
-/** Waits for the caller's first TLS record. Returns null if the caller does not speak TLS. */
+/** Waits for the peer's first TLS record. Returns null if the peer does not use TLS. */
 async function peekClientHello(socket: GuardedSocket): Promise<Buffer | null> {
   if ((await socket.peek(1))[0] !== HANDSHAKE_RECORD) return null;
   const length = (await socket.peek(RECORD_HEADER_BYTES)).readUInt16BE(3);

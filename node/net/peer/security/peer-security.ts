@@ -1,4 +1,4 @@
-/** How the election and quorum ports are protected, and the variant without any protection. */
+/** The interface for TLS and SASL on the election and quorum ports, and its no-op version. */
 import type { Network } from '../../network.ts';
 import type { DialRefusals } from './refusals.ts';
 
@@ -16,7 +16,7 @@ export interface PeerSecurity {
   close(): void;
 }
 
-/** Changes no connection, but notices when another server demands protection. */
+/** Leaves connections unprotected, but detects when another server requires TLS or SASL. */
 export function unprotected(refusals: DialRefusals): PeerSecurity {
   return {
     refusals,

@@ -1,12 +1,12 @@
 /**
  * Limits the incoming connections that have not completed their handshakes. A new connection is
- * never turned away: it evicts another one, so idle callers cannot lock a server out.
+ * never refused: it evicts another one, so idle connections cannot lock a server out.
  */
 import type { Cancel, Timers } from '../../../core/clock.ts';
 import type { Socket } from '../../network.ts';
 
 export const HANDSHAKES_MAX = 64;
-/** A server needs milliseconds, so a handshake this old is evicted first. */
+/** A real server's handshake takes milliseconds, so one this old is evicted first. */
 const STALE_AFTER_MS = 1000;
 
 type Caller = Pick<Socket, 'remoteAddress'>;
@@ -34,13 +34,13 @@ export class PendingHandshakes<T extends Caller> {
     this.pending.set(caller, { sinceMs: this.timers.nowMs(), cancel });
   }
 
-  /** Returns false if the caller was no longer pending. */
+  /** Returns false if the socket was no longer pending. */
   delete(caller: T): boolean {
     this.pending.get(caller)?.cancel();
     return this.pending.delete(caller);
   }
 
-  /** Removes and returns all callers. */
+  /** Removes and returns all pending sockets. */
   clear(): T[] {
     return [...this.pending.keys()].filter((caller) => this.delete(caller));
   }
@@ -50,7 +50,7 @@ export class PendingHandshakes<T extends Caller> {
     this.drop(caller, reason);
   }
 
-  /** A stale handshake, or else the oldest one from the address that has the most. */
+  /** A stale handshake, or else the oldest one from the address with the most handshakes. */
   private chooseVictim(): T | undefined {
     const byAddress = new Map<string | undefined, T[]>();
     for (const [caller, { sinceMs }] of this.pending) {

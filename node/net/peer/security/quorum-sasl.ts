@@ -1,6 +1,6 @@
 /**
- * SASL DIGEST-MD5 between servers, as in ZooKeeper. It follows the initial message on the election
- * port, also if that message only requests a callback, and comes first on the quorum port.
+ * SASL DIGEST-MD5 between servers, as in ZooKeeper. On the election port, it follows the initial
+ * message, even if that message only requests a callback. On the quorum port, it comes first.
  *
  *   dialer     inProgress, empty token             inProgress, response
  *   listener                inProgress, challenge               success, rspauth (or error)
@@ -31,12 +31,15 @@ export interface QuorumSaslOptions {
   readonly users: SaslUsers;
   /** Undefined if this server connects without SASL. */
   readonly login: SaslLogin | undefined;
-  /** Whether callers must log in. */
+  /** Whether connecting peers must log in. */
   readonly isRequired: boolean;
   readonly timers: Timers;
 }
 
-/** A caller without SASL may have nothing to send after its initial message. */
+/**
+ * How long to wait for an optional login. A peer without SASL may send nothing after its initial
+ * message.
+ */
 const OPTIONAL_WAIT_MS = 1000;
 const NOT_ENABLED = 'SASL is not enabled there; set quorum.auth.enableSasl=true on all servers';
 
@@ -75,8 +78,9 @@ export class QuorumSasl {
   }
 
   /**
-   * Rejects with a Refusal if the caller may not stay. As in ZooKeeper, a caller whose optional
-   * login failed may stay; the result is then the reason.
+   * Authenticates an incoming connection, and rejects with a Refusal if it must be closed. As in
+   * ZooKeeper, a peer whose optional login failed is still accepted; the result is then the reason
+   * for the failure, and otherwise null.
    */
   async accept(socket: GuardedSocket, port: PeerPortName): Promise<string | null> {
     const { isRequired } = this.options;

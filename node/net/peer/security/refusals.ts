@@ -1,9 +1,10 @@
 /**
- * Why a connection between servers was refused. The listener sends a short notice before it closes
- * the connection, so that both servers can name the cause. A notice is a TLS alert or a failed SASL
- * status, and nothing that a port sends begins with the same byte.
+ * Reports why a connection between servers was refused. The listener sends a short notice before it
+ * closes the connection, so that both servers can log the cause. A notice is a TLS alert or a
+ * failed SASL status. No election or quorum traffic starts with the same byte as a notice.
  *
- * Notices are not authenticated. They only explain: nothing falls back to less protection.
+ * Notices are not authenticated. They are used only for diagnostics, and never cause a fallback to
+ * weaker security.
  */
 import { formatServers } from '../../../core/boards/domains.ts';
 import type { Timers } from '../../../core/clock.ts';
@@ -11,10 +12,10 @@ import type { Log } from '../../../core/log-sink.ts';
 import { AUTH_MAGIC } from '../../../jute/quorum-auth.ts';
 import type { Socket } from '../../network.ts';
 
-/** A failed handshake that is already explained, and must not be logged again. */
+/** A handshake failure with a known cause. The security code logs it, so the ports must not. */
 export class Refusal extends Error {
   override readonly name = 'Refusal';
-  /** For a listener: what to send to the caller. */
+  /** What the listening side sends to the refused peer. */
   readonly notice: Uint8Array | undefined;
 
   constructor(message: string, notice?: Uint8Array) {
@@ -23,7 +24,7 @@ export class Refusal extends Error {
   }
 }
 
-/** The other server closed the connection without a notice, as it also does when it stops. */
+/** The peer closed the connection without a notice. It may have refused it, or just stopped. */
 export class SuspectedRefusal extends Refusal {}
 
 const ALERT_RECORD = 0x15;
@@ -52,7 +53,7 @@ export function explainNotice(bytes: Buffer): string | null {
 
 /** Longer than any pause between the dials of a server that is not serving. */
 const EXPIRY_MS = 10_000;
-/** A suspected refusal counts once it has been repeated after this time. */
+/** A suspected refusal is confirmed if it recurs at least this long after it was first seen. */
 const CONFIRMATION_MS = 500;
 
 interface Entry {
@@ -76,7 +77,7 @@ export class DialRefusals {
     this.log = log;
   }
 
-  /** One phrase for each reason. */
+  /** One message for each distinct reason, listing the affected servers. */
   get explanations(): string[] {
     const sidsByReason = new Map<string, number[]>();
     for (const sid of this.sids) {
@@ -91,7 +92,7 @@ export class DialRefusals {
     return this.recent(sid)?.isConfirmed === true;
   }
 
-  /** Logs a reason when it is new. */
+  /** Records a refusal. Each new reason is logged once, when it is confirmed. */
   record(sid: number, refusal: Refusal): void {
     if (!this.sids.has(sid)) return;
     const atMs = this.timers.nowMs();
@@ -99,7 +100,7 @@ export class DialRefusals {
     const previous = this.recent(sid);
     const isSuspected = refusal instanceof SuspectedRefusal;
     const isSame = withoutNumbers(previous?.reason ?? '') === withoutNumbers(reason);
-    // A suspicion does not displace another cause of the same failure.
+    // A suspected refusal must not replace a reason that was just recorded for the same failure.
     if (isSuspected && !isSame && atMs - (previous?.atMs ?? -Infinity) < CONFIRMATION_MS) return;
     const fresh = { reason, firstAtMs: atMs, atMs, isConfirmed: false };
     const entry = isSame ? (previous ?? fresh) : fresh;
@@ -134,7 +135,7 @@ export class DialRefusals {
   }
 }
 
-/** A reason may include the current time. */
+/** Masks numbers for comparison, because a reason may include the current time. */
 function withoutNumbers(reason: string): string {
   return reason.replace(/\d+/g, '#');
 }

@@ -1,4 +1,4 @@
-/** What TLS with the cluster key and TLS with certificates have in common. */
+/** The interface and helpers shared by cluster TLS and certificate-based TLS. */
 import { errorCode } from '../../../core/system-error.ts';
 import type { SecureConnection, TlsAcceptor } from '../../../tls/acceptor.ts';
 import { ClosedError, type GuardedSocket } from './guarded-socket.ts';
@@ -14,7 +14,7 @@ export interface DialTarget {
 /** A handshake rejects with a Refusal if it can explain its failure. */
 export interface TlsMethod {
   dial(socket: GuardedSocket, target: DialTarget): Promise<void>;
-  /** The first TLS record has been received. */
+  /** Called once the first TLS record has been received. */
   accept(socket: GuardedSocket, port: PeerPortName): Promise<void>;
 }
 
@@ -25,7 +25,7 @@ export function acceptTls(socket: GuardedSocket, acceptor: TlsAcceptor): Promise
         socket.attach(result.socket);
         return resolve(result);
       }
-      // Servers cancel their own dials all the time, so a caller that just leaves is not logged.
+      // Servers often cancel their own dials, so a peer that only disconnects is not logged.
       const isExplained =
         result.kind === 'refused' &&
         (result.cause === 'timeout' || !isLostConnection(result.error));
