@@ -27,7 +27,7 @@ export interface BridgeReport {
 export interface RequestCounts {
   received: number;
   refused: number;
-  /** The part of `refused` that exceeded a limit. */
+  /** Requests refused because they exceeded a limit. They are also counted in `refused`. */
   throttled: number;
   /** Values on `set/…` that a later value replaced before they were written. */
   superseded: number;

@@ -1,4 +1,4 @@
-/** The expiry dates that a server reports for its key and trust stores, and the warnings. */
+/** Parses and formats the certificate expiry dates of a server's key stores and trust stores. */
 import { printable } from './printable.ts';
 
 const EXPIRY_WARNING_DAYS = 30;
@@ -7,7 +7,7 @@ const DAY_MS = 86_400_000;
 const REPORTED_MAX = 4;
 const TEXT_CHARS_MAX = 120;
 
-/** The certificate of a store that expires first. */
+/** The earliest-expiring certificate in one store. */
 export interface CertificateExpiry {
   /** The zoo.cfg key that names the store. */
   readonly key: string;
@@ -16,7 +16,10 @@ export interface CertificateExpiry {
   readonly expiresAtMs: number;
 }
 
-/** Keeps the earliest valid entries. `items` is untrusted, and may come from a later version. */
+/**
+ * Keeps the well-formed entries that expire first. `items` is untrusted, and may come from a later
+ * version.
+ */
 export function parseCertificateExpiries(items: unknown): CertificateExpiry[] {
   const entries: readonly unknown[] = Array.isArray(items) ? items : [];
   return entries

@@ -122,7 +122,8 @@ export function limitsFor(
   memoryBytes = Number.POSITIVE_INFINITY,
 ): Limits {
   const scaleTotal = (fullBytes: number): number => bufferBytes(fullBytes, memoryBytes);
-  // Limits that clients notice shrink only once the totals have shrunk to half their full size.
+  // Limits that affect single clients or requests shrink later than the totals: only once those are
+  // at half their full size.
   const scalePart = (fullBytes: number): number => Math.min(fullBytes, scaleTotal(2 * fullBytes));
   const txnBytesMax = 2 * frameBytesMax;
   const packetBytesMax = packetBytesMaxOf({ ...LIMITS, txnBytesMax }, frameBytesMax);

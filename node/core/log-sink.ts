@@ -27,13 +27,13 @@ export interface RefusedAttempt {
   /** Without the port, so that repeated attempts are counted together. */
   readonly address: string;
   readonly reason: string;
-  /** The claimed name, if it is a known user's. Any other may be a password in the wrong field. */
+  /** Set only for a known user, because an unknown name may be a password in the wrong field. */
   readonly user?: string | undefined;
 }
 
 /**
- * Counts a refusal for the web UI. Write any message about it to the returned log, whose warnings
- * the web UI does not show, because only users who have logged in may see the address.
+ * Counts a refusal for the web UI. Write any message about it to the returned log. The web UI does
+ * not show that log's warnings, because only logged-in users may see the remote address.
  */
 export function countRefusal(log: Log, attempt: RefusedAttempt): Log {
   return log.countRefusal?.(attempt) ?? log;

@@ -12,7 +12,7 @@ const TREE_SHARE = 0.4;
 /** A tree has at most 2^19 chunks (see byte-store.ts), enough for 2 GiB of znodes of 4 KiB. */
 const TREE_BYTES_MAX = 2048 * MIB;
 const BUFFER_SHARE = 0.5;
-/** Watches, replies, requests, proposals, one learner's backlog and HTTP, at their full limits. */
+/** The unscaled limits of watches, replies, requests, proposals, one learner's backlog and HTTP. */
 const BUFFER_BYTES = (128 + 64 + (8 + 128) + 16 + 64 + 64) * MIB;
 
 export function usableBytes(memoryBytes: number): number {

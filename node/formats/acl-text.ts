@@ -10,9 +10,9 @@ const LETTERS: readonly (readonly [string, number])[] = [
 ];
 
 /**
- * Parses `scheme:id:perms,...`, where an id may contain colons, and an x509 or sasl id also commas.
- * Returns undefined if an entry is malformed.
- * `warn` receives each error; unknown letters are skipped.
+ * Parses `scheme:id:perms,...`. An id may contain colons; an x509 or sasl id may also contain
+ * commas. Returns undefined if an entry is malformed. `warn` receives each error; unknown letters
+ * are skipped.
  */
 export function parseAcl(text: string, warn: (line: string) => void): AclList | undefined {
   const list: Acl[] = [];
@@ -34,7 +34,7 @@ export function aclText(acl: AclList): string {
   return acl.map(({ perms, id }) => `${id.scheme}:${id.id}:${formatPerms(perms)}`).join(',');
 }
 
-/** The unbalanced quotes are zkCli's. */
+/** Matches the output of zkCli's getAcl, including its unbalanced quotes. */
 export function aclLines(acl: AclList): string[] {
   return acl.flatMap(({ perms, id }) => [`'${id.scheme},'${id.id}`, `: ${formatPerms(perms)}`]);
 }

@@ -15,7 +15,7 @@ export const SASL_TOKEN_BYTES_MAX = 4096;
 export interface SaslService {
   readonly realm: string;
   readonly uri: string;
-  /** Whether a response may carry an authzid other than its user name. It is never granted. */
+  /** Whether an authzid other than the user name is ignored (never granted) instead of rejected. */
   readonly ignoresAuthzid: boolean;
 }
 
@@ -91,12 +91,12 @@ export class DigestMd5Server {
     const exchange = { realm: service.realm, uri, nonce, cnonce: required(fields, 'cnonce') };
     const proof = required(fields, 'response');
     const password = this.users.get(user);
-    // An unknown user takes the same steps, so the time to answer does not reveal who exists.
+    // An unknown user takes the same steps, so timing does not reveal which users exist.
     const login = { username: user, password: password ?? '' };
     const match = [toRfcBytes, toUtf8Bytes]
       .map((encode) => computeProofs(login, encode, exchange, authzid))
       .find(({ client }) => isSameProof(client, proof));
-    // One message for both, because anybody may see the server's warnings in the web UI.
+    // Use one message for both cases, because the web UI may show server warnings to anyone.
     if (password === undefined || match === undefined) {
       throw new SaslError('unknown user or wrong password', user);
     }
@@ -178,7 +178,7 @@ function toUtf8Bytes(text: string): string {
   return Buffer.from(text).toString('latin1');
 }
 
-/** Goes by the bytes, because kazoo sends UTF-8 without declaring the charset. */
+/** Detects the encoding from the bytes, because kazoo sends UTF-8 without declaring the charset. */
 function decodeName(name: string): string {
   const bytes = toToken(name);
   return isUtf8(bytes) ? bytes.toString() : name;

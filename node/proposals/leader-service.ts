@@ -83,7 +83,7 @@ export interface LeaderServiceOptions {
 const NO_CXID = 0;
 /** A session id and a timeout. */
 const REVALIDATE_BYTES = 12;
-/** The forwarding server may have made up the client's ids. */
+/** Rejects a request from an untrusted server, which may have forged the client's auth ids. */
 const UNTRUSTED: SessionVerdict = {
   sessionError: ErrorCode.noAuth,
   ephemeralError: ErrorCode.noAuth,
@@ -376,7 +376,8 @@ export class LeaderService implements Upstream {
 
   /**
    * A reply to a sync guarantees that the session was renewed for a full timeout. An expired
-   * session must get no reply, so it is closed first, which also closes its connection.
+   * session must not get that reply. It is therefore closed first, which also closes its
+   * connection.
    */
   private enqueueSync(
     origin: RequestOrigin,

@@ -37,7 +37,7 @@ export function withBootstrapVote(
 ): HistoryState {
   const { dataDir, sid } = config;
   const { participants } = buildQuorumVerifier(config);
-  // After a reconfiguration, zoo.cfg no longer tells who votes.
+  // After a reconfiguration, zoo.cfg no longer determines the voters.
   const isOnlyVoter = participants.size === 1 && participants.has(sid) && members === null;
   if (history.hasVote || !(isOnlyVoter || hasBootstrapMarker(disk, dataDir))) return history;
   // No need to wait for the flush: this record becomes durable before any later epoch record.

@@ -6,7 +6,8 @@
  * empty marker file `ID.id` in its directory, and the `ensemble` file repeats that id. Removing,
  * importing or replacing the journal therefore invalidates the ensemble id.
  *
- * After `picket recover`, the file also tells the other survivors where the new id came from.
+ * After `picket recover`, the file also records the origin of the new id, which the other surviving
+ * servers need in order to join.
  */
 import path from 'node:path';
 import type { Log } from '../core/log-sink.ts';
@@ -21,17 +22,20 @@ export const ENSEMBLE_FILE_NAME = 'ensemble';
 
 const JOURNAL_ID_MARKER = /^[0-9a-f]{32}\.id$/;
 
-/** How an ensemble arose from the survivors of a lost majority. */
+/** Describes how `picket recover` formed a new ensemble after the permanent loss of a quorum. */
 export interface Origin {
-  /** The ensemble ids that the survivors had before. */
+  /** The ensemble ids that the surviving servers had before the recovery. */
   readonly previousIds: readonly string[];
   /** The last transaction that was recovered. */
   readonly zxid: Zxid;
-  /** The servers that vote in the first election, starting with the one that has the data. */
+  /** The servers that vote in the first election. The first one is the source of the data. */
   readonly founders: readonly number[];
 }
 
-/** Null if there is none; removes stale markers. Call before recovery creates a new journal. */
+/**
+ * Returns the journal id, or null if there is none. Removes stale markers. Call before recovery
+ * creates a new journal.
+ */
 export function readJournalId(disk: Disk, { dataLogDir }: DataDirs): string | null {
   const directory = path.join(dataLogDir, 'journal');
   const names = disk.listSync(directory);
@@ -44,7 +48,7 @@ export function readJournalId(disk: Disk, { dataLogDir }: DataDirs): string | nu
   return null;
 }
 
-/** The settled id of the data, for tools: it changes and flushes nothing. */
+/** Returns the settled ensemble id, or null. For tools: it never writes or flushes. */
 export function peekEnsembleId(disk: Disk, { dataDir, dataLogDir }: DataDirs): string | null {
   const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME) ?? [];
   const names = disk.listSync(path.join(dataLogDir, 'journal'));
@@ -86,7 +90,10 @@ export function readEnsembleId(
   return { id, isSettled: state === 'settled', epoch: Number(epoch) };
 }
 
-/** Null unless `picket recover` has written the file. The result applies only to the id `id`. */
+/**
+ * Null unless `picket recover` has written the file. The origin is valid only for the ensemble id
+ * in the returned `id`.
+ */
 export function readOrigin(disk: Disk, dataDir: string): (Origin & { readonly id: string }) | null {
   const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME) ?? [];
   const [zxid, founders] = [fieldOf(lines, 'recoveredZxid'), fieldOf(lines, 'founders')];

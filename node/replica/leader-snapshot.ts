@@ -34,7 +34,8 @@ export class LeaderSnapshot {
       fuzzyReplay.apply(header, txn);
     }
     if (replay.length > 0) tree.quotas.rebuild();
-    // With dynamic reconfiguration, the znode may hold a transaction: see runtime/member-list.ts.
+    // With dynamic reconfiguration, a transaction may have written the config znode, so
+    // runtime/member-list.ts updates it instead.
     if (this.config.mode === 'replicated' && !this.config.reconfigEnabled) {
       tree.setConfig(configText(this.config), this.config.configVersion);
     }

@@ -240,7 +240,10 @@ export class Store {
     this.journal.abandon();
   }
 
-  /** Rejects appends and aborts any snapshot. `done` runs once all is durable and I/O has ended. */
+  /**
+   * Rejects appends and aborts any snapshot. `done` runs once everything is durable and all I/O has
+   * ended.
+   */
   close(done: () => void): void {
     this.isClosed = true;
     this.throttle.hold(CLOSED_ERROR.message);

@@ -7,7 +7,7 @@ export type ClusterTlsStage = (typeof CLUSTER_TLS_STAGES)[number];
 
 /** What a server reports about its use of TLS. An absent field is unknown. */
 export interface LinkProtection {
-  /** Reported because no `server.N` line has it. */
+  /** Reported here because other servers cannot read it from the `server.N` line. */
   readonly secureClientPort?: number;
   readonly clusterTls?: ClusterTlsStage;
   /** Whether all its links to other servers are encrypted, by cluster key or certificate. */

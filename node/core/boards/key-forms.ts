@@ -1,21 +1,21 @@
-/** The cluster key, in each of the forms in which servers may have read it. */
+/** The cluster key, and the variants of it that other servers may be using. */
 
 export interface ClusterKey extends Uint8Array {
   /**
    * The key file as version 0.1.0 reads it, including a byte-order mark and whitespace; set only if
-   * that differs. Dying gasps are sent and accepted under both forms, so they work during an
-   * upgrade.
+   * those bytes differ from the key. Dying gasps are sent and accepted under both forms, so they
+   * work during an upgrade.
    */
   readonly verbatim?: Uint8Array;
   /**
    * During a key rotation: a key that is also accepted. It is never used to dial with TLS or to
    * issue a password. Version 0.2.0 knows only one key, so dying gasps and rejected power commands
-   * are repeated under this one.
+   * are sent again with this key.
    */
   readonly second?: ClusterKey;
 }
 
-/** The keys with which another server may prove itself, this server's own first. */
+/** The keys with which another server may authenticate. This server's own key comes first. */
 export function acceptedKeys(key: ClusterKey): ClusterKey[] {
   return key.second === undefined ? [key] : [key, key.second];
 }

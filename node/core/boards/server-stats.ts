@@ -19,7 +19,7 @@ export interface ServerStats extends ServerLoad {
   readonly clients: number;
   /** The resident set of the process. */
   readonly memoryBytes: number;
-  /** Null if the web UI is off. The host is a loopback address if it is not on the network. */
+  /** Null if the web UI is off. The host is a loopback address if the UI is local only. */
   readonly webUiUrl: string | null;
   /** Null without an MQTT bridge. */
   readonly mqtt: Pick<BridgeReport, 'state' | 'reason' | 'lag'> | null;
@@ -30,7 +30,9 @@ const REASON_CHARS_MAX = 300;
 /** The URL becomes a link, so it may name only a host and a port. */
 const WEB_UI_URL = /^https?:\/\/([\w.-]{1,253}|\[[\da-f:.]{2,45}\]):\d{1,5}\/$/i;
 
-/** Null unless the report has statistics. `fields` is untrusted and may come from a later version. */
+/**
+ * Null if the report has no statistics. `fields` is untrusted and may come from a later version.
+ */
 export function parseServerStats(fields: unknown): ServerStats | null {
   const { version, webUiUrl, mqtt, ...numbers } = toRecord(fields);
   if (typeof version !== 'string') return null;

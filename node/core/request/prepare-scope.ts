@@ -35,16 +35,19 @@ export type TxnSizes = Pick<Limits, 'txnBytesMax' | 'closeSessionBytesMax'>;
 /** What the leader knows about its ensemble. */
 export interface ReconfigState {
   readonly configurations: Pick<Configurations, 'committed' | 'pending' | 'visibleVersion'>;
-  /** Whether the leader and its synchronized followers are a quorum by this rule. */
+  /** Whether the leader and its synchronized followers are a quorum according to `verifier`. */
   isQuorumSynced(verifier: QuorumVerifier): boolean;
-  /** A connected server that votes now or by this rule, but cannot follow a reconfiguration. */
+  /**
+   * The sid of a connected server that does not support reconfiguration, and is a voter now or in
+   * `verifier`.
+   */
   findStaticVoter(verifier: QuorumVerifier): number | undefined;
 }
 
 export interface ReconfigOptions extends MembershipRules {
   /** Null on a standalone server. */
   readonly state: ReconfigState | null;
-  /** Called with the reason for an error code that does not explain itself. */
+  /** Called with the reason for a refusal, if the error code alone does not explain it. */
   readonly onRefused: (reason: string) => void;
 }
 

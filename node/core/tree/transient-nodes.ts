@@ -1,7 +1,7 @@
 /**
- * Finds expired containers and TTL znodes. A container expires when it has had children and is now
- * empty. A TTL znode expires when it has no children and has not been modified within its TTL. The
- * leader scans periodically and proposes the deletions.
+ * Finds expired containers and TTL znodes, together called transient znodes. A container expires
+ * when it has had children and is now empty. A TTL znode expires when it has no children and has
+ * not been modified within its TTL. The leader scans periodically and proposes the deletions.
  */
 import type { Zxid } from '../zxid.ts';
 import type { DataTree } from './data-tree.ts';

@@ -13,7 +13,7 @@ export interface TxnResult {
   readonly err: number;
   /** The path that was created, with its sequence suffix; null except for the four creates. */
   readonly path: string | null;
-  /** For create2, createContainer, createTtl, setData and setAcl; null otherwise. */
+  /** For create2, createContainer, createTtl, setData, setAcl and reconfig; null otherwise. */
   readonly stat: Stat | null;
   /** One for each operation of a multi, in order; null otherwise. */
   readonly results: readonly TxnResult[] | null;

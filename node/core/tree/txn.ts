@@ -72,7 +72,7 @@ export interface CreateSessionTxn {
 }
 export interface CloseSessionTxn {
   readonly type: typeof OpCode.closeSession;
-  /** The ephemerals to delete; null if the transaction has no body (before 3.6). */
+  /** The ephemerals to delete; null if the list is omitted (too long, or ZooKeeper before 3.6). */
   readonly paths: readonly string[] | null;
 }
 export interface ErrorTxn {

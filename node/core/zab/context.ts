@@ -47,9 +47,9 @@ export interface ZabConfig extends HeartbeatConfig {
   readonly reconfigurable?: Membership;
 }
 
-/** A peer's own copy of its configuration, in which these fields follow each reconfiguration. */
+/** A peer's own copy of its configuration. Each reconfiguration updates these fields. */
 interface CurrentConfig extends ZabConfig {
-  /** Changes only between two connections to a leader: see `ZabContext.updateRole`. */
+  /** Changes only while this peer is not connected as a learner: see `ZabContext.updateRole`. */
   isObserver: boolean;
   configText: string;
 }
@@ -64,7 +64,7 @@ export interface StoredState {
   readonly ensemble?: EnsembleId | null;
   /** The operator has declared this peer's data complete, with the file `initialize`. */
   readonly isBootstrapping?: boolean;
-  /** The membership that the journal holds. */
+  /** The membership stored in the journal. */
   readonly members?: StoredMembership | null;
 }
 
@@ -185,7 +185,7 @@ export class ZabContext {
     if (this.hasWrongRole) this.config.isObserver = !this.config.isObserver;
   }
 
-  /** Stores a change of the membership that no append has carried. */
+  /** Writes a membership change to the journal, unless an earlier append already included it. */
   storeMembership(): void {
     if (this.configurations?.isUnstored === true) this.append([]);
   }

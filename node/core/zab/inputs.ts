@@ -14,7 +14,10 @@ export type Input =
   | { readonly type: 'probe' }
   /** Time has passed; sent when `deadlineMs` is reached. */
   | { readonly type: 'tick' }
-  /** From the election port. Its configuration is adopted only if the sender `isTrusted`. */
+  /**
+   * From the election port. The sender's configuration is adopted only if `isTrusted`: the sender
+   * is authenticated or has the address of a member.
+   */
   | {
       readonly type: 'notification';
       readonly from: number;

@@ -38,11 +38,11 @@ export interface SnapshotRecord {
   readonly type: 'snapshot';
   readonly zxid: Zxid;
   readonly isReset: boolean;
-  /** With `isReset`: the membership changes in the same record, so that no crash separates them. */
+  /** With `isReset`: the new membership. It is in this record so that both change atomically. */
   readonly members?: StoredMembership;
 }
 
-/** The texts of the configurations: see membership/configurations.ts. */
+/** The committed and the pending configuration, as text: see membership/configurations.ts. */
 export interface StoredMembership {
   /** Null while the server lines of zoo.cfg are in force. */
   readonly committed: string | null;

@@ -108,8 +108,9 @@ export class MembershipMemory {
   }
 
   /**
-   * The quorum rule for joining a leader that the others have elected. It counts the former voters,
-   * because an observer that has a leader answers no vote. The leader still applies THE RULE.
+   * The quorum rule for joining a leader that the others have elected. It counts the former voters
+   * as supporters, because an observer that has a leader does not respond to votes. The leader
+   * still applies THE RULE.
    */
   get joinVerifier(): QuorumVerifier {
     const { verifier, formerVoters } = this;

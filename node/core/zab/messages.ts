@@ -89,9 +89,12 @@ export interface Trailer {
   readonly aheadOf?: Zxid;
   /** From a learner: dynamic reconfiguration is enabled. */
   readonly supportsReconfig?: boolean;
-  /** From a leader with dynamic reconfiguration: NEWLEADER may carry a pending one instead. */
+  /**
+   * From a leader with dynamic reconfiguration: its committed configuration. NEWLEADER may carry a
+   * pending configuration instead.
+   */
   readonly committedConfig?: string;
-  /** In a vote: see `Notification`. */
+  /** Only in election notifications: see `Notification.pendingConfig`. */
   readonly pendingConfig?: string;
 }
 

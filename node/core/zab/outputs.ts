@@ -61,7 +61,7 @@ export type Output =
       readonly leader: number;
       readonly epoch: number;
     }
-  /** `ZabPeer.configurations` has changed, and with it perhaps the addresses of servers. */
+  /** `ZabPeer.configurations` has changed. Server addresses may have changed too. */
   | { readonly type: 'membership' }
   /** Leader: a REQUEST, REVALIDATE, PING (with touched sessions), digest or board report. */
   | {

@@ -405,7 +405,7 @@ export class ZabPeer {
     this.notify(from, this.leaderNotification());
   }
 
-  /** Includes the voters of a reconfiguration that this peer has only heard of. */
+  /** Includes the voters of a pending reconfiguration that another peer has reported. */
   private isVoter(sid: number): boolean {
     const { config, configurations } = this.ctx;
     return (
@@ -511,7 +511,8 @@ export class ZabPeer {
   private linkAccepted(link: number): void {
     if (this.leader !== null) return this.leader.accept(link);
     const isCandidate = this.learner === null && this.probe === null;
-    // Others may learn first that the commit of a reconfiguration has designated this peer.
+    // Committing a reconfiguration may make this peer the designated leader, and others may learn
+    // that first and connect.
     const mayBeDesignated = this.learner !== null && this.ctx.configurations?.pending != null;
     const mayLead = isCandidate || mayBeDesignated || this.learner?.succession.isSuccessor === true;
     if (mayLead && this.earlyLinks.add(link)) return;

@@ -13,7 +13,10 @@ export interface QuorumVerifier {
   readonly participants: ReadonlySet<number>;
   /** The sids that replicate without voting. */
   readonly observers: ReadonlySet<number>;
-  /** A quorum has most of the weight in most of these groups. A simple majority has one group. */
+  /**
+   * A quorum has a majority of the weight in a majority of these groups. A simple majority has one
+   * group.
+   */
   readonly groups: readonly QuorumGroup[];
   containsQuorum(sids: ReadonlySet<number>): boolean;
   /** 0 for a server that cannot be elected: an observer, an unknown sid, or a zero-weight voter. */

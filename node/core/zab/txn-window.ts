@@ -75,7 +75,7 @@ export class TxnWindow {
     return block?.zxids[block.count - 1] ?? null;
   }
 
-  /** The newest zxid here at or below `zxid`; null when there is none. */
+  /** The newest zxid in the window at or below `zxid`; null when there is none. */
   floor(zxid: Zxid): Zxid | null {
     const block = this.blocks.findLast(({ zxids, first }) => (zxids[first] ?? 0) <= zxid);
     return block?.zxids[indexAfter(block, zxid) - 1] ?? null;

@@ -26,8 +26,9 @@ export function checkAcl(acl: AclList, perm: number, ids: Ids, anySaslUser?: str
  * has a scheme or id that can never match, or uses `auth` on an unauthenticated connection. Returns
  * `marshallingError` if its `aclBytes` would exceed `bytesMax`.
  *
- * An optional scheme is valid if it is in `enabledSchemes` or the caller has an id of it. During a
- * rolling change, the caller's server may have a scheme that the leader does not have yet.
+ * An optional scheme is valid if it is in `enabledSchemes` or the caller has an id with that
+ * scheme. During a rolling configuration change, a scheme may be enabled on the caller's server but
+ * not yet on the leader.
  */
 export function fixupAcl(
   acl: AclList | null,

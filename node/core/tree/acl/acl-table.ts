@@ -23,7 +23,7 @@ export class AclTable {
   private readonly free: number[] = [];
   /** How often each `digest` id occurs in the ACLs in use. */
   private readonly digests = new TextMap<number>();
-  /** The same, by the user name before the colon. */
+  /** The same counts, keyed by the user name (the part of the id before the colon). */
   private readonly digestUsers = new TextMap<number>();
 
   get size(): number {

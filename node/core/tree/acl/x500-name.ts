@@ -1,6 +1,7 @@
 /**
- * Validates the id of an `x509` ACL entry as Java's X500Principal does. That syntax is wider than
- * the form in which subjects are compared: `cn=a; O="b"` is valid, but matches no certificate.
+ * Validates the id of an `x509` ACL entry as Java's X500Principal does. That syntax allows more
+ * than the canonical form in which subjects are compared: `cn=a; O="b"` is valid, but matches no
+ * certificate.
  */
 
 /** Far above any real subject. It bounds the time that one entry takes on the leader. */

@@ -5,10 +5,11 @@
  * battery-backed clock always boots with the same date. The caller therefore adds the last zxid to
  * the wall-clock time.
  *
- * The id of a keyed session, whose password depends on the cluster key, has a marker in the 20 bits
- * below the sid, and a 36-bit counter. Every server can thus recognize it without any stored state,
- * and other versions treat it like any id. The marker is a clock reading of 17 years: ZooKeeper,
- * whose clock is the uptime, never reaches it, and Picket 0.2.0 does in one of 2^20 starts.
+ * A keyed session is one whose password depends on the cluster key. Its id has a marker in the 20
+ * bits below the sid, then a 36-bit counter. Every server can thus recognize it without any stored
+ * state, and other versions treat it as an ordinary id. In an ordinary id, the marker bits would
+ * mean a clock value of 17 years. ZooKeeper uses the uptime as its clock, so it never generates the
+ * marker. Picket 0.2.0 generates it by chance in one of 2^20 starts.
  */
 import { invariant } from '../../invariant.ts';
 import { SessionId } from '../../session-id.ts';
@@ -30,8 +31,9 @@ export function isKeyedSession(id: SessionId): boolean {
 }
 
 /**
- * `first` must be random. A password depends only on the id and the key, so a client that had an id
- * before a restart could take over the session that gets it next.
+ * `first`, the initial counter, must be random so that ids do not repeat after a restart. A
+ * password depends only on the id and the key, so the previous holder of an id could take over a
+ * new session with the same id.
  */
 export class KeyedSessionIdGenerator {
   private readonly prefix: number;

@@ -7,7 +7,7 @@
 interface Branch {
   readonly path: string;
   isMember: boolean;
-  /** Keyed by the next path segment. A non-member other than the root has two or more. */
+  /** Keyed by the next path segment. A non-member other than the root has at least two children. */
   readonly children: Map<string, Branch>;
 }
 

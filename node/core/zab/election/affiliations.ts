@@ -2,10 +2,10 @@
  * Tracks the ensemble id in the votes of the other servers, and decides which servers this one may
  * elect.
  *
- * A server whose id is settled (see identity.ts) and differs from ours is foreign and is ignored. A
- * server without the id (ZooKeeper, an earlier Picket version, or imported data) may or may not be
- * a member. It may be elected only if the voters that share the id are not a quorum, because such a
- * quorum would already hold every committed write.
+ * A server is foreign if its id is settled (see identity.ts) and differs from ours. Foreign servers
+ * are ignored. A server without the id (ZooKeeper, an earlier Picket version, or imported data) may
+ * or may not be a member. It may be elected only if the voters that share the id are not a quorum,
+ * because such a quorum would already hold every committed write.
  */
 
 import { areForeign, type EnsembleId, type EnsembleIdentity } from '../identity.ts';

@@ -18,9 +18,9 @@ export interface ElectionConfig {
   readonly notificationMaxMs: number;
   /** Returns false for a candidate that this peer must not vote for now. Default: allow all. */
   readonly mayElect?: (sid: number) => boolean;
-  /** Servers that do not vote but may know a newer configuration. They get each resent vote. */
+  /** Non-voters that may know a newer configuration. Each resend of the vote also goes to them. */
   readonly bystanders?: readonly number[];
-  /** A quorum by this rule is also enough to join a leader that the others have elected. */
+  /** An alternative quorum rule, used only to join a leader that the others have elected. */
   readonly joinVerifier?: QuorumVerifier;
 }
 

@@ -28,8 +28,9 @@ export class AckCount {
   }
 
   /**
-   * The last zxid that a quorum holds, or `committed` if there is none above it. It never passes a
-   * pending reconfiguration: what follows is counted again once the new configuration is in force.
+   * The highest zxid that a quorum holds, but at least `committed`. It never exceeds the zxid of a
+   * pending reconfiguration. ACKs of later proposals are counted after the new configuration is in
+   * force.
    */
   heldAbove(committed: Zxid): Zxid {
     let held =

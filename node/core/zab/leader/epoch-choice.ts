@@ -7,7 +7,8 @@ import type { LearnerHandler } from './learner-handler.ts';
 /** Returns null until a quorum, including the leader, has reported its accepted epochs. */
 export function chooseEpoch(ctx: ZabContext, handlers: Iterable<LearnerHandler>): number | null {
   const reported = new EpochQuorum(ctx);
-  // The zxid of a reconfiguration must exceed the version in force, which may come from a file.
+  // The zxid of a reconfiguration must exceed the current configuration version, which may come
+  // from a dynamic configuration file instead of the history.
   const configEpoch = epochOf(ctx.configurations?.committed.configVersion ?? 0);
   let epoch = Math.max(ctx.history.acceptedEpoch, configEpoch) + 1;
   for (const handler of handlers) {

@@ -297,7 +297,8 @@ export class Leader {
     handler.setInfo(info, this.ctx);
     handler.isAhead = this.isAhead(info);
     if (handler.hasEarlyHeartbeats) this.heartbeat.learnerConnected(handler);
-    // A server that no longer votes may have promised an epoch that no voter knows of.
+    // With reconfiguration, check observers too: a former voter may have promised an epoch that no
+    // current voter knows about.
     const mustJoin = !handler.isObserver || this.reconfiguration !== null;
     if (this.epoch === 0) this.tryEpoch();
     else if (mustJoin && info.acceptedEpoch > this.epoch && !handler.isAhead) {
@@ -509,7 +510,7 @@ export class Leader {
     while (history.committed < Math.min(held, this.syncs.commitLimit)) {
       this.commit(Math.min(held, this.syncs.commitLimit));
     }
-    // A leader that has designated another one commits nothing more.
+    // Once it has designated the next leader, this peer commits nothing more.
     if (this.designatedLeader !== null) return;
     if (this.ctx.configurations?.pending !== pending) this.tryCommit();
     this.advanceTransfer();
@@ -537,13 +538,14 @@ export class Leader {
     reconfiguration.configurations.commitTo(ctx.history.committed);
     this.updateVoters();
     const mustStepDown = reconfiguration.mustStepDown(previous) && this.transfer === null;
-    // A transfer pauses writes for a shorter time than the discovery of a designated leader does.
+    // Prefer a leadership transfer. A designated leader has to run discovery, which pauses writes
+    // for longer.
     if (mustStepDown && chooseSuccessor(ctx, handlers, NO_RANKS) === null)
       this.designatedLeader = reconfiguration.designate();
     for (const handler of handlers.values()) {
       if (!handler.isForwarding) continue;
       sendActivation(ctx, handler, entries, this.designatedLeader ?? ctx.config.sid);
-      // Closing the link here could discard the message.
+      // Let the learner close the link. Closing it here could discard the activation message.
       handler.hasMovedToSuccessor = this.designatedLeader !== null && handler.isUpToDate;
     }
     ctx.put({ type: 'apply', entries });
@@ -568,7 +570,8 @@ export class Leader {
   }
 
   private drop(handler: LearnerHandler, reason: string): void {
-    // Any host can open a link without a sid, so only the quorum port logs it, with a rate limit.
+    // Do not log links without a sid, which any host can open. The quorum port logs those, with a
+    // rate limit.
     const { sid } = handler;
     if (sid !== -1) this.ctx.log('warn', `closing the link to learner ${sid}: ${reason}`);
     this.ctx.close(handler.link, reason);

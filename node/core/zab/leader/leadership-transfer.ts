@@ -27,7 +27,8 @@ import type { LearnerHandler } from './learner-handler.ts';
 
 /**
  * Time for followers to get ready: a flush, and a connection with its handshakes. This peer keeps
- * serving meanwhile, whereas an election pauses writes. Only a requested transfer is urgent.
+ * serving meanwhile, whereas an election pauses writes. A requested transfer uses the shorter
+ * limit; one caused by a reconfiguration uses the longer.
  */
 const PREPARE_MS = 2000;
 const URGENT_PREPARE_MS = 250;
@@ -42,7 +43,7 @@ export class LeadershipTransfer {
   private nominee: Successor | null;
   /** This peer's own promise is durable, and it is ready to follow the successor. */
   private hasPromised = false;
-  /** Followers that were told the successor. One that joins later finds it by an election. */
+  /** Followers that were sent SUCCESSOR. Any that join later find the successor by an election. */
   private readonly asked: ReadonlySet<LearnerHandler>;
   /** Followers that have promised. A reconnect voids a promise, since data may have been lost. */
   private readonly promised = new Set<LearnerHandler>();

@@ -35,7 +35,7 @@ export class LearnerHandler {
   private claimsObserver = false;
   /** It gets PROPOSAL and COMMIT instead of INFORM, so a reconfiguration can make it a voter. */
   getsProposals = false;
-  /** It is a Picket server that cannot follow a reconfiguration. */
+  /** The learner is a Picket server that is too old for reconfiguration, or has it disabled. */
   isStatic = false;
   /** An observer that is a voter in a remembered voter list, and so helps to establish an epoch. */
   wasVoter = false;
@@ -112,7 +112,9 @@ export class LearnerHandler {
     this.phase = 'known';
   }
 
-  /** A learner that is not a voter in this configuration counts nowhere, whatever it claims. */
+  /**
+   * A learner that is not a voter in this configuration counts as an observer, whatever it claims.
+   */
   updateRole(members: MembershipMemory): void {
     this.isObserver = this.claimsObserver || !members.verifier.isParticipant(this.sid);
   }
@@ -192,7 +194,10 @@ export function sendCommits(
   }
 }
 
-/** Like `sendCommits`, for entries that end with a reconfiguration. No COMMIT may cover that. */
+/**
+ * Like `sendCommits`, when the last entry is a reconfiguration. That entry must be committed by
+ * COMMITANDACTIVATE or INFORMANDACTIVATE, never by a plain COMMIT.
+ */
 export function sendActivation(
   ctx: ZabContext,
   handler: LearnerHandler,
@@ -206,7 +211,7 @@ export function sendActivation(
   }
 }
 
-/** Every Picket release reports its version of the digest comparison, and ZooKeeper does not. */
+/** `digests` identifies a Picket server: every release sends it, and ZooKeeper does not. */
 function isStaticPicket({ digests, supportsReconfig }: LearnerInfoMessage): boolean {
   return digests !== undefined && supportsReconfig !== true;
 }

@@ -64,7 +64,7 @@ export class PendingSyncs {
     return this.sentRound;
   }
 
-  /** Pings the voters whose answer is needed, unless they have yet to answer an earlier round. */
+  /** Pings each voter that has not answered the newest round and has no ping in flight. */
   pingVoters(): void {
     if (this.waiting.length === 0 || this.isConfirmed(this.wantedRound)) return;
     for (const handler of this.handlers.values()) {

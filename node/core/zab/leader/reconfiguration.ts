@@ -1,6 +1,6 @@
 /**
- * The leader's view of a reconfiguration: whether its learners can carry a new configuration, and
- * who leads afterwards. The safety argument is in membership/configurations.ts.
+ * The leader's view of a reconfiguration: whether its learners are ready for a new configuration,
+ * and who leads afterwards. The safety argument is in membership/configurations.ts.
  */
 import type { ReconfigState } from '../../request/prepare-scope.ts';
 import type { ZabContext } from '../context.ts';
@@ -44,7 +44,10 @@ export class Reconfiguration implements ReconfigState {
     )?.sid;
   }
 
-  /** As in ZooKeeper, a leader stays only if it still votes at the same quorum address. */
+  /**
+   * As in ZooKeeper, a leader keeps leading only if it is still a voter and its quorum address is
+   * unchanged.
+   */
   mustStepDown(previous: Configuration): boolean {
     const { committed, isReconfigured } = this.configurations;
     if (!isReconfigured) return false;

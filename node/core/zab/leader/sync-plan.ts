@@ -70,8 +70,7 @@ export function sendDifference(
   if (plan.type === 'snap') ctx.put({ type: 'sendSnapshot', link: handler.link });
   else ctx.send(handler.link, { type: plan.type, zxid: plan.zxid });
   // A ZooKeeper learner activates the configuration in NEWLEADER at UPTODATE, and forgets any that
-  // it got earlier. A reconfiguration that this epoch has yet to commit therefore follows
-  // NEWLEADER.
+  // it got earlier. An uncommitted reconfiguration is therefore sent after NEWLEADER.
   const pending = ctx.configurations?.pending ?? null;
   const isLogged = pending !== null && ctx.configurations?.isUnlogged === false;
   const isOutstanding = isLogged && pending.configVersion > syncPoint;

@@ -520,7 +520,8 @@ export class Learner {
     const { configurations, history } = this.ctx;
     if (configurations === null) return;
     configurations.startServing(history.confirmed);
-    // A Picket leader transfers leadership in this case. A ZooKeeper leader waits to be left.
+    // A Picket leader that was removed transfers leadership. A ZooKeeper leader keeps leading until
+    // its learners disconnect.
     const isRemoved =
       configurations.isReconfigured && !configurations.verifier.isParticipant(this.leader);
     if (isRemoved && this.committedConfig === undefined)

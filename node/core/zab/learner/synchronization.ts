@@ -141,9 +141,9 @@ export function join(
 }
 
 /**
- * Derives the pending configuration from the new history. The one in NEWLEADER stands for a
- * reconfiguration inside the snapshot, or for one that a ZooKeeper leader never logged. It is only
- * pending, because the leader may not be established.
+ * Derives the pending configuration from the new history. The configuration in NEWLEADER represents
+ * a reconfiguration that is inside the snapshot, or that a ZooKeeper leader never logged. It counts
+ * as pending, not committed, because the leader may not be established yet.
  */
 function joinMembership(
   { configurations, config, history }: ZabContext,
@@ -153,8 +153,8 @@ function joinMembership(
   configurations.truncateTo(sync.mode === 'snap' ? 0 : sync.base);
   for (const entry of sync.committedEntries()) configurations.logged(entry);
   const { offered } = sync;
-  // A ZooKeeper leader also offers an outstanding reconfiguration, which observers have not
-  // received.
+  // A ZooKeeper leader's NEWLEADER may also carry an uncommitted reconfiguration. Observers ignore
+  // it, because they have not received its transaction.
   if (offered === null || (config.isObserver && offered.configVersion > sync.last)) return;
   const isSent = sync.pendingEntries().some(({ zxid }) => zxid === offered.configVersion);
   if (isSent || offered.configVersion <= history.committed) configurations.propose(offered);

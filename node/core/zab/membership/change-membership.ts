@@ -6,7 +6,7 @@ import { peerAddressesOf, type ServerSpec } from './server-line.ts';
 
 export interface MembershipRules {
   readonly votersMin: number;
-  /** `multiAddress.enabled`. A ZooKeeper server without it fails on a line with several. */
+  /** `multiAddress.enabled`. Without it, ZooKeeper fails on a line with several addresses. */
   readonly allowsMultipleAddresses: boolean;
 }
 
@@ -15,8 +15,8 @@ type Change = Omit<ReconfigRequest, 'type' | 'configVersion'>;
 /** ZooKeeper lets servers share loopback and wildcard addresses. */
 const SHARED_HOST = /^(localhost|127(\.\d+){3}|0\.0\.0\.0|[0:]*:0*1?)$/i;
 /**
- * Limits a request, which is parsed before its permission is checked, and the resulting list, which
- * must fit into each vote and into a message to the host agent.
+ * Limits the size of a request, because it is parsed before the permission check. Also limits the
+ * resulting member list, which must fit in a vote and in a message to the host agent.
  */
 const TEXT_CHARS_MAX = 16_384;
 const TOO_LONG = new MembershipProblem(`the list has more than ${TEXT_CHARS_MAX} characters`);
@@ -35,7 +35,8 @@ export function changeMembership(
       ? changeIncrementally(current, change, version, rules)
       : replaceAll(newMembers, version, rules);
   if (next instanceof MembershipProblem) return next;
-  // ZooKeeper 3.9.6 fails on such a line. If the list has one already, every server can read it.
+  // ZooKeeper 3.9.6 cannot parse a line with a secure client port. Allow one only if the current
+  // list already has one, which shows that every server can parse it.
   if (hasSecurePort(next) && !hasSecurePort(current))
     return new MembershipProblem('ZooKeeper 3.9 cannot read a second client port; leave it out');
   const { votersMin } = rules;

@@ -1,7 +1,7 @@
 /**
- * Spreads configurations through the election port. A peer that missed a reconfiguration may find
- * no leader by its old list, so it adopts the committed configuration of any peer that it trusts,
- * and even a server that has left the ensemble answers it.
+ * Propagates configurations through the election port. A peer that missed a reconfiguration may not
+ * find the leader among the members that it knows. It therefore adopts the committed configuration
+ * of any trusted peer. Even a server that has left the ensemble sends it the newer configuration.
  */
 import type { ZabContext } from '../context.ts';
 import { type ElectionConfig, NOTIFICATION_VERSION } from '../election/election.ts';
@@ -15,9 +15,9 @@ const RESEND_FACTOR = 10;
 export class ConfigExchange {
   private readonly ctx: ZabContext;
   private readonly configurations: Configurations;
-  /** For each outdated peer, the earliest time at which it is told again. */
+  /** For each outdated peer, the earliest time at which it is sent the configuration again. */
   private readonly nextNoticeAtMs = new Map<number, number>();
-  /** For each ZooKeeper server, the last vote that was echoed to it, and until when that will do. */
+  /** For each ZooKeeper server, the last vote echoed to it and when it may be echoed again. */
   private readonly echoes = new Map<number, { vote: string; untilMs: number }>();
 
   constructor(ctx: ZabContext, configurations: Configurations) {
@@ -35,7 +35,7 @@ export class ConfigExchange {
       ...config,
       verifier,
       bystanders: known.filter((sid) => sid !== config.sid && !verifier.isParticipant(sid)),
-      // A peer may wrongly believe that it votes. Nobody then notifies it, so it has to poll.
+      // A peer may wrongly believe that it is a voter. It then gets no notifications and must poll.
       notificationMaxMs: Math.min(
         config.notificationMaxMs,
         RESEND_FACTOR * config.notificationMinMs,
@@ -53,10 +53,11 @@ export class ConfigExchange {
   }
 
   /**
-   * The answer of an unlisted follower to a ZooKeeper server in an election, if one is due. That
-   * server does not report a pending reconfiguration, which may need this peer's vote. So this peer
-   * echoes the server's own vote, which counts only if it is needed. It has a rate limit, because
-   * the server responds if it is not.
+   * The response of a follower that is not listed as a voter to a LOOKING ZooKeeper server, or null
+   * if none is due. That server may have a pending reconfiguration that needs this peer's vote, but
+   * it does not report one. This peer therefore echoes the server's own vote. The server counts the
+   * echo if this peer is one of its voters, and otherwise responds to it, so echoes are
+   * rate-limited.
    */
   echoFor(from: number, notification: Notification): Notification | null {
     const { nowMs, config, mayVote } = this.ctx;
@@ -73,8 +74,9 @@ export class ConfigExchange {
   }
 
   /**
-   * The answer to an outdated peer, if one is due. It is no vote, so it gets no response from a
-   * Picket server. It has a rate limit, because a ZooKeeper server may respond.
+   * A notification that sends the committed configuration to an outdated peer, or null if none is
+   * due. It is not a vote, so a Picket server does not respond. A ZooKeeper server may respond, so
+   * these notifications are rate-limited.
    */
   noticeFor(from: number, { state, config }: Notification): Notification | null {
     const { nowMs } = this.ctx;

@@ -19,7 +19,7 @@ export interface Membership {
 }
 
 export interface Configuration extends Membership {
-  /** As its author wrote it, which may be a ZooKeeper server. */
+  /** The original text, unchanged. A ZooKeeper server may have written it. */
   readonly text: string;
   readonly verifier: QuorumVerifier;
 }
@@ -37,8 +37,8 @@ export function toConfiguration(
 }
 
 /**
- * Whether a reconfiguration made this version. The initial configuration has version 0, which the
- * first ZooKeeper leader raises to (epoch, 0) without changing the members.
+ * Whether this version is the result of a reconfiguration. The initial configuration has version 0,
+ * which the first ZooKeeper leader raises to (epoch, 0) without changing the members.
  */
 export function isReconfiguration(version: number): boolean {
   return counterOf(version) !== 0;

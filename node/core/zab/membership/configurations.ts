@@ -1,7 +1,7 @@
 /**
  * Dynamic reconfiguration: the committed and the pending configuration of one peer. The server
- * lines of zoo.cfg are in force until the first reconfiguration, and then the highest committed
- * version is.
+ * lines of zoo.cfg are in force until the first reconfiguration. After that, the committed
+ * configuration with the highest version is in force.
  *
  * THE RULE: a reconfiguration R is a transaction, and its zxid is the version of the new
  * configuration. From the moment that a peer's history contains R until the peer knows that R is
@@ -52,6 +52,7 @@ export function storedInForce(
 }
 
 export class Configurations {
+  /** The configuration from zoo.cfg or its dynamic configuration file. */
   readonly file: Configuration;
   committed: Configuration;
   pending: Configuration | null = null;
@@ -63,7 +64,10 @@ export class Configurations {
   readonly verifier: JointVerifier;
   /** Called after each change, with the configuration that was in force before it. */
   onChange: (previous: Configuration) => void = () => undefined;
-  /** The version that ZooKeeper servers have given to the members of `file`. Never stored. */
+  /**
+   * The higher version that ZooKeeper servers assigned to `file` (see `isReconfiguration`). Never
+   * stored.
+   */
   private raisedVersion = 0;
   /** The last pending configuration that had no transaction in the history. */
   private unlogged: Configuration | null = null;
@@ -74,8 +78,9 @@ export class Configurations {
     this.stored = stored ?? NOTHING_STORED;
     this.committed = storedInForce(file, stored) ?? this.file;
     this.verifier = new JointVerifier(this.committed.verifier);
-    // A crash may have separated the record from its transaction or from a truncation. The record
-    // therefore counts only for a transaction that is already in the tree.
+    // After a crash, the journal may have the membership record without the transaction or
+    // truncation that caused it. A stored pending configuration therefore counts only if its
+    // transaction is already in the tree, or if it never had one.
     const pending = parseConfiguration(this.stored.pending ?? '');
     if (pending !== null && pending.configVersion <= history.committed) this.propose(pending);
     else if (pending !== null && this.stored.isUnlogged) this.proposeUnlogged(pending);
@@ -112,7 +117,8 @@ export class Configurations {
 
   /**
    * The servers that this peer may have to reach, at their committed addresses. A peer without a
-   * leader also asks the servers in zoo.cfg, in case all those that it knows have left.
+   * leader also asks the servers in zoo.cfg, in case all the other known servers have left the
+   * ensemble.
    */
   knownServers(hasLeader: boolean): ServerSpec[] {
     const sources = [hasLeader ? null : this.file, this.reported, this.pending, this.committed];
@@ -120,7 +126,10 @@ export class Configurations {
     return [...new Map(servers.map((server) => [server.sid, server])).values()];
   }
 
-  /** A server that is not listed follows without a vote, and so does an observer that is needed. */
+  /**
+   * Whether the server connects as an observer. An unlisted server connects as a follower without a
+   * vote. So does an observer that a pending or reported configuration makes a voter.
+   */
   isObserver(sid: number): boolean {
     const isNeeded = [this.pending, this.reported].some((it) => it?.verifier.isParticipant(sid));
     return this.committed.verifier.observers.has(sid) && !isNeeded;
@@ -145,7 +154,9 @@ export class Configurations {
     return configuration !== null;
   }
 
-  /** Records the pending configuration of another peer. Returns false if it adds nothing. */
+  /**
+   * Records the pending configuration of another peer. Returns false unless it is valid and new.
+   */
   report(text: string): boolean {
     const version = parseConfigVersion(text);
     const isKnown = version === this.pending?.configVersion;
@@ -159,7 +170,7 @@ export class Configurations {
     return true;
   }
 
-  /** Records a higher version of the same members, which is no reconfiguration. */
+  /** Records that ZooKeeper raised the version without changing the members. */
   recordRaisedVersion(text: string): void {
     const version = parseConfigVersion(text);
     if (isReconfiguration(version) || version <= this.visibleVersion) return;
@@ -181,7 +192,10 @@ export class Configurations {
     this.propose(configuration);
   }
 
-  /** `configuration` must continue the history, which must contain any pending one. */
+  /**
+   * Makes `configuration` the pending one. It must continue the history, and that history must
+   * contain any configuration that is already pending.
+   */
   propose(configuration: Configuration): void {
     if (configuration.configVersion <= this.latest.configVersion) return;
     // No leader proposes a reconfiguration before it has committed the previous one.
@@ -211,7 +225,7 @@ export class Configurations {
     this.onChange(this.committed);
   }
 
-  /** Returns the records to append in place of `records`, with any change of the membership. */
+  /** Returns `records`, extended with the membership if it has changed since it was last stored. */
   withMembership(records: readonly JournalRecord[]): readonly JournalRecord[] {
     for (const record of records) if (record.type === 'txn') this.logged(record);
     if (!this.isUnstored) return records;

@@ -1,7 +1,7 @@
 /** The quorum rule during a reconfiguration: a quorum of the old and of the new configuration. */
 import type { QuorumGroup, QuorumVerifier } from '../quorum-verifier.ts';
 
-/** It is updated in place, so that whoever holds it always counts by the current rule. */
+/** Updated in place, so that every reference to it applies the current quorum rule. */
 export class JointVerifier implements QuorumVerifier {
   participants: ReadonlySet<number>;
   observers: ReadonlySet<number>;
@@ -18,7 +18,7 @@ export class JointVerifier implements QuorumVerifier {
     return this.committed.version;
   }
 
-  /** Those of the committed configuration. They only serve to estimate the fault tolerance. */
+  /** The committed configuration's groups. Used only to estimate the fault tolerance. */
   get groups(): readonly QuorumGroup[] {
     return this.committed.groups;
   }

@@ -1,7 +1,7 @@
 /**
  * Parses the configurations in `reconfig` requests and in messages from other servers, as
- * ZooKeeper's `parseDynamicConfig` does. Files have their own reader, which reports all problems
- * with their lines.
+ * ZooKeeper's `parseDynamicConfig` does. Configuration files have a separate parser, which reports
+ * every problem with its line number.
  */
 import { APACHE_SID_MAX } from '../../tree/sessions/session-id-generator.ts';
 import { parseConfigVersion } from '../voter-list.ts';
@@ -16,7 +16,8 @@ import { isHost, parseServerLine, peerAddressesOf, type ServerSpec } from './ser
 export class MembershipProblem {
   readonly reason: string;
   /**
-   * ZooKeeper does not expect this problem, and answers MarshallingError instead of BadArguments.
+   * ZooKeeper returns MarshallingError instead of BadArguments for this problem, because it does
+   * not check for it explicitly.
    */
   readonly isUnexpected: boolean;
 

@@ -1,6 +1,6 @@
 /**
- * Recognizes the one transaction whose contents matter to Zab. After the header, a reconfiguration
- * has the record of a setData: the path, the text of the new configuration, and a version.
+ * Decodes reconfig transactions, the only ones whose contents matter to Zab. After the header, they
+ * have the same fields as a setData: the path, the text of the new configuration, and a version.
  */
 import { int32At } from '../../int32.ts';
 import { OpCode } from '../../request/op-code.ts';

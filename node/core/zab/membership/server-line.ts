@@ -2,7 +2,7 @@
  * Parses and formats the value of a `server.N` line:
  * `host:quorumPort:electionPort[:role][;[clientHost:]clientPort]`. IPv6 addresses are in brackets.
  * Multiple addresses for one server are separated by `|`. ZooKeeper 3.10 adds
- * `;[host:]secureClientPort`, before which the plain client port may be empty.
+ * `;[host:]secureClientPort`; the plain client port before it may then be empty.
  */
 
 export type ServerRole = 'participant' | 'observer';
@@ -18,7 +18,10 @@ export interface ServerSpec {
   /** The address after the `;`, or `0.0.0.0` if the line gives only a port. */
   readonly clientHost?: string;
   readonly clientPort?: number;
-  /** Further addresses, and the secure client address. Both are passed on, but never used. */
+  /**
+   * Further addresses, and the secure client address. Picket keeps both in the configuration text,
+   * but does not use them.
+   */
   readonly otherAddresses?: readonly PeerAddress[];
   readonly secureClient?: ClientAddress;
 }
