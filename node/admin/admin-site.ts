@@ -60,7 +60,10 @@ export class AdminSite implements Site {
     return this.webUi;
   }
 
-  /** The handshake enforces admin.needClientAuth, except for plain callers and for commands. */
+  /**
+   * Enforces admin.needClientAuth where the TLS handshake cannot: for plain HTTP callers, and for
+   * commands, which accept fewer certificates than the handshake does.
+   */
   private checkCertificate({ source: { tls, isLoopback }, path }: Exchange): void {
     const { https, commandUrl } = this.config;
     if (https?.tls.clientAuth !== 'need') return;
@@ -68,7 +71,7 @@ export class AdminSite implements Site {
       if (isLoopback) return;
       throw new HttpError(403, 'This port requires HTTPS and a client certificate.');
     }
-    // Commands other than backups ignore ACLs, so they admit only what ZooKeeper would.
+    // Commands other than backups ignore ACLs, so accept only certificates that ZooKeeper would.
     const isBackup = SNAPSHOT.includes(path.slice(commandUrl.length + 1));
     if (tls.isInPortTrustStore || !this.isApiPath(path) || isBackup) return;
     throw new HttpError(

@@ -18,7 +18,7 @@ export interface HttpPortOptions {
   readonly connectionsMax: number;
   /** Called on the first connection. */
   readonly open: () => Promise<Service>;
-  /** The port closes it. */
+  /** Owned by the port: `HttpPort.close` closes it. */
   readonly https?: Https | undefined;
   readonly log: Log;
 }

@@ -112,7 +112,7 @@ export class Https {
   private logRefusal(address: string, { cause, reason, error }: Refusal): void {
     // Browsers open spare connections and never use them.
     if (cause !== 'handshake') return;
-    // Never advise trusting a client's authority between servers.
+    // Name the client trust store: a client CA must never be added to the quorum trust store.
     const text = this.clientTrust
       ? reason.replace('ssl.quorum.trustStore', 'ssl.trustStore')
       : reason;

@@ -38,7 +38,7 @@ export interface LoginsOptions {
   readonly saslUsers?: SaslUserTable | null;
   /** Whether an ACL in the tree names this `user:hash`. */
   readonly isInAnyAcl: (digest: string) => boolean;
-  /** Only these names are recorded with a refusal. */
+  /** A refused login is recorded with its user name only if this returns true for the name. */
   readonly isKnownUser?: (user: string) => boolean;
   readonly timers: Pick<Timers, 'nowMs'>;
   readonly audit?: Pick<AuditLog, 'onLoginFailed'> | null;
@@ -100,7 +100,7 @@ export class Logins {
     return { address, auth, ids, user: login === null ? subject : userOf(login), isSuper };
   }
 
-  /** One `user:password` can be both a digest login and a SASL login. Never returns neither. */
+  /** One `user:password` can be both a digest login and a SASL login. Throws if it is neither. */
   private verify(source: Source, login: string): Proof[] {
     const { config, saslUsers, audit } = this.options;
     if (config.digestAlgorithm === null && !saslUsers) {

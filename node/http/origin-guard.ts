@@ -53,7 +53,7 @@ export class OriginGuard {
     if (headers.origin === undefined) return false;
     const [, scheme, origin] = /^(https?):\/\/(.+)$/.exec(headers.origin.toLowerCase()) ?? [];
     if (origin === undefined) return true;
-    // Anyone on the network can forge a plain page with this host and port.
+    // On HTTPS, reject an http:// origin: anyone on the network can forge a page with that origin.
     if (scheme === 'http' && tls !== null && !isProxied) return true;
     if (hosts.includes(origin)) return false;
     // A proxy may strip the port from Host, or replace it with this board's address.

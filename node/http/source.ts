@@ -55,7 +55,8 @@ export function identifySource(
     isLoopback: !isProxied && isLoopback(remote),
     isIngress: remote === INGRESS_ADDRESS && 'x-ingress-path' in headers,
     tls,
-    // A proxy's certificate is not its visitors', and browsers send theirs for any site's links.
+    // Ignore the certificate of a proxy, which does not identify the user. Also ignore it on a
+    // cross-site request, because a browser sends it even when another site caused the request.
     subject: isProxied || isCrossSite(headers) ? null : (tls?.subject ?? null),
   };
 }

@@ -1,4 +1,4 @@
-/** Derives rates from the request summaries, so that requests pay nothing extra for them. */
+/** Derives rates from the request summaries, which adds no cost per request. */
 import type { ServerLoad } from '../core/boards/server-stats.ts';
 import type { MetricsRegistry } from './metrics.ts';
 import type { Summary } from './summary.ts';

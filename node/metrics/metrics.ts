@@ -145,7 +145,10 @@ export class MetricsRegistry {
     this.namespaces.write_per_namespace.record(namespace, path.length + bytes);
   }
 
-  /** The first segment of a path; null for the root. Reuses the last, which is already hashed. */
+  /**
+   * The first segment of a path; null for the root. Returns the previous string if it matches,
+   * because its hash is already computed for the map lookup.
+   */
   private namespaceOf(path: string): string | null {
     if (path.length < 2) return null;
     if (!isInNamespace(path, this.lastNamespace)) {

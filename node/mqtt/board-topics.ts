@@ -88,7 +88,10 @@ export class BoardTopics {
     this.publishAll();
   }
 
-  /** No other server may be left to report the exit. A failed board has given its reason. */
+  /**
+   * Publishes this server's exit, because it may be the last one running. A failed board is
+   * skipped: it has already published its reason.
+   */
   publishExit(reason: string): void {
     const board = this.ownBoard;
     if (!this.canPublish || board === undefined || board.health === 'failed') return;

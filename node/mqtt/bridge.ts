@@ -212,7 +212,8 @@ export class MqttBridge {
 
   /** Call when the tree jumps to `zxid` without observed changes: after recovery or a snapshot. */
   restart(zxid: Zxid): void {
-    // Sessions advance the zxid too. Without this, every restart would look like a gap in the events.
+    // Session transactions advance the zxid but have no events. Find the last change that had one,
+    // or every restart would look like a gap in the events.
     const lastEventZxid = this.source.lastChangeZxid(this.filter);
     this.ring.reset(zxid, lastEventZxid);
     this.recheckBridgeId();

@@ -23,7 +23,7 @@ import { isFinalRefusal, ReasonCode, remedyFor } from './reason-codes.ts';
 const WATCHDOG_TICKS = 15;
 /** At most: packet type, remaining length, topic length, packet id and properties length. */
 const PUBLISH_HEADER_BYTES = 1 + 4 + 2 + 2 + 1;
-/** A property's id and length, and its share of a longer properties length. */
+/** A property's id and length, plus one byte in case the properties length field grows. */
 const PROPERTY_HEADER_BYTES = 1 + 2 + 1;
 const UNUSED_FILTER = 'picket/unused';
 const CLOSED_EARLY =
@@ -36,7 +36,7 @@ export interface ConnectionEnd extends ConnectionLoss {
   readonly wasUp: boolean;
   /** Node.js's code for an error of the socket or of TLS. */
   readonly errorCode?: string | undefined;
-  /** The broker's own words, which may name a topic. */
+  /** The broker's reason string or server reference. It may contain a topic. */
   readonly detail?: string | undefined;
 }
 
@@ -66,7 +66,7 @@ export class BrokerConnection {
   private inFlightBytes = 0;
   /** Messages beyond the broker's receive maximum. */
   private readonly waiting: Message[] = [];
-  /** The callbacks of QoS 0 messages that no UNSUBSCRIBE has followed yet. */
+  /** Callbacks of QoS 0 messages for which `confirmLater` has not sent its UNSUBSCRIBE yet. */
   private readonly unconfirmed: (() => void)[] = [];
   /** Watchdog ticks since the last PUBACK, while packets are in flight. */
   private publishWaitTicks = 0;
@@ -232,8 +232,9 @@ export class BrokerConnection {
   }
 
   /**
-   * MQTT.js handles each PUBACK of a read in its own `process.nextTick`, and flushes in between. A
-   * microtask runs after all of them, so the messages that they release take one system call.
+   * Batches writes. If one socket read contains several PUBACKs, MQTT.js handles each in its own
+   * `process.nextTick` and flushes in between. A microtask runs after all of them, so uncorking
+   * there sends all new messages in one system call.
    */
   private corkForTick(): void {
     if (this.isCorked) return;
@@ -330,7 +331,7 @@ export class BrokerConnection {
 function refusalOf(code: number, packet?: Packet): Refusal {
   const names: Readonly<Record<number, string | undefined>> = mqtt.ReasonCodes;
   const name = code === 0 ? 'Normal disconnection' : (names[code] ?? 'Unknown reason');
-  // The return codes of MQTT 3.1.1 are known by their names.
+  // MQTT 3.1.1 return codes are shown by name only, without the number.
   const text = code < ReasonCode.unspecified ? name : `0x${code.toString(16)} ${name}`;
   const properties = (packet && 'properties' in packet && packet.properties) || {};
   const words = Object.entries(properties)

@@ -3,7 +3,7 @@ export interface BrokerLink {
   readonly isUp: boolean;
   /** True if another PUBLISH fits in the in-flight window. */
   readonly hasCapacity: boolean;
-  /** Of the current connection. */
+  /** The protocol version of the current connection. */
   readonly protocolVersion: ProtocolVersion;
   /** The broker's announced limit for a topic and its payload together, or Infinity. */
   readonly messageBytesMax: number;
@@ -56,7 +56,7 @@ export interface Refusal {
   readonly code: number;
   /** The code and its name, such as `0x87 Not authorized`. */
   readonly text: string;
-  /** The broker's own words, which may name a topic. */
+  /** The broker's reason string or server reference. It may contain a topic. */
   readonly detail: string | undefined;
 }
 

@@ -31,7 +31,7 @@ export class ChangeRing {
   /** No event lies between this position and the oldest change in the ring. */
   private lastDropped = endOf(0);
 
-  /** `isFiltered`: the ring gets only some changes, so it cannot tell how large a transaction is. */
+  /** `isFiltered`: the ring gets only some changes, so a transaction's size is unknown. */
   constructor(countMax: number, bytesMax: number, isFiltered = false) {
     this.listedCharsMax = isFiltered ? 0 : LISTED_CHARS_MAX;
     this.countMax = countMax;
@@ -69,8 +69,8 @@ export class ChangeRing {
   }
 
   /**
-   * Clears the ring, because the tree reached `zxid` without its changes being pushed. None of
-   * those after `lastEventZxid` had an event.
+   * Clears the ring, because the tree reached `zxid` without its changes being pushed. No
+   * transaction after `lastEventZxid` had an event.
    */
   reset(zxid: Zxid, lastEventZxid = zxid): void {
     while (this.firstSeq < this.endSeq) this.dropFirst();
@@ -118,8 +118,9 @@ export class ChangeRing {
   }
 
   /**
-   * The last event of the transactions up to `zxid`, or else the end of a transaction that no such
-   * event follows. Undefined if `zxid` is too old to tell.
+   * The position of the last event at or before `zxid`. If the exact event is unknown, returns an
+   * upper bound: the end of a transaction after which there is no event up to `zxid`. Undefined if
+   * `zxid` is older than what the ring knows.
    */
   lastEventUpTo(zxid: Zxid): ChainPosition | undefined {
     if (zxid < this.lastDropped.zxid) return undefined;

@@ -64,7 +64,7 @@ export class CursorClient {
           this.isSubscribed = true;
         });
       },
-      // Without a loss, the link is only switching to MQTT 5.
+      // If `loss` is undefined, the link is only reconnecting to switch to MQTT 5.
       onDown: (loss) => loss && fail(loss.reason),
       onUnreachable: fail,
       onMessage: (_topic, payload) => {

@@ -25,13 +25,13 @@ export interface Cursor {
   readonly ensemble?: string | undefined;
   /** The leader omits private data. Versions before 0.3.0 published all data. */
   readonly appliesAcls?: boolean;
-  /** The link of the first event after `zxid`. Versions before 0.3.0 had no chain. */
+  /** The chain link (see event-chain.ts) for the first event after `zxid`. Absent before 0.3.0. */
   readonly chain?: ChainLink | undefined;
   /** The fingerprint of the leader's `PathFilter`. */
   readonly filter?: string | undefined;
   /** The subtrees that the broker may retain without their parents. */
   readonly subtrees?: readonly string[] | undefined;
-  /** The broker may retain values: they are published, or not all cleared yet. */
+  /** The broker may retain `value/` topics: they are enabled, or have not all been cleared yet. */
   readonly hasValues?: boolean | undefined;
 }
 
@@ -63,7 +63,7 @@ interface DataFields {
   readonly dataLength?: number;
 }
 
-/** Any client can write a cursor, and each of its subtrees may cost a subscription. */
+/** Limited, because any client can write a cursor and each subtree may need a subscription. */
 const SUBTREES_MAX = 256;
 
 /** For private data the length is omitted too, because it could reveal a password's length. */
@@ -219,7 +219,10 @@ export function parsePeerState(payload: Uint8Array): string | undefined {
   return typeof state === 'string' ? state : undefined;
 }
 
-/** A link to the end of a transaction, such as that of a resync, is null with `since`. */
+/**
+ * Encodes a chain link. If it points to the end of a transaction instead of an event, as after a
+ * resync, the field `name` is null and `since` has the transaction's zxid.
+ */
 function linkFields(name: 'previous' | 'lastEvent', { stream, previous }: ChainLink): object {
   const zxid = formatZxid(previous.zxid);
   const value = isEventPosition(previous) ? { zxid, index: previous.index } : null;

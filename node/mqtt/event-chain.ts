@@ -1,8 +1,9 @@
 /**
  * The chain that lets subscribers detect missing events. Each event names its predecessor, and the
  * cursor names the last event. Every link is a fact about the committed history ("no event lies
- * between this position and me"), not about what one leader happened to send. Links therefore stay
- * true when events are repeated, refused by the broker, or sent late by a deposed leader.
+ * between that position and this event"), not about what one leader happened to send. Links
+ * therefore stay true when events are repeated, refused by the broker, or sent late by a deposed
+ * leader.
  *
  * Positions are comparable only within a stream. A leader starts a new stream when it cannot show
  * that it continues the old one, as after a restore, when zxids may be lower than before.

@@ -12,7 +12,7 @@ export interface BridgeLimits {
   readonly inFlightBytesMax: number;
   /** Under continuous load, the number of changes between cursor updates. */
   readonly cursorEveryChanges: number;
-  /** Otherwise, the least time between them. Every server receives each update. */
+  /** Under light load, the minimum time between cursor updates, which every server receives. */
   readonly cursorIntervalMs: number;
   /** How long to wait for the retained cursor before assuming that there is none. */
   readonly cursorWaitMs: number;
@@ -45,13 +45,13 @@ export interface BridgeLimits {
   readonly closeTimeoutMs: number;
   /** Delay before reporting another server offline, as all appear offline after an election. */
   readonly offlineGraceMs: number;
-  /** Interval for small changes of a board's readings, and for the ensemble's summary. */
+  /** How often small changes in a board's readings and the ensemble's summary are republished. */
   readonly statusRefreshMs: number;
   /** Delay before Home Assistant's devices are published again after a failure. */
   readonly discoveryRetryMs: number;
 }
 
-/** The ring holds at most one change for each this many of its bytes. */
+/** The ring's limit on the number of changes is its byte limit divided by this. */
 const RING_BYTES_PER_CHANGE = 512;
 
 export const BRIDGE_LIMITS: BridgeLimits = {

@@ -58,7 +58,7 @@ export class MqttLink implements BrokerLink {
   private dialer: BrokerDialer | undefined;
   private connection: BrokerConnection | undefined;
   private terms = FULL_TERMS;
-  /** A second connection that checks a guessed fallback to MQTT 3.1.1. */
+  /** A second connection that checks whether the fallback to MQTT 3.1.1 was necessary. */
   private probe: BrokerConnection | undefined;
   /** The probe found MQTT 5. If the login still falls back, there is no second probe. */
   private hasFoundMqtt5 = false;
@@ -181,7 +181,7 @@ export class MqttLink implements BrokerLink {
   }
 
   private logIn(open: Open, terms: LoginTerms): void {
-    // A requested reconnect may have overtaken this attempt while it read the stores.
+    // A requested reconnect may have overtaken this attempt while it read the TLS stores.
     if (this.isStopped || this.connection !== undefined) return;
     const { limits, log, onMessage } = this.options;
     this.stopReloading ??= this.dialer?.watch(systemTimers, log);
@@ -231,8 +231,8 @@ export class MqttLink implements BrokerLink {
   }
 
   /**
-   * A broker that was restarting or stalled looked like one without MQTT 5. Now that it responds,
-   * try again, under another client id so that the working connection stays.
+   * A restarting or stalled broker looks like one that lacks MQTT 5. Now that the broker responds,
+   * try MQTT 5 again. The probe uses another client id, so that the working connection stays open.
    */
   private probeMqtt5(open: Open): void {
     const upgrade = (): void => {

@@ -1,7 +1,7 @@
 /**
- * The terms of a login: the protocol version, and the QoS and retain flag of the last will. A
- * client learns what the broker lacks only from a failed login, so every reconnect starts with the
- * full terms and reduces them step by step. That also covers a broker that was replaced.
+ * The features that a CONNECT requests: the protocol version, and the QoS and retain flag of the
+ * last will. Only a failed login shows what the broker lacks, so every reconnect starts with all
+ * features and drops them one by one. This also works if the broker has been replaced.
  */
 import type { ConnectionEnd } from './broker-connection.ts';
 import type { ProtocolVersion } from './broker-link.ts';
@@ -30,7 +30,7 @@ const NOT_UNDERSTOOD: readonly number[] = [
 /** Other socket errors, and those of DNS and TLS, occur before the broker sees the CONNECT. */
 const CLOSED_BY_PEER: readonly unknown[] = [undefined, 'ECONNRESET', 'EPIPE'];
 
-/** The terms to try at once after a failed login; undefined if other terms would not help. */
+/** The features to try immediately after a failed login; undefined if fewer would not help. */
 export function reduceTerms(terms: LoginTerms, end: ConnectionEnd): LoginTerms | undefined {
   const { reasonCode, errorCode } = end;
   if (terms.protocolVersion === 4) return undefined;

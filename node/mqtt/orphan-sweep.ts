@@ -185,7 +185,7 @@ export class OrphanSweep {
 
   private *sweepAll({ hasValues, subtrees }: SweepScope): Plan {
     yield* this.sweepState(subtrees);
-    // Finds values whose state is gone, as after a deletion under a leader that runs version 0.2.0.
+    // Find value topics without a state topic. A version 0.2.0 leader leaves them after a delete.
     if (hasValues) yield* this.list(valueFilter(this.options.base));
   }
 
@@ -195,7 +195,7 @@ export class OrphanSweep {
     const all = yield* this.list(stateFilter(base));
     if (!this.mayBeTruncated(all) || all.existing >= znodes) return;
     yield* this.sweepBelow(stateTopic(base, '/'));
-    // That descent follows retained parents, which these subtrees may lack.
+    // `sweepBelow` reaches a topic only through retained parents, which these subtrees may lack.
     for (const root of new Set([...subtrees, ...filter.excluded])) {
       yield* this.sweepSubtree(stateTopic(base, root));
     }

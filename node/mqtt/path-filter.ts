@@ -1,4 +1,4 @@
-/** Selects the znodes that MQTT clients may see: `picket.mqtt.include` and `picket.mqtt.exclude`. */
+/** The znodes that MQTT clients may see: `picket.mqtt.include` and `picket.mqtt.exclude`. */
 import { createHash } from 'node:crypto';
 import type { MqttConfig } from '../config/peer-config.ts';
 import { isInSubtree } from '../core/tree/path.ts';

@@ -1,9 +1,9 @@
 /**
- * Watches the other servers' `peer/` topics, and corrects what their last wills cannot. Every
- * server does this, because there may be no leader, or one without a bridge. A running server
- * overwrites a wrong correction of its own topics.
+ * Watches the other servers' `peer/` topics, and corrects stale retained messages. Every server
+ * does this, because there may be no leader, or one without a bridge. A running server overwrites a
+ * wrong correction of its own topics. Last wills are not enough, for three reasons:
  *
- * - A connection has only one will, so a board stays `sound` after its server's will.
+ * - A connection has only one will, so the board topic stays healthy (`sound`) after a crash.
  * - A broker publishes no will for a server that dies while the broker is down.
  * - A server that was removed from the ensemble while it was down cannot clear its own topics.
  */
@@ -130,17 +130,20 @@ export class PeerWatch {
     }
     if (evidence === 'none') return ['markOffline', offlineGraceMs];
     if (peer.board !== 'sound' && peer.board !== 'degraded') return undefined;
-    // A Picket leader that misses the server goes first: see board-topics.ts.
+    // If the leader also sees the server as offline, let it publish first (see board-topics.ts).
     return ['markBoardOffline', member.role === 'offline' ? 2 * offlineGraceMs : offlineGraceMs];
   }
 
-  /** The servers' member lists differ during a change, so the leader's counts if it can act. */
+  /**
+   * Whether this server may clear a non-member's topics. Member lists differ during a
+   * reconfiguration, so other servers do this only if the leader has no bridge that can.
+   */
   private mayRemove({ leaderSid }: EnsembleView): boolean {
     if (leaderSid === null) return false;
     return this.peers.get(leaderSid)?.state?.health === undefined;
   }
 
-  /** Also records the result, so that a broker that discards it causes no repetition. */
+  /** Also applies the correction locally, so that it is not repeated if the broker discards it. */
   private correct(sid: number, peer: Peer, action: Action, { boards }: EnsembleView): void {
     const { base, outbox, sid: by } = this.options;
     if (action === 'probe') peer.evidence = 'probed';

@@ -2,8 +2,8 @@
  * Generates the leader's messages on demand and in order: the retained state of each change, then
  * its event. During a resync, these alternate with the state messages of a walk of the whole tree.
  *
- * A plain value does not say whose it is, so the sweep (orphan-sweep.ts) finds it by the state
- * topic of its znode. A value is therefore published after that state, and cleared before it.
+ * A plain value's payload does not contain its path, so the sweep (orphan-sweep.ts) finds it by the
+ * state topic of its znode. A value is therefore published after that state, and cleared before it.
  */
 import type { Zxid } from '../core/zxid.ts';
 import type { Payload } from './broker-link.ts';
@@ -22,7 +22,7 @@ import type { BridgeLimits } from './limits.ts';
 import type { PathFilter } from './path-filter.ts';
 import { cursorTopic, eventTopic, stateTopic, valueTopic } from './topics.ts';
 
-/** The walk pauses after this many unselected znodes in a row, so as not to block the event loop. */
+/** The walk pauses after this many unselected znodes in a row, to yield to the event loop. */
 const SKIPS_MAX = 256;
 
 export interface PublishItem {
@@ -36,7 +36,7 @@ export interface PublishItem {
   readonly redacted?: () => Payload | undefined;
   /** Once this and all earlier items are acknowledged, everything up to this zxid is published. */
   readonly completes?: Zxid;
-  /** The link that follows this item. Only on a resync event and on the end of a transaction. */
+  /** The chain link for the next event. Set only on a resync event or a transaction's last item. */
   readonly chain?: ChainLink;
 }
 
@@ -59,7 +59,7 @@ export class PublishItems {
   private next = 0;
   /** The next change's state message has been returned, but not yet its event. */
   private isStateTaken = false;
-  /** The link of the next event. */
+  /** The chain link (see event-chain.ts) for the next event. */
   private chain: ChainLink = { stream: '', previous: endOf(0) };
   /** Goes before any other item: a resync event, or the second retained message of a znode. */
   private pending: PublishItem | undefined;

@@ -53,7 +53,7 @@ export class Publisher {
   /** The initial value makes the sweep list the retained topics before the tree is republished. */
   private sentSinceListing = ITEMS_BETWEEN_LISTINGS;
   private ackedTo: Zxid = 0;
-  /** The link of the first event after `ackedTo`. */
+  /** The chain link (see event-chain.ts) for the first event after `ackedTo`. */
   private ackedChain: ChainLink = { stream: '', previous: endOf(0) };
   /** What the broker may retain until the current resync has finished. */
   private resyncScope: SweepScope | undefined;
@@ -272,7 +272,8 @@ export class Publisher {
     this.ackedTo = zxid;
     this.ackedChain = chain;
     if (cursor !== undefined && memory.sent !== undefined && cursor.epoch > leadership.epoch) {
-      // This leader has already replaced any cursor from before a restore, so it may be deposed.
+      // The later epoch cannot be left over from before a restore, because this leader has already
+      // overwritten the cursor. So this leader may have been deposed.
       this.yieldTo(cursor);
       this.sendFinalCursor();
     } else if (resyncReason !== undefined) {

@@ -25,7 +25,7 @@ export const ReasonCode = {
 
 type Codes = readonly (number | undefined)[];
 
-/** 4 and 5 are the same return codes in MQTT 3.1.1. */
+/** 4 and 5 are the MQTT 3.1.1 return codes for a bad password and for missing authorization. */
 const LOGIN_REFUSED: Codes = [4, 5, ReasonCode.badPassword, ReasonCode.notAuthorized];
 const FINAL: Codes = [ReasonCode.notAuthorized, ReasonCode.topicInvalid, ReasonCode.payloadInvalid];
 const MOVED: Codes = [ReasonCode.useAnotherServer, ReasonCode.serverMoved];

@@ -50,7 +50,7 @@ export class RefusedPackets {
     return bytes >= Math.min(this.refusedBytes, this.topics.get(topic) ?? this.refusedBytes);
   }
 
-  /** Whether the packet is above the limit that an MQTT 5 broker announced. Logs each limit once. */
+  /** Whether the packet exceeds the limit that an MQTT 5 broker announced. Logs each limit once. */
   exceedsLimit({ topic, bytes }: PacketInfo, limitBytes: number): boolean {
     if (bytes <= limitBytes) return false;
     this.count += 1;

@@ -22,13 +22,13 @@ export interface Leadership {
   readonly zxid: Zxid;
 }
 
-/** Cursors that outlive a connection, because the broker may lose or roll back its own. */
+/** Cursors remembered across connections, because the broker may lose or roll back its copy. */
 export interface CursorMemory {
-  /** The last one that this server sent during its current leadership. */
+  /** The last cursor that this server sent during its current leadership. */
   sent: Cursor | undefined;
-  /** The last one received that has a chain. */
+  /** The last cursor received that has a chain. */
   received: Cursor | undefined;
-  /** The stream of the last one that came from a running leader rather than from the broker. */
+  /** The stream id of the last cursor that arrived live, rather than as a retained message. */
   liveStream: string | undefined;
 }
 
@@ -46,7 +46,7 @@ export interface StartOptions {
 
 export interface StartPosition {
   readonly zxid: Zxid;
-  /** The link of the first event after `zxid`. */
+  /** The chain link for the first event after `zxid`. */
   readonly chain: ChainLink;
   /** Undefined if the leader can resume without a resync. */
   readonly resyncReason: string | undefined;
@@ -62,7 +62,7 @@ export function findStart(cursor: Cursor | undefined, options: StartOptions): St
   const zxid = isRepeatable
     ? trusted.zxid
     : Math.max(publishedTo, trusted?.zxid ?? leadership.zxid, ring.coveredAfter ?? leadership.zxid);
-  // Another filter selects other events, so its chain says nothing about ours.
+  // Ignore cursors with a different path filter: their chains cover a different set of events.
   const known = [
     memory.sent,
     trusted && hasCurrentStream(trusted, options) ? trusted : undefined,
@@ -76,8 +76,9 @@ export function findStart(cursor: Cursor | undefined, options: StartOptions): St
 }
 
 /**
- * The link that follows `zxid`, which the ring must cover. After a restart the ring knows only the
- * transaction of the last event, so an earlier point of the chain may give a more exact link.
+ * The chain link for the first event after `zxid`, which the ring must cover. After a restart, the
+ * ring knows the zxid of the last event but not its index. The `earlier` cursor may then give the
+ * exact position.
  */
 export function linkAfter(
   zxid: Zxid,
@@ -124,14 +125,18 @@ function isOfThisHistory(cursor: Cursor, options: StartOptions): boolean {
 }
 
 /**
- * A cursor from before the ring may have been rolled back together with the ensemble, as after a
- * power cut and a restore. Subscribers would then be ahead, and take new events for repeats.
+ * Whether the cursor's stream can be continued. A cursor older than the ring may have been rolled
+ * back together with the ensemble, as after a power cut and a restore. Subscribers would then be
+ * ahead of it, and mistake new events for duplicates.
  */
 function hasCurrentStream({ zxid, chain }: Cursor, { ring, memory }: StartOptions): boolean {
   return ring.lastEventUpTo(zxid) !== undefined || chain?.stream === memory.liveStream;
 }
 
-/** The end of a transaction is only an upper bound for the last event. */
+/**
+ * Whether `a` and `b` can describe the same last event. The position of an event is exact, whereas
+ * the end of a transaction is only an upper bound.
+ */
 function canBothBeLast(a: ChainPosition, b: ChainPosition): boolean {
   return !(isEventPosition(a) && isAfter(a, b)) && !(isEventPosition(b) && isAfter(b, a));
 }

@@ -73,7 +73,7 @@ export class StatusTopics {
     const hasNewHealth = health !== this.health;
     this.view = view;
     this.health = health;
-    // The board goes first, so that its reason is known when the health changes.
+    // Publish the board first, so that subscribers know the reason when the health changes.
     this.boards.update(view);
     if (hasNewHealth) this.publishState();
     if (!wasMember && isMember && this.canPublish) this.resume();
@@ -127,7 +127,7 @@ export class StatusTopics {
     } else {
       this.peers.onState(sid, payload, isRetained);
       if (decodePeerState(payload)?.probe && !isRetained) this.publishState();
-      // That server may just have resigned as the reporter.
+      // That server may have been publishing discovery until now, and overwritten our messages.
       this.discovery?.invalidate();
     }
     this.check();

@@ -25,7 +25,7 @@ export function findBoardObstacle({ monitor }: PeerRuntime): string | null {
 /** Always call `close`. */
 export class BackupStream {
   readonly snapshot: ApacheSnapshot;
-  /** The size is sent first, so the same state is walked twice. */
+  /** A second pass over the same state. It measures the size, which is sent before the data. */
   private readonly sizing: ApacheSnapshot;
   private readonly timer: NodeJS.Timeout;
 

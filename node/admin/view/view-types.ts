@@ -213,7 +213,10 @@ export interface ServerView {
   readonly flash: Iterable<readonly [name: string, value: number]>;
   /** Gauges from this board's sensors, if any. */
   readonly board: Iterable<readonly [name: string, value: number]>;
-  /** Unix time; 0 if the backup timer is on and there is none; undefined without backups. */
+  /**
+   * The Unix time of the last verified backup. If there is none, it is 0 while the backup timer is
+   * enabled, and undefined otherwise.
+   */
   readonly lastBackupSeconds?: number | undefined;
   /** This server's view of all boards in the ensemble. */
   readonly boards: BoardsView;

@@ -41,7 +41,10 @@ export interface BoardsResponse {
   readonly tree: 'current' | 'old' | 'closed';
 }
 
-/** `online` ends `offline`, `stopped` or `degraded`. `started` is about the responding server. */
+/**
+ * `online` means that a server has recovered from `offline`, `stopped` or `degraded`. `started`
+ * always refers to the responding server.
+ */
 export type EventType =
   | 'started'
   | 'online'
@@ -260,10 +263,16 @@ export interface SessionConnection {
 export interface Session {
   readonly id: string;
   readonly timeoutMs: number;
-  /** Its server. Unless `isSidCurrent`, the one that created it, which it may have left. */
+  /**
+   * The server that holds the session if `isSidCurrent` is true. Otherwise the server that created
+   * it; the session may have moved since.
+   */
   readonly sid: number;
   readonly isSidCurrent: boolean;
-  /** No server stores when a session began. It is at least as old as its connection or ephemerals. */
+  /**
+   * The time of the session's connection or oldest ephemeral, whichever is earlier. The session may
+   * be older, but no server stores when it began.
+   */
   readonly sinceMs: number | null;
   readonly ephemerals: number;
   /** A lease of the service registry, which has no connection on any server. */
@@ -301,10 +310,10 @@ export interface Contender {
 
 export interface Lock {
   readonly path: string;
-  /** Curator's LeaderSelector and kazoo's Election are a `lock`, because they write the same. */
+  /** Curator's LeaderSelector and kazoo's Election count as `lock`: they create the same znodes. */
   readonly kind: 'lock' | 'readWrite' | 'semaphore' | 'election';
   readonly layout: 'curator' | 'kazoo' | 'mixed';
-  /** Only kazoo stores it. */
+  /** The number of permits of a semaphore. Only kazoo stores it. */
   readonly permits?: number;
   /** Holders and waiters, including those that `contenders` omits. */
   readonly count: number;

@@ -81,7 +81,7 @@ export class LiveStreams {
     const fingerprint = fingerprintBoards(boards, samples.serial);
     const history = new ChangeHistory(tree, changes, sinceSerial);
     const latest = latestOfEachPath(history.changes);
-    // A new subscriber gets the whole history, whose evicted start is not a gap.
+    // A new subscriber starts from the oldest retained change, so evictions are not a gap for it.
     const isTick = subscribers === this.subscribers;
     const hasGap = isTick && history.changes.length < changes.end - sinceSerial;
     for (const subscriber of subscribers) {

@@ -39,7 +39,7 @@ export interface BoardsView extends EnsembleView {
   readonly idConflicts?: readonly IdConflict[];
   /** The ports in this server's own line in zoo.cfg; absent without dynamic reconfiguration. */
   readonly reconfigurable?: Pick<ServerSpec, 'quorumPort' | 'electionPort'>;
-  /** Absent while the server lines of zoo.cfg are in force. */
+  /** Absent while the members still come from the `server.N` lines of zoo.cfg. */
   readonly reconfigured?: ReconfiguredView;
   /** This server's MQTT bridge; absent if not configured. */
   readonly mqtt?: BridgeReport;
@@ -49,7 +49,7 @@ export interface BoardsView extends EnsembleView {
   readonly recovery?: RecoveryView;
 }
 
-/** What an election would compare. */
+/** The state of this server's journal, which an election compares with that of other servers. */
 export interface JournalView {
   /** The last epoch that this server has joined. */
   readonly epoch: number;
@@ -60,7 +60,7 @@ export interface JournalView {
 }
 
 export interface RecoveryView extends Origin {
-  /** This server has not joined a leader since. */
+  /** This server has not joined a leader since the recovery. */
   readonly isPending: boolean;
   /** The members in force, as in /zookeeper/config. */
   readonly members: string;
@@ -87,7 +87,7 @@ export interface VotersView {
 export interface BrdsResponse extends BoardsView {
   /** The same version string as in `srvr`. */
   readonly version: string;
-  /** The settings in force on which servers must agree. Older versions do not report them. */
+  /** The effective settings that must match on all servers. Older versions do not report them. */
   readonly settings?: SharedSettings | undefined;
 }
 

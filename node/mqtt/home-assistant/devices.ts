@@ -1,9 +1,10 @@
 /**
  * The messages of Home Assistant's device discovery. An entity has only one state topic, so role
- * and health come from the topic with the last will, and stay right when no server is left.
+ * and health are read from the topic that has the last will. They then stay correct even when all
+ * servers are down.
  *
- * Ids are built from the base topic. It is unique on a broker, whereas clones share a bridge id,
- * and an ensemble that only Apache ZooKeeper has led has none.
+ * Ids are built from the base topic, which is unique on a broker. The bridge id would not do:
+ * cloned ensembles share it, and it does not exist until a Picket server has been the leader.
  */
 import { DEFAULT_BASE, isValidBaseTopic } from '../../config/keys/mqtt-base.ts';
 import { STOPPED } from '../envelope.ts';
@@ -75,7 +76,10 @@ function idPrefix(base: string): string {
   return `picket_${base.replace(/[^A-Za-z0-9]/gu, (it) => `-${it.codePointAt(0)?.toString(16)}-`)}`;
 }
 
-/** These have no availability, or a dead board would be "unavailable" instead of "offline". */
+/**
+ * The entities that a server reports itself. They have no `availability` setting, because a dead
+ * board would then appear as "unavailable" instead of "offline".
+ */
 function selfReported(base: string, { sid }: Member): Record<string, Component> {
   const topic = peerStateTopic(base, sid);
   const exit = `'stopped' if m.get('reason') == '${STOPPED}' else 'failed' if m.get('reason')`;
@@ -101,7 +105,7 @@ function summarized(options: DeviceOptions, { sid }: Member): Record<string, Com
 
 function readings(base: string, { sid }: Member): Record<string, Component> {
   const topic = peerBoardTopic(base, sid);
-  // The board topic of the last server to fail keeps its readings.
+  // Use the state topic for availability: the last server to fail leaves stale readings behind.
   const measurement = {
     state_class: 'measurement',
     availability: [availability(base, sid, "m.get('state', 'offline') != 'offline'")],
@@ -144,7 +148,7 @@ function ensemble(options: DeviceOptions): Record<string, Component> {
   };
 }
 
-/** The expiry covers servers that all die while the broker is down, and so leave no will. */
+/** The value expires, because no last will is sent if all servers die while the broker is down. */
 function readSummary({ base, members, expireAfterS }: DeviceOptions, value: string): Component {
   const isServing = `m.get('state') in ${JSON.stringify(SERVING_ROLES)}`;
   return {

@@ -1,7 +1,7 @@
 /**
  * Announces the ensemble to Home Assistant. One server, the reporter, publishes all devices and the
  * ensemble's summary. It is not always the leader, which may be missing or have no bridge. The
- * devices are retained, so they outlast a restart of Home Assistant.
+ * devices are retained, so they survive a restart of Home Assistant.
  *
  * `<base>/discovery` lists their topics. From that list any server can remove them later, even
  * after the prefix has been deleted from its configuration.
@@ -112,7 +112,10 @@ export class Discovery {
     return deviceMessages({ base, prefix, members, expireAfterS });
   }
 
-  /** Anyone who may publish the list could otherwise have any topic cleared. */
+  /**
+   * The device topics in `<base>/discovery`. Other topics are ignored, or anyone who can publish
+   * the list could make the bridge clear any topic.
+   */
   private get listed(): string[] {
     return (decodeList(this.announced) ?? []).filter((it) => isDeviceTopic(this.options.base, it));
   }
@@ -183,7 +186,7 @@ export class Discovery {
 function reporterOf({ view: { leaderSid }, states }: Situation): number | undefined {
   const rank = (sid: number, role: string): number => {
     if (sid === leaderSid) return 0;
-    // The will of a former leader that lost power is still to come.
+    // Probably a former leader that lost power, and whose last will has not arrived yet.
     if (role === 'leading' && leaderSid !== null) return 3;
     return isServing(role) ? 1 : 2;
   };
@@ -193,7 +196,10 @@ function reporterOf({ view: { leaderSid }, states }: Situation): number | undefi
   return first?.[0];
 }
 
-/** Failed servers may have it on, and their entities must not vanish just when they matter. */
+/**
+ * Whether discovery is off in the ensemble. Failed servers may have it on, so the connected servers
+ * must outnumber them. Otherwise an outage would remove the entities that report it.
+ */
 function isSwitchedOff({ states }: Situation): boolean {
   const all = [...states.values()];
   const connected = all.filter(({ state }) => state !== 'offline');

@@ -16,7 +16,7 @@ export interface BatchResult {
   readonly problem: string;
 }
 
-/** The second attempt may use another form of the password. */
+/** The second attempt may use the untrimmed password (see `LinkOptions.verbatimPassword`). */
 const ATTEMPTS_MAX = 2;
 
 /** `messages` holds the payloads by topic. After a cancellation, `onDone` does not run. */

@@ -53,7 +53,7 @@ export class Access {
     throw noAuth('the znode is not published; see picket.mqtt.include and picket.mqtt.exclude');
   }
 
-  /** Replies can be overheard like any topic, so the identity's rights are not enough. */
+  /** Any client may subscribe to replies, so the data must be public as well as readable. */
   checkReadable(node: Znode): void {
     if (!this.isPublished(node)) throw noAuth('the ACL does not let world:anyone read the znode');
     this.checkPermission(node, 'read');

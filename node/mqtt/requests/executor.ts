@@ -36,7 +36,7 @@ export interface ExecutorOptions {
 const ATTEMPTS_MAX = 3;
 /** A concurrent write changed what the plan relied on, or another leader wrote the receipt. */
 const CONFLICTS: readonly number[] = [ErrorCode.nodeExists, ErrorCode.noNode];
-/** More than an operation's fixed fields take on the wire. */
+/** An upper bound on the encoded size of an operation's fixed fields. */
 const OP_HEADER_BYTES = 48;
 
 export class Executor {
@@ -122,7 +122,7 @@ export class Executor {
       version: stat?.version ?? predicted.version,
     };
     if (!hasId) return actual;
-    // The receipt's expiry is another transaction.
+    // Also charge for the transaction that deletes the receipt when it expires.
     budget.charge(0);
     const isPredicted = actual.path === predicted.path && actual.version === predicted.version;
     if (!isPredicted) await this.correct(request, actual);
@@ -155,7 +155,7 @@ export function overBudget(): RequestError {
   return new RequestError(ErrorCode.throttledOp, message);
 }
 
-/** Not a plain refusal, because another leader may have received the same message. */
+/** The outcome is unknown (ConnectionLoss): another leader may have received the request too. */
 export function notExecuted(): RequestError {
   const message = 'this server can no longer execute the request; send it again with the same id';
   return new RequestError(ErrorCode.connectionLoss, message);

@@ -16,7 +16,7 @@ export const REQUEST_LIMITS = {
   waitMsMax: 10_000,
   receiptTtlMs: 5 * 60_000,
   receiptsMax: 10_000,
-  /** The write budget saves up at most this many minutes' allowance. */
+  /** The burst size of the write rate limit, in minutes of writing at the configured rate. */
   burstMinutes: 5,
   /** Plain sets of one path that are written without delay. */
   pathBurst: 20,

@@ -22,8 +22,9 @@ import { badArguments, type Request, RequestError } from './request.ts';
 
 export const RECEIPTS_PATH = '/zookeeper/mqtt-receipts';
 /**
- * A message does not name its sender. No TCP connection has the broadcast address, and neither do
- * HTTP callers behind a proxy, which have 0.0.0.0.
+ * The `ip` identity of all MQTT clients, because a message does not name its sender. No other
+ * client can have the broadcast address: no TCP connection uses it, and HTTP callers behind a proxy
+ * get 0.0.0.0.
  */
 export const SENDER_ADDRESS = '255.255.255.255';
 const SENDER = { scheme: 'ip', id: SENDER_ADDRESS };
@@ -49,7 +50,7 @@ interface Content {
 export class Receipts {
   private readonly tree: () => DataTree;
   private readonly timers: Timers;
-  /** Receipts of sets that changed nothing, oldest first. They must not cause a write either. */
+  /** Receipts of sets that changed nothing, oldest first. Kept in memory to avoid any write. */
   private readonly unwritten = new Map<string, Content & { readonly expiresAtMs: number }>();
 
   constructor(tree: () => DataTree, timers: Timers) {
@@ -116,7 +117,10 @@ export class Receipts {
     return content !== undefined && this.timers.nowMs() < content.expiresAtMs ? content : undefined;
   }
 
-  /** The result according to the tree, if it differs: a leader failed before its correction. */
+  /**
+   * The actual result according to the tree, or undefined if it matches `stored`. They differ if a
+   * leader failed before it could correct the receipt.
+   */
   private recoverResult(
     request: Request,
     zxid: Zxid,

@@ -67,7 +67,7 @@ export class Replies {
   private readonly onDropped: () => void;
   private queue: Reply[] = [];
   private readonly inFlight = new Set<Reply>();
-  /** Of queued and in-flight replies. */
+  /** The total size of queued and in-flight replies. */
   private bytes = 0;
   private refused = { bytes: 0, untilMs: Number.NEGATIVE_INFINITY };
 
@@ -79,7 +79,7 @@ export class Replies {
 
   send(to: ReplyAddress, header: Header, outcome: JsonObject | RequestError): void {
     let reply = createReply(to, header, outcome);
-    // Keep half of the space for the small replies, which report writes and errors.
+    // Reserve half of the queue's bytes for the small replies, which report writes and errors.
     if (reply.isReplaceable && !fits(0, 2 * this.bytes)) reply = createReply(to, header, TOO_MANY);
     if (!fits(this.queue.length, this.bytes + reply.bytes)) return this.onDropped();
     this.queue.push(reply);

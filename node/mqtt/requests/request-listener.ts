@@ -62,7 +62,7 @@ export class RequestListener {
         this.failure = reason;
       },
       onMessage: (topic, payload, isRetained, properties) => {
-        // Only a replay has the flag set. A live message arrives without it, however it was sent.
+        // Ignore stored messages. A live message has no retain flag, even if its sender set one.
         if (!isRetained && !this.isEnded) this.onMessage(topic, payload, properties);
       },
     });
@@ -101,7 +101,7 @@ export class RequestListener {
       };
       this.link.subscribe(filter, 1, onDone, { rh: 2 });
     }
-    // After the subscriptions, or a client's next request could arrive before them.
+    // Subscribe before replying, or the client's next request could be missed.
     this.replies.flush();
   }
 

@@ -1,8 +1,8 @@
 /**
  * Runs requests one at a time, in the order of arrival. A plain set that exceeds the write budget
  * is deferred instead of refused, and a later value for its path replaces it, so the last value of
- * a dragged slider always arrives. Other paths overtake a deferred set, but a request that could
- * notice the difference never does.
+ * a dragged slider always arrives. Requests for unrelated paths may overtake a deferred set, but a
+ * request that could observe the reordering never does.
  */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
@@ -144,7 +144,7 @@ export function fits(count: number, bytes: number): boolean {
   return count < REQUEST_LIMITS.queueCountMax && bytes <= REQUEST_LIMITS.queueBytesMax;
 }
 
-/** A sequential create may end in a slash. */
+/** Whether one path is in the other's subtree. A sequential create's path may end in a slash. */
 function isRelated(requestPath: string, setPath: string): boolean {
   const path = requestPath.replace(/(?<=.)\/$/, '');
   return isInSubtree(path, setPath) || isInSubtree(setPath, path);

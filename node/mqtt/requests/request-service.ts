@@ -35,7 +35,7 @@ export class RequestService {
     superseded: 0,
     droppedReplies: 0,
   };
-  /** Logs may be on the card too, and refusals cost the sender nothing. */
+  /** Rate limits for logging: refusals are cheap to cause, and logs may wear out the SD card. */
   private readonly warnings = new TokenBucket(systemClock, 1, 10);
   private readonly auditEntries = new TokenBucket(systemClock, 10, 100);
   private listener: RequestListener | undefined;
@@ -90,12 +90,12 @@ export class RequestService {
     const isThrottled = error.code === ErrorCode.throttledOp;
     this.counts.refused += 1;
     if (isThrottled) this.counts.throttled += 1;
-    // The sender of a request reads the reply, but that of a plain set rarely does.
+    // Log refused plain sets, because their senders rarely read the reply.
     if ((isPlain || isThrottled) && this.warnings.tryTake()) {
       const fields = { op, path: path?.slice(0, 1024), error: error.name, reason: error.message };
       this.listenerOptions.log.warn('MQTT bridge: refused a request', fields);
     }
-    // These never reach the in-process client, whose writes are audited like any client's.
+    // Audit forbidden writes here: they never reach the in-process client, which audits the rest.
     const isForbiddenWrite = error.code === ErrorCode.noAuth && !isReadRequest(request);
     if (isForbiddenWrite && this.auditEntries.tryTake()) {
       const operation = op === 'set' ? 'setData' : String(op);

@@ -21,7 +21,7 @@ const FIELDS = {
 
 export type Operation = keyof typeof FIELDS;
 
-/** What a reply repeats of its request. Null where the request has no valid value. */
+/** The request fields that a reply echoes. Null where the request has no valid value. */
 export interface Header {
   readonly id: string | number | null;
   readonly op: Operation | null;
@@ -35,7 +35,10 @@ export interface Request extends Header {
   /** -1 matches any version. */
   readonly version: number;
   readonly isSequential: boolean;
-  /** From `<base>/set`: creates the znode if needed, and can be superseded by a later value. */
+  /**
+   * A plain set is a raw value published on `<base>/set/<path>`, as opposed to a JSON request. It
+   * creates the znode if needed, and can be superseded by a later value.
+   */
   readonly isPlain: boolean;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Token buckets that limit how fast MQTT clients can wear out the cards. A token is one journal
+ * Token buckets that limit how fast MQTT clients can wear out the SD cards. A token is one journal
  * block. A write may overdraw a bucket, so a large one is never starved; later ones wait longer.
  */
 import type { Timers } from '../../core/clock.ts';
@@ -59,7 +59,7 @@ export class WriteBudget {
     return this.total.hasToken;
   }
 
-  /** One path gets half of the rate, so that a loop on it leaves room for the others. */
+  /** One path gets half of the rate, so that a write loop on it cannot starve the others. */
   allowsPlainSet(path: string): boolean {
     return this.allowsWrite && this.paths.get(path)?.hasToken !== false;
   }

@@ -24,7 +24,7 @@ export const authorization = signal(storage()?.getItem(LOGIN_KEY) ?? null);
 export const currentUser = signal<CurrentUser>({ user: null, isWritable: false });
 /** Set if the server, rather than the user, ended the login. */
 export const logoutReason = signal<string | null>(null);
-/** Set while the server shows nothing without a login: its message, which names the schemes. */
+/** Set while the server requires a login for all reads. The message names the required schemes. */
 export const loginRequirement = signal<string | null>(null);
 /** Incremented to reload everything on screen. */
 export const revision = signal(0);

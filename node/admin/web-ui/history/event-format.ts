@@ -1,6 +1,7 @@
 /**
  * The text form of the fault history, in its file and in the response to `hist`: a header, then one
- * event per line, oldest first. Each line is a JSON object, so damage costs only the lines it hits.
+ * event per line, oldest first. Each line is a JSON object, so corruption affects only the damaged
+ * lines.
  */
 import type { EventType, PeerEvent } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
@@ -16,14 +17,14 @@ export const EVENT_KINDS: Readonly<Record<EventType, PeerEvent['kind']>> = {
   members: 'election',
 };
 
-/** More than the events can take, even if JSON escapes every character. */
+/** An upper bound on the size of the encoded history, even if JSON escapes every character. */
 export const HISTORY_BYTES_MAX = 256 * 1024;
 
 const FORMAT = 'picket-fault-history';
 const TEXT_CHARS_MAX = 300;
 /** The last time that `Date` can represent. */
 const TIME_MS_MAX = 8.64e15;
-/** The reason for a disk failure quotes a system error, which names the file. */
+/** Matches file paths, which are redacted. They appear in the system error of a disk failure. */
 const PATH = /(?<=^|[\s'"(=])\/[^\s'",;)]+/g;
 
 export interface DecodedHistory {

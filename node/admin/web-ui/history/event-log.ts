@@ -3,7 +3,7 @@
  * have separate lists, because any client can trigger them and could otherwise evict the faults.
  * Every web UI user can read the events, so a warning keeps only the log message, without the log
  * fields. If the message contains the znode path from the `path` field, that path is redacted.
- * Faults and elections, but not warnings, outlast a restart: see server/fault-history.ts.
+ * Faults and elections, but not warnings, survive a restart: see server/fault-history.ts.
  */
 import type { ServerSpec } from '../../../config/peer-config.ts';
 import type { EnsembleView } from '../../../core/boards/board-report.ts';
@@ -37,7 +37,7 @@ const BACKGROUND_TIMERS: Pick<Timers, 'after'> = {
 export class EventLog {
   /** Incremented on each event. */
   serial = 0;
-  /** The faults and elections of this server's previous runs, oldest first. */
+  /** The faults and elections of this server's previous incarnations, oldest first. */
   earlier: readonly PeerEvent[] = [];
   readonly refusals = new RefusalCounts();
   readonly servers: ServerTracker;
@@ -90,22 +90,22 @@ export class EventLog {
     };
   }
 
-  /** Records the start of server `sid`. `earlier` are the events of its previous runs. */
+  /** Records the start of server `sid`. `earlier` are the events of its previous incarnations. */
   recordStart(sid: number, earlier: readonly PeerEvent[] = []): void {
     this.earlier = earlier.slice(-WEB_UI_LIMITS.eventsMax);
     this.record('started', sid, 'This server started');
   }
 
-  /** Records the end of this run. What the server sees while it stops is not an event. */
+  /** Records that this server stops. Faults and elections during the shutdown are not recorded. */
   recordStop(sid: number, reason: string): void {
-    // A halt is first reported as the state of the server's own board.
+    // A halt has already been recorded from this server's board state; replace that event.
     const last = this.boardEvents.at(-1);
     if (!this.isStopped && last?.type === 'stopped' && last.sid === sid) this.boardEvents.pop();
     this.record('stopped', sid, `This server stopped: ${reason}`);
     this.isStopped = true;
   }
 
-  /** `boots` has the id of each server's latest incarnation. */
+  /** `incarnations` has the id of each server's latest incarnation. */
   recordBoards({ boards, leaderSid }: EnsembleView, boots?: ReadonlyMap<number, string>): void {
     this.servers.onBoards(boards, boots);
     const previous = this.leaderSid;
@@ -119,14 +119,17 @@ export class EventLog {
     }
   }
 
-  /** Takes the member list in force. The first call only sets the list to compare with. */
+  /** Records changes to the current member list. The first call only sets the baseline. */
   recordMembers(members: readonly ServerSpec[]): void {
     const changes = describeMemberChanges(this.members ?? members, members);
     this.members = members;
     if (changes.length > 0) this.record('members', null, `Members changed: ${changes.join(', ')}`);
   }
 
-  /** Runs are not sorted by time, because a board may boot with an outdated clock. */
+  /**
+   * Prepends the events of previous incarnations. The two lists are not merged by time, because a
+   * board may boot with an outdated clock.
+   */
   private withEarlier(events: readonly PeerEvent[]): PeerEvent[] {
     const excess = this.earlier.length + this.boardEvents.length - WEB_UI_LIMITS.eventsMax;
     const sorted = events.toSorted((a, b) => a.timeMs - b.timeMs);

@@ -51,7 +51,7 @@ export class RefusalCounts {
   }
 }
 
-/** Copies, because a slice would keep the whole string in memory, with a password that follows. */
+/** Returns a copy: a slice would keep the whole string in memory, which may include a password. */
 function truncate(text: string, charsMax: number): string {
   return Buffer.from(text.slice(0, charsMax)).toString();
 }

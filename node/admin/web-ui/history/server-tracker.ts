@@ -25,7 +25,7 @@ interface TrackedServer {
   board: BoardView;
   /** Undefined until the server has been seen. */
   state: ServerState | undefined;
-  /** The ids of its last two incarnations. The leader's view can lag behind its votes. */
+  /** The ids of its last two incarnations. The leader's view can lag behind the server's votes. */
   boots: readonly string[];
   /** Set from the loss of its election connection until its next vote. */
   lostLink: { readonly atMs: number; readonly cancel: Cancel; isConfirmed: boolean } | null;
@@ -47,7 +47,7 @@ export class ServerTracker {
     this.onChange = onChange;
   }
 
-  /** `boots` has the id of each server's latest incarnation, as far as the leader knows it. */
+  /** `incarnations` has the id of each server's latest incarnation, as known to the leader. */
   onBoards(boards: readonly BoardView[], boots?: ReadonlyMap<number, string>): void {
     for (const [sid, { lostLink }] of this.servers) {
       if (boards.some((board) => board.sid === sid)) continue;
@@ -62,7 +62,8 @@ export class ServerTracker {
         lostLink: null,
       };
       this.servers.set(board.sid, server);
-      // While it served, it had no reason to reconnect, so its grace period starts now.
+      // While the server was serving, it had no reason to reopen its election connection. So its
+      // grace period starts now.
       if (server.lostLink?.isConfirmed && isServing(server.board) && !isServing(board))
         this.awaitReconnect(server);
       server.board = board;
@@ -77,7 +78,8 @@ export class ServerTracker {
     this.checkIncarnation(server, boot);
     server.lostLink?.cancel();
     server.lostLink = null;
-    // If the leader reports on it, it has recovered only once it has joined.
+    // A vote counts as recovery only if no leader reports on this server (`isSpare` is null).
+    // Otherwise the server must join that leader first.
     if (server.state === 'offline' && server.board.isSpare === null) this.set(server, 'online');
   }
 
@@ -95,7 +97,7 @@ export class ServerTracker {
     server.lostLink = lostLink;
   }
 
-  /** A new incarnation proves that the previous one ended, however briefly it was missed. */
+  /** A new incarnation proves that the previous one ended, even if no outage was noticed. */
   private checkIncarnation(server: TrackedServer, boot: string | undefined): void {
     if (boot === undefined || server.boots.includes(boot)) return;
     const wasRunning = server.state !== 'offline' && server.state !== 'stopped';
@@ -124,7 +126,7 @@ export class ServerTracker {
     const { state: previous, board, lostLink } = server;
     server.state = state;
     if (state === (previous ?? 'online')) return;
-    // A connection that has just been lost dates the failure better than a report of it.
+    // If the election connection was just lost, that is a more exact failure time than the report.
     const isDated = state === 'offline' && lostLink?.isConfirmed === false;
     const timeMs = isDated ? lostLink.atMs : this.wallMs();
     const defaults = { reason: '', timeMs, isHearsay: false };

@@ -67,7 +67,8 @@ export function* findCandidates(
     for (const node of tree.ephemeralNodesOf(session)) {
       const { name, parent } = node;
       const role = parseContenderName(name)?.role;
-      // Many applications name ephemerals by UUID. A semaphore also stores its number of permits.
+      // Many applications name ephemerals by UUID, so a UUID counts as a kazoo lease only if the
+      // parent has data. That is where a semaphore stores its number of permits.
       const isContender = role === 'kazooLease' ? parent.dataLength > 0 : role !== undefined;
       const path = isContender ? parent.path : '';
       if (isContender && !paths.has(path) && access?.canRead(node.acl) !== false) {

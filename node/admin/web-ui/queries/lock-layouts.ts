@@ -1,5 +1,5 @@
 /**
- * The znode names that the recipes of Curator and kazoo create. The library uses Curator's.
+ * The znode names that the recipes of Curator and kazoo create. Picket's library uses Curator's.
  *
  * | Recipe                                   | Contender                                      |
  * |------------------------------------------|------------------------------------------------|

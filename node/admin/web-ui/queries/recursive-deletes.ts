@@ -17,7 +17,7 @@ export interface ChangeGroup {
 interface OpenGroup extends ChangeGroup {
   /** The time of its oldest delete so far; Infinity once no older delete can belong to it. */
   oldestMs: number;
-  /** Of `descendants`. Another client may have recreated a path, which was then deleted again. */
+  /** The paths in `descendants`. A path that was recreated and deleted again is added only once. */
   readonly paths: Set<string>;
 }
 

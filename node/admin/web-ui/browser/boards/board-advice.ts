@@ -11,7 +11,7 @@ export interface Verdict {
 
 const LOOPBACK = /^(localhost|127\.[\d.]+|\[?::1\]?)$/;
 
-/** Repeats the leader's verdict, and explains it. */
+/** Whether the leader considers the board safe to take down, with an explanation. */
 export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
   const { boards, leaderSid } = view;
   if (boards.length === 1) return unsafe('it is the only server');

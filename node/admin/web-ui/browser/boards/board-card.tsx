@@ -1,4 +1,4 @@
-/** One board's state and readings. What a board does not report takes no space. */
+/** One board's state and readings. Readings that the board does not report are omitted. */
 import type { VNode } from 'preact';
 import { formatAge } from '../../../../core/boards/board-format.ts';
 import { printable } from '../../../../core/printable.ts';
@@ -29,7 +29,7 @@ export function BoardCard({ board, view, groupKind }: Props): VNode {
   const { supply: _, ...hardware } = board.facts;
   const place = [host, ...domains.map((it) => it.join(' ')), ...Object.values(hardware)];
   const readings = readingsOf(board, view);
-  // A verdict from before the connection was lost could cost the quorum.
+  // Hide the verdict while disconnected: acting on a stale one could break the quorum.
   const verdict = outage.value === null ? takeDownVerdict(board, view) : null;
   return (
     <article class={`card board ${tone}`} aria-label={`Server ${sid}`}>

@@ -1,4 +1,4 @@
-/** The state of the MQTT bridge. Only the leader publishes, so its report counts if there is one. */
+/** The state of the MQTT bridge. Only the leader publishes, so its report is preferred. */
 import type { VNode } from 'preact';
 import type { BridgeReport } from '../../../../core/bridge-report.ts';
 import type { BoardsResponse } from '../../api-types.ts';

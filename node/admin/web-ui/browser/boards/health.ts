@@ -16,7 +16,7 @@ export function isOnline({ role }: BoardView): boolean {
   return role === 'leading' || role === 'following' || role === 'observing';
 }
 
-/** A Picket leader gives a verdict on every member, so a board without one is joining or removed. */
+/** A Picket leader sets `isSpare` for every member. A board without it is joining or removed. */
 export function isNonMember({ isSpare }: BoardView, view: BoardsResponse): boolean {
   const leader = view.boards.find(({ sid }) => sid === view.leaderSid);
   return isSpare === null && typeof leader?.isSpare === 'boolean';

@@ -49,7 +49,10 @@ export function boardSpans(
   return acrossRuns(events, nowMs, whileStopped, (run) => boardSpansOfRun(run, board, view));
 }
 
-/** The server sees nothing between its runs, and starts each without knowing of any fault. */
+/**
+ * Builds the spans of each incarnation separately and joins them. The server records nothing while
+ * it is stopped, and does not know of earlier faults when it starts.
+ */
 function acrossRuns(
   events: readonly PeerEvent[],
   nowMs: number,
@@ -73,7 +76,7 @@ function acrossRuns(
       { ...UNKNOWN, fromMs: toMs, toMs: stopMs },
       { ...whileStopped, fromMs: stopMs, toMs: nextMs },
     ];
-    // If the board has booted with an outdated clock, the times overlap, and the later run counts.
+    // If the board has booted with an outdated clock, incarnations overlap. The later one wins.
     const clipped = before.map((span) => ({ ...span, toMs: Math.min(span.toMs, nextMs) }));
     spans.unshift(...clipped.filter((span) => span.fromMs < span.toMs));
     end = first;
@@ -114,7 +117,7 @@ function boardSpansOfRun(run: Run, board: Board, view: BoardsResponse): Span[] {
   });
 }
 
-/** The leader is null during an election, and undefined where the events do not tell. */
+/** The leader is null during an election, and undefined if the events do not identify it. */
 function toSpans(
   events: readonly PeerEvent[],
   nowMs: number,

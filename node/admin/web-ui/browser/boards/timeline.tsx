@@ -23,7 +23,8 @@ const LEGEND: Readonly<Record<SpanKind, string>> = {
 };
 
 export function Timeline({ view }: { readonly view: BoardsResponse }): VNode | null {
-  // Only with a new `view`: refused logins change the serial number too, up to every second.
+  // Use `peek`, so that events are refetched only when `view` changes. Refused logins also
+  // increment the serial number, as often as once a second.
   const { value } = useFetch<EventsResponse>('events', {}, eventSerial.peek());
   if (value === undefined) return null;
   const newestFirst = value.events.filter(({ kind }) => kind !== 'warning');
@@ -38,7 +39,7 @@ export function Timeline({ view }: { readonly view: BoardsResponse }): VNode | n
     }),
   ].map(({ name, spans }) => ({ name, spans: spans.filter((span) => span.toMs >= fromMs) }));
   const kinds = new Set<string>(lanes.flatMap(({ spans }) => spans.map(({ kind }) => kind)));
-  // The start of an election is news only until it has a winner.
+  // List the start of an election only until a leader has been elected.
   const listed = newestFirst.filter(({ type }, i) => {
     return type !== 'leaderLost' || newestFirst.slice(0, i).every((it) => it.type !== 'elected');
   });

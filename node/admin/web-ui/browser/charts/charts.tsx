@@ -142,7 +142,7 @@ function Chart({ metric, samples, view }: ChartProps): VNode {
   );
 }
 
-/** Names the servers in the figure, because some may be down or not report. */
+/** Describes which servers the displayed value covers, because some may be down or not report. */
 function describeScope(metric: Metric, samples: Samples, i: number, view: BoardsResponse): string {
   if (view.boards.length === 1) return '';
   if (metric.name === 'commitsPerSecond') return 'whole ensemble';

@@ -5,7 +5,7 @@ import { WEB_UI_LIMITS } from '../../limits.ts';
 export interface Metric {
   readonly title: string;
   readonly unit: string;
-  /** `commitsPerSecond` is the only series that is not measured by server. */
+  /** `commitsPerSecond` is the only series that is not measured per server. */
   readonly name: ServerSeriesName | 'commitsPerSecond';
   readonly summary: 'total' | 'average' | 'highest';
   /** Converts to `unit`. */
@@ -77,7 +77,7 @@ export function summarize(
 export interface Comparison {
   /** Ten, or fewer while the history is shorter. */
   readonly minutes: number;
-  /** Means over a minute each, because single samples are noisy. */
+  /** `before` and `now` are one-minute averages, because single samples are noisy. */
   readonly before: number | null;
   readonly now: number | null;
 }

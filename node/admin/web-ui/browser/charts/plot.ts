@@ -82,7 +82,7 @@ export function createPlot(element: HTMLElement, options: PlotOptions): Plot {
     [[], ...colors.map(() => [])],
     element,
   );
-  // uPlot's own cursor events also fire on new data, which would end a reading by keyboard.
+  // uPlot's own cursor events also fire on new data, which would reset a keyboard selection.
   plot.over.onpointermove = ({ offsetX }) => onCursor(plot.data[0][plot.posToIdx(offsetX)] ?? null);
   plot.over.onpointerleave = () => onCursor(null);
   const observer = new ResizeObserver(() => plot.setSize(size()));
@@ -116,7 +116,10 @@ function stack(lines: readonly Series[]): (number | null)[][] {
   });
 }
 
-/** A value between two gaps has no line, as with the latency of occasional writes. */
+/**
+ * The indexes of values between two gaps, such as the latency of occasional writes. No line passes
+ * through them, so they are drawn as points.
+ */
 function isolatedPoints({ data }: uPlot, line: number): number[] {
   const values = data[line] ?? [];
   const isSet = (i: number): boolean => typeof values[i] === 'number';

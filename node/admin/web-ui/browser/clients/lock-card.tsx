@@ -32,7 +32,7 @@ export function LockCard({ lock }: { readonly lock: Lock }): VNode {
   const { path, kind, layout, permits, count, contenders } = lock;
   const holders = contenders.filter(({ isHolder }) => isHolder).length;
   const omitted = count - contenders.length;
-  // If only holders are listed, the others may hold it too.
+  // If every listed contender is a holder, the omitted ones may be holders too.
   const isWaitingKnown = omitted === 0 || holders < contenders.length;
   const facts = [
     KINDS[kind],

@@ -45,7 +45,7 @@ function Address({ id, sid, isSidCurrent, isLease, connection }: Session): VNode
   if (isLease) return <span class="quiet">none: a registry lease</span>;
   const { askedSid, leaderSid, boards: all = [] } = boards.value ?? {};
   if (sid === askedSid && isSidCurrent) return <span class="quiet">disconnected</span>;
-  // If it has left the server that created it, the leader knows where it went.
+  // If the session may have moved, fall back to the leader, which knows its current server.
   for (const each of [sid, isSidCurrent ? null : leaderSid]) {
     const board = all.find((it) => it.sid === each && each !== askedSid);
     const url = board && webUiLink(board, location.hostname);

@@ -13,7 +13,7 @@ import { type Fact, Scope, SESSION_FACTS } from './session-facts.tsx';
 
 const { rowsMax } = WEB_UI_LIMITS;
 
-/** `locks` tell which session is which, because clients name themselves there. */
+/** `locks` help to identify sessions, because clients store their names in their lock znodes. */
 export function SessionList({ locks }: { readonly locks: readonly Lock[] }): VNode {
   const [query, setQuery] = useState({ text: '', offset: 0 });
   const { text, offset } = query;

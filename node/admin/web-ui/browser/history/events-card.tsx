@@ -1,4 +1,4 @@
-/** This server's recent faults, elections and warnings, and the logins and connections it refused. */
+/** This server's recent faults, elections and warnings, and its refused logins and connections. */
 import type { VNode } from 'preact';
 import { printable } from '../../../../core/printable.ts';
 import type { EventsResponse, PeerEvent, RefusalGroup } from '../../api-types.ts';

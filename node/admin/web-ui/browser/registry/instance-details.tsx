@@ -45,7 +45,10 @@ export function Metadata({ data }: { readonly data: unknown }): VNode | null {
   );
 }
 
-/** Unwraps Curator's payload. Spring's has its own `metadata`; the rest repeats the entry's path. */
+/**
+ * Unwraps Curator's payload. For Spring's payload, only `metadata` is shown, because its other
+ * fields repeat the entry's path.
+ */
 function flatten(data: unknown): [name: string, value: unknown][] {
   const { payload, ...own } = fieldsOf(data);
   const { '@class': className, ...fields } = fieldsOf(payload);

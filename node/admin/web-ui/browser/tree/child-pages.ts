@@ -15,7 +15,7 @@ export interface ChildPages {
   readonly next: (() => void) | undefined;
 }
 
-/** See `useFollowed` for `news` and `isForbidden`. */
+/** See `useFollowed` for `changeKey` and `isForbidden`. */
 export function useChildPages(query: Query, news: unknown, isForbidden: boolean): ChildPages {
   /** The last name on each page before the current one. */
   const [cursors, setCursors] = useState<readonly string[]>([]);

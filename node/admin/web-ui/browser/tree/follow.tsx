@@ -31,9 +31,10 @@ export function FollowSwitch(): VNode {
 }
 
 /**
- * Like `useFetch`, but while Follow is on, it refetches when `news` changes. It lets each request
- * finish first, so that a slow server still delivers. A change of `isForbidden` always refetches,
- * to remove content from the screen as soon as read permission is lost.
+ * Like `useFetch`, but while Follow is on, it refetches when `changeKey` changes. It waits for the
+ * running request, or responses from a slow server would always be aborted. A change of
+ * `isForbidden` always refetches, to remove content from the screen as soon as read permission is
+ * lost.
  */
 export function useFollowed<T extends { readonly count?: number; readonly path?: string }>(
   route: string,

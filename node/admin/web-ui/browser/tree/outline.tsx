@@ -19,7 +19,7 @@ import { handleTreeKey, parentRowOf } from './outline-keys.ts';
 
 /** Each level needs a request, and a path can have thousands. */
 const REVEALED_LEVELS_MAX = 32;
-/** Leaves room for the rest of the live stream's URL, which proxies limit to 8 KB. */
+/** The watched paths go in the live stream's URL, which proxies limit to 8 KB in total. */
 const WATCHED_CHARS_MAX = 4000;
 
 /** Most recently expanded first. */
@@ -31,7 +31,7 @@ export function Outline({ selected }: { readonly selected: string }): VNode {
   const [hasFocus, setFocus] = useState(false);
   useLayoutEffect(() => {
     const names = selected.split('/').slice(0, REVEALED_LEVELS_MAX);
-    // Leaves that were once selected must not use up the branches that the stream reports on.
+    // Drop previously selected leaves: the live stream reports on a limited number of branches.
     expanded.value = expanded.value.filter((path) => {
       const live = liveBranches.value[path];
       return typeof live !== 'object' || live.descendants > 0;
@@ -72,7 +72,7 @@ function Item({ stat, ...props }: BranchProps & { readonly stat?: Row['stat'] })
   const { path, level, selected } = props;
   const link = useRef<HTMLAnchorElement>(null);
   const isSelected = path === selected;
-  // An unreadable znode can lie on the way to a readable one.
+  // An ancestor of the selected znode is expandable even if it is unreadable.
   const leadsOn = !isSelected && isInSubtree(selected, path);
   const live = liveBranches.value[path];
   const hasChildren = typeof live === 'object' ? live.descendants > 0 : stat === undefined;
@@ -132,7 +132,7 @@ function Branch({ path, level, selected }: BranchProps): VNode {
     };
   }, [isStale]);
   const items: { path: string; stat?: Row['stat'] }[] = [...rows];
-  // The way to the selected znode stays visible, even if it is on another page.
+  // Always show the child that leads to the selected znode, even if it is on another page.
   const onward = childToward(path, selected);
   const isLoaded = (result.value ?? result.error) !== undefined;
   if (onward && isLoaded && liveBranches.value[onward] !== 'missing') {
@@ -160,7 +160,7 @@ interface PagerProps {
 
 function Pager({ label, level, onClick }: PagerProps): VNode {
   const button = useRef<HTMLButtonElement>(null);
-  // A new page is read from its start, which is at the parent's row.
+  // Move the focus to the parent's row, so that the user reads the new page from the top.
   const turn = (): void => {
     parentRowOf(button.current)?.focus();
     onClick();

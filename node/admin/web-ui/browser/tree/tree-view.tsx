@@ -48,7 +48,7 @@ function SelectedZnode({ path }: { readonly path: string }): VNode {
     changedPaths.value.length + staleBranches.value.length > 0 ||
     isOutdated(live, znode, children.result);
   const { count = 0, pzxid = '' } = children.result.value ?? {};
-  // Search results do not follow, because each search scans the whole tree.
+  // The Follow switch does not update search results, because each search scans the whole tree.
   const isUpdating = isFollowing.value && search === '';
   return (
     <div class="stack">
