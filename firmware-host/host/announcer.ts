@@ -61,7 +61,7 @@ export class Announcer {
     this.port = port;
   }
 
-  /** Sends to the servers of a reconfigured ensemble from now on. Rejects like `start`. */
+  /** Updates the recipients after a reconfiguration. Rejects like `start`. */
   async follow(configurationText: string): Promise<void> {
     if (configurationText === this.followedText) return;
     this.followedText = configurationText;

@@ -24,7 +24,7 @@ export interface LocalServer {
 }
 
 export interface HostContext {
-  /** Its members and power lines change: see `Wiring`. */
+  /** `Wiring` updates its `servers` and `power` in place while the host agent runs. */
   readonly config: PeerConfig;
   readonly clock: Clock;
   readonly log: Log;

@@ -27,7 +27,7 @@ import { Wiring } from './wiring.ts';
 
 export interface HostAgentOptions {
   readonly config: PeerConfig;
-  /** The configuration in force according to the journal, for as long as the server is down. */
+  /** The ensemble configuration stored in the journal. It applies until the server reports one. */
   readonly storedMembers?: string | undefined;
   readonly clusterKey: ClusterKey | undefined;
   readonly clock: Clock;

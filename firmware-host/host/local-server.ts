@@ -25,7 +25,7 @@ export interface ManagedServerOptions {
   readonly announcer: Pick<Announcer, 'recordIncarnations' | 'announceProcessExit'>;
   /** Returns the holder of the directory lock, or null if it is not visible. May block briefly. */
   readonly findOwner: () => WatchedProcess | null;
-  /** Called with each report of a server whose ensemble can be reconfigured. */
+  /** Receives the ensemble configuration in each status message, if reconfiguration is enabled. */
   readonly onMembers?: (text: string) => void;
   readonly onExit: (process: WatchedProcess) => void;
   /** The server is being stopped and must not be restarted. */

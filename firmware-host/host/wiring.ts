@@ -1,7 +1,8 @@
 /**
- * Which board has which server id, and which switch powers it. The members follow the list in
- * force. The `picket.power.N` lines come only from zoo.cfg, and each belongs to the host that
- * server N had when it was read: if the id moves, the switch would cut the wrong board's power.
+ * Maps each server id to its host and its relay. The hosts change with each reconfiguration, but
+ * the relays come only from the `picket.power.N` lines in zoo.cfg. Each line is therefore tied to
+ * the host that server N had when the line was read. If the server moves to another host, its line
+ * must not be used, because the relay would cut the wrong board's power.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { PowerSwitchConfig } from '../../node/config/keys/power-line.ts';
@@ -11,11 +12,14 @@ import { findServer } from '../../node/core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../node/core/zab/membership/parse-membership.ts';
 
 export class Wiring {
-  /** With the members in force and the latest power lines. It is updated in place. */
+  /** Has the current members and the latest `picket.power.N` lines. Updated in place. */
   readonly config: PeerConfig;
   /** Called after each change. */
   readonly listeners = new Set<() => void>();
-  /** By sid: the host in zoo.cfg, or else the one to which the power line belongs. */
+  /**
+   * By sid, the host that the server's relay is wired to: the host in zoo.cfg or, if the file does
+   * not list the server, the host that its `picket.power.N` line was first used with.
+   */
   private wiredHosts = new Map<number, string>();
   private followedText = '';
 
@@ -24,7 +28,7 @@ export class Wiring {
     this.reload(file);
   }
 
-  /** The hosts of the members, and of the other boards that zoo.cfg still or already describes. */
+  /** The hosts of the members, plus those of former and future members that zoo.cfg lists. */
   get hosts(): ReadonlyMap<number, string> {
     const hosts = new Map(this.config.servers.map(({ sid, host }) => [sid, host]));
     const taken = new Set(hosts.values());
@@ -35,7 +39,7 @@ export class Wiring {
     return hosts;
   }
 
-  /** Why the power line of a server must not be used, or null. */
+  /** Returns why the server's `picket.power.N` line must not be used, or null if it is usable. */
   findProblem(sid: number): string | null {
     const host = findServer(this.config, sid)?.host;
     const wired = this.wiredHosts.get(sid);
@@ -45,7 +49,7 @@ export class Wiring {
     return `server ${sid} is on ${host}, but its power line is for ${wired}: ${remedy}`;
   }
 
-  /** Takes the configuration in force, as text. */
+  /** Updates the members from the text of the current ensemble configuration. */
   follow(text: string): void {
     const members = text === this.followedText ? null : parseConfiguration(text);
     if (members === null) return;
@@ -54,16 +58,16 @@ export class Wiring {
     this.update();
   }
 
-  /** Takes the power lines of a new version of zoo.cfg. */
+  /** Applies the `picket.power.N` lines of a reloaded zoo.cfg. */
   reload(file: PeerConfig): void {
     const power = new Map<number, PowerSwitchConfig>();
     const wiredHosts = new Map<number, string>();
     for (const [sid, line] of file.power) {
       const previous = this.config.power.get(sid);
       const isKept = previous !== undefined && isDeepStrictEqual(previous, line);
-      // An unchanged line keeps its identity, and with it the open relay.
+      // Reuse the object of an unchanged line, so that its relay stays open.
       power.set(sid, isKept ? previous : line);
-      // The line of a removed server stays with its board, even if the id is used again later.
+      // A removed server's line stays tied to its old host, even if the id is reused later.
       const host = isKept && !findServer(this.config, sid) ? this.wiredHosts.get(sid) : undefined;
       if (host !== undefined) wiredHosts.set(sid, host);
     }

@@ -69,7 +69,7 @@ export interface SupervisorCommand {
   readonly until: number;
   readonly board: number;
   readonly isOff: boolean;
-  /** When to restore power, on the supervisor's clock. 0 for switching on. */
+  /** When the power comes back, on the supervisor's clock; 0 in a command that switches on. */
   readonly back: number;
 }
 

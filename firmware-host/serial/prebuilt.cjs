@@ -1,7 +1,7 @@
 /**
- * The part of `serialport` that is machine code, for the file that the build makes of that package:
- * it stands beside it, one for each kind of processor. Takes the place of `node-gyp-build`, which
- * would look for it in `node_modules`.
+ * Loads the native addon of `serialport` in the bundle. The build puts one addon per architecture
+ * next to the bundled package. This file replaces `node-gyp-build`, which would look for the addon
+ * in `node_modules`.
  */
 const path = require('node:path');
 const process = require('node:process');

@@ -141,7 +141,7 @@ export class BoardSensors {
     };
   }
 
-  /** True if the readings are fresh and complete (the host agent's too), and none is critical. */
+  /** True if all readings are fresh, the host agent has reported, and no reading is critical. */
   get isClear(): boolean {
     const nowMs = this.timers.nowMs();
     if (nowMs - this.polledAtMs > SENSOR_POLL_MS || this.host?.isPending === true) return false;

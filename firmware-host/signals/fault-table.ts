@@ -46,6 +46,7 @@ interface Rule {
   readonly action: FaultAction;
   /** A halt needs the leader's permission. */
   readonly asksFirst?: true;
+  /** Snapshots are postponed while the finding lasts. */
   readonly holdsSnapshots?: true;
   /**
    * The rule triggers when the signal has been bad for a total of `bad` seconds within `window`.

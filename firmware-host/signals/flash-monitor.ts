@@ -96,7 +96,10 @@ export class FlashMonitor {
     return this.lastText;
   }
 
-  /** The wear that the disk reports, or else the share of its rated writes; null if unknown. */
+  /**
+   * The wear that the disk reports, or else the percentage of its rated endurance that is used;
+   * null if unknown.
+   */
   get wearPercent(): number | null {
     this.refresh();
     return this.lastWearPercent;

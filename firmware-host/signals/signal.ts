@@ -33,7 +33,7 @@ export const SIGNALS = [
 export type SignalName = (typeof SIGNALS)[number];
 
 export type Reading =
-  /** The board has no such sensor, or reading it needs a sensor program, which servers never run. */
+  /** The board has no such sensor, or it needs a sensor program, which servers never run. */
   | { readonly state: 'unsupported'; readonly why: string }
   /** The sensor exists but does not respond. */
   | { readonly state: 'unknown'; readonly why: string }
@@ -64,7 +64,7 @@ export type FaultAction = 'observe' | 'degrade' | 'halt';
 export interface Finding {
   readonly signal: SignalName;
   readonly action: FaultAction;
-  /** For `halt`: the leader must permit it. Without permission, the board is only degraded. */
+  /** For `halt`: the server needs the leader's permission, and is only degraded without it. */
   readonly asksFirst: boolean;
   /** Snapshots are postponed, because writing one would make the fault worse. */
   readonly holdsSnapshots: boolean;

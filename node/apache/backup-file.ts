@@ -49,11 +49,11 @@ export function isBackupFile(file: string): boolean {
 }
 
 export interface BackupSummary {
-  /** Null in a backup of ZooKeeper, of an earlier version, or of an ensemble without an id. */
+  /** Null if ZooKeeper or an older Picket version wrote the backup, or the ensemble has no id. */
   readonly ensembleId: string | null;
   readonly epoch: number;
   readonly zxid: Zxid;
-  /** As `srvr` counts them, with the root twice. */
+  /** Counts the root twice, as `srvr` does. */
   readonly znodes: number;
   readonly ephemerals: number;
   readonly sessions: number;
@@ -63,7 +63,7 @@ export interface BackupSummary {
 
 /**
  * Checks the checksums, and recomputes the digest from the znodes. It builds no tree, because the
- * server's own may fill most of the board's memory. Throws ApacheDataDamagedError.
+ * running server's tree may already fill most of the board's memory. Throws ApacheDataDamagedError.
  */
 export async function verifyBackup(
   file: string,

@@ -51,7 +51,7 @@ export interface ApacheSnapshotInfo {
   readonly dumpEndZxid: Zxid;
   /** The epoch recorded by `picket export`; null if ZooKeeper wrote the file. */
   readonly exportEpoch: number | null;
-  /** Null unless the file is a backup of a Picket ensemble with a settled id. */
+  /** Null unless the file is a backup of a Picket ensemble whose id is final (`isSettled`). */
   readonly ensembleId: string | null;
 }
 

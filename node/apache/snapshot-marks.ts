@@ -1,4 +1,4 @@
-/** What identifies a ZooKeeper snapshot file, and what Picket adds where ZooKeeper does not look. */
+/** The magic number of a ZooKeeper snapshot, and Picket's markers, which ZooKeeper ignores. */
 import type { AclList } from '../core/tree/acl/acl.ts';
 import { isEnsembleIdText } from '../core/zab/identity.ts';
 
@@ -13,8 +13,8 @@ export const EXPORT_MARK = 0x50434b54;
 const ENSEMBLE_SCHEME = 'picket-ensemble';
 
 /**
- * A backup names its ensemble in the first entry of its ACL table. No znode refers to that entry,
- * so ZooKeeper and earlier versions discard it, and the file's checksum covers it.
+ * A backup stores its ensemble id in the first entry of its ACL table. No znode refers to that
+ * entry, so ZooKeeper and older Picket versions discard it. The file's checksum covers it.
  */
 export function ensembleMark(ensembleId: string | null): AclList {
   return [{ perms: 0, id: { scheme: ENSEMBLE_SCHEME, id: ensembleId ?? '' } }];

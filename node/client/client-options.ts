@@ -33,13 +33,13 @@ export interface ZooKeeperClientOptions {
   readonly requestBytesMax?: number;
   /** How often an idle connection pings within one session timeout. Default: 3. */
   readonly pingsPerTimeout?: number;
-  /** Connect with TLS. `{}` trusts the CAs of Node.js and shows no certificate. */
+  /** Connect with TLS. `{}` trusts the CAs of Node.js and presents no client certificate. */
   readonly tls?: TlsSource | undefined;
   /** Log in with SASL DIGEST-MD5 on each connection, before any other request. */
   readonly sasl?: UserPassword | undefined;
   /** Opens a connection to a server, instead of `tls` and `sasl`: see `createDial`. */
   readonly dial?: Dial | undefined;
-  /** Also use the members of a reconfigured ensemble, and record them here. */
+  /** If set, the client stores the members of a reconfigured ensemble here and uses them too. */
   readonly serverList?: ServerList | undefined;
   /** The order in which servers are tried. Default: random. */
   readonly shuffle?: <T>(hosts: readonly T[]) => readonly T[];

@@ -18,13 +18,17 @@ export interface DialOptions extends Logins {
   readonly tls?: TlsSource | undefined;
   /** Sends the writes of one tick in one system call. */
   readonly isBatching?: boolean;
-  /** Retries are expected, so a plain port is investigated only after it has closed several. */
+  /** The caller retries, so a plain port is probed only after several silent closes. */
   readonly isRetried?: boolean;
 }
 
 const PROBE_TIMEOUT_MS = 1000;
+/** The silent closes that are tolerated before the first probe, with `callerRetries`. */
 const SILENT_CLOSES_RETRIED = 2;
-/** Probes must not add handshakes to an election. */
+/**
+ * The silent closes that are tolerated from a server that has responded before. It is probably in
+ * an election, and probes would load it with extra TLS handshakes.
+ */
 const SILENT_CLOSES_AFTER_ANSWER = 10;
 /** A TLS record with an empty ClientHello, which a TLS server answers with an alert. */
 const EMPTY_HELLO = '\x16\x03\x01\x00\x04\x01\x00\x00\x00';
@@ -41,7 +45,7 @@ export function createDial(options: DialOptions = {}): Dial {
   return withLogins((address) => new SocketTransport(address, options, investigator), options);
 }
 
-/** A connection that the server closed before it had sent anything. */
+/** A silent close: the server closed a connection without sending anything. */
 interface SilentClose {
   readonly address: HostPort;
   readonly tls: TlsOptions | undefined;
@@ -50,6 +54,7 @@ interface SilentClose {
   readonly signal: AbortSignal;
 }
 
+/** Probes a server after a silent close to find out whether TLS was the cause. */
 class Investigator {
   private readonly options: DialOptions;
   /** For each server, how many more silent closes pass without a probe. */
@@ -67,7 +72,8 @@ class Investigator {
 
   async investigate(close: SilentClose): Promise<TlsError | undefined> {
     const isPlain = close.tls === undefined;
-    // Unlike a certificate, the lack of TLS cannot expire.
+    // Without TLS, any earlier response rules out a TLS problem. With TLS, a certificate may have
+    // expired since.
     if (isPlain && this.hasAnyAnswer) return undefined;
     const server = formatHostPort(close.address);
     const initial = isPlain && this.options.isRetried ? SILENT_CLOSES_RETRIED : 0;

@@ -1,6 +1,6 @@
 /**
  * Adds a login to a `Dial`. The server's connect response is held back until the login has
- * succeeded, so whoever uses the connection cannot send a request or restore a watch before it.
+ * succeeded, so the caller cannot send a request or restore a watch before the login.
  */
 import { EventEmitter } from 'node:events';
 import { ErrorCode } from '../core/request/error-code.ts';

@@ -1,5 +1,5 @@
 /**
- * Keeps a session's `ServerList` up to date from the config znode. The watch is set anew on each
+ * Keeps a session's `ServerList` up to date from the config znode. The watch is set again on each
  * connection. It is not in the `WatchRegistry`, so the application's watchers get no extra event.
  */
 import { OpCode } from '../core/request/op-code.ts';
@@ -42,7 +42,7 @@ export class MemberWatch {
     this.probes?.abort();
   }
 
-  /** Reads the members and sets the watch, unless this connection has it. */
+  /** Reads the members and sets the watch, unless it is already set on this connection. */
   ensure(): void {
     const { server } = this;
     if (server === undefined || this.isWatching) return;
@@ -69,7 +69,7 @@ export class MemberWatch {
     this.probes?.abort();
     this.probes = new AbortController();
     for (const member of servers.unconfirmed) {
-      // A signal of its own for each probe, because Node.js warns about more than ten listeners.
+      // Use a separate signal for each probe, because Node.js warns about more than ten listeners.
       const signal = AbortSignal.any([this.probes.signal]);
       const request = { ...member, dial, signal, timeoutMs: PROBE_TIMEOUT_MS };
       void sendFourLetterWord('srvr', request).then((response) => {

@@ -1,9 +1,10 @@
 /**
  * The servers that a client may use: those of its connect string, which are never dropped, and the
- * members of a reconfigured ensemble. It outlives the client's sessions.
+ * members of a reconfigured ensemble. The list outlives the client's sessions.
  *
- * A lock survives only about one attempt on a silent address, so the order matters. The members go
- * first once one of them is known to be reachable. Behind NAT or a port forwarding, none ever is.
+ * The order matters, because a lock's lease lasts for only about one connection attempt to an
+ * unresponsive address. The members are tried first only after one of them has proved reachable:
+ * behind NAT or port forwarding, the client cannot reach their addresses.
  */
 import { isReconfiguration } from '../core/zab/membership/configuration.ts';
 import { isHost, parseServerLine, type ServerSpec } from '../core/zab/membership/server-line.ts';
@@ -18,7 +19,10 @@ export class ServerList {
   private readonly configured: readonly HostPort[];
   private members: readonly HostPort[] = [];
   private areMembersReachable = false;
-  /** Whether to use a line's plain port, which also takes TLS with port unification. */
+  /**
+   * Whether to use the plain client port of each `server.N` line instead of its secure port. With
+   * port unification, the plain port also accepts TLS.
+   */
   private usesListedPorts: boolean;
 
   constructor(configured: readonly HostPort[], isSecure: boolean) {
@@ -39,13 +43,13 @@ export class ServerList {
     this.areMembersReachable = true;
   }
 
-  /** Takes the config znode of the server at `source`. */
+  /** Updates the members from the config znode, as read from the server at `source`. */
   learn(configText: string, source: HostPort): void {
     const servers = parseServers(configText);
     this.usesListedPorts ||= servers.some((it) => it.clientPort === source.port);
     const addresses = servers.flatMap((server) => this.addressOf(server, source) ?? []);
     this.areMembersReachable ||= addresses.some((address) => isSame(address, source));
-    // Until the first reconfiguration, the list is only that of one server's zoo.cfg.
+    // Until the first reconfiguration, the znode only reflects one server's zoo.cfg.
     this.members = isReconfiguration(parseConfigVersion(configText)) ? addresses : [];
   }
 
@@ -55,12 +59,12 @@ export class ServerList {
     if (this.areMembersReachable) groups.reverse();
     const [preferred = [], others = []] = groups;
     const isCurrent = (host: HostPort): boolean => current !== undefined && isSame(host, current);
-    // A server that has only dropped the connection is a better guess than an unreachable group.
+    // Retry `current` before the other group, whose addresses may all be unreachable.
     const hosts = [...preferred.filter((it) => !isCurrent(it)), ...preferred, ...others];
     return [...new Map(hosts.map((host) => [keyOf(host), host])).values()];
   }
 
-  /** Undefined if the line has no address that means this server on the client's machine. */
+  /** Undefined if the client cannot use the address, such as a remote server's `localhost`. */
   private addressOf(server: ServerSpec, source: HostPort): HostPort | undefined {
     const listed = this.usesListedPorts ? server : server.secureClient;
     const { clientHost, clientPort } = listed ?? {};

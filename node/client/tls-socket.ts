@@ -19,7 +19,7 @@ export interface TlsOptions extends Omit<SecureContextOptions, 'ca' | 'cert' | '
   readonly key?: Pem | undefined;
   readonly servername?: string | undefined;
   checkServerIdentity?(host: string, certificate: PeerCertificate): Error | undefined;
-  /** What messages call the settings behind `cert` and `ca`. */
+  /** The names that error messages use for the `cert` and `ca` settings. */
   readonly storeNames?: HandshakeFacts['storeNames'] | undefined;
 }
 
@@ -70,7 +70,10 @@ export function secureContextOf(options: TlsOptions): SecureContext {
   return context;
 }
 
-/** Not an import, which the library's bundle would execute for every application. */
+/**
+ * Loads `node:tls` on demand. In the library's bundle, a static import would load it in every
+ * application.
+ */
 function loadTls(): typeof import('node:tls') {
   return process.getBuiltinModule('node:tls');
 }

@@ -129,7 +129,7 @@ export class ZooKeeperClient {
     return this.session.isBusy;
   }
 
-  /** When this connection last sent data after sending nothing for over two ping intervals. */
+  /** When this process last resumed sending after a pause of more than two ping intervals. */
   get resumedAtMs(): number {
     return this.session.resumedAtMs;
   }
@@ -327,7 +327,7 @@ export class ZooKeeperClient {
   /**
    * Removes all watches of the group from the path, or only those of `watcher`. Each watcher
    * receives an event such as `DataWatchRemoved`. Rejects with NoWatcher if there is none. With
-   * `isLocalEnough`, the watches are removed locally even if no server is reachable.
+   * `allowsLocalRemoval`, the watches are removed locally even if no server is reachable.
    */
   removeWatches(
     path: string,

@@ -88,7 +88,10 @@ const LENGTH_PREFIX_BYTES = 4;
 const XID_MAX = 0x7fffffff;
 /** Minimum connection attempts per session timeout: a starting server may never respond. */
 const ATTEMPTS_MIN = 3;
-/** Learned servers raise that number to at most this, which leaves time for a TLS handshake. */
+/**
+ * Upper limit for the attempts per session timeout when the client has learned of more servers, so
+ * that each attempt has time for a TLS handshake.
+ */
 const LEARNED_ATTEMPTS_MAX = 6;
 /** Losing a connection that has lasted this long does not count as a failed attempt. */
 const STABLE_MS = 1_000;
@@ -341,8 +344,9 @@ export class ZooKeeperSession {
       this.sendFrame(Xid.setWatches, request);
     }
     for (const call of this.queuedCalls.splice(0)) this.sendCall(call);
-    // A read-only ZooKeeper server rejects a write ahead of earlier reads, and replies that are out
-    // of order end the connection. Its list may be outdated anyway.
+    // Do not read the members from a read-only server. ZooKeeper would reject a later write before
+    // it answers that read, and an out-of-order reply closes the connection. The server's member
+    // list may be outdated anyway.
     this.members?.setServer(response.readOnly ? undefined : host);
     // Wait for the application's first request or a ping: a server that requires a login would
     // reject an earlier request, and the application may log in only after connecting.
@@ -411,7 +415,7 @@ export class ZooKeeperSession {
     this.options.onConnectFailure(connection.server, reason);
   }
 
-  /** If TLS fails with every server from the start, the settings are wrong, and waiting is futile. */
+  /** Fails queued requests if TLS has failed with every server, which indicates wrong settings. */
   private noteTlsFailure(server: string, reason: Error): void {
     const { tlsFailures } = this;
     this.failure = undefined;

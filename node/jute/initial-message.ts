@@ -38,8 +38,9 @@ export function encodeInitialMessage(sid: number, address: string): Buffer {
 }
 
 /**
- * Asks a server for the random id of its current run. ZooKeeper and earlier Picket versions treat
- * the sender as an observer without an id or address, so they keep their existing connections.
+ * Asks a server for its incarnation id, which is chosen at random on each start. ZooKeeper and
+ * earlier Picket versions treat the sender as an observer without an id or address, so they keep
+ * their existing connections.
  */
 export function encodeProbe(): Buffer {
   const message = encodeInitialMessage(0, '0.0.0.0:0');

@@ -290,7 +290,7 @@ function readPacket(reader: JuteReader): Packet {
   return { type, zxid, data, ids };
 }
 
-/** Every forwarded request carries its client's ids, so consecutive ones mostly share a list. */
+/** Caches the last decoded auth ids, because consecutive forwarded requests often share them. */
 let lastIds: { readonly bytes: Buffer; readonly ids: readonly Id[] } | null = null;
 
 function readRequestIds(reader: JuteReader): readonly Id[] {

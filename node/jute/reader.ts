@@ -48,6 +48,7 @@ export class JuteReader {
     return int32At(this.bytes, at) * WORD + uint32At(this.bytes, at + 4);
   }
 
+  /** Reads a session id, or any other long that needs all 64 bits, as two 32-bit halves. */
   session(): SessionId {
     const at = this.take(8);
     return new SessionId(int32At(this.bytes, at), int32At(this.bytes, at + 4));

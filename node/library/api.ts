@@ -63,7 +63,7 @@ export type Pem = string | Uint8Array;
 export interface TlsOptions {
   /** The CAs that sign the servers' certificates. Default: the public CAs of Node.js. */
   readonly ca?: Pem | readonly Pem[] | undefined;
-  /** The client's certificate chain and key. One text may hold both, and be given for both. */
+  /** The client's certificate chain and key. A combined PEM can be passed as each of them. */
   readonly cert?: Pem | undefined;
   readonly key?: Pem | undefined;
   readonly passphrase?: string | undefined;
@@ -92,7 +92,7 @@ export interface StreamOptions {
 }
 
 export interface CallOptions {
-  /** Ends the wait. It does not undo a write that has been sent. */
+  /** Cancels the call. It does not undo a write that has been sent. */
   readonly signal?: AbortSignal | undefined;
   /** Includes the time without a connection. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
@@ -205,7 +205,7 @@ export interface TypedNode<T> {
 }
 
 export interface WatchEvent {
-  /** `resync`: the watch is (again) in place, and earlier events may have been missed. */
+  /** `resync`: the watch has been set or restored, and earlier events may have been missed. */
   readonly type: 'created' | 'changed' | 'deleted' | 'children' | 'resync';
   readonly path: string;
 }
@@ -245,7 +245,7 @@ export interface Lock extends AsyncDisposable {
    * never regained.
    */
   readonly signal: AbortSignal;
-  /** Reads the clock, so it is right even after the event loop was blocked. */
+  /** Checks the clock on each access, so it is accurate even after the event loop was blocked. */
   readonly isHeld: boolean;
   /** The time until `signal` aborts unless the ensemble confirms the session again. */
   readonly remainingMs: number;
@@ -369,7 +369,10 @@ export interface Reconfiguration {
 
 /** A connection to an ensemble. It reconnects, and opens a new session after expiry. */
 export interface Client extends Status, Closeable {
-  /** Aborts the locks' signals first, and waits up to 1/6 session timeout for their callbacks. */
+  /**
+   * Aborts the locks' signals first, and waits for their callbacks for up to a sixth of the session
+   * timeout.
+   */
   close(): Promise<void>;
   /** The session timeout that the server has granted. */
   readonly sessionTimeoutMs: number;

@@ -1,6 +1,7 @@
 /**
- * A succession of sessions: opens a new one, with the same logins, whenever one expires. Objects
- * that applications see keep the connection in a `#` field, so logging them prints no password.
+ * The library's connection to an ensemble. It opens a new session, with the same logins, whenever
+ * the current one expires. Objects that applications see keep the connection in a `#` field, so
+ * logging them prints no password.
  */
 import { TlsError } from '../client/client-error.ts';
 import { parseConnectString } from '../client/connect-string.ts';
@@ -33,7 +34,7 @@ const SESSION_TIMEOUT_MS_DEFAULT = 10_000;
 const REQUEST_BYTES_MAX_DEFAULT = 0xfffff;
 /** How long `close` looks for a server, so that ephemerals do not linger until expiry. */
 const CLOSE_RECONNECT_MS = 1_000;
-/** How long `close` waits for lock callbacks, in session timeouts: as for a lock in doubt. */
+/** How long `close` waits for lock callbacks, as a fraction of the session timeout. */
 const CALLBACK_GRACE_PER_TIMEOUT = 1 / 6;
 
 interface Credentials {
@@ -48,7 +49,7 @@ export class Connection {
   readonly options: ConnectOptions;
   readonly dial: Dial;
   readonly serverList: ServerList;
-  /** Including those that were added after connecting. */
+  /** All logins, including those that were added after connecting. */
   readonly logins: Login[] = [];
   /** Called after each change of `state` or of the session. */
   readonly listeners = new Set<() => void>();
@@ -78,6 +79,7 @@ export class Connection {
     const connection = new Connection(servers, options, dial ?? dialOf(options));
     const deadline = connection.deadline(options);
     try {
+      // An empty request resolves as soon as there is a session.
       const connected = connection.read(undefined, deadline, async () => undefined);
       await Promise.all([connected, ...logins.map((login) => connection.login(login, deadline))]);
     } catch (error) {
@@ -145,7 +147,8 @@ export class Connection {
     this.logins.push(login);
     this.credentials.push(credentials);
     const { scheme, bytes } = credentials;
-    // If the session ends first, the next one logs in; a rejected login closes the connection.
+    // If the session ends first, the next one logs in; a rejected login closes the connection. The
+    // empty requests wait for a session, and fail if the connection has closed.
     const answered = this.session.client.addAuth(scheme, bytes).catch(() => undefined);
     await this.read(undefined, deadline, async () => undefined);
     await until(deadline, answered);
@@ -223,7 +226,10 @@ export class Connection {
     this.notify();
   }
 
-  /** Only `connect` gives up because of TLS. Later, a renewed certificate may still fix it. */
+  /**
+   * TLS failures are fatal only before the first connection. After that, the client keeps retrying,
+   * because a renewed certificate may fix them.
+   */
   private onConnectFailure(server: string, reason: Error): void {
     const isRepeated = this.connectFailures.get(server)?.message === reason.message;
     this.connectFailures.set(server, reason);

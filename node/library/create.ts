@@ -52,7 +52,8 @@ export async function createZnode(
   const acl = znode.acl ?? (await inheritedAcl(connection, parent, deadline));
   for (;;) {
     if (znode.mustBeDeletable) {
-      // The parent's ACL decides. It is `acl` if that was inherited, or if the parent is missing.
+      // Deleting needs permission on the parent. The parent's ACL equals `acl` if `acl` was
+      // inherited, or if the parent is missing and will be created with it.
       const existing = znode.acl && (await readAcl(connection, parent, deadline));
       checkGrantsDelete(parent, existing ?? acl);
     }
@@ -77,7 +78,7 @@ export async function deleteOwn(
   }
 }
 
-/** Repeats a step of cleanup while the server is overloaded or read-only. */
+/** Retries a cleanup step while the server is overloaded or read-only. */
 export async function cleanUp<T>(step: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -167,7 +168,8 @@ async function createOnce(
     }
   } catch (error) {
     if (!isInDoubt) throw error;
-    // Nobody knows the name of this znode, and as a contender it would block all others.
+    // Delete the znode in the background. The caller never learns its name, and an abandoned lock
+    // contender would block all others.
     const session = sentIn;
     if (isProtected && isEphemeral && session !== undefined) {
       cleanUp(() => findOwn(connection, znode, session, NO_DEADLINE))
@@ -186,7 +188,7 @@ function findOwn(
   deadline: Deadline,
 ): Promise<CreatedInSession | null> {
   const find = async (client: ZooKeeperClient): Promise<CreatedInSession | null> => {
-    // A `sync` would not do: a ZooKeeper leader answers it while the create is still a proposal.
+    // A `sync` is not enough: a ZooKeeper leader answers it while the create is still a proposal.
     await session.lease.probe();
     if (!isProtected) {
       const stat = await client.exists(path);
@@ -223,7 +225,7 @@ async function ensurePath(
   }
 }
 
-/** The chroot's ancestors are out of the connection's reach, so this uses a second one. */
+/** Uses a second connection without a chroot, because the first cannot reach above its root. */
 async function createChroot(
   connection: Connection,
   acl: AclList | undefined,

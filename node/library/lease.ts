@@ -2,8 +2,8 @@
  * Tracks how long a session is certain to stay alive, and warns its lock holders before it could
  * expire. Being connected proves nothing: a server that is cut off from the leader still answers
  * pings, and a deposed ZooKeeper leader still answers `sync`. Only a request that reached a quorum
- * does. With T the session timeout, the lease lasts T/2 from the time that request was sent, and
- * is renewed every T/6.
+ * proves that the session is alive. With T the session timeout, the lease lasts T/2 from the time
+ * that request was sent, and is renewed every T/6.
  */
 import { hasCode, MultiError } from '../client/client-error.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
@@ -55,8 +55,8 @@ export class Lease {
   }
 
   /**
-   * Confirms the session once. Afterwards the server has applied every write of the session that
-   * will ever take effect. Concurrent callers share the request.
+   * Sends one request that confirms the session with a quorum. Afterwards the server has applied
+   * every write of the session that will ever take effect. Concurrent callers share the request.
    */
   probe(): Promise<void> {
     this.probing ??= this.sendProbe().then(

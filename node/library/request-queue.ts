@@ -131,7 +131,8 @@ export class RequestQueue {
         onSettled();
       },
       (error) => {
-        // The server would repeat this answer. Only a handshake tells whether the session is alive.
+        // Reconnect: a retry on this connection would get the same error, and only a handshake
+        // shows whether the session is alive.
         if (hasCode(error, WireCode.sessionExpired) || hasCode(error, WireCode.sessionMoved)) {
           if (this.closedCode === undefined) session.client.reconnect();
         }

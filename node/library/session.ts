@@ -5,7 +5,7 @@ import { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { SessionId } from '../core/session-id.ts';
 import { Lease, PROBES_PER_TIMEOUT } from './lease.ts';
 
-/** What a listener on a znode learns. The last two mean that the session has ended. */
+/** The events for a znode listener. `expired` and `closed` mean that the session has ended. */
 export type ZnodeEvent = 'changed' | 'deleted' | 'expired' | 'closed';
 
 export class Session {

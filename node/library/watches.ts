@@ -22,7 +22,7 @@ export interface Subscriber {
 interface SharedWatch {
   readonly path: string;
   readonly subscribers: Set<Subscriber>;
-  /** Those that have had their first `resync`. */
+  /** The subscribers that have received their first `resync`. */
   readonly started: Set<Subscriber>;
   readonly watcher: Watcher;
   isPlain: boolean;
@@ -49,7 +49,7 @@ export class Watches {
     connection.listeners.add(() => void this.resync());
   }
 
-  /** Sets every watch again, and sends `resync`. Without a connection, the next one does so. */
+  /** Sets every watch again, and sends `resync`. If disconnected, this happens on reconnection. */
   async resync(): Promise<void> {
     const { connection } = this;
     if (connection.state === 'closed' || connection.state === 'disconnected') return;

@@ -83,7 +83,7 @@ export class AuditLog implements ChangeRecorder {
     this.add({ user: this.serverUser, operation: 'serverStart', result: 'success' });
   }
 
-  /** Writes everything that is left. */
+  /** Logs the unfinished writes and the exit, and drains the queue. */
   onExit(): void {
     this.abandonWrites(() => true);
     const user = this.serverUser;
@@ -98,7 +98,7 @@ export class AuditLog implements ChangeRecorder {
     this.add({ user: name, ip, operation: 'login', scheme: truncate(scheme), result: 'failure' });
   }
 
-  /** For a write that a service refuses without passing it to its in-process client. */
+  /** Logs a write that a built-in service rejects before it reaches an in-process client. */
   onWriteRefused(ids: Ids, operation: string, path: string): void {
     this.add({ ...describeIds(ids), operation, znode: truncate(path), result: 'failure' });
   }
@@ -146,6 +146,7 @@ export class AuditLog implements ChangeRecorder {
     this.abandonWrites(({ client }) => client.isDisconnected);
   }
 
+  /** Called for each change to the tree. Collects the ephemerals that a closeSession deletes. */
   record(kind: string, node: Znode): void {
     if (kind === 'deleted' && node.isEphemeral) this.deletedPaths.push(node.path);
   }

@@ -17,11 +17,11 @@ import type { SaslExchange } from './sasl-users.ts';
 import type { SessionHost } from './session-host.ts';
 
 export class ClientLogin {
-  /** Replaced, never changed: requests in flight keep the ids that they were sent with. */
+  /** Replaced instead of mutated, so that requests in flight keep their original ids. */
   ids: Ids;
   /** Whether the connection may send requests other than auth packets and SASL tokens. */
   isAdmitted = false;
-  /** The connection was ended here, so its requests that are still queued must not run. */
+  /** This class has closed the connection, so its queued requests must not run. */
   isRejected = false;
   private readonly connection: ClientConnection;
   private readonly host: SessionHost;
@@ -80,7 +80,7 @@ export class ClientLogin {
     return scheme === 'x509' && connection.certificateSubject !== null ? ids : null;
   }
 
-  /** Returns false, and changes nothing, for null. */
+  /** Sets the connection's ids. If `ids` is null, changes nothing and returns false. */
   private update(ids: Ids | null): boolean {
     if (ids === null) return false;
     this.ids = ids;
@@ -91,7 +91,7 @@ export class ClientLogin {
 
   private failSasl(xid: number, reason: string, user: string | undefined): void {
     const { connection, host } = this;
-    // A client that may stay could otherwise fill the log, although it has only one attempt.
+    // Log only the first failure: a client that stays connected could flood the log by retrying.
     if (!this.hasFailedSasl) host.recordAuthFailure(connection.remote, 'sasl', reason, user);
     this.hasFailedSasl = true;
     const isRequired = host.logins.requiredSchemes.includes('sasl');
@@ -112,7 +112,7 @@ export class ClientLogin {
     else {
       counters.ensemble_auth_fail += 1;
       host.warnAboutLogin(connection.remote, 'its ensemble name is not in ensembleAuthName');
-      // An error reply would end the client. Without one, it tries the next server.
+      // Close without a reply, so that the client tries the next server. AuthFailed is fatal.
       return this.reject();
     }
     this.reply(xid, ErrorCode.ok);

@@ -413,7 +413,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.authFailures += 1;
     const address = parseRemoteAddress(remote);
     this.audit?.onLoginFailed(address, scheme, user);
-    // With the arguments of addauth swapped, an unknown scheme is a password.
+    // An unknown scheme may be a password, if the user swapped the arguments of addauth.
     const refused = KNOWN_SCHEMES.includes(scheme)
       ? `the ${scheme} login failed`
       : 'unknown scheme';

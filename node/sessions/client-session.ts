@@ -105,7 +105,7 @@ export class ClientSession implements HostedSession {
     return this.pending.items();
   }
 
-  /** The earlier of the last request and the last reply. */
+  /** The time of the last request or of the last reply, whichever is earlier. */
   get lastContactMs(): number {
     return Math.min(this.lastRequestAtMs, this.replies.lastAtMs);
   }

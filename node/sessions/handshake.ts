@@ -39,7 +39,7 @@ export interface Client {
   readonly session: ClientSession;
   /** Set while the session `requestedSession` is being created or revalidated. */
   connect: ConnectRequest | null;
-  /** Transactions up to here belong to earlier connections, whose cxids the client may reuse. */
+  /** Transactions up to this zxid are from earlier connections, whose cxids may be reused. */
   sinceZxid: Zxid;
   requestedSession: SessionId;
   timeoutMs: number;
@@ -271,7 +271,7 @@ export function findRefusalReason(request: ConnectRequest, state: ServingState):
   if (isReadOnly && tree.sessions.has(request.session)) {
     return 'this server is read-only and cannot validate global sessions';
   }
-  // Once the session has expired, the client is told so, even if no server has the key.
+  // Refuse only a live session, so that a client learns of expiry even if no server has the key.
   if (state.lacksKey && isKeyedSession(request.session) && tree.sessions.has(request.session)) {
     return `the password of session ${request.session} needs the key in picket.cluster.keyFile`;
   }

@@ -2,8 +2,8 @@
  * Issues and verifies session passwords. A keyed session's password is an HMAC of its id under the
  * cluster key. Any other session has ZooKeeper's password, which anybody can derive from the id.
  *
- * The id alone decides which form applies, so a session keeps its form at every stage of
- * `picket.cluster.tls`, and the derivable form never opens a keyed session.
+ * The session id alone determines the kind of password. A session therefore keeps its kind at every
+ * stage of `picket.cluster.tls`, and the derivable password is never accepted for a keyed session.
  *
  * Clients adopt the password of each connect response. A key rotation restarts every server with
  * the new key, so every client has a password under the new key before the old one is removed.

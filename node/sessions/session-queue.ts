@@ -15,7 +15,7 @@ export class SessionQueue {
   private readonly replica: Pick<Replica, 'tree' | 'metrics'>;
   private readonly metrics: MetricsRegistry;
   private writeCount = 0;
-  /** The size of the largest write queued since the queue last held no writes. */
+  /** The size of the largest write so far. Reset when the last pending write completes. */
   private largestWriteBytes = 0;
   /** The sum of `weight - 1` over the queued reads. */
   private extraWeight = 0;

@@ -21,7 +21,7 @@ import { POWER_TIMEOUTS, type PowerTimeouts } from './switch-context.ts';
 export interface PowerControlOptions {
   readonly relays: RelayOpeners;
   readonly ensemble: EnsembleProbe;
-  /** Default: that of the context's configuration, without changes. */
+  /** Default: a fixed `Wiring` built from `context.config`. */
   readonly wiring?: Wiring;
   /** Returns a liveness probe for the board of server `sid`. The default probe uses TCP. */
   readonly createLivenessProbe?: (sid: number) => Promise<LivenessProbe>;

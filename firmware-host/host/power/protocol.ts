@@ -65,8 +65,8 @@ export interface PowerOutcome {
   /** The result of a `busy` query: the board that is being switched. */
   readonly switching: number | null;
   /**
-   * With `failed`: another command is in progress, so this one can be retried later. Earlier host
-   * agents omit this field. Earlier clients look for "Try again after that" or "Try again when that
+   * With `failed`: another command is in progress, so this one can be retried later. Older host
+   * agents omit this field. Older clients look for "Try again after that" or "Try again when that
    * is done" in `text` instead, so `text` must keep those phrases.
    */
   readonly isBusy: boolean;

@@ -3,13 +3,16 @@ import { type Relay, RelayError } from '../../relays/relay.ts';
 
 type RelayOpener = () => Promise<Relay>;
 
-/** Keyed by the id of the server that the relay powers. An entry changes with its power line. */
+/**
+ * Keyed by the id of the server that the relay powers. An entry is replaced when its
+ * `picket.power.N` line changes.
+ */
 export type RelayOpeners = ReadonlyMap<number, RelayOpener>;
 
 export interface RelayRules {
   /** Why the relay of a server must not be used, or null. */
   readonly findProblem: (sid: number) => string | null;
-  /** Whether power is still to be restored. Only the relay that has cut it can do that. */
+  /** Whether this agent has cut the power and not restored it. The same relay must restore it. */
   readonly isCut: (sid: number) => boolean;
 }
 
@@ -39,7 +42,10 @@ export class RelayBank {
     return { relay, isOn: await relay.isOn() };
   }
 
-  /** Call after `query`. Throws a RelayError if the relay may only restore the power that it has cut. */
+  /**
+   * Call after `query`. Throws a RelayError if the relay's configuration is outdated. Such a relay
+   * may restore power, but must not cut it.
+   */
   checkMayCut(sid: number): void {
     const problem = this.rules?.findProblem(sid) ?? null;
     if (problem !== null) throw new RelayError(problem);

@@ -64,7 +64,7 @@ class SwitchOffSteps {
     this.initialIncarnation = context.incarnationOf(command.sid);
   }
 
-  /** Fails if another board is being switched: each may be safe to take down, but not both. */
+  /** Fails if another board is being switched: losing both boards could break the quorum. */
   async checkNoOtherSwitch(): Promise<PowerOutcome | null> {
     // Also ask the target board's host agent: it may be switching this agent's own board.
     const { agents } = this.context;

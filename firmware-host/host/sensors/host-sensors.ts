@@ -16,7 +16,7 @@ import type { HostComponent, HostContext } from '../component.ts';
 import { runProgram } from './run-program.ts';
 import { SupplySensor } from './supply-sensor.ts';
 
-/** The same interval at which a server polls a UPS that has a kernel driver. */
+/** Matches the interval at which a server polls a UPS that has a kernel driver. */
 const SUPPLY_INTERVAL_MS = 2000;
 const HARDWARE_INTERVAL_MS = 3_600_000;
 

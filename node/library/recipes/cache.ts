@@ -14,7 +14,7 @@ import { readChildren, readZnode } from '../reads.ts';
 import { LatestStream } from '../stream.ts';
 import type { Watches } from '../watches.ts';
 
-/** Loading in portions leaves room for the application's own requests. */
+/** Limits the concurrent reads, so that loading does not starve the application's requests. */
 const READS_MAX = 256;
 const RETRY_MS = 1_000;
 
@@ -143,7 +143,7 @@ export class SubtreeCache implements Cache {
     if (type === 'resync') {
       this.isWatching = true;
       this.walked.clear();
-      // Known paths are read even if no listing has them any more, which finds the deletions.
+      // Also read every cached path: a deleted znode no longer appears in any child list.
       for (const each of [path, ...this.znodes.keys()]) this.markOutdated(each, true);
     } else {
       this.markOutdated(path, false);
@@ -202,7 +202,7 @@ export class SubtreeCache implements Cache {
         const hasChildren = znode !== null && znode.stat.numChildren > 0;
         return [znode, isWalk && hasChildren ? await readChildren(client, path) : []];
       } catch (error) {
-        // An unreadable root is most likely a missing login, which the caller should hear about.
+        // An unreadable root is most likely a missing login, which must be reported.
         const isExpected = path !== this.root || this.loading === undefined;
         if (isExpected && hasCode(error, ErrorCode.noAuth)) return [null, []];
         throw error;

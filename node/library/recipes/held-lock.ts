@@ -27,7 +27,7 @@ export class HeldLock implements Lock {
   private readonly cleanups: (() => void)[] = [];
   private releasing: Promise<void> | undefined;
 
-  /** Takes over a contender's znode, and watches it from now on. `grant` completes the lock. */
+  /** Takes over a contender's znode and watches it. The lock is held only after `grant`. */
   constructor(connection: Connection, znode: CreatedInSession) {
     this.#connection = connection;
     this.#znode = znode;
@@ -48,7 +48,7 @@ export class HeldLock implements Lock {
     return this.#znode.session;
   }
 
-  /** What `path` is relative to. */
+  /** The chroot that `path` is relative to. */
   get chroot(): string {
     return this.#connection.chroot;
   }

@@ -20,7 +20,7 @@ import type { Session } from '../session.ts';
 import type { Watches } from '../watches.ts';
 
 const RETRY_MS = 1_000;
-/** A client's registrations by path. Two with one path would both treat the znode as theirs. */
+/** A client's registrations by path. Two for the same path would both claim the znode. */
 const registrations = new WeakMap<Connection, Map<string, Predecessor>>();
 
 interface Predecessor {
@@ -157,7 +157,7 @@ export class EphemeralRegistration<T> implements Registration<T> {
     });
   }
 
-  /** Makes the znode this session's, with the current data. False if another client has it. */
+  /** Ensures that this session owns the znode with the current data. False if another does. */
   private async claim(deadline: Deadline, isFirst: boolean): Promise<boolean> {
     for (;;) {
       try {
