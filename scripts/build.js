@@ -1,8 +1,8 @@
 /**
- * `npm run build`: compiles and type-checks every module, then bundles the program. With `program`
- * as its argument it only bundles, which is all that `npm start` needs. It does nothing if the
- * sources are unchanged. The result replaces `dist` in one step, so that the previous build stays
- * usable in other terminals until then.
+ * `npm run build`: compiles and type-checks every module, then bundles the program. With the
+ * argument `program`, it only bundles, which is all that `npm start` needs. It does nothing if the
+ * sources are unchanged. It builds in a temporary directory and replaces `dist` at the end, so the
+ * previous build stays usable in the meantime.
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';

@@ -10,7 +10,9 @@ import { bundleLibrary } from './bundle-library.js';
 import { bundleWebUi } from './bundle-web-ui.js';
 
 const BASE_LAYERS = ['node/config/load-config.ts', 'node/runtime/logger.ts'];
-/** Each daemon's entry point, and the modules at which its code is cut into files. */
+/**
+ * Each daemon's entry point, and its layers: the modules at which its code is split into chunks.
+ */
 const DAEMONS = new Map([
   [
     'node/cli/daemon/server-command.ts',
@@ -60,10 +62,12 @@ const SMALL_SHARED_MODULES = [
 ];
 
 /**
- * esbuild creates a chunk for each set of modules that the same dynamic imports need, which would
- * split a daemon into dozens of files. Making every dynamic import depend on the whole daemon
- * keeps it in one chunk. But V8 needs four times a file's size to parse it, and malloc seldom
- * returns that memory. So unused entry points, each with one more layer, cut it into a few chunks.
+ * Controls how a daemon is split into chunks. By default, esbuild creates a chunk for each set of
+ * modules that the same dynamic imports need, which gives dozens of files. This plugin makes every
+ * dynamic import depend on the whole daemon (namespace `later`), which gives one chunk. One large
+ * chunk wastes memory, though: V8 needs four times a file's size to parse it, and malloc seldom
+ * returns that memory. So the plugin also provides dummy entry points: `layers:N` imports the first
+ * N layers in `DAEMONS`, which makes esbuild start a new chunk at each layer.
  */
 const wholeDaemon = (daemon) => ({
   name: 'whole-daemon',
@@ -119,7 +123,8 @@ const lazyBuiltins = {
   name: 'lazy-builtins',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^node:/ }, ({ path: name, kind, importer }) => {
-      // Only optional parts import these, so a shared copy would become a chunk of its own.
+      // Give each importer its own copy of these. Only code that loads on demand imports them, so a
+      // shared copy would become a separate chunk.
       const suffix = /^node:(events|http|util|zlib)$/.test(name)
         ? `?${path.basename(importer)}`
         : '';

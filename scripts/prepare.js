@@ -46,7 +46,7 @@ function prepare() {
     npm('ci', '--no-global', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund');
   }
   if (isGlobal && path.basename(process.cwd()).startsWith('git-clone')) replaceLinkToClone();
-  // Compiling the tests takes most of a full build. The scripts that need them do it.
+  // Do not compile the tests, which takes most of a full build. Test scripts do that themselves.
   if (hasTools()) npm('run', '--silent', 'build', '--', 'program');
 }
 

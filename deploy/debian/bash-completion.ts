@@ -1,4 +1,4 @@
-/** Generates bash completion. It embeds all words: starting Node.js on every TAB would be slow. */
+/** Generates bash completion from fixed word lists: starting Node.js on every TAB would be slow. */
 import type { Command } from 'commander';
 import { flattenCommands, type NamedCommand } from './command-tree.ts';
 

@@ -15,7 +15,10 @@ export function configText(config: Membership & Pick<PeerConfig, 'mode'>): strin
 /** Values by zoo.cfg key. */
 export type SharedSettings = Readonly<Record<string, string>>;
 
-/** The settings that should be the same on all servers. Anybody may read them, through `brds`. */
+/**
+ * The settings that should be the same on all servers. They contain no secrets, because the
+ * four-letter word `brds` reports them to any caller.
+ */
 export function sharedSettings(config: PeerConfig): SharedSettings {
   const { sslQuorum, portUnification, sasl } = config.quorumSecurity;
   const members = configText(config).split('\n').slice(0, -1);

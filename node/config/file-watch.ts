@@ -1,6 +1,7 @@
 /**
- * Reads zoo.cfg again when it changes, for the keys that accompany a reconfiguration. It polls,
- * because editors and Ansible replace the file, and Kubernetes replaces a link above it.
+ * Reloads zoo.cfg when it changes, so that `picket.domain.N` and `picket.power.N` can follow a
+ * reconfiguration without a restart. It polls, because editors and Ansible replace the file, and
+ * Kubernetes replaces a symlink in its path.
  */
 import fs from 'node:fs';
 import type { Cancel, Timers } from '../core/clock.ts';
@@ -23,7 +24,7 @@ export function watchConfigFile(
   const poll = (): void => {
     cancel = timers.after(POLL_MS, poll, 'coarse');
     const stamp = stampOf(file);
-    // A file that is still being written could end in the middle of a relay's number.
+    // Wait until the file stops changing: a partial write could truncate a relay number.
     const isSettled = stamp.text === seen.text;
     seen = stamp;
     if (isSettled && !isRead) reload(file, log, onChange);

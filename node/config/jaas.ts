@@ -89,7 +89,7 @@ export class JaasFile {
 interface Section {
   readonly line: number;
   readonly modules: Token[];
-  /** Those of all modules. As in Java, the last one of a name wins. */
+  /** The options of all modules. As in Java, the last value of a repeated option wins. */
   readonly options: Map<string, Token>;
 }
 

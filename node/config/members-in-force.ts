@@ -1,4 +1,7 @@
-/** Compares the server lines of zoo.cfg with the list that a reconfiguration has put in force. */
+/**
+ * Compares the server lines of zoo.cfg with the members in force, which are those of the last
+ * reconfiguration.
+ */
 import type { StoredMembership } from '../core/zab/journal-record.ts';
 import {
   findServer,
@@ -21,7 +24,7 @@ export function withMembers(config: PeerConfig, members: Membership): PeerConfig
     configVersion,
     isObserver: own?.role === 'observer',
   };
-  // A line without a client port keeps the present one. A server without a plain port opens none.
+  // Keep the configured client port if the server line has none, or if the plain port is disabled.
   if (own?.clientPort === undefined || config.clientPort === 0) return inForce;
   const isAny = own.clientHost === '0.0.0.0' || own.clientHost === '::';
   return {
@@ -31,7 +34,7 @@ export function withMembers(config: PeerConfig, members: Membership): PeerConfig
   };
 }
 
-/** Says which list is in force. Null if both have the same members. */
+/** The warning that a reconfiguration overrides zoo.cfg. Null if both list the same members. */
 export function describeOverride(file: PeerConfig, inForce: Membership): string | null {
   if (haveSameMembers(file, inForce)) return null;
   const version = inForce.configVersion.toString(16);
@@ -49,8 +52,9 @@ export function memberLines(members: Membership): string[] {
 }
 
 /**
- * Why a server must not start from this file although its journal has `stored`, or null. A server
- * without any server lines may be running on a copy of the data.
+ * Returns an error message if zoo.cfg would make the server ignore the membership `stored` in its
+ * journal, or null if it may start. A file without server lines never conflicts, because such a
+ * server may be running on a copy of the data.
  */
 export function findMembershipConflict(
   file: PeerConfig,

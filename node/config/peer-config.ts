@@ -119,11 +119,14 @@ export interface HostConfig {
   readonly poweroff: readonly string[];
 }
 
-/** ZooKeeper's protection between servers. A setting that has no effect is off here. */
+/** ZooKeeper's TLS and SASL between servers. A key that has no effect is recorded as off. */
 export interface QuorumSecurity {
   readonly sslQuorum: boolean;
   readonly portUnification: boolean;
-  /** The last of quorum.auth.enableSasl, learnerRequireSasl and serverRequireSasl that is set. */
+  /**
+   * The strictest `quorum.auth.*` key that is true: enableSasl (`accept`), learnerRequireSasl
+   * (`dial`: this server logs in when it connects to another) or serverRequireSasl (`require`).
+   */
   readonly sasl: 'off' | 'accept' | 'dial' | 'require';
 }
 
@@ -134,7 +137,7 @@ export interface PeerConfig extends Membership {
   readonly sid: number;
   readonly isObserver: boolean;
   readonly domains: Domains;
-  /** Whether clients may change the members. The journal's list then overrides that of the file. */
+  /** Whether clients may change the members. If so, the members in the journal override zoo.cfg. */
   readonly reconfigEnabled: boolean;
   /** Whether a reconfiguration keeps and accepts lines with several addresses. */
   readonly multiAddressEnabled: boolean;

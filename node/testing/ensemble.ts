@@ -25,7 +25,7 @@ const SESSION_TIMEOUT_MS_DEFAULT = 4_000;
 /** Generous, because test machines are often overloaded. */
 const WAIT_MS = 60_000;
 const POLL_MS = 25;
-/** A server only warns of an unknown key, in a log that a test does not show. */
+/** An unknown key only causes a warning in the server log, which a test would not show. */
 const UNKNOWN_KEY_WARNING = /\S+ is not a Picket or ZooKeeper key.*/;
 const RULES: Rules = {
   servers: integer(1, 7),
@@ -82,7 +82,7 @@ export class ProcessEnsemble implements TestEnsemble {
     let client: Client | undefined;
     try {
       const servers = await proxy.open(this.servers.map(({ clientPort }) => clientPort));
-      // A learned address would bypass the proxy, and with it `cut`.
+      // Disable server discovery: a direct connection would bypass the proxy, so `cut` would fail.
       const connectOptions = { ...others, sessionTimeoutMs, learnServers: false };
       client = await connect(servers + chroot, connectOptions);
       if (chroot !== '/') await client.sync();

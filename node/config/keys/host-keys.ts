@@ -13,7 +13,7 @@ export function readHost(settings: Settings, isTrial: boolean): HostConfig {
     settings.warn('picket.host.port', 'has no effect without picket.cluster.keyFile');
   }
   const key = 'picket.host.poweroff';
-  // No default with picket.trial: a trial runs on a personal computer, which must stay on.
+  // No default with picket.trial: `picket up` sets it on a workstation, which must stay on.
   const text = settings.text(key) ?? (isTrial ? '' : POWEROFF_DEFAULT);
   const poweroff = text.split(/\s+/).filter((word) => word !== '');
   if (poweroff.length === 0 && settings.text(key) !== undefined) {

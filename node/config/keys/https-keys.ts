@@ -11,7 +11,7 @@ export type ServerTls = Readonly<Record<'client' | 'quorum', TlsConfig>>;
 
 export interface HttpsConfig {
   readonly tls: TlsConfig;
-  /** A second trust store. If there is one, only its certificates are x509 ids. */
+  /** A second trust store. If it is set, only certificates that it trusts get an x509 identity. */
   readonly clientTrust?: TlsConfig;
   /** Port unification. */
   readonly allowsPlain: boolean;
@@ -27,8 +27,9 @@ export const METRICS_HTTPS_KEY = 'metricsProvider.httpsPort';
 const METRICS_PREFIX = 'metricsProvider.ssl.';
 
 /**
- * ZooKeeper's AdminServer uses the `ssl.quorum.` stores, but the users of the web UI are clients.
- * So the shared port prefers the former, and also trusts the authorities of `ssl.trustStore`.
+ * The AdminServer and the web UI share one port. It uses the `ssl.quorum.*` stores, as ZooKeeper
+ * does, and falls back to the `ssl.*` stores. It also trusts the CAs in `ssl.trustStore`, because
+ * users of the web UI have client certificates.
  */
 export function readAdminHttps(
   settings: Settings,
@@ -74,7 +75,10 @@ export function readRegistryHttps(
   return { port, tls, allowsPlain: port === plainPort };
 }
 
-/** ZooKeeper 3.10's keys. Unlike there, the `ssl.` settings apply if it has none of its own. */
+/**
+ * Reads ZooKeeper 3.10's `metricsProvider.ssl.*` keys. Unlike ZooKeeper, Picket falls back to the
+ * `ssl.*` settings if none of the store, protocol or cipher keys is set.
+ */
 export function readMetricsHttps(
   settings: Settings,
   plainPort: number | undefined,

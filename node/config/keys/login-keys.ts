@@ -94,7 +94,10 @@ export function readProviders(settings: Settings): string[] {
   });
 }
 
-/** The section with the clients' users is optional, unless a key relies on it. Throws JaasError. */
+/**
+ * Checks the JAAS section that lists the users for client logins. The section is optional unless a
+ * key requires it. Throws JaasError.
+ */
 export function checkSaslUsers(
   settings: Settings,
   { sasl, logins }: { readonly sasl: SaslConfig; readonly logins: LoginConfig },
@@ -114,7 +117,7 @@ export function checkSaslUsers(
   }
 }
 
-/** `obstacles`: for each scheme that identifies clients, the setting that it lacks, or null. */
+/** `missingSettings` maps each login scheme to the setting that it lacks, or to null if usable. */
 function readRequiredSchemes(
   settings: Settings,
   obstacles: ReadonlyMap<string, string | null>,

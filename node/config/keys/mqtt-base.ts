@@ -1,4 +1,4 @@
-/** Validates the MQTT base topic, and has the defaults. Shared by the zoo.cfg reader and the bridge. */
+/** MQTT defaults and validation of the base topic. Shared by the zoo.cfg reader and the bridge. */
 
 export const DEFAULT_BASE = 'picket';
 export const REPLAY_BYTES_DEFAULT = 8 * 1024 * 1024;

@@ -60,7 +60,7 @@ export function readMqtt(settings: Settings): MqttConfig | undefined {
   };
 }
 
-/** Comma-separated znode paths, each of which stands for its subtree. Empty if the key is not set. */
+/** Reads comma-separated znode paths, each the root of a subtree. Empty if the key is not set. */
 export function readSubtrees(settings: Settings, key: string): string[] {
   const paths = (settings.text(key) ?? '').split(',').map((it) => it.trim());
   const subtrees = [...new Set(paths)].filter((it) => it !== '');
@@ -125,7 +125,8 @@ function readHomeAssistant(settings: Settings): Pick<MqttConfig, 'homeAssistantP
     prefix === base ||
     ZNODE_LEVELS.some((it) => `${prefix}/`.startsWith(`${base}/${it}/`))
   ) {
-    // Home Assistant would take znodes for devices, or the bridge devices for requests.
+    // Home Assistant would mistake znode topics for device announcements, or the bridge would
+    // mistake those announcements for requests.
     settings.problemWithoutValue(
       key,
       `is ${prefix}, which overlaps the znode topics under ${base}; choose another prefix`,

@@ -15,7 +15,7 @@ export function readPeerSecurity(
   isReplicated: boolean,
 ): Pick<PeerConfig, 'clusterTls' | 'quorumSecurity'> {
   const clusterTls = readClusterTls(settings);
-  /** `isStrict` keys demand protection, so a misspelled value must not turn them off. */
+  /** A strict key enforces protection, so a misspelled value is an error instead of false. */
   const isOn = (key: string, isStrict: boolean, overriddenBy?: string): boolean => {
     if (!(isStrict ? settings.boolean(key, false) : settings.flag(key, false))) return false;
     const obstacle = isReplicated ? overriddenBy : 'on a standalone server';

@@ -1,6 +1,7 @@
 /**
  * ZooKeeper's TLS keys, which have the same names under several prefixes. An invalid value never
- * prevents startup: it is recorded in `problems`, and whatever needs these settings stays closed.
+ * prevents startup: it is recorded in `problems`, and the ports that need these settings stay
+ * closed.
  */
 import type { Settings } from '../settings.ts';
 
@@ -40,9 +41,9 @@ export interface TlsConfig {
   readonly cipherSuites: readonly string[] | undefined;
   /** Whether the certificate of a server must name the host that was dialed. */
   readonly verifiesHostname: boolean;
-  /** Whether the certificate of a calling server must name that server's host. */
+  /** Whether the certificate of a server that connects to this one must name that server's host. */
   readonly verifiesClientHostname: boolean;
-  /** The limit for the first byte of a connection, and again for its handshake. */
+  /** The timeout for the first byte of a connection, and separately for its TLS handshake. */
   readonly handshakeTimeoutMs: number;
   /** Settings that cannot be honored. If there are any, no credentials load. */
   readonly problems: readonly { readonly key: string; readonly message: string }[];
@@ -82,7 +83,7 @@ export function readTls(source: TlsSource, prefix: string): TlsConfig {
     const location = text(`${name}.location`);
     const password = text(`${name}.password`);
     const type = text(`${name}.type`);
-    // Any other type is accepted for any file, because the content decides.
+    // The type does not have to match the file, because the format is detected from the content.
     if (type !== undefined && !/^(PEM|PKCS12|JKS)$/i.test(type)) {
       reject(`${name}.type`, `${type} is not supported; convert the store to PEM, PKCS12 or JKS`);
     }

@@ -106,7 +106,7 @@ export function readClientListener(
   const backlog = { fallback: -1, min: -1, max: INT_MAX };
   const clientPortListenBacklog = settings.lenientInteger('clientPortListenBacklog', backlog);
   const isPortUnknown = isOwnLineUnknown || settings.isInvalid('clientPort');
-  // Without a plain port, the address still confines the registry and the web UI.
+  // Without a plain port, clientPortAddress still applies to the service registry and the web UI.
   const hasSecurePort = Boolean(settings.get('secureClientPort'));
   const linePort = self?.clientPort;
   if (linePort !== undefined) {

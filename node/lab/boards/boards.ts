@@ -65,7 +65,7 @@ export interface BoardSpec {
   /** The sids in the board's `server.N` lines. Default: all boards. */
   readonly servers?: readonly number[];
   readonly isObserver?: boolean;
-  /** Not a member at first. If any board is a spare, all have dynamic reconfiguration. */
+  /** Not an initial member. If any board is a spare, dynamic reconfiguration is on for all. */
   readonly isSpare?: boolean;
   /** Settings for this board's `zoo.cfg` only. */
   readonly config?: Readonly<Record<string, string>>;
@@ -101,7 +101,7 @@ export interface Journal {
   readonly entries: readonly HistoryEntry[];
 }
 
-/** Emitted only for boards that the lab started. */
+/** Emitted only for local boards, whose servers the lab starts itself. */
 export type BoardEvent = { readonly atMs: number; readonly sid: number } & (
   | { readonly type: 'started'; readonly program: Program }
   /** `how` is the exit code or signal name. `isRequested` is true if the lab stopped it. */
@@ -142,7 +142,7 @@ export interface RealOptions {
 /** Prompts the operator. Resolves when Enter is pressed or `signal` is aborted. */
 export type OperatorPrompt = (request: string, signal: AbortSignal) => Promise<void>;
 
-/** The sids of the first members. */
+/** The sids of the initial members: all boards except spares. */
 export function membersOf({ boards }: Layout): number[] {
   return boards.flatMap(({ isSpare }, index) => (isSpare ? [] : [index + 1]));
 }

@@ -1,4 +1,7 @@
-/** The client of the course workloads. It records its requests and replaces expired sessions. */
+/**
+ * The client for the workloads in this folder, which are demonstrations for a distributed systems
+ * course. It records its requests and replaces expired sessions.
+ */
 import { hasCode } from '../../client/client-error.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';

@@ -1,6 +1,7 @@
 /**
- * The `elected-command` workload: one `picket elect` for each board, connected only to that board.
- * Their commands append to one file, so its order shows any overlap without the help of a clock.
+ * The `elected-command` workload: each board gets one `picket elect` process (the wrapper), which
+ * connects only to that board and runs a command while it is elected. All commands append to one
+ * file, so the order of its lines reveals overlapping runs without relying on a clock.
  */
 import type { ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
@@ -63,7 +64,7 @@ interface Term extends Heartbeat {
   readonly untilMs: number;
 }
 
-/** Tokens increase with each term, so a token below an earlier one shows that runs overlapped. */
+/** Fencing tokens increase with each run, so a token lower than an earlier one shows an overlap. */
 export function findOverlaps(heartbeats: readonly Heartbeat[]): string[] {
   const overlaps = new Map<string, string>();
   let newest = heartbeats[0];

@@ -32,7 +32,7 @@ export const ELECTION: Workload = {
   guarantees: [BEST_WINS, VOTES_ONLY_IMPROVE, NONE_LOST],
   steps: [MAKE_LEADER, ELECT],
   writesRarely: true,
-  // `makeLeader` needs a minority that is exactly one board short of a majority.
+  // `makeLeader` needs an odd number of voters, so that a minority plus one board is a majority.
   checkBoards: (boards) =>
     boards.length > 1 && boards.length % 2 === 1 && !boards.some(({ isObserver }) => isObserver)
       ? null

@@ -4,6 +4,7 @@ import type { WorkloadContext } from '../workload.ts';
 
 export const REGISTRY_PORT_KEY = 'picket.isos.port';
 
+/** Registry paths have three levels: a system, a group of services (CES), and a service. */
 const SYSTEM = '/ISoS/ISyVector';
 const CES = `${SYSTEM}/CesVector`;
 const SERVICE = `${CES}/SerVector`;

@@ -1,7 +1,7 @@
 /**
  * Generates the report of a run as one self-contained HTML file without scripts. It assumes no
- * prior knowledge: the lesson and its diagrams come first, then the summary, the evidence and a
- * glossary.
+ * prior knowledge: the scenario's introduction (`lesson`) and figures come first, then the summary,
+ * the evidence and a glossary.
  */
 import type { GuaranteeResult, RunEvent, RunRecord, TimedRequest } from '../record.ts';
 import { buildSummaryAnswers, formatPeriod, type SummaryAnswer } from './answers.ts';
@@ -52,7 +52,7 @@ export function renderHtmlReport(record: RunRecord): string {
   );
   const timeline =
     hasBoards && section('Timeline', 'Seconds since the start.', renderTimeline(record));
-  // A scenario without figures teaches its lesson with the timeline.
+  // Without figures, the timeline takes their place directly below the introduction.
   const hasExhibits = exhibits.length > 0;
   return html`<!doctype html>
     <html lang="en"><head><meta charset="utf-8">

@@ -8,6 +8,7 @@ import type { TimeRange } from './times.ts';
 export interface Scenario {
   readonly name: string;
   readonly title: string;
+  /** The introduction that the terminal and the report show. */
   readonly lesson: string;
   readonly text: string;
   /** Has no boards if the workload is a model: see `Workload.isModel`. */

@@ -86,7 +86,7 @@ export interface EnsembleState {
     readonly domains: Domains;
     /** The board has an active fault, so random targets skip it. */
     readonly hasFault: boolean;
-    /** A spare or a replaced board follows too, but does not count as a follower. */
+    /** True for a spare or replaced board. It reports the follower role, but is not a member. */
     readonly isUnlisted?: boolean;
   }[];
   readonly leader: number | undefined;

@@ -7,7 +7,10 @@ export interface Hardware {
   build(sids: readonly number[], portKeys: readonly string[]): Promise<void>;
   /** The address at which `from` reaches `to`. If they are the same board, its listen address. */
   peerAddress(from: number, to: number): PeerAddress;
-  /** The relay for each port that `from` dials, if `peerAddress` does not lead to the relays. */
+  /**
+   * For the board `from`, maps each port of another server to the port of its relay (a socket
+   * proxy). Needed if `peerAddress` returns real addresses: see preload/redirect-peers.ts.
+   */
   hiddenRelays?(from: number): Readonly<Record<number, number>>;
   /** Indexed by `zoo.cfg` key, including `clientPort`. */
   clientPorts(sid: number): ReadonlyMap<string, ClientPort>;

@@ -73,7 +73,7 @@ export class LocalBoards implements Boards {
     return { requestedMs, atMs, undo: () => (undoResult ??= this.undo(fault)) };
   }
 
-  /** The files keep their old lines, so a restart shows that the journal's list counts. */
+  /** Leaves zoo.cfg unchanged, so a restart tests that the members in the journal override it. */
   async replace(leaving: number, joining: number): Promise<void> {
     const { run, hardware } = this.localEnv;
     const { host, quorumPort, electionPort } = hardware.peerAddress(joining, joining);

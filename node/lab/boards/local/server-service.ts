@@ -16,6 +16,7 @@ const NO_RESTART_EXITS: readonly (number | string)[] = [
   ExitCode.cardFailed,
 ];
 
+/** Freezing a server suspends it with SIGSTOP, which Windows lacks. */
 export const CAN_FREEZE = process.platform !== 'win32';
 
 export interface ServerHandlers {

@@ -1,6 +1,7 @@
 /**
- * Runs inside a server and sends its traffic to other servers through the lab's relays. After a
- * reconfiguration all servers have the same lines, so the relays cannot be listed in zoo.cfg.
+ * Runs inside a server and sends its traffic to other servers through the lab's TCP and UDP relays.
+ * Each pair of servers has its own relays, but a reconfiguration gives all servers the same
+ * `server.N` lines, so those lines cannot list the relays.
  */
 import dgram from 'node:dgram';
 import net from 'node:net';

@@ -21,7 +21,10 @@ export class RelayedHardware implements Hardware {
   private readonly hidesRelays: boolean;
   private wiring = computeWiring([]);
 
-  /** With `hidesRelays`, all files have the same addresses: see preload/redirect-peers.ts. */
+  /**
+   * With `hidesRelays`, every zoo.cfg lists the servers' real addresses, and
+   * preload/redirect-peers.ts redirects their traffic to the relays.
+   */
   constructor(hidesRelays = false) {
     this.hidesRelays = hidesRelays;
   }

@@ -22,7 +22,7 @@ export async function pollReachability(
     const isLast = shouldStop(current);
     const requestedMs = performance.now();
     const isUp = await isReachable(board);
-    // Require two failed probes: a live server drops connections when it gives up on a leader.
+    // Require two failed probes: a live server also drops connections when it loses its leader.
     const isConclusive = isUp || current?.isUp === false;
     if (current?.isUp !== isUp) {
       // Backdate the failure by one probe interval, so that it never appears after its effects.
