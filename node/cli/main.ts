@@ -9,8 +9,9 @@ import process from 'node:process';
 const words = process.argv.slice(2);
 const command = words.slice(0, -1).join(' ');
 const file = words.at(-1) ?? '';
-// The daemons would keep the option parser in memory, so their usual forms bypass it. Any other
-// last word may be an option, possibly with a pasted dash.
+// The usual daemon invocations bypass the option parser, which would otherwise stay in memory. If
+// the last argument does not look like a path, it may be an option, possibly with a pasted
+// typographic dash, so it needs the parser.
 const isFile = /^[\w./]/.test(file);
 
 if (isFile && command === 'server') {

@@ -40,7 +40,10 @@ interface Backup {
   readonly summary: BackupSummary;
 }
 
-/** Pauses double up to the maximum, so that a tree that changes too fast is not walked nonstop. */
+/**
+ * The pause doubles up to the maximum, so that a server whose tree changes too fast for a backup
+ * does not have to walk it continuously.
+ */
 const RETRY_MS = { first: 250, max: 30_000 };
 
 export function runBackup(place: string, options: BackupOptions): Promise<number> {
@@ -73,7 +76,10 @@ function warn(message: string): void {
   process.stderr.write(`warning: ${printable(message)}\n`);
 }
 
-/** A download must not fill the disk of a server on this board either. */
+/**
+ * Also returns the directories of this board's server, if any, so that even a download from another
+ * server cannot fill its disk.
+ */
 async function openSource(
   options: BackupOptions,
 ): Promise<{ source: BackupSource; data: PicketDirectories | null }> {

@@ -39,9 +39,9 @@ export function nextName(
 }
 
 /**
- * The backups that `verified` makes unnecessary, if `keep` remain. It replaces no backup of another
- * or an unknown ensemble, and none with later transactions: a wiped or rolled back ensemble must
- * not push out the backups that could repair it.
+ * The backups to delete after `verified` was written, so that `keep` remain. Backups of another or
+ * an unknown ensemble never expire, nor do those with a higher zxid: the backups of a wiped or
+ * rolled-back ensemble must not displace the ones that could repair it.
  */
 export function findExpired(names: readonly string[], verified: string, keep: number): string[] {
   const backups = listBackups(names);

@@ -29,7 +29,7 @@ export function addBackupCommands(program: Command, setExitCode: (exitCode: numb
     .option('--json', 'print the result as JSON', false)
     .option('--url <url>', 'download from this AdminServer, such as https://board1:8080');
   for (const option of connectionOptions(['tls', 'login'])) {
-    // The URL selects TLS, and HTTP has one kind of login.
+    // The URL's scheme replaces --tls, and HTTP does not support SASL.
     if (!['tls', 'sasl-file'].includes(option.name())) backup.addOption(option);
   }
   backup

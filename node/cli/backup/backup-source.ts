@@ -1,4 +1,4 @@
-/** What `picket backup` needs from the way that it reaches a server. */
+/** The interface between `picket backup` and its transports: the local socket and HTTP. */
 import type { ExitCode } from '../../runtime/exit-codes.ts';
 import { ToolError } from '../storage/tool-errors.ts';
 
@@ -15,10 +15,10 @@ export interface BackupSource {
   record?(): Promise<void>;
 }
 
-/** How long a server may send nothing. It first walks the whole tree to determine the size. */
+/** Idle timeout. It is long because the server first walks the whole tree to compute the size. */
 export const IDLE_TIMEOUT_MS = 120_000;
 
-/** A failure that may pass by itself, such as an election. */
+/** A transient failure, for example during an election. `--wait` retries these. */
 export class UnavailableError extends ToolError {
   constructor(exitCode: ExitCode, problem: string, remedy = 'No backup was written') {
     super(exitCode, problem, remedy);

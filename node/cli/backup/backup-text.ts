@@ -1,4 +1,4 @@
-/** Describes a backup in the same lines for `picket backup` and `picket restore`. */
+/** Formats the backup summary that both `picket backup` and `picket restore` print. */
 import type { BackupSummary } from '../../apache/backup-file.ts';
 import { printable } from '../../core/printable.ts';
 import { formatZxid } from '../../core/zxid.ts';

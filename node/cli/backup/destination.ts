@@ -1,4 +1,4 @@
-/** Where a backup goes: checks the place, and decides how much of its space must stay free. */
+/** Validates the destination of a backup, and decides how much space must stay free there. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
@@ -12,9 +12,9 @@ import { ToolError } from '../storage/tool-errors.ts';
 import { BACKUP_SUFFIX } from './backup-names.ts';
 
 const MIB = 1024 * 1024;
-/** Room for a server's journal to grow by two segments of the largest size. */
+/** Enough free space for a server's journal to grow by two segments of the largest size. */
 const RESERVE_BYTES = 128 * MIB;
-/** On a small disk without a server's data, this share of its size is enough. */
+/** On a small disk that holds no server data, this fraction of the disk is reserved instead. */
 const RESERVE_SHARE = 1 / 20;
 
 export class Destination {
@@ -33,7 +33,7 @@ export class Destination {
     const isFile = stat === undefined && given.endsWith(BACKUP_SUFFIX);
     this.directory = isFile ? path.dirname(target) : target;
     this.fileName = isFile ? path.basename(target) : null;
-    // Never created here: below an empty mount point, the backups would end up on the SD card.
+    // Never create it: if its disk is not mounted, the backups would end up on the SD card.
     if (!statIfExists(this.directory)?.isDirectory()) {
       const remedy = `Mount its disk, or create it. A file's name must end with ${BACKUP_SUFFIX}`;
       throw invalid(`the directory ${this.directory} does not exist`, remedy);

@@ -28,7 +28,7 @@ export class LocalSource implements BackupSource {
   download(sink: BackupSink): Promise<void> {
     let isAccepted = false;
     let missingBytes = Number.POSITIVE_INFINITY;
-    // An earlier version ignores the request, so its first reply is to the ping.
+    // The ping detects an older server, which ignores the backup request and sends the pong first.
     return this.exchange([{ type: 'backup' }, { type: 'ping', count: 0 }], (reply) => {
       if (reply === 'pong') {
         if (isAccepted) return false;

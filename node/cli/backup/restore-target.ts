@@ -1,4 +1,4 @@
-/** The server whose data `picket restore` replaces: the checks before, and the replacement. */
+/** Checks that `picket restore` may replace a server's data, and replaces it. */
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -41,7 +41,7 @@ export async function checkTarget(config: PeerConfig): Promise<string[]> {
   return config.mode === 'standalone' ? [] : await checkOtherServers(config);
 }
 
-/** Sets the old data aside, and writes the tree for the owner of dataDir. */
+/** Sets the old data aside and writes the tree. The owner of dataDir owns the new files. */
 export async function replaceData(
   config: PeerConfig,
   restored: RestoredTree,
@@ -69,7 +69,9 @@ export async function replaceData(
   for (const file of written) fs.lchownSync(file, uid, gid);
 }
 
-/** The next write removes what an interrupted restore has left. Throws StorageError. */
+/**
+ * Detects an interrupted restore, whose leftovers `writePicketData` removes. Throws StorageError.
+ */
 function inspect(config: PeerConfig): 'complete' | 'interrupted' {
   try {
     inspectDataDirs(config);
@@ -86,7 +88,10 @@ function foldersOf(config: PeerConfig): string[] {
   return [snapshotDirectoryOf(config), journalDirectoryOf(config)];
 }
 
-/** A restored server votes. Beside servers with later data, that can lose acknowledged writes. */
+/**
+ * Refuses if the ensemble is running. A restored server has a vote, so restoring it while others
+ * have newer data could lose acknowledged writes.
+ */
 async function checkOtherServers(config: PeerConfig): Promise<string[]> {
   const listed = [...config.servers, ...(readMembersInForce(config)?.servers ?? [])];
   const servers = [...new Map(listed.map((it) => [it.sid, it])).values()];
@@ -97,7 +102,7 @@ async function checkOtherServers(config: PeerConfig): Promise<string[]> {
     servers.map((it) => probePort({ host: it.host, port: it.electionPort })),
   );
   const running = servers.filter((_, i) => results[i]?.isResponding || ports[i] === 'open');
-  // Only a leader knows whether a server is online.
+  // `isOnline` is null unless the ensemble has a leader.
   const isServing = results.some(({ isOnline }) => isOnline !== null);
   if (isServing || 2 * running.length > servers.length) {
     const state = isServing ? 'the ensemble is serving' : 'most servers are running';

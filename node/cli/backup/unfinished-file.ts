@@ -1,4 +1,4 @@
-/** A backup while it is written: a private, hidden file that gets its name once it is verified. */
+/** A backup in progress: a private, hidden file that is renamed once it has been verified. */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -12,7 +12,10 @@ import type { BackupSink } from './backup-source.ts';
 import type { Destination } from './destination.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-/** Other programs also use space. Flushing this often spares the journal one long stall. */
+/**
+ * How often to recheck the free space, which other programs use too, and to flush. One large flush
+ * at the end could stall the journal.
+ */
 const CHECK_INTERVAL_BYTES = 4 * 1024 * 1024;
 
 /** Always call `close`. */
@@ -26,7 +29,7 @@ export class UnfinishedFile implements BackupSink {
 
   constructor(destination: Destination) {
     const { directory } = destination;
-    // With the host name, because several boards may share the directory.
+    // Include the host name, because several boards may share the directory.
     const prefix = `.picket-unfinished-${os.hostname().replace(/[^\w.-]/g, '')}-`;
     removeLeftovers(directory, prefix);
     this.destination = destination;

@@ -26,7 +26,7 @@ export interface LoadSocketEvents {
 
 export class LoadSocket {
   private readonly socket: Transport;
-  /** Unless the endpoint has its own way to connect. */
+  /** The same socket, if it is plain TCP. Undefined if the endpoint has a `dial` function. */
   private readonly bareSocket: net.Socket | undefined;
   private readonly closed: Promise<void>;
   private readonly timer: NodeJS.Timeout;
@@ -86,7 +86,7 @@ export class LoadSocket {
     this.flush();
     this.isClosed = true;
     clearTimeout(this.timer);
-    // Otherwise the server closes the connection, once it has closed the session.
+    // A socket from `dial` is not half-closed: the server closes it after closing the session.
     if (this.bareSocket !== undefined) this.bareSocket.end();
     else if (!this.hasReceived) this.socket.destroy();
     const timer = setTimeout(() => this.socket.destroy(), TIMEOUT_MS);

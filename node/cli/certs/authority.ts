@@ -1,7 +1,7 @@
 /**
- * The CA of the boards or of the clients. Each generation has its own file in `private`, which is
- * never overwritten or deleted; the highest number issues. The public file lists the trusted
- * generations, newest first.
+ * The CA of the boards or of the clients. Replacing a CA creates a new generation. Each generation
+ * has a numbered file in `private`, which is never overwritten or deleted. The newest generation
+ * issues the certificates. The public file lists the trusted generations, newest first.
  */
 import type { X509Certificate } from 'node:crypto';
 import { CertsError } from './certs-error.ts';
@@ -23,6 +23,7 @@ export class Authority {
   readonly #role: Role;
   /** Newest first, including generations whose key is lost. */
   #trusted: X509Certificate[];
+  /** The numbers of the generations that have a file in `private`, newest first. */
   readonly #numbers: number[];
 
   constructor(directory: CertsDirectory, role: Role) {
@@ -50,7 +51,10 @@ export class Authority {
     return [...this.#trusted, ...this.#numbers.flatMap((it) => this.#read(it)?.certificate ?? [])];
   }
 
-  /** Refuses if a CA was in use and its key is gone: a silent new CA would lock everyone out. */
+  /**
+   * Throws if a CA was in use but its key is lost. Silently creating a new CA would lock out all
+   * boards and clients.
+   */
   checkKey(hasCertificates: boolean): void {
     const [published] = this.#trusted;
     const [newest] = this.#numbers;
@@ -72,7 +76,7 @@ export class Authority {
       const { key, cert } = await createAuthority(`Picket ${this.#role} CA`);
       this.#directory.create(this.#file(++number), key + cert);
     }
-    // Read it back, because a concurrent run may have been first.
+    // Read the file back, because a concurrent run may have created it first.
     const current = this.#read(number);
     if (current === undefined) {
       throw new CertsError(`${this.#directory.path(this.#file(number))} cannot be read back`);

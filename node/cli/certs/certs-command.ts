@@ -85,7 +85,7 @@ export async function updateCertificates(
   }
   const all = [...found];
   addNamedHolders(all, options);
-  // A withdrawn holder that is also named gets a new key, as after a theft.
+  // A holder that is both withdrawn and named stays and gets a new key, as after a key theft.
   const holders = all.filter((it) => it.isNamed || !withdrawn.includes(it));
   if (all.length === 0 && authorities.board.known.length === 0) {
     throw new CertsError(`${root} has no certificates; add --board, --client or --config`);
@@ -163,7 +163,8 @@ function planHolder(
   const isLimited = toMs < UNLIMITED.notAfter.getTime();
   const currentDays = isLimited ? Math.round((toMs - fromMs) / DAY_MS) : Number.POSITIVE_INFINITY;
   const days = lifetime ?? currentDays;
-  // Browsers limit the whole period, so it cannot start in 1970. The hour allows for clock skew.
+  // Browsers limit the length of the validity period, so a limited one cannot start in 1970. It
+  // starts an hour ago to allow for clock skew.
   const startMs = nowMs - HOUR_MS;
   const validity = Number.isFinite(days)
     ? { notBefore: new Date(startMs), notAfter: new Date(startMs + days * DAY_MS) }

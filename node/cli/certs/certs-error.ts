@@ -1,2 +1,2 @@
-/** A refusal of `picket certs`. The message names the cause and the remedy. */
+/** A user error in `picket certs`. The message names the cause and the remedy. */
 export class CertsError extends Error {}

@@ -1,4 +1,4 @@
-/** What `picket certs` tells the user: its result, and the settings that use the files. */
+/** The output of `picket certs`: its result, and the settings needed to use the files. */
 import type { X509Certificate } from 'node:crypto';
 import { escapePropertyValue } from '../../formats/property-value.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
@@ -77,7 +77,7 @@ export function zooCfgLines(): string[] {
   ];
 }
 
-/** The paths are absolute, because ZooKeeper's client resolves others from its own directory. */
+/** Uses absolute paths: ZooKeeper's client resolves relative ones against its working directory. */
 export function clientProperties(directory: CertsDirectory, name: string): string {
   const location = (file: string): string => escapePropertyValue(directory.path(file));
   return `# For --client-config and ZooKeeper's Java client. Adjust the paths if you move the files.

@@ -19,7 +19,7 @@ export interface Holder {
   readonly role: Role;
   readonly name: string;
   hosts: readonly string[];
-  /** It is on the command line, or in the zoo.cfg. */
+  /** Whether this run names it, on the command line or in the zoo.cfg given with --config. */
   isNamed: boolean;
   readonly existing?: X509Certificate;
 }
@@ -59,7 +59,7 @@ export function addNamedHolders(holders: Holder[], options: HolderOptions): void
   for (const text of options.board ?? []) {
     const [name = '', ...rest] = text.split(',');
     const board = findOrAdd(holders, 'board', parseName(name, '--board'));
-    // A name without a list keeps the hosts that its certificate has.
+    // A board given without hosts keeps those of its existing certificate.
     if (rest.length === 0) continue;
     const hosts = rest.map((host) => parseHost(host, `--board ${name}`));
     hostsByBoard.set(board, [...(hostsByBoard.get(board) ?? []), ...hosts]);

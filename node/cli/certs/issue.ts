@@ -13,7 +13,7 @@ export interface Validity {
   readonly notAfter: Date;
 }
 
-/** Valid at any date, because a board without a clock boots in the past. */
+/** Valid at any date, because a board without a real-time clock boots with a date in the past. */
 export const UNLIMITED: Validity = {
   notBefore: new Date('1970-01-01T00:00:00Z'),
   notAfter: new Date('9999-12-31T23:59:59Z'),

@@ -8,10 +8,10 @@ const NAME_BYTES_MAX = 64;
 const HOSTS_MAX = 100;
 const HOST_PATTERN = /^(?=.{1,253}$)\w[\w-]{0,62}(\.\w[\w-]{0,62})*$/;
 
-/** Commands that run on a board connect to its own server by these. */
+/** Commands that run on a board use these hosts to reach the local server. */
 export const LOOPBACK_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 
-/** A name is also a file name, so it must be one on every system that the file is copied to. */
+/** The name is used as a file name, so it must be valid on every system that receives the file. */
 export function parseName(text: string, option: string): string {
   const name = text.normalize('NFC');
   const refuse = (rule: string): never => {
@@ -52,7 +52,7 @@ function normalizeHost(text: string): string | undefined {
   if (net.isIPv4(bare)) return bare;
   // A certificate has no place for a zone, such as %eth0.
   if (net.isIPv6(bare)) return new URL(`http://[${bare.split('%')[0]}]`).hostname.slice(1, -1);
-  // domainToASCII would cut a path off, and read 10.1 as an address.
+  // Check the input and the result: domainToASCII drops a path, and reads 10.1 as an IP address.
   if (!/^[\p{L}\p{M}\p{N}_.-]+$/u.test(bare)) return undefined;
   const host = domainToASCII(bare.replace(/\.$/, ''));
   return HOST_PATTERN.test(host) && !net.isIP(host) ? host : undefined;

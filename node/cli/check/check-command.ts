@@ -50,6 +50,7 @@ export async function runCheck(file: string, { json }: { json: boolean }): Promi
     findings = error.problems.map((it) => toFinding('error', it));
   }
   const valid = findings.every(({ severity }) => severity !== 'error');
+  // The security exposures. `open` is their field name in the JSON output.
   const open = valid && readResult !== undefined ? listExposures(readResult) : undefined;
   if (json) {
     process.stdout.write(`${JSON.stringify({ valid, findings, open }, null, 2)}\n`);

@@ -1,6 +1,6 @@
 /**
- * The summary of `picket check`: what a configuration leaves open to other machines and users.
- * These are choices, not mistakes, so they are not findings, and playbooks do not repeat them.
+ * The security summary of `picket check`: what a configuration exposes to other machines and users.
+ * An exposure may be intentional, so it is not a finding, and the playbooks do not print it.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -83,7 +83,7 @@ function* clientPorts(config: PeerConfig): Exposures {
     isRegistryOpen ||
     isWebUiOpen;
   const { requiredSchemes } = config.logins;
-  // Anyone can invent a digest login.
+  // Requiring `digest` keeps nobody out, because that scheme accepts any user and password.
   if (admitsAnyone && (requiredSchemes.length === 0 || requiredSchemes.includes('digest'))) {
     const problem = 'anyone can use the znodes that no ACL protects';
     yield ['client-anonymous', problem, 'require sasl or x509 with enforce.auth.enabled'];
@@ -136,7 +136,7 @@ function* bridge({ mqtt }: PeerConfig): Exposures {
     const remedy = 'use mqtts: or wss: in picket.mqtt.url';
     yield ['mqtt-plain', 'the connection to the MQTT broker is not encrypted', remedy];
   }
-  // A broker that admits the bridge without a login admits everyone.
+  // If the broker accepts the bridge without a login, it accepts any client.
   if (mqtt.writes !== undefined && !mqtt.passwordFile && mqtt.tls?.keyStore === undefined) {
     const problem = 'anyone who can reach the MQTT broker can write to picket.mqtt.writable';
     const remedy = 'require a login at the broker, and set picket.mqtt.passwordFile';
@@ -178,7 +178,7 @@ function isWorldReadable(file: string): boolean {
     }
     return true;
   } catch {
-    // A finding reports a file that is missing.
+    // A missing file is already reported as a finding.
     return false;
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Loads the key stores and trust stores as a server would, and checks their certificates. Findings
- * are warnings, because a server starts with its secure ports closed; only sslQuorum stops it.
+ * Loads the key stores and trust stores as a server would, and checks their certificates. Problems
+ * are warnings, because a server still starts, with its secure ports closed. An unusable store is
+ * an error only if sslQuorum needs it.
  */
 import type { X509Certificate } from 'node:crypto';
 import { offersClientTls } from '../../config/keys/secure-port-keys.ts';
@@ -26,7 +27,7 @@ export function listTlsConfigs({ tls, metrics, mqtt }: PeerConfig): TlsConfig[] 
 
 export async function checkStores(readResult: ConfigReadResult): Promise<void> {
   checkClientStoresAreSet(readResult);
-  // The files are on the boards.
+  // This machine is not one of the servers, so it does not have the store files.
   if (readResult.ownSid === 'elsewhere') return;
   const { config, settings } = readResult;
   const { sslQuorum, portUnification } = config.quorumSecurity;
@@ -49,7 +50,7 @@ export async function checkStores(readResult: ConfigReadResult): Promise<void> {
   }
 }
 
-/** The host of this server's line, if its callers would not find that in the certificate. */
+/** Returns the host in this server's `server.N` line if it would fail host name verification. */
 function findUnnamedHost(
   config: PeerConfig,
   tls: TlsConfig,
@@ -59,7 +60,7 @@ function findUnnamedHost(
   const isClient = tls === config.tls.client;
   if (!(isClient || tls === config.tls.quorum) || !tls.verifiesHostname) return undefined;
   if (host === undefined || isAnyAddress(host)) return undefined;
-  // Clients may reach a board on another network than the servers do.
+  // Clients may use a different address of the board than the other servers do.
   const aliases = isClient ? [config.secureClientPortAddress, config.clientPortAddress] : [];
   const remoteAliases = aliases.filter((it) => it !== undefined && !isLoopback(it));
   return [host, ...remoteAliases].some((it = '') => matchesHost(own, it)) ? undefined : host;

@@ -1,4 +1,4 @@
-/** How a command on a board reaches the server there: the ports and credentials in its zoo.cfg. */
+/** Reads the ports and credentials with which a command connects to the server on its own board. */
 import fs from 'node:fs';
 import type { HostPort } from '../../client/connect-string.ts';
 import { ConfigError } from '../../config/config-error.ts';
@@ -30,8 +30,8 @@ export function boardAccessOf(config: PeerConfig): BoardAccess {
 }
 
 /**
- * Reads only the keys that a client needs, because the files behind the others may be unreadable
- * for this user. Throws SettingsError.
+ * Reads only the keys that a client needs, because other keys may name files that this user cannot
+ * read. Throws SettingsError.
  */
 export async function readBoardAccess(file: string): Promise<BoardAccess> {
   const settings = readSettings(file);

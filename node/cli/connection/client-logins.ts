@@ -26,7 +26,10 @@ export function readLoginFile(
   }
 }
 
-/** `isOptional`: the file may be meant for servers only. Throws SettingsError. */
+/**
+ * With `isOptional`, a missing section is not an error, because the file may be meant for servers
+ * only. Throws SettingsError.
+ */
 export function readJaasLogin(
   file: string,
   section: string,

@@ -7,14 +7,14 @@ export class SettingsError extends Error {
   override readonly name = 'SettingsError';
 }
 
-/** Needed for TLS or SASL in Java, so their presence is no mistake. */
+/** The Java client needs these keys for TLS or SASL, so they are not reported as unused. */
 const JAVA_ONLY = ['clientCnxnSocket', 'fips-mode'];
-/** PEM, or the DER sequence that starts a PKCS12 store: `0`, and a length byte above ASCII. */
+/** Detects a key store: PEM, or PKCS12, whose DER encoding starts with `0` and a non-ASCII byte. */
 const STORE = /^-----BEGIN |(?<![\s\S])0[\u0080-\uffff]/m;
 
 export class ClientProperties {
   readonly #values = new Map<string, string>();
-  /** The keys of the file that nobody has asked for, as written. */
+  /** The file's keys that have not been read yet, mapped to their names for warnings. */
   readonly #unused = new Map<string, string>();
 
   /** As in Java, the file overrides the flags. Throws SettingsError. */
@@ -35,7 +35,8 @@ export class ClientProperties {
       throw new SettingsError(`${file}:${problem.line}: ${problem.message}`);
     for (const { key, value, line } of entries) {
       this.#values.set(shortKey(key), value);
-      // A line without a dot may be a password or a key, if this is the wrong file.
+      // Print only names that look like properties: if the user gave the wrong file, a line may be
+      // a password or a private key.
       const name = /^[a-z]\w*[.-][\w.-]+$/.test(key) && value !== '' ? key : `line ${line}`;
       if (!JAVA_ONLY.includes(shortKey(key))) this.#unused.set(shortKey(key), name);
     }

@@ -7,7 +7,7 @@ import { checkHost } from '../../tls/dial.ts';
 export interface ClientStores {
   readonly config: TlsConfig;
   readonly storeNames: NonNullable<TlsOptions['storeNames']>;
-  /** They are the stores of this board's server. */
+  /** Whether the stores come from the zoo.cfg of this board's server. */
   readonly isBoard: boolean;
 }
 

@@ -14,7 +14,10 @@ export interface ConnectionOptions {
   readonly loginFile?: string | undefined;
 }
 
-/** `board`: the zoo.cfg on this board. `login`: four-letter words need none. */
+/**
+ * `board` is --config, the zoo.cfg on this board. Commands that send only four-letter words omit
+ * `login`.
+ */
 export type OptionGroup = 'board' | 'tls' | 'login';
 
 /** Each option's group, flags, description and environment variable. */
@@ -40,7 +43,7 @@ export function addConnectionOptions(command: Command, groups: readonly OptionGr
   return command;
 }
 
-/** It has no default value, because a board without a plain port has another default. */
+/** The default is applied in target.ts, because it differs on a board that has no plain port. */
 export function serverOption(description: string): Option {
   return new Option('--server <host:port,...>', `${description} (default: ${SERVER_DEFAULT})`);
 }

@@ -18,12 +18,12 @@ export function probePort(address: HostPort): Promise<PortState> {
       socket.destroy();
       resolve(state);
     };
-    // First notice a connection that was made while this process was paused.
+    // If this process was paused, setImmediate lets a completed connection be noticed first.
     const timer = setTimeout(() => setImmediate(finish, 'silent'), CONNECT_TIMEOUT_MS);
     socket.once('connect', () => finish('open'));
     socket.on('error', (error) => {
       const code = errorCode(error);
-      // A server that does not lead resets connections to its quorum port at once.
+      // A reset counts as open: a non-leader immediately resets connections to its quorum port.
       finish(code === 'ECONNREFUSED' ? 'refused' : code === 'ECONNRESET' ? 'open' : 'silent');
     });
   });

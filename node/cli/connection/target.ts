@@ -63,7 +63,7 @@ export async function resolveTarget(
   const isSecure = wantsTls || (board !== undefined && needsTls(board, given));
   const stores = isSecure ? selectStores(options, properties, board) : undefined;
   const tls = stores && (await loadTls(stores));
-  // A user with a certificate of their own is not the board, and gets none of its credentials.
+  // A user who gives their own TLS stores does not get the board's SASL login either.
   const loginBoard = stores?.isBoard === false ? undefined : board;
   const logins = readLogins(options, properties, loginBoard, context);
   for (const key of properties.unusedKeys) {
@@ -101,7 +101,7 @@ export async function resolveClientTls(options: ConnectionOptions): Promise<TlsO
   return typeof source === 'function' ? await source() : source;
 }
 
-/** Without --config, the installed zoo.cfg counts only if its secure port is the one to use. */
+/** Without --config, uses the installed zoo.cfg only if the connection goes to its secure port. */
 async function findBoard(
   config: string | undefined,
   given: readonly HostPort[] | undefined,
@@ -157,7 +157,8 @@ async function loadTls(stores: ClientStores): Promise<TlsSource> {
   const tls = await loadClientTls(stores);
   if (typeof tls !== 'string') return tls;
   if (stores.isBoard) {
-    // The remedy in the reason is meant for the server's user. Others must not get its key.
+    // Drop the original remedy. It is meant for the server's user, and other users must not be
+    // given access to the server's key.
     const [problem] = tls.split('; ');
     const remedy = 'run this with sudo, or give --ca-file and --cert-file';
     throw new SettingsError(`cannot use this board's certificate (${problem}); ${remedy}`);
@@ -177,7 +178,7 @@ function readLogins(
   const isSaslOn = properties.boolean('zookeeper.sasl.client', true);
   const section = properties.text('zookeeper.sasl.clientconfig');
   const jaasFile = properties.text(JAAS_FILE_KEY);
-  // Java reads a second `=` as "only this file", and the file may be a URL.
+  // Strip a leading `=`, which Java reads as "only this file", and a `file:` URL scheme.
   const javaFile = properties.text('java.security.auth.login.config')?.replace(/^=?(file:)?/, '');
   if (!opensSession) return {};
   const digest = loginFile ? readLoginFile('--login-file', loginFile, warn) : undefined;

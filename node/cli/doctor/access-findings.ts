@@ -38,7 +38,7 @@ for (const [index, [file, mode]] of needs.entries()) {
 }
 process.stdout.write('done');`;
 
-/** Throws SettingsError if this user can see less than the server's user. */
+/** Throws SettingsError unless this process runs as root or as the server's user. */
 export function* accessFindings({ config, user, unit }: LocalServer): Findings {
   if (user === undefined || config.dataDir === '') return;
   const directories = [...new Set([config.dataDir, config.dataLogDir])];
@@ -122,7 +122,9 @@ function listReadable(directory: string): string[] {
   return names.slice(0, FILES_MAX);
 }
 
-/** Null if root may not change its user, as in some containers. */
+/**
+ * Returns the checks that fail for `user`. Null if root cannot switch users, as in some containers.
+ */
 function findDenied(needs: readonly Need[], user: ServerUser): Need[] | null {
   const ownUid = process.getuid?.();
   if (ownUid === user.uid) return needs.filter((it) => accessError(...it) === 'EACCES');

@@ -1,4 +1,4 @@
-/** Compares the servers' members, protection, keys, data, clocks and versions with each other. */
+/** Compares members, security settings, keys, data, clocks and versions across the servers. */
 import path from 'node:path';
 import { type SharedSettings, sharedSettings } from '../../config/config-text.ts';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
@@ -113,7 +113,7 @@ function* valueFindings(settings: ReadonlyMap<number, SharedSettings>, survey: S
     const text = `the servers' zoo.cfg files differ: ${key} is ${describe(values)}`;
     if (MEMBER_KEY.test(key)) yield finding('error', 'members-differ', text, SAME_REMEDY);
     else if (PROTECTION_KEY.test(key)) {
-      // These keys are changed in steps, which differ without harm.
+      // These keys are changed in a rolling restart, during which they may safely differ.
       const isRefused = [...survey.views.values()].some((it) => it.refusals !== undefined);
       const severity = isRefused || key === 'picket.cluster.keyFile' ? 'error' : 'warning';
       yield finding(severity, 'protection-differs', text, SAME_REMEDY);
@@ -124,7 +124,10 @@ function* valueFindings(settings: ReadonlyMap<number, SharedSettings>, survey: S
   }
 }
 
-/** Servers compare their keys with the leader's, so only its report shows which one is odd. */
+/**
+ * Servers compare their cluster keys with the leader's, so only the leader's report shows which key
+ * is in the minority.
+ */
 export function* clusterKeyFindings({ views, leaderView }: Survey): Findings {
   const isLeader = leaderView !== undefined && leaderView.askedSid === leaderView.leaderSid;
   for (const { askedSid, otherKeySids, boards } of isLeader ? [leaderView] : views.values()) {
@@ -176,7 +179,8 @@ export function* ensembleIdFindings(local: LocalServer, survey: Survey): Finding
   const groups = groupByValue(ids);
   const [first, second] = groups;
   const isTied = first?.[1].length === second?.[1].length;
-  // Boards that return after a recovery can outnumber the survivors, and elect a leader too.
+  // Prefer the id that `picket recover` created: lost boards that return can outnumber the
+  // survivors and elect a leader of their own.
   const recovered = [...survey.views.values()].find(({ recovery }) => {
     return groups.some(([id]) => recovery?.previousIds.includes(id));
   });
@@ -206,14 +210,15 @@ export function* clockFindings(
     clocks.push({ name: `server ${sid}`, offsetMs: contact.clockOffsetMs });
   }
   const severityOf = (ms: number) => (affectsCertificates && ms > 60_000 ? 'error' : 'warning');
-  // The median. Of two clocks it is the later one, since a board without a battery falls behind.
+  // The reference is the median clock. With two clocks, it is the later one, because a board
+  // without a clock battery falls behind.
   const referenceMs =
     clocks.map((it) => it.offsetMs).sort((a, b) => a - b)[clocks.length >> 1] ?? 0;
   for (const { name, offsetMs } of clocks) {
     const errorMs = Math.abs(offsetMs - referenceMs);
     if (errorMs <= CLOCK_TOLERANCE_MS) continue;
     const direction = offsetMs < referenceMs ? 'behind' : 'ahead of';
-    // The query's duration must not turn 2 h into 1 h.
+    // The offset is a lower bound and `formatAge` rounds down, so pad it to show 2 h as 2 h.
     const span = formatAge(errorMs + 900);
     const text = `the clock of ${name} is about ${span} ${direction} the other boards'`;
     yield finding(severityOf(errorMs), 'clock', text, CLOCK_REMEDY);

@@ -1,6 +1,7 @@
 /**
- * Polls the board as `picket board` does, and records every file and program behind the readings.
- * The sensors were written from documentation, and this record lets an owner check them.
+ * Polls the board as `picket board` does, and records every file and program that the sensors read.
+ * The sensor code was written from documentation, so this record lets a user verify it against real
+ * hardware.
  */
 import { runProgram } from '../../../firmware-host/host/sensors/run-program.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';

@@ -96,8 +96,9 @@ export async function writeBundle(file: string, { report, evidence }: Examinatio
 }
 
 /**
- * A server's reason for stopping is free text. Hides what could be a session id, and everything
- * from a path that could be a znode's, since that may contain spaces.
+ * Redacts free text, such as a server's reason for stopping. Hides anything that could be a session
+ * id. A path that is not in `known` could be a znode path, which may contain spaces, so the rest of
+ * the text is hidden with it.
  */
 export function redactText(text: string, known: ReadonlyArray<string | undefined>): string {
   const isKnown = (rest: string): boolean =>

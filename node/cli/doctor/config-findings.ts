@@ -1,4 +1,6 @@
-/** Rates the findings of `picket check` by what they mean for a server on this board now. */
+/**
+ * Converts the findings of `picket check`, with severities that reflect their effect on this board.
+ */
 import { type ConfigProblem, formatProblem } from '../../config/config-error.ts';
 import { canonicalKey, findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
@@ -15,7 +17,7 @@ import {
 
 type Rating = readonly [severity: Severity, code: FindingCode, remedy?: string];
 
-/** Without one of these, a server cannot join, or looks for its data in the wrong place. */
+/** If one of these keys is misspelled, the server cannot join or uses the wrong data directory. */
 const VITAL_KEY =
   /^(server\.|data|clientPort$|secureClientPort$|ssl|quorum\.auth\.|picket\.cluster\.)/;
 const STORE_KEY = /Store\.location$|\.caFile$/;

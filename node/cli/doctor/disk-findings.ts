@@ -14,7 +14,7 @@ import { accessError } from './access-findings.ts';
 import { type Findings, finding } from './finding.ts';
 import { type LocalServer, statOf } from './local-server.ts';
 
-/** What a small tree needs: see docs/storage.md. */
+/** The free space that even a small tree needs: see docs/storage.md. */
 const FREE_BYTES_MIN = 100e6;
 const FREE_INODES_MIN = 4;
 const FULL_REMEDY =

@@ -18,7 +18,9 @@ export interface DoctorOptions extends ExaminationOptions {
   readonly bundle?: string | true;
 }
 
-/** How long the lookup of a dead board's name may outlast the output. */
+/**
+ * Forces the exit this long after the output, in case a dead board's name lookup is still pending.
+ */
 const EXIT_DELAY_MS = 500;
 
 export async function runDoctor(file: string, options: DoctorOptions): Promise<number> {
@@ -33,7 +35,7 @@ export async function runDoctor(file: string, options: DoctorOptions): Promise<n
     const report = { ...examination.report, findings };
     const text = options.json ? JSON.stringify(report, null, 2) : reportLines(report).join('\n');
     try {
-      // First, because the process exits if its reader, such as `head`, closes the pipe.
+      // Write the archive first: the process exits if a reader such as `head` closes stdout.
       if (archive !== undefined) await writeBundle(archive, examination);
     } finally {
       await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));

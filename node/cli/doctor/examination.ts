@@ -74,7 +74,7 @@ export interface Examination {
   readonly evidence?: { checked: ConfigReadResult; local: LocalServer; survey: Survey };
 }
 
-/** A test write could make these worse, or would only fail. */
+/** Findings that skip the flush test, because a write would fail or make the problem worse. */
 const SKIPS_FLUSH_TEST: ReadonlyMap<FindingCode, string> = new Map([
   ['disk-failed', 'the disk has failed'],
   ['disk-read-only', 'the disk is read-only'],

@@ -7,7 +7,7 @@ export const FINDING_CODES = [
   'disk-failed',
   'permissions',
   'misspelled-key',
-  // With the id of another server, that server's line makes zoo.cfg look wrong.
+  // These precede `config`: a wrong myid selects another server's line, so zoo.cfg looks wrong.
   'wrong-id',
   'duplicate-id',
   'config',
@@ -80,7 +80,7 @@ export function finding(
   return { severity, code, text, ...(remedy === undefined ? {} : { remedy }) };
 }
 
-/** Sorts by severity and then by cause, and drops what an earlier finding already says. */
+/** Sorts by severity and then by cause, and drops findings whose text an earlier one includes. */
 export function rankFindings(findings: Findings): Finding[] {
   const rank = ({ severity, code }: Finding): number =>
     SEVERITIES.indexOf(severity) * FINDING_CODES.length + FINDING_CODES.indexOf(code);

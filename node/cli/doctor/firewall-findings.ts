@@ -1,7 +1,7 @@
 /**
- * Looks for this board's firewall rules against the servers' ports. No probe from here can show
- * that other boards are locked out, and established connections hide it until the next election.
- * The rules are matched one by one, not evaluated, and only root can list them.
+ * Looks for firewall rules on this board that block the servers' ports. A local probe cannot show
+ * that other boards are blocked, and established connections hide the problem until the next
+ * election. Rules are matched individually, not evaluated as a chain. Only root can list them.
  */
 import { type Findings, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';
@@ -48,7 +48,8 @@ export function* firewallFindings(local: LocalServer, survey: Survey, rules: str
     const isOwn = port === self?.quorumPort || port === self?.electionPort;
     if (isOwn && tcp.length === 0) unopened.push(port);
   }
-  // Another rule may admit the boards by address, so this counts only if nothing else is wrong.
+  // Another rule may allow the boards by address. So report a default-deny policy only if a server
+  // has no leader although all election ports are reachable from here.
   if (
     unopened.length > 0 &&
     isStuck &&
@@ -61,7 +62,10 @@ export function* firewallFindings(local: LocalServer, survey: Survey, rules: str
   }
 }
 
-/** A rule that follows an exception is the usual way to admit only the other boards. */
+/**
+ * Returns the rule that blocks the port. Ignores a deny rule that follows an accept rule or has a
+ * negated match, because those are the usual ways to allow only the other boards.
+ */
 function findDenial(rules: readonly string[]): string | undefined {
   const first = rules.find((rule) => DENIES.test(rule) || ACCEPTS.test(rule));
   return first !== undefined && DENIES.test(first) && !/! -[si]|!=/.test(first) ? first : undefined;

@@ -17,7 +17,7 @@ export type FlushResult =
 
 const BLOCK_BYTES = 4096;
 const FLUSHES_MAX = 8;
-/** A slow disk gets fewer flushes, because the server's own wait behind them. */
+/** Time limit for the test flushes, because they delay the server's own flushes on a slow disk. */
 const BUDGET_MS = 300;
 const TIMEOUT_MS = 10_000;
 const SLOW_MEDIAN_MS = 100;

@@ -10,7 +10,7 @@ import { SettingsError } from '../connection/client-properties.ts';
 import { type Listener, listListeners, type ProcessInfo, readProcess } from './processes.ts';
 
 export interface LocalServer {
-  /** With the members in force. */
+  /** Its `servers` are the members in force, which may differ from those in zoo.cfg. */
   readonly config: PeerConfig;
   /** Null if the configuration does not say which server this is. */
   readonly sid: number | null;
@@ -31,7 +31,7 @@ export type Unit = ReadonlyMap<string, string>;
 export interface ServerUser extends Pick<ProcessInfo, 'uid' | 'gid' | 'groups'> {
   /** The number, if the user has no name. */
   readonly name: string;
-  /** Neither an option, a process nor a unit names it. */
+  /** The user was not given by --user, a running process or the systemd unit. */
   readonly isGuessed: boolean;
 }
 
@@ -110,14 +110,14 @@ function findUser(
   }
   if (unit !== undefined) return lookUpUser(unit.get('User') || '0', false);
   if (ownUid !== 0) return lookUpUser(String(ownUid), true);
-  // A run with sudo leaves some files to root, so any other owner is the better guess.
+  // A server that once ran under sudo leaves root-owned files, so prefer any other owner.
   const names = ['', KERNEL_LOCK_NAME, 'myid', 'snapshots'];
   const files = [...names.map((name) => path.join(config.dataDir, name)), config.dataLogDir];
   const owner = files.map((file) => statOf(file)?.uid).find((uid) => uid !== undefined && uid > 0);
   return lookUpUser(String(owner ?? 0), true);
 }
 
-/** A number needs no entry in the user database, as in a container. */
+/** Accepts a numeric uid that is not in the user database, as is common in containers. */
 function lookUpUser(user: string, isGuessed: boolean): ServerUser | undefined {
   const numbers = (option: string): number[] =>
     (outputOf('id', option, '--', user).match(/\d+/g) ?? []).map(Number);

@@ -78,13 +78,16 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
     const view = sid === local.sid ? undefined : viewOf(contact);
     if (contact === undefined || view === undefined || view.askedSid === sid) continue;
     if (isStandalone(view)) continue;
-    // If that server is where its own zoo.cfg expects it, then the lines or the names differ.
+    // The responder has an unexpected id. If its host for that id differs from ours, or both ids
+    // resolve to one address, the fault is in the server lines or names, and other checks report
+    // it.
     const hostThere = view.boards.find((board) => board.sid === view.askedSid)?.host;
     const claimed = members.find((it) => it.sid === view.askedSid);
     if (hostThere !== claimed?.host || claimed?.addresses[0] === addresses[0]) continue;
-    // The name has led back to this board, which `nameFindings` reports.
+    // The name resolves to this board's loopback address, which `nameFindings` reports.
     if (addresses.some(isLoopback) && !claimed?.addresses.some(isLoopback)) continue;
-    // A server that has joined at this address, and answers at no other, has the right id.
+    // If the responder has a leader and no other server answers with its id, then the id is correct
+    // and the name resolves to the wrong address.
     const hasTwin = viewOf(claimed?.contact)?.askedSid === view.askedSid;
     if (ports?.election === 'open' && view.leaderSid !== null && !hasTwin) {
       const text =
@@ -98,7 +101,7 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
     yield finding('error', 'duplicate-id', text, `check the address, or ${CLONE_REMEDY}`);
   }
   for (const conflict of [...views.values()].flatMap((view) => view.idConflicts ?? [])) {
-    // A server that cannot be called back may merely be behind a firewall.
+    // If the configured address does not respond, the cause may be a firewall, not a duplicate id.
     const code = conflict.isDuplicate ? 'duplicate-id' : 'peer-absent';
     yield finding('error', code, formatIdConflict(conflict));
   }
@@ -127,10 +130,14 @@ export function* reachabilityFindings(local: LocalServer, survey: Survey): Findi
   }
 }
 
-/** Votes and heartbeats pass a path that loses large packets, but synchronization does not. */
+/**
+ * Detects a network path that drops large packets. Votes and heartbeats are small enough to pass,
+ * but synchronization fails.
+ */
 export async function mtuFindings(local: LocalServer, { members }: Survey): Promise<Findings> {
   const losesLargePackets = async (endpoint: Endpoint): Promise<boolean> => {
-    // The response to `brds` is large too. Any reaction counts, since ZooKeeper only closes.
+    // The padded `brds` tests large packets in both directions, because its response is large too.
+    // Only a timeout counts as a loss, because ZooKeeper just closes the connection.
     const words = ['srvr', 'brds'.padEnd(SEGMENT_BYTES)];
     const [isSmallLost, isLargeLost] = await Promise.all(
       words.map(async (word) => {

@@ -12,7 +12,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 export interface ProcessInfo {
   readonly pid: number;
   readonly name: string;
-  /** The kernel's letter: `T` is stopped by a signal, and `D` waits for a disk. */
+  /** The state code in /proc: `T` means stopped by a signal, and `D` waiting for a disk. */
   readonly state: string;
   readonly uid: number;
   readonly gid: number;
@@ -65,7 +65,7 @@ export function listListeners(): Listener[] {
   }));
 }
 
-/** The configuration of the Picket server that is alone in listening on a port, if there is one. */
+/** The configuration of the Picket server on a port, if it is the only process listening there. */
 export function findServerOn(port: number, listeners: readonly Listener[]): PeerConfig | undefined {
   const [pid, ...others] = new Set(listeners.filter((it) => it.port === port).map((it) => it.pid));
   const file = pid === undefined || others.length > 0 ? undefined : readProcess(pid)?.configFile;

@@ -174,7 +174,7 @@ export function* portFindings(
   }
 }
 
-/** What the servers say about themselves and each other. */
+/** Findings from the servers' reports on themselves and each other. */
 export function* reportedFindings(local: LocalServer, survey: Survey): Findings {
   const sids = new Set([...survey.views.keys(), ...survey.members.map(({ sid }) => sid)]);
   for (const sid of sids) {
@@ -183,7 +183,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
     if (role === 'waiting' || (health === 'degraded' && role !== 'offline')) {
       const text = `server ${sid} is ${role === 'waiting' ? 'not voting' : 'degraded'}: ${reason}`;
       const remedy = `fix the fault; picket board${isSelf ? '' : ' there'} shows the readings`;
-      // The local sensors and the flush test have the more direct evidence, and come first.
+      // `peer-board` ranks below the more direct evidence of local sensors and the flush test.
       yield finding('error', 'peer-board', text, remedy);
     }
     for (const { key, subject, expiresAtMs } of certificates) {

@@ -23,7 +23,9 @@ export interface Contact {
   readonly endpoint: Endpoint;
   readonly port: PortState;
   readonly response: StatusResponse;
-  /** How far the server's clock is ahead of this process's, at least. */
+  /**
+   * The server's clock minus this process's, reduced by the uncertainty of the query's duration.
+   */
   readonly clockOffsetMs?: number;
 }
 
@@ -41,7 +43,7 @@ export interface Member extends ServerSpec {
 export interface Survey {
   /** The members in force; empty for a standalone server. */
   readonly members: readonly Member[];
-  /** Whatever is on the local server's client port, even while that server is stopped. */
+  /** The result on the local client port. If the server is stopped, another program may respond. */
   readonly own: Contact | undefined;
   /** Each server's own report, by the id that it gave. */
   readonly views: ReadonlyMap<number, BrdsResponse>;
@@ -69,14 +71,14 @@ export async function surveyEnsemble(
   const viewsOf = (members: readonly Member[]): BrdsResponse[] =>
     [...members.map((it) => it.contact), ...given].flatMap((it) => viewOf(it) ?? []);
   let members = await visitAll(config.mode === 'standalone' ? [] : config.servers);
-  // A server that was away has missed the reconfigurations since.
+  // The local server may have missed reconfigurations while it was down. Use the newer member list.
   const newer = viewsOf(members).find(
     (view) => view.leaderSid !== null && versionOf(view) > config.configVersion,
   );
   if (newer?.settings !== undefined && config.reconfigEnabled) {
     members = await visitAll(serversOf(newer.settings));
   }
-  // A standalone server leads, but says nothing about this ensemble.
+  // Ignore standalone servers: they report themselves as leaders, but not of this ensemble.
   const others = viewsOf(members).filter((it) => it.askedSid !== local.sid && !isStandalone(it));
   const views = [...(ownView === undefined ? [] : [ownView]), ...others];
   return {
@@ -182,7 +184,8 @@ async function contactMember(
   const contact = await contactServer({ ...endpoint, ...address });
   const isShared = isHere || servers.some((it) => it.sid !== sid && it.host === host);
   if (port || !isShared || viewOf(contact)?.askedSid === sid) return contact;
-  // Servers that each listen on an address of their own cannot be confused.
+  // If the local server listens only on an address that this member does not have, it cannot be the
+  // one that responded.
   const hasOwnAddress = isHere && isIP(endpoint.host) !== 0 && !addresses.includes(endpoint.host);
   return hasOwnAddress && contact.port === 'open' ? contact : undefined;
 }

@@ -116,7 +116,7 @@ export async function verifyFile(file: string): Promise<FileReport> {
 /** Discards transactions after checking them, because they may need as much memory as the tree. */
 const DISCARDING_SINK: CommittedSink = { begin() {}, apply() {} };
 
-/** The end of each segment, as recorded in the next one. */
+/** The seals: the end of each segment, as recorded in the next one. */
 function readSeals(journal: string): ReadonlyMap<number, Seal> {
   let seals: ReadonlyMap<number, Seal> = new Map();
   catchProblem(() => {

@@ -1,4 +1,4 @@
-/** `picket members add`, `remove`, `promote` and `replace`: careful reconfigurations. */
+/** `picket members add`, `remove`, `promote` and `replace`: reconfiguration with safety checks. */
 import fs from 'node:fs';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -35,7 +35,10 @@ export interface ChangeOptions extends ConnectionOptions {
   readonly force: boolean;
 }
 
-/** No configuration has this version, which is a zxid of epoch 0, and nor has the config znode. */
+/**
+ * A version that matches neither a configuration (as a zxid, it is in epoch 0) nor the config
+ * znode.
+ */
 const UNUSED_VERSION = 2 ** 31 - 1;
 const START_REMEDY =
   'check its line, and start it with a zoo.cfg that lists the members and itself, and has ' +
@@ -63,7 +66,7 @@ export function runChange(order: Order, options: ChangeOptions): Promise<number>
     if (joining !== undefined && online.has(joining.sid)) await checkReturn(ensemble, joining);
     let version = current.configVersion;
     for (const [index, { members, awaited, summary, command }] of steps.entries()) {
-      // Said in advance, so that it is on the screen after a failure and after Ctrl-C alike.
+      // Print this before the step, so that the user also has it after a failure or Ctrl-C.
       if (index > 0) tell(`one step is left; if it does not complete, run ${command}`);
       if (awaited !== undefined)
         await awaitCaughtUp(ensemble, awaited, !online.has(awaited.sid), options.wait);
@@ -84,8 +87,9 @@ export function runChange(order: Order, options: ChangeOptions): Promise<number>
 }
 
 /**
- * `reconfig` checks the ACL last, which would be after the wait for the new server. Both requests
- * here name a wrong version, so they change nothing.
+ * Checks up front that reconfiguration is enabled and permitted, so that a denial does not come
+ * after the wait for the new server. `reconfig` checks the version before the ACL, so a `set` on
+ * the config znode tests the ACL. Both requests use a wrong version and change nothing.
  */
 async function checkPermission(client: Client): Promise<void> {
   const version = UNUSED_VERSION;
@@ -103,7 +107,10 @@ async function checkPermission(client: Client): Promise<void> {
   }
 }
 
-/** A running member that gets a new line is removed first, and must be found again afterwards. */
+/**
+ * A running member that gets a new line is removed and then added again. Checks beforehand that it
+ * is reachable at the new address.
+ */
 async function checkReturn(ensemble: EnsembleAccess, server: ServerSpec): Promise<void> {
   const { mode, endpoint } = await ensemble.query(server);
   if (mode !== undefined) return;
@@ -142,7 +149,7 @@ async function awaitCaughtUp(
   let lastReason = '';
   for (;;) {
     leader ??= (await ensemble.findLeader()).leader;
-    // The leader is queried first, because under load nobody has its latest write.
+    // Query the leader first. In the other order, a follower under load would always appear to lag.
     const ofLeader = await queryEndpoint(leader);
     if (ofLeader.mode !== 'leader') leader = undefined;
     const report = await ensemble.query(server);
@@ -163,8 +170,9 @@ async function awaitCaughtUp(
 const IS_BEHIND = 'is behind the leader';
 
 /**
- * How a new Picket server's zoo.cfg contradicts the change, or null. With a mistyped port, it would
- * follow and count as healthy, but might be unable to take part in the next election.
+ * Returns how a new Picket server's zoo.cfg contradicts the requested line, or null. With a
+ * mistyped port, the server would follow the leader and look healthy, but might be unable to take
+ * part in the next election.
  */
 function explainMismatch(server: ServerSpec, { boards }: Report): string | null {
   if (boards?.askedSid !== server.sid) return null;
@@ -205,7 +213,7 @@ function parseLine(line: string): ServerSpec {
   throw new Failure(`${reason}; write the line like server.4=board4:2888:3888`);
 }
 
-/** Only files declare failure domains. */
+/** Failure domains are declared only in zoo.cfg, not in the dynamic configuration. */
 function readDomains(given: string | undefined, joining: ServerSpec | undefined): Domains {
   const file = given ?? BOARD_CONFIG_DEFAULT;
   try {

@@ -1,6 +1,6 @@
 /**
- * Plans a change of the members as a series of reconfigurations, each of which adds or removes one
- * server, and finds the reasons not to make it.
+ * Plans a membership change as a series of reconfigurations, each of which adds or removes one
+ * server, and finds the risks of that change.
  */
 import { memberLines } from '../../config/members-in-force.ts';
 import { analyzeDomains, type Domains, formatCriticalDomain } from '../../core/boards/domains.ts';
@@ -26,7 +26,7 @@ export interface Step {
   /** The server that must have caught up before this step. */
   readonly awaited: ServerSpec | undefined;
   readonly summary: string;
-  /** The command that takes this step alone. */
+  /** The command that performs only this step, to resume an interrupted change. */
   readonly command: string;
 }
 
@@ -48,8 +48,9 @@ export function planChange(
     return leaving === undefined ? [] : [remove(current, member(current, leaving).sid)];
   checkNewcomer(current, online, joining, leaving);
   if (leaving === undefined) return [add(current, joining)];
-  // Adding first keeps the fault tolerance, unless the old server is down: then it would raise the
-  // quorum. A server cannot catch up while its id belongs to another address.
+  // Add first, to preserve fault tolerance. There are two exceptions. If the old server is down,
+  // adding first would only enlarge the quorum. If both have the same id, the new server cannot
+  // catch up until the old one is removed.
   if (online.has(leaving) && leaving !== joining.sid) {
     const first = add(current, joining);
     return [first, remove(first.members, leaving)];
@@ -122,7 +123,8 @@ function checkNewcomer(
 }
 
 /**
- * An observer acknowledges nothing. If the new quorum needs it, it must first become a follower.
+ * Observers do not acknowledge proposals. If the new quorum needs this server, it is removed first,
+ * so that it reconnects as a follower before it is added as a voter.
  */
 function planPromotion(
   current: Membership,

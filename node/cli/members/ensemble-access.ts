@@ -52,7 +52,10 @@ export class EnsembleAccess {
     );
   }
 
-  /** The leader's list counts: a server that has not been added yet may show that of its file. */
+  /**
+   * Returns the leader and its configuration. Only that one is authoritative: a server that has not
+   * been added yet may report the members in its own zoo.cfg.
+   */
   async findLeader(): Promise<{ current: Configuration; leader: Endpoint }> {
     const { servers } = await this.readConfiguration(undefined);
     const deadlineMs = performance.now() + TIMEOUT_MS;
@@ -77,7 +80,10 @@ export class EnsembleAccess {
     }
   }
 
-  /** The members that serve. A follower that has not earned its vote is of no use to a quorum. */
+  /**
+   * The members that serve, except for followers that have no vote yet (core/zab/amnesia.ts),
+   * because those do not count toward a quorum.
+   */
   async findOnline({ servers }: Configuration): Promise<Set<number>> {
     const reports = await Promise.all(servers.map((server) => this.query(server)));
     const online = servers.filter(({ sid }, index) => {
@@ -116,7 +122,10 @@ export class EnsembleAccess {
     );
   }
 
-  /** A line has no secure port, and need not have a plain one. The first named port stands in. */
+  /**
+   * Finds a server's client address. A `server.N` line never has the secure port and may lack the
+   * plain one, so the port defaults to that of the first server that the user named.
+   */
   private async locate(server: ServerSpec): Promise<Endpoint> {
     const { sid, host, electionPort, clientHost = '::', clientPort } = server;
     const [first = { host, port: 0 }] = this.target.hosts;
@@ -125,7 +134,8 @@ export class EnsembleAccess {
     const fromLine = { ...first, host: isAny ? host : clientHost, port };
     const named = this.named.get(sid);
     if (named === undefined || formatHostPort(named) === formatHostPort(fromLine)) return fromLine;
-    // A server that answers elsewhere must not hide a mistake in its line.
+    // Use the address from the user only if the line's election port is open. Otherwise a mistake
+    // in the line would go unnoticed.
     return (await probePort({ host, port: electionPort })) === 'open' ? named : fromLine;
   }
 }

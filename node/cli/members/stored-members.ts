@@ -57,7 +57,7 @@ export async function forgetStoredMembers(config: PeerConfig): Promise<string[]>
   const { lock } = openDataDirs(config, { warn: () => undefined });
   try {
     const disk = new OsDisk();
-    // The journal goes last, so that an interrupted run can be repeated.
+    // Update the journal last, so that an interrupted run can be repeated.
     fs.rmSync(path.join(config.dataDir, VOTERS_FILE_NAME), { force: true });
     disk.syncDirectorySync(config.dataDir);
     await new Promise<void>((resolve, reject) => {

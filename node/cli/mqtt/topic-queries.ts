@@ -33,6 +33,7 @@ export async function openCursor(mqtt: MqttConfig): Promise<CursorClient> {
   try {
     return await CursorClient.open(mqtt, password?.text);
   } catch (error) {
+    // The broker may know the password only in its undecoded form: see config/secret-file.ts.
     if (password?.verbatim === undefined) throw error;
     return await CursorClient.open(mqtt, password.verbatim);
   }

@@ -106,7 +106,7 @@ interface Board {
   readonly host: string;
 }
 
-/** The members in force, and the other boards that have a power line. */
+/** The members in force, and any other boards that have a `picket.power.N` key. */
 function listBoards(config: PeerConfig): Board[] {
   const { servers } = readMembersInForce(config) ?? config;
   const others = [...config.power.keys()]
@@ -130,6 +130,7 @@ function buildCommand(
   if (typeof board === 'string') return board;
   if (action === 'on' || action === 'status') return createCommand(action, board.sid);
   return {
+    // `deed` is the wire name of the action.
     deed: action,
     sid: board.sid,
     forMs: options.for ?? (action === 'off' ? OFF_MS_DEFAULT : CYCLE_MS_DEFAULT),

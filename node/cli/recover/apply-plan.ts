@@ -120,7 +120,8 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
       },
       { begin: () => undefined, apply: () => undefined },
     );
-    // The id goes first: a release that ignores the plan must not vote under the old one.
+    // Write the new ensemble id first: an older release, which ignores the plan file, must not vote
+    // under the old id.
     const journalId =
       knownJournalId ?? writeJournalId(disk, config, randomBytes(16).toString('hex'));
     const ensemble = formatEnsembleFile({ id, isSettled: true, epoch }, journalId, origin);
@@ -140,7 +141,7 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
   return movedTo;
 }
 
-/** If not, the server lines of zoo.cfg are in force. */
+/** Whether the plan's members are stored in the journal. If not, those in zoo.cfg are in force. */
 export function isListInJournal(config: PeerConfig, { members }: RecoveryPlan): boolean {
   return config.reconfigEnabled && isReconfiguration(parseConfigVersion(members));
 }

@@ -25,17 +25,20 @@ export interface FileEdit {
   readonly addedLines: readonly string[];
 }
 
-/** Only files that change, in an order in which each step leaves a valid configuration. */
+/**
+ * Returns an edit for each file that changes, ordered so that each leaves a valid configuration.
+ */
 export function planEdits(config: PeerConfig, members: Membership): FileEdit[] {
   const servers = members.servers.map((server) => {
     const listed = findServer(config, server.sid);
-    // Boards may know each other by different addresses, unless a reconfiguration has fixed them.
+    // Keep this board's address for the server, because zoo.cfg files may use different ones. After
+    // a reconfiguration, all boards use the same lines.
     const isShared = isReconfiguration(members.configVersion);
     return listed === undefined || isShared ? server : { ...listed, role: server.role };
   });
   const lineOf = (it: ServerSpec): string => `server.${it.sid}=${formatServerLine(it)}`;
   const newLines = servers.map(lineOf).filter((it) => !config.servers.map(lineOf).includes(it));
-  // A standalone server could neither refuse the lost ones nor take new members.
+  // A single voter must not run standalone, or it could not reject lost servers or add members.
   const isAlone = sidsWithRole(servers, 'participant').length === 1 && config.standaloneEnabled;
   const isObsolete = (key: string): boolean => {
     if (key === 'standaloneEnabled') return isAlone;

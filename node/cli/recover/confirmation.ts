@@ -38,7 +38,7 @@ export async function confirm(
 async function ask(prompts: { question: string; answer: string }[]): Promise<string | null> {
   const terminal = readline.createInterface({ input: process.stdin, output: process.stderr });
   terminal.on('SIGINT', () => terminal.close());
-  // The iterator ends with the input, which would leave a `question` unanswered forever.
+  // Use the iterator because it ends at EOF, where `terminal.question` would never resolve.
   const lines = terminal[Symbol.asyncIterator]();
   try {
     for (const { question, answer } of prompts) {

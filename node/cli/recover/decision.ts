@@ -2,10 +2,12 @@
  * Decides what `picket recover` does on this board, from the state of the survivors.
  *
  * The survivor with the most recent history is the source. It is recovered first, and gets a new
- * ensemble id and a list of the survivors. Each other survivor then learns both from it, sets its
- * own data aside, and copies the source's like any new server. Only the founders start with a vote.
- * They are the smallest quorum that includes the source, so the first election cannot do without
- * the source. The others earn their votes as usual (core/zab/amnesia.ts).
+ * ensemble id and a member list of the survivors. Each other survivor then learns both from it,
+ * sets its own data aside, and copies the source's data like any new server.
+ *
+ * The founders are the smallest quorum that includes the source. Only they start with a vote, so
+ * the first election cannot succeed without the source. The other survivors regain their votes
+ * like any server with a new disk (core/zab/amnesia.ts).
  */
 import type { RecoveryView } from '../../admin/words/boards.ts';
 import { formatServers } from '../../core/boards/domains.ts';
@@ -76,10 +78,10 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   if (serving.length > 0)
     return refuse(`the ensemble has a leader, as reported by ${formatServers(serving)}`, NO_NEED);
 
-  // Survivors that still have to follow this recovered server count with neither list nor vote.
+  // If this server is already recovered, ignore the lists and votes of unrecovered survivors.
   const isPending = own.recovery?.isPending === true;
   const peers = isPending ? related.filter((it) => it.ensembleId === own.ensembleId) : related;
-  // After a reconfiguration, the lists of servers that are joining or lagging mean nothing.
+  // After a reconfiguration, use only the stored lists: joining or lagging servers have stale ones.
   const lists = known.version > 0 ? known.lists : peers.flatMap((it) => it.lists);
   const missing = findMissing(situation, lists);
   if (own.recovery?.isPending && missing.length === 0 && all.length === related.length)
@@ -163,7 +165,7 @@ function findMissing(situation: Situation, lists: readonly VoterList[]): Missing
   return missing.map((sid) => ({ sid, name: nameOf(sid) }));
 }
 
-/** A server of this ensemble that shows this board's list of members to be outdated. */
+/** Refuses if a server of this ensemble reveals that this board's member list is outdated. */
 function findOutsider(situation: Situation, missing: readonly MissingServer[]): Decision | null {
   const { own, known, outsiders } = situation;
   const outsider = outsiders.find(({ sid, ensembleId, recovery, hasLeader, version }) => {
@@ -177,7 +179,7 @@ function findOutsider(situation: Situation, missing: readonly MissingServer[]): 
   return refuse(problem, 'Update the server lines in zoo.cfg, and start this server');
 }
 
-/** Servers whose data cannot be compared with that of the others. */
+/** Refuses if some server's data cannot be compared with that of the others. */
 function findObstacle({ survivors, opaque }: Situation, foreign: Survivor[]): Decision | null {
   const [silent] = opaque;
   if (silent !== undefined) {
@@ -198,10 +200,10 @@ function findObstacle({ survivors, opaque }: Situation, foreign: Survivor[]): De
   return refuse(`${problem} ${stranger.ensembleId}`, remedy);
 }
 
-/** The servers with usable data, most recent first. Among equals, voters and `all[0]` lead. */
+/** The servers with usable data, most recent first. Ties go to voters, and then to `all[0]`. */
 function rank(all: readonly Survivor[], inForce: Membership): Survivor[] {
   const usable = all.filter((it) => hasData(it) && !it.isDiverged);
-  // Data without the id may come from anywhere.
+  // Prefer data with an ensemble id, because other data could be from any ensemble.
   const identified = usable.filter(({ ensembleId }) => ensembleId !== null);
   const votes = ({ sid }: Survivor): number =>
     Number(findServer(inForce, sid)?.role === 'participant');
@@ -210,7 +212,7 @@ function rank(all: readonly Survivor[], inForce: Membership): Survivor[] {
   );
 }
 
-/** `survivors` start with this server, and the best candidates for a vote follow. */
+/** `survivors` lists this server first, then the others in order of preference as founders. */
 function planSource(
   { own, known }: Situation,
   survivors: readonly Survivor[],
@@ -258,7 +260,7 @@ function join(own: Survivor, view: RecoveryView, recovered: readonly Survivor[])
     isSource: false,
     ensembleId: recovered[0]?.ensembleId ?? '',
     epoch: 0,
-    // Once the ensemble has served, an empty server must earn its vote.
+    // Once the ensemble has served, an empty server must not start with a vote (see amnesia.ts).
     origin: { previousIds, zxid, founders: isPending ? founders : [source] },
     members,
     removed: '',

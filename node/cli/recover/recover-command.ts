@@ -72,7 +72,7 @@ export function runRecover(file: string, options: RecoverOptions): Promise<numbe
   });
 }
 
-/** With a running server: tells the operator whether this is the one to stop. */
+/** Used while the local server is running: reports whether it is the next to stop and recover. */
 async function preview(config: PeerConfig, target: Target, locked: Error): Promise<ExitCode> {
   const known = readKnownMembers(config);
   const { survivors, ...rest } = await queryServers(target, known.servers, known.onlyInFile);
@@ -115,7 +115,8 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
     const remedy = 'Run this command with sudo, or first make the change of the plan yourself';
     return refuse(`${readOnly.file} cannot be replaced. ${remedy}.`);
   }
-  // The source's operator has confirmed the missing boards, so a script may repeat its flags.
+  // The missing boards were already confirmed on the source. Ignore --off on the other survivors,
+  // so that a script can pass the same flags everywhere.
   const problem = await confirm(missing, plan.isSource ? flags : { yes: flags.yes });
   if (problem !== null) return refuse(problem);
   // A board may have returned while the operator was reading.
@@ -186,7 +187,7 @@ function membersOf(text: string): Membership {
   return members;
 }
 
-/** Under sudo, which zoo.cfg needs, new data files must still belong to the server's user. */
+/** Editing zoo.cfg may need sudo, but new data files must still belong to the server's user. */
 function becomeOwnerOf(dataDir: string): void {
   const { uid, gid } = fs.statSync(dataDir);
   if (process.geteuid?.() !== 0 || uid === 0) return;

@@ -25,7 +25,7 @@ import { readHistory, tryReadStoredMembership } from '../storage/picket-data.ts'
 
 export interface Survivor extends JournalView {
   readonly sid: number;
-  /** Null unless it is settled. */
+  /** Null if the server has no id, or only a provisional one (core/zab/identity.ts). */
   readonly ensembleId: string | null;
   readonly hasVote: boolean;
   readonly hasLeader: boolean;
@@ -58,7 +58,7 @@ export interface Responses {
   readonly opaque: readonly { readonly sid: number; readonly hasLeader: boolean }[];
   /** Missing servers whose board refused the connection, and so is probably on. */
   readonly refusingSids: readonly number[];
-  /** Servers that are not members as far as this board knows. Its knowledge may be outdated. */
+  /** Responding servers that are not in this board's member list, which may be outdated. */
   readonly outsiders: readonly Survivor[];
 }
 
@@ -132,7 +132,7 @@ export async function queryServers(
   const query = async (server: ServerSpec): Promise<void> => {
     const { sid, host, electionPort } = server;
     const { boards, mode } = await access.query(server);
-    // Another server answers if the line has no client port, and both are on one host.
+    // A different server may respond if the line has no client port and both share a host.
     const isOther = boards !== undefined && boards.askedSid !== sid;
     const hasLeader = !isOther && mode !== undefined;
     if (!isOther && boards?.journal) survivors.push(toSurvivor(boards, boards.journal));

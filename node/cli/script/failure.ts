@@ -66,7 +66,7 @@ export function toFailure(error: unknown): Failure {
   if (!isError(error)) throw error;
   const { message, code, detail, outcome } = error;
   const exitCode = outcome === 'unknown' ? ExitCode.outcomeUnknown : EXIT_CODES[code];
-  // Some denials have a remedy of their own.
+  // Only a denial whose detail ends with "login" needs the option hint. Others include a remedy.
   const hasRemedy = EXIT_CODES[code] === ExitCode.denied && !detail.endsWith('login');
   const remedy = hasRemedy ? '' : (REMEDIES[code] ?? '');
   // The remedy goes before the warning about an unknown outcome.

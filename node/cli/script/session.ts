@@ -12,7 +12,7 @@ import { Failure, notify, reportingFailure } from './failure.ts';
 export interface SessionOptions extends ConnectionOptions {
   /** In milliseconds. */
   readonly timeout: number;
-  /** Only commands that run for long have this option. */
+  /** Only long-running commands have this option. */
   readonly learnServers?: boolean;
 }
 

@@ -9,7 +9,7 @@ const INTERRUPTING: readonly NodeJS.Signals[] = [...STOPPING, 'SIGHUP', 'SIGQUIT
 const FORWARDED: readonly NodeJS.Signals[] = [...INTERRUPTING, 'SIGUSR1', 'SIGUSR2'];
 
 export class Signals {
-  /** The signal that asked the wrapper to exit. */
+  /** The signal that asked this process to exit. */
   stopSignal: NodeJS.Signals | undefined;
   private readonly controller = new AbortController();
   private readonly forwarded = new Set<NodeJS.Signals>();

@@ -273,7 +273,7 @@ export class Shell {
       canBeReadOnly: this.options.readOnly,
       onState: (event) => {
         this.printEvent(event, 'None', null);
-        // A single command prints the failure as its own.
+        // In single-command mode, the command itself reports the failure.
         const isShown = event === 'AuthFailed' && this.options.command.length === 0;
         if (isShown && client.failure !== undefined) this.output.err(client.failure.message);
       },

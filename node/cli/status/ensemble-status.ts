@@ -105,7 +105,7 @@ export async function queryEnsembleStatus(
     domains: view.domains,
     voters: mergeVoters(first.voters, views),
     ...collectBridges(responses, leaderSid),
-    // A board without a clock is behind, never ahead, so the later date is the better one.
+    // A board without a real-time clock can only be behind, so trust the later of the two times.
     ...findExpiring(boards, Math.max(view.timeMs, Date.now())),
     ...(waitsFor === undefined ? {} : { waitsFor }),
     ...(otherKeySids === undefined ? {} : { otherKeySids }),
@@ -118,8 +118,8 @@ export async function queryEnsembleStatus(
 }
 
 /**
- * Reaches another board in the same way as `server`, whose response is `view`. A port that the view
- * lacks defaults to that of `server`.
+ * Returns the endpoint of another board, with the TLS settings and logins of `server`. `view` is
+ * the response of `server`. If the board's port is unknown, it defaults to that of `server`.
  */
 export function endpointOf(
   board: Pick<BoardView, 'host' | 'clientPort' | 'secureClientPort'>,

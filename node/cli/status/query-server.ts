@@ -34,7 +34,7 @@ export async function queryServer(server: Endpoint, signal?: AbortSignal): Promi
   const boards = decodeBoards(await query('brds'));
   if (boards !== null) return { kind: 'boards', boards };
   if (tlsProblem !== undefined) return { kind: 'noResponse', tlsProblem };
-  // A server that is just starting could answer `srvr`, and would pass for an older one.
+  // Skip `srvr`: a server that has just started could answer it and be mistaken for an older one.
   if (isRefused) return { kind: 'noResponse' };
   const lines = (await query('srvr')).trimEnd().split('\n').map(replaceControlCharacters);
   return isSrvrResponse(lines) ? { kind: 'srvr', lines } : { kind: 'noResponse' };

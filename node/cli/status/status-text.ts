@@ -206,7 +206,7 @@ function* voterNotes(status: EnsembleStatus, askedSid: number): Generator<string
     const file = `, not those in the zoo.cfg of server ${askedSid}: see picket members`;
     yield `The members are those of reconfiguration ${version}${matchesFile ? '' : file}.`;
     if (!isMember) yield `Server ${askedSid} is not a member, and has no vote.`;
-    // The files of the other servers no longer count.
+    // After a reconfiguration, the voters in the other servers' zoo.cfg files do not matter.
     return;
   }
   const { own, others, remembered } = voters;

@@ -59,7 +59,8 @@ export function runExport(source: string, options: ExportOptions): Promise<numbe
 }
 
 /**
- * The dynamicConfigFile of a reconfigured ensemble. The tree includes a pending reconfiguration.
+ * The dynamicConfigFile of a reconfigured ensemble, or null. A pending reconfiguration counts if
+ * the tree includes it, because the export also applies uncommitted transactions.
  */
 function findMembers(
   { members }: JournalHistory,

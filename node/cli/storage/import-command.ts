@@ -153,7 +153,10 @@ function formatReport(
   ].join('\n');
 }
 
-/** The source's zoo.cfg may be outdated, and its server lines would be in force after the import. */
+/**
+ * Warns if the source was reconfigured. After the import, the server lines in zoo.cfg are in force,
+ * and they may be outdated.
+ */
 export function describeReconfiguration(tree: RestoredTree['tree']): string[] {
   const members = parseConfiguration(Buffer.from(tree.get(CONFIG_PATH)?.data ?? []).toString());
   if (members === null || !isReconfiguration(members.configVersion)) return [];

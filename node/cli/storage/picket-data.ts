@@ -54,7 +54,7 @@ export function readHistory(
   return readJournal(location, sink)?.history ?? null;
 }
 
-/** Null if there is none, and if the journal is unreadable, which other checks report. */
+/** Null if no membership is stored, or if the journal is unreadable, which other checks report. */
 export function tryReadStoredMembership(directories: PicketDirectories): StoredMembership | null {
   try {
     return readStoredMembership(new OsDisk(), journalDirectoryOf(directories));
