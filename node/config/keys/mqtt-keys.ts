@@ -138,13 +138,15 @@ function readHomeAssistant(settings: Settings): Pick<MqttConfig, 'homeAssistantP
 function checkUrl(settings: Settings, text: string): void {
   const key = 'picket.mqtt.url';
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url === undefined || !PROTOCOLS.has(url.protocol) || url.hostname === '') {
-    settings.problem(key, 'must be a broker URL like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:)');
-  } else if (url.username !== '' || url.password !== '') {
+  const isValid = url !== undefined && PROTOCOLS.has(url.protocol) && url.hostname !== '';
+  // An invalid URL can contain a password too, and `problem` prints the value.
+  if (isValid ? url.username !== '' || url.password !== '' : text.includes('@')) {
     settings.problemWithoutValue(
       key,
       'must not contain credentials; use picket.mqtt.username and picket.mqtt.passwordFile',
     );
+  } else if (!isValid) {
+    settings.problem(key, 'must be a broker URL like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:)');
   }
 }
 

@@ -52,7 +52,7 @@ export function readTimeouts(settings: Settings, isReplicated: boolean): Timeout
   const connect = settings.lenientInteger(
     'connectToLearnerMasterLimit',
     { fallback: 0, min: 0, max: TICKS.max },
-    'ticks, or 0 for initLimit,',
+    'ticks (0 for initLimit)',
   );
   const connectToLearnerMasterLimitTicks = connect === 0 ? initLimitTicks : connect;
   return {

@@ -368,9 +368,11 @@ describe("Picket's own keys", () => {
       problemsWith('picket.mqtt.url=http://x').join(),
       /must be a broker URL like mqtt:/,
     );
-    const [secret = ''] = problemsWith('picket.mqtt.url=mqtt://u:pw123@h');
-    assert.match(secret, /must not contain credentials/);
-    assert.doesNotMatch(secret, /pw123/);
+    for (const url of ['mqtt://u:pw123@h', 'tcp://u:pw123@h', 'u:pw123@h', 'mqtt://u:pw123/@h']) {
+      const [secret = ''] = problemsWith(`picket.mqtt.url=${url}`);
+      assert.match(secret, /must not contain credentials/);
+      assert.doesNotMatch(secret, /pw123/);
+    }
     for (const topic of ['a/#', 'a+', '/a', 'a/', 'a//b', 'a'.repeat(257), '$SYS', '']) {
       assert.match(problemsWith(`picket.mqtt.topic=${topic}`).join(), /must be a topic/, topic);
     }
