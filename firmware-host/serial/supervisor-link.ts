@@ -39,8 +39,10 @@ const RETRIES_MAX = 5;
 const BACKOFF_RANGE_MS = [20, 120] as const;
 /** Longer than all retries together. */
 const COMMAND_TTL_MS = 2000;
-/** The supervisor's limit of one day, minus a margin for the difference between the clocks. */
-const OFF_MS_MAX = 24 * 3600 * 1000 - 1000;
+/** The longest off time that the supervisor accepts. */
+const OFF_MS_MAX = 24 * 3600 * 1000;
+/** Keeps a command within that limit even if the estimate of the supervisor's clock is ahead. */
+const CLOCK_MARGIN_MS = 1000;
 
 const REFUSAL_REASONS = new Map([
   [1, 'it has just restarted, with all boards on; try again'],
@@ -138,9 +140,9 @@ export class SupervisorLink {
   /** Power is restored after `forMs`, or by `on`. Rejects with a RelayError. */
   async off(board: number, forMs: number): Promise<void> {
     if (!(forMs > 0 && forMs <= OFF_MS_MAX)) {
-      throw new RelayError('the supervisor only switches a board off for less than a day');
+      throw new RelayError('the supervisor only switches a board off for up to a day');
     }
-    await this.command(board, forMs);
+    await this.command(board, Math.min(forMs, OFF_MS_MAX - CLOCK_MARGIN_MS));
   }
 
   /** Rejects with a RelayError. */

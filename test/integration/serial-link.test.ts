@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
+import { OFF_MS_MAX } from '../../firmware-host/host/power/protocol.ts';
 import { encodeFrame } from '../../firmware-host/serial/frames.ts';
 import { encodeItems } from '../../firmware-host/serial/messages.ts';
 import {
@@ -167,9 +168,15 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.deepEqual(supervisor.switched, [[1, 1]]);
   });
 
+  it('accepts the longest off time of picket power', async () => {
+    await link.off(1, OFF_MS_MAX);
+    const offMs = (supervisor.commands[0]?.[5] ?? 0) - supervisor.now;
+    assert.ok(offMs > OFF_MS_MAX - 60_000 && offMs < OFF_MS_MAX, `${offMs} ms`);
+  });
+
   it('rejects an invalid off time', async () => {
     for (const forMs of [0, -1, Number.NaN, 25 * 3600 * 1000]) {
-      await assert.rejects(link.off(1, forMs), /only switches a board off for less than a day/);
+      await assert.rejects(link.off(1, forMs), /only switches a board off for up to a day/);
     }
     assert.deepEqual(supervisor.commands, []);
   });
