@@ -33,7 +33,7 @@ export function hashName(
       word = text.charCodeAt(at) | (at + 1 < end ? text.charCodeAt(at + 1) << 16 : 0);
       at += 2;
     } else if (round === words - 1) word = end - start;
-    else v2 ^= 0xff;
+    else if (round === words) v2 ^= 0xff;
     v3 ^= word;
     v0 = (v0 + v1) | 0;
     v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;
