@@ -18,18 +18,11 @@ const SLOW = [
   /^integration\/(bad-records|foreign-data|transaction-sizes|differential-planted|package)/,
   /^integration\/(released-|server-damage|zkserver-script|throttles|local-sessions)/,
   /^integration\/(power\.|relays|host-sensors|supervisor-firmware)/,
-  /^integration\/backup-restore/,
-  /^integration\/certificates/,
-  /^integration\/mqtt-stream/,
-  /^integration\/client-tls/,
-  /^integration\/cluster-tls/,
-  /^integration\/secure-commands/,
-  /^integration\/authentication/,
-  /^integration\/doctor/,
-  /^integration\/mqtt-restrictions/,
-  /^integration\/reconfiguration/,
-  /^integration\/(recover|fault-history)/,
-  /^integration\/(library-faults|script-locks|testing-ensemble)/,
+  /^integration\/(backup-restore|recover|fault-history|doctor|reconfiguration)/,
+  /^integration\/(certificates|client-tls|cluster-tls|secure-commands|authentication)/,
+  /^integration\/(mqtt-stream|mqtt-restrictions|registry\.|server-exit-codes)/,
+  /^integration\/(library-faults|script-locks|script-znodes|testing-ensemble)/,
+  /^manual\/commands/,
 ];
 /** The longest files start first, so that none of them runs alone at the end. */
 const START_ORDER = ['sim/', 'manual/', 'integration/', ''];
