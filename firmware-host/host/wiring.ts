@@ -46,7 +46,7 @@ export class Wiring {
     if (host === undefined || !this.config.power.has(sid)) return null;
     if (host.toLowerCase() === wired?.toLowerCase()) return null;
     const remedy = `update server.${sid} and picket.power.${sid} in ${this.config.file}`;
-    return `server ${sid} is on ${host}, but its power line is for ${wired}: ${remedy}`;
+    return `server ${sid} is on ${host}, but its relay is configured for ${wired}: ${remedy}`;
   }
 
   /** Updates the members from the text of the current ensemble configuration. */

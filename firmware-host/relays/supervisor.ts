@@ -13,7 +13,7 @@ export function createSupervisorRelay(link: SupervisorLink, board: number): Rela
       const problem =
         power === undefined
           ? 'does not respond; check its power supply and cable'
-          : 'does not receive from this board; check the wire from TXD and the optocoupler';
+          : 'receives no data from this board; check the wire from TXD and the optocoupler';
       throw new RelayError(`the supervisor at ${link.path} ${problem}`);
     },
     on: () => link.on(board),

@@ -43,7 +43,7 @@ export function describeOverride(file: PeerConfig, inForce: Membership): string 
   if (findServer(inForce, file.sid) === undefined) {
     return `${text}; server ${file.sid} is not among them, and follows without a vote`;
   }
-  return `${text}; update the file, which would count again after a disk replacement`;
+  return `${text}; update the file, because it applies again after a disk replacement`;
 }
 
 /** The lines to paste into zoo.cfg. */
@@ -68,6 +68,6 @@ export function findMembershipConflict(
     ? ['this server would run standalone', 'standaloneEnabled=false']
     : ['reconfigEnabled is false', 'reconfigEnabled=true'];
   const forget = `picket members --forget ${file.file}`;
-  const remedy = `set ${setting}, or make the file's list count with: ${forget}`;
+  const remedy = `set ${setting}, or revert to the members in the file with: ${forget}`;
   return `a reconfiguration has replaced the members in ${file.file}, but ${cause}; ${remedy}`;
 }

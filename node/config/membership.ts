@@ -93,7 +93,10 @@ function readServers(settings: Settings): ServerSpec[] {
       settings.warn(key, `has ${addresses} addresses; only the first is used: ${effect}`);
     }
     if (server.secureClient !== undefined) {
-      settings.warn(key, 'its secure client port is only passed on; secureClientPort opens it');
+      settings.warn(
+        key,
+        'its secure client port is only advertised; set secureClientPort to open it',
+      );
     }
     servers.push(server);
   }

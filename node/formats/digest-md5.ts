@@ -194,7 +194,7 @@ function parseDirectives(token: Uint8Array): Map<string, string> {
   const fields = new Map<string, string>();
   while (directive.lastIndex < text.length) {
     const match = directive.exec(text);
-    if (match === null) throw new SaslError('the token is not DIGEST-MD5, the only mechanism');
+    if (match === null) throw new SaslError('only the mechanism DIGEST-MD5 is supported');
     const [, key, quoted = '', bare] = match;
     if (key === undefined) break;
     if (fields.has(key.toLowerCase())) throw new SaslError('the token repeats a directive');

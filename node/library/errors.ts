@@ -5,7 +5,7 @@ const MESSAGES = {
   NoNode: 'the znode or its parent does not exist',
   NodeExists: 'the znode already exists',
   NotEmpty: 'the znode has children',
-  BadVersion: 'the znode has another version',
+  BadVersion: 'the znode has a different version',
   NoAuth: 'the ACL does not allow this; check the login',
   InvalidACL: 'the server rejected the ACL; scheme "auth" needs a login',
   NoChildrenForEphemerals: 'an ephemeral znode cannot have children',

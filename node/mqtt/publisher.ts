@@ -385,7 +385,7 @@ export class Publisher {
       // Unpublished changes were evicted from the ring. Resume from its middle, because the oldest
       // entry is about to be evicted too, which would force another resync.
       const start = Math.max(this.ackedTo, ring.middleZxid ?? 0);
-      this.resync('changes came faster than the broker took them', this.ackedTo, start);
+      this.resync('the broker could not keep up with the changes', this.ackedTo, start);
     }
     const item = this.items.take();
     if (item !== undefined) return item;

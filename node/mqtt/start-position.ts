@@ -97,7 +97,7 @@ function findResyncReason(cursor: Cursor | undefined, options: StartOptions): st
   const { ring, leadership, appliesAcls, filter, publishesValues } = options;
   if (cursor === undefined) return 'no cursor at the broker';
   if (isTakeOver(cursor)) return 'the topic was taken over';
-  if (!isOfThisHistory(cursor, options)) return 'the cursor belongs to another history';
+  if (!isOfThisHistory(cursor, options)) return 'the cursor does not match the local history';
   if (cursor.zxid < (ring.coveredAfter ?? leadership.zxid)) {
     return 'the changes after the cursor are no longer kept';
   }

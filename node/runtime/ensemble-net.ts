@@ -330,7 +330,7 @@ export class EnsembleNet {
     const { config, log } = this.options;
     const address = this.quorum.remoteAddress(link);
     if (!config.reconfigEnabled || this.isTrusted(address)) return message;
-    const text = `refused a reconfig forwarded from ${address}, which is no member's address`;
+    const text = `refused a reconfig forwarded from ${address}, which is not a member's address`;
     this.logLimiter.warn(log, address, `${text}; connect the client to a member`);
     return { ...message, isUntrusted: true };
   }

@@ -219,7 +219,7 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   ),
   row(
     'conflict',
-    'the znode has another version, has children, or has an ephemeral parent',
+    'the znode has a different version, has children, or has an ephemeral parent',
     'read it again and retry; `picket rm -r` also deletes children',
   ),
   row(
@@ -244,7 +244,7 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   ),
   row(
     'notRecovered',
-    'the recovery was refused or not confirmed; this run changed nothing',
+    'the recovery was refused or not confirmed; the command changed nothing',
     'read the message; it names the next step',
   ),
   row(

@@ -25,7 +25,7 @@ export class LastBackup {
       for (const resolve of this.waiting.splice(0)) resolve();
     };
     const warn = (error: unknown): void => {
-      log.warn(`cannot keep the time of the last backup in ${this.path}: ${errorMessage(error)}`);
+      log.warn(`cannot save the time of the last backup in ${this.path}: ${errorMessage(error)}`);
     };
     const onStored = (seconds: number): void => {
       this.storedSeconds = seconds;

@@ -117,7 +117,7 @@ export class TlsAcceptor {
     const abort = (): void => finish(refusal('closed', 'this server is stopping'));
     const onGone = (): void => {
       if (socket === raw) finish(refusal('closed', 'it closed the connection'));
-      else finish(refusal('handshake', 'it left during the TLS handshake; see its log'));
+      else finish(refusal('handshake', 'it disconnected during the TLS handshake; see its log'));
     };
     const startTimer = (reason: string): Cancel =>
       timers.after(timeoutMs, () => finish(refusal('timeout', `${reason} in ${timeoutMs} ms`)));

@@ -174,7 +174,7 @@ describe('after a reconfiguration', { timeout: 300_000 }, () => {
     await moveAbsentTo('127.0.0.9');
     await awaitPower(/^9 +127\.0\.0\.9 +on /m);
     await moveAbsentTo('127.0.0.10');
-    await awaitPower(/server 9 is on 127\.0\.0\.10, but its power line is for 127\.0\.0\.9/);
+    await awaitPower(/server 9 is on 127\.0\.0\.10, but its relay is configured for 127\.0\.0\.9/);
     assert.equal((await power('off', '9')).code, ExitCode.notSwitched);
     editFile(1, (text) => `${text}server.9=127.0.0.9:${absentPorts};1\n`);
     const { output } = await runPicket('check', fileOf(1));

@@ -121,7 +121,7 @@ export class AgentPort {
   }
 
   private refuse(socket: net.Socket): void {
-    const from = socket.remoteAddress ?? 'somebody';
+    const from = socket.remoteAddress ?? 'an unknown address';
     socket.destroy();
     const suppressed = this.logLimiter.admit('refused');
     if (suppressed === null) return;

@@ -162,7 +162,7 @@ function* readableSecrets(config: PeerConfig): Exposures {
     yield [
       'file-readable',
       problem,
-      `give it to the server's user, and run: chmod o-r ${shellQuote(file)}`,
+      `make the server's user its owner, and run: chmod o-r ${shellQuote(file)}`,
     ];
   }
 }

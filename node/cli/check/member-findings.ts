@@ -33,7 +33,7 @@ export function checkStoredMembers({ config, settings }: ConfigReadResult): Peer
     const [wired, host] = [config, inForce ?? config].map((it) => findServer(it, sid)?.host);
     if (host === undefined || wired === undefined || host.toLowerCase() === wired.toLowerCase())
       continue;
-    const problem = `is not used while server ${sid} is on ${host} and this file says ${wired}`;
+    const problem = `is not used while server ${sid} is on ${host} but this file lists ${wired}`;
     settings.warn(`picket.power.${sid}`, `${problem}; update it together with server.${sid}`);
   }
   if (inForce === null) return config;

@@ -225,7 +225,7 @@ export function* clockFindings(
   }
   const earlyMs = (statOf(import.meta.filename)?.mtimeMs ?? 0) - (Date.now() + ownOffsetMs);
   if (earlyMs > DAY_MS) {
-    const text = `the clock of this board is ${formatAge(earlyMs)} before the date of this program`;
+    const text = `the clock of this board is ${formatAge(earlyMs)} behind the date of Picket's files`;
     yield finding(severityOf(earlyMs), 'clock', text, CLOCK_REMEDY);
   }
 }

@@ -66,7 +66,7 @@ function rate({ key: writtenKey, id }: ConfigProblem, config: PeerConfig): Ratin
     case 'address-unavailable':
       return ['error', 'own-address', ADDRESS_REMEDY];
     case 'name-is-loopback':
-      return ['warning', 'name-is-loopback', 'use a name that resolves alike on all boards'];
+      return ['warning', 'name-is-loopback', 'use a name that has one address on all boards'];
     case 'certificate-expiry':
       return [id.expiresAtMs < Date.now() ? ifUsed : 'warning', 'certificate'];
     case 'certificate-host':

@@ -45,7 +45,7 @@ export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey)
         : `correct server.${sid} in zoo.cfg, or add the name to DNS or /etc/hosts`;
       yield finding('error', 'name', `the name ${subject} does not resolve`, remedy);
     } else if (isSpread && isOnLoopback(member) && member.ports?.election !== 'open') {
-      const text = `${subject} leads to the loopback address ${addresses[0]} on this board`;
+      const text = `${subject} resolves to the loopback address ${addresses[0]} on this board`;
       yield finding('error', 'name', text, `correct /etc/hosts, or server.${sid} in zoo.cfg`);
     } else {
       const twin = members.find((it) => it !== member && hasSameEndpoint(it, member));
@@ -91,7 +91,7 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
     const hasTwin = viewOf(claimed?.contact)?.askedSid === view.askedSid;
     if (ports?.election === 'open' && view.leaderSid !== null && !hasTwin) {
       const text =
-        `${host}, the host of server ${sid}, leads to ${addresses[0]} on this board, which is ` +
+        `${host}, the host of server ${sid}, resolves to ${addresses[0]} on this board, which is ` +
         `the address of server ${view.askedSid}`;
       yield finding('error', 'name', text, NAME_REMEDY);
       continue;

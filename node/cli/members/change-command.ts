@@ -194,7 +194,7 @@ function explainLag(server: ServerSpec, report: Report, leader: Report): string 
     if (ensembleId !== (leader.boards?.ensembleId ?? ensembleId))
       return 'belongs to another ensemble';
     // An observer gets its vote with the next write, which the promotion itself provides.
-    if (!hasVote && mode === 'follower') return 'has not earned its vote yet';
+    if (!hasVote && mode === 'follower') return 'has no vote yet; it gets one with the next write';
   }
   if (mode === undefined) return `does not serve at ${address}`;
   if (mode !== 'follower' && (mode !== 'observer' || server.role !== 'observer'))

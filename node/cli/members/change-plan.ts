@@ -39,7 +39,7 @@ export function planChange(
   change: Change,
 ): Step[] {
   if (current.groups.size > 0) {
-    throw new Failure('the ensemble has groups; give it a whole new list with picket cli reconfig');
+    throw new Failure('the ensemble has groups; list all members with picket cli reconfig');
   }
   const { leaving, joining, promoted } = change;
   if (promoted !== undefined)
@@ -99,8 +99,10 @@ function checkNewcomer(
     throw new Failure(`server ${sid} is a member already; ${remedy}`);
   }
   if (leaving !== undefined) member(current, leaving, ADD_REMEDY);
-  if (hasLine)
-    throw new Failure(`server ${sid} has this line already; a new board or disk only has to start`);
+  if (hasLine) {
+    const remedy = 'after replacing its board or disk, just start it';
+    throw new Failure(`server ${sid} already has this line; ${remedy}`);
+  }
   const isMoved =
     listed?.host !== host ||
     listed.quorumPort !== quorumPort ||
@@ -113,11 +115,11 @@ function checkNewcomer(
     const isFreed = other.sid === leaving && (other.sid === sid || !online.has(leaving));
     if (other.host !== host || port === undefined || isFreed) continue;
     const remedy = other.sid === leaving ? 'stop it first' : `check the line of server ${sid}`;
-    throw new Failure(`server ${other.sid} has port ${port} of ${host}; ${remedy}`);
+    throw new Failure(`server ${other.sid} already uses port ${port} on ${host}; ${remedy}`);
   }
   const isLocal = (name: string): boolean => name === 'localhost' || isLoopback(name);
   if (host === '0.0.0.0' || host === '::')
-    throw new Failure(`${host} is no address of server ${sid}; use its host name`);
+    throw new Failure(`${host} is a wildcard address; use the host name of server ${sid}`);
   if (isLocal(host) && !current.servers.some((it) => isLocal(it.host)))
     throw new Failure(`the other servers cannot reach ${host}; use the host name of server ${sid}`);
 }

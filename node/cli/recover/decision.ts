@@ -195,7 +195,7 @@ function findObstacle({ survivors, opaque }: Situation, foreign: Survivor[]): De
   );
   const [stranger] = foreign.length > 0 || !isMixed ? foreign : identified;
   if (stranger === undefined) return null;
-  const problem = `the servers have data of different ensembles, server ${stranger.sid} that of`;
+  const problem = `the servers have data from different ensembles: server ${stranger.sid} has the id`;
   const remedy = 'Run picket set-aside on the servers whose data is misplaced or outdated';
   return refuse(`${problem} ${stranger.ensembleId}`, remedy);
 }

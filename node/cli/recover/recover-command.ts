@@ -112,7 +112,7 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   validateEdits(config, edits);
   const readOnly = edits.find((edit) => !isWritable(edit));
   if (readOnly !== undefined && !isListInJournal(config, plan)) {
-    const remedy = 'Run this command with sudo, or first make the change of the plan yourself';
+    const remedy = 'Run this command with sudo, or first make the planned edit yourself';
     return refuse(`${readOnly.file} cannot be replaced. ${remedy}.`);
   }
   // The missing boards were already confirmed on the source. Ignore --off on the other survivors,
@@ -141,7 +141,7 @@ async function resume(config: PeerConfig, target: Target, plan: RecoveryPlan): P
     .map(({ sid }) => sid)
     .filter((sid) => removed.some((it) => it.sid === sid));
   if (returned.length > 0) {
-    const remedy = 'Switch off what has returned, or see docs/failures.md, "Undoing a recovery"';
+    const remedy = 'Switch those boards off, or see docs/failures.md, "Undoing a recovery"';
     return refuse(`the plan leaves out ${formatServers(returned)}, now running again. ${remedy}.`);
   }
   return await finish(config, plan, findWaiting({ survivors }, plan.ensembleId));

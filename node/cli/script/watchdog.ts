@@ -51,7 +51,8 @@ export class Watchdog {
     const watchdog = new Watchdog(target);
     const ready = once(watchdog.child.stdout, 'data').then(() => true);
     if ((await Promise.race([ready, watchdog.exited])) === true) return watchdog;
-    throw new Failure(`cannot start the watchdog: it needs ${SHELL}, and a sleep with fractions`);
+    const requirement = `${SHELL}, and a sleep command that accepts fractional seconds`;
+    throw new Failure(`cannot start the watchdog: it needs ${requirement}`);
   }
 
   private constructor(target: number) {

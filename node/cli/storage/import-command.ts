@@ -162,7 +162,7 @@ export function describeReconfiguration(tree: RestoredTree['tree']): string[] {
   if (members === null || !isReconfiguration(members.configVersion)) return [];
   return [
     '',
-    'The source had been reconfigured to these members. Picket takes those in zoo.cfg instead:',
+    'The source had been reconfigured to these members. Picket uses those in zoo.cfg instead:',
     ...memberLines(members),
   ];
 }

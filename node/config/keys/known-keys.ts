@@ -177,7 +177,7 @@ const NOT_APPLICABLE: ReadonlyArray<readonly [note: string, keys: string]> = [
   ['Picket always reloads changed stores', 'sslQuorumReloadCertFiles=true client.certReload=true'],
   ['Picket has no FIPS mode, and always checks host names', 'fips-mode=false'],
   [
-    'Picket never looks up the name of an address',
+    'Picket does no reverse DNS lookups',
     'ssl.allowReverseDnsLookup=false ssl.quorum.allowReverseDnsLookup=false',
   ],
   [JVM, 'ssl.sslProvider ssl.quorum.sslProvider'],

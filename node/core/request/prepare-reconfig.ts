@@ -38,10 +38,11 @@ export function prepareReconfig(scope: PrepareScope, request: ReconfigRequest): 
   const staticVoter = state.findStaticVoter(verifier);
   if (staticVoter !== undefined) {
     const remedy = 'upgrade it if necessary, and set reconfigEnabled=true there';
-    return refuse(ErrorCode.badArguments, `server ${staticVoter} could not follow it; ${remedy}`);
+    const reason = `server ${staticVoter} does not support reconfiguration`;
+    return refuse(ErrorCode.badArguments, `${reason}; ${remedy}`);
   }
   if (!state.isQuorumSynced(verifier)) {
-    const reason = 'the leader and its synchronized followers are no quorum of the new voters';
+    const reason = 'the leader and its synchronized followers are not a quorum of the new voters';
     return refuse(ErrorCode.newConfigNoQuorum, `${reason}; start the new servers first`);
   }
   const node = overlay.get(CONFIG_PATH);

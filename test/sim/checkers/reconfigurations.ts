@@ -187,7 +187,7 @@ export class Reconfigurations implements Checker {
     })) {
       if (!verifier.containsQuorum(holders))
         this.fail(
-          `${name}, but boards ${[...holders].join(', ')} are no quorum of the ${age} voters`,
+          `${name}, but boards ${[...holders].join(', ')} are not a quorum of the ${age} voters`,
         );
     }
     this.onEvent('reconfiguration');

@@ -73,15 +73,15 @@ test('a change that makes no sense is refused', () => {
   assert.throws(() => plan({ leaving: 3, joining: MOVED }), /still serves; stop it first/);
   const joining = { ...server(3), electionPort: 9 };
   assert.throws(() => plan({ leaving: 3, joining }), /still serves; stop it first/);
-  assert.throws(() => plan({ leaving: 3, joining: server(3) }), /has this line already/);
+  assert.throws(() => plan({ leaving: 3, joining: server(3) }), /already has this line/);
   for (const host of ['localhost', '127.0.1.1', '0.0.0.0'])
     assert.throws(() => plan({ joining: { ...server(4), host } }), /use (the|its) host name/);
 });
 
 test('a newcomer may have the address only of the stopped server that it replaces', () => {
   const joining = { ...server(3), sid: 4 };
-  assert.throws(() => plan({ joining }), /server 3 has port 1 of h3; check the line of server 4/);
-  assert.throws(() => plan({ leaving: 3, joining }), /server 3 has port 1 of h3; stop it first/);
+  assert.throws(() => plan({ joining }), /3 already uses port 1 on h3; check the line of server 4/);
+  assert.throws(() => plan({ leaving: 3, joining }), /already uses port 1 on h3; stop it first/);
   assert.equal(plan({ leaving: 3, joining }, { down: 3 }).length, 2);
   assert.equal(plan({ joining: { ...joining, quorumPort: 3, electionPort: 4 } }).length, 1);
 });

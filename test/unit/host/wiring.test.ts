@@ -34,7 +34,10 @@ describe('a power line', () => {
     const wiring = new Wiring(fileOf('abc'));
     wiring.follow(linesOf('abd'));
     assert.equal(wiring.hosts.get(3), 'd');
-    assert.match(wiring.findProblem(3) ?? '', /server 3 is on d, but its power line is for c/);
+    assert.match(
+      wiring.findProblem(3) ?? '',
+      /server 3 is on d, but its relay is configured for c/,
+    );
     wiring.reload(fileOf('abc'));
     assert.notEqual(wiring.findProblem(3), null);
     wiring.reload(fileOf('abd'));

@@ -38,7 +38,7 @@ export function changeMembership(
   // ZooKeeper 3.9.6 cannot parse a line with a secure client port. Allow one only if the current
   // list already has one, which shows that every server can parse it.
   if (hasSecurePort(next) && !hasSecurePort(current))
-    return new MembershipProblem('ZooKeeper 3.9 cannot read a second client port; leave it out');
+    return new MembershipProblem('ZooKeeper 3.9 cannot parse a secure client port; remove it');
   const { votersMin } = rules;
   const voters = sidsWithRole(next.servers, 'participant').length;
   if (voters < votersMin) {
@@ -80,7 +80,7 @@ function changeIncrementally(
   rules: MembershipRules,
 ): Membership | MembershipProblem {
   if (current.groups.size > 0) {
-    return new MembershipProblem('an ensemble with groups can only be given a whole new list');
+    return new MembershipProblem('an ensemble with groups requires the full list of members');
   }
   const servers = new Map(current.servers.map((server) => [server.sid, server]));
   for (const word of splitAndTrim(leavingServers ?? '', ',')) {

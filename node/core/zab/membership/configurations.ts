@@ -12,8 +12,8 @@
  * This is sufficient. Once R is committed, a quorum of each configuration holds it. A candidate
  * without R needs a quorum of the old configuration, or of the new one if another peer told it
  * about the commit. Either way, discovery shows it a more recent history. A candidate with R needs
- * a quorum of the new configuration, so it meets everything that was committed after R, including
- * the next reconfiguration. If R is never committed, nothing was committed without the old
+ * a quorum of the new configuration, which overlaps the quorum of every commit after R, including
+ * that of the next reconfiguration. If R is never committed, nothing was committed without the old
  * configuration.
  *
  * A peer must therefore never hold R without knowing it, not even inside a snapshot. Each change is

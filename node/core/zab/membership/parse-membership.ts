@@ -50,7 +50,8 @@ export function parseMembership(
   const version = properties.get('version') ?? '0';
   properties.delete('version');
   for (const key of properties.keys()) {
-    if (!MEMBER_KEY.test(key)) return new MembershipProblem('a line is no server, group or weight');
+    if (!MEMBER_KEY.test(key))
+      return new MembershipProblem('each line must define a server, group or weight');
   }
   if (!/^[+-]?[\da-f]{1,16}$/i.test(version))
     return new MembershipProblem('the version is not a hexadecimal number', true);

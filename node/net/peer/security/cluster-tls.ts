@@ -73,7 +73,7 @@ export class ClusterTls implements TlsMethod {
       pskCallback: () => ({ identity, psk: derivePsk(this.key, port, sid) }),
       // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn it off.
       rejectUnauthorized: true,
-      checkServerIdentity: () => new Error('it showed a certificate instead of the key'),
+      checkServerIdentity: () => new Error('it presented a certificate instead of the cluster key'),
     };
     try {
       await socket.dialTls((raw) => tls.connect({ ...options, socket: raw }));
@@ -120,7 +120,7 @@ function explainFailedDial(error: unknown): Refusal {
     return new Refusal('another server or port answers there; check myid and the server lines');
   }
   return new SuspectedRefusal(
-    'TLS with the cluster key is not accepted there; picket.cluster.tls may be prefer or require ' +
-      'only if no server is at off, or runs Picket 0.2 or ZooKeeper',
+    'TLS with the cluster key is not accepted there; do not set picket.cluster.tls to prefer or ' +
+      'require while any server has it off, or runs Picket 0.2 or ZooKeeper',
   );
 }

@@ -22,7 +22,11 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
   if (board.isObserver) return safe('an observer does not vote');
   if (leaderSid === null) return unsafe('a quorum may depend on it');
   if (board.isSpare === null) {
-    return { tone: 'unknown', answer: 'May not be safe to take down', reason: 'ask picket spare' };
+    return {
+      tone: 'unknown',
+      answer: 'May not be safe to take down',
+      reason: 'check with picket spare',
+    };
   }
   if (board.isSpare) {
     if (!isOnline(board)) return safe('the quorum works without it');
@@ -34,7 +38,7 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
     .filter((it) => it !== board && !it.isObserver && !isOnline(it))
     .map(({ sid }) => sid);
   if (absent.length === 0) return unsafe('the other voters are too few for a quorum');
-  return unsafe(`the quorum lacks ${formatServers(absent)}`);
+  return unsafe(`already unavailable: ${formatServers(absent)}`);
 }
 
 /**

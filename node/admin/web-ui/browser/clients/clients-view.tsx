@@ -85,7 +85,7 @@ function LockGrid(props: { readonly result: FetchResult<Locks>; readonly isFilte
 function NoLocks(): VNode {
   return (
     <div class="card advice">
-      <p>No lock that you have permission to see is held.</p>
+      <p>There are no active locks that you have permission to see.</p>
       <p class="quiet">
         The locks, semaphores and elections of Curator, kazoo and Picket appear here while they are
         in use. To try it, run <code>picket lock /locks/demo -- sleep 600</code> in two terminals.
