@@ -35,7 +35,7 @@ export class Announcer {
   private readonly options: AnnouncerOptions;
   private readonly incarnations = new IncarnationTracker();
   private servers: readonly ServerSpec[];
-  private followedText = '';
+  private membersText = '';
   private port: DatagramPort | null = null;
   private isClosed = false;
 
@@ -62,9 +62,9 @@ export class Announcer {
   }
 
   /** Updates the recipients after a reconfiguration. Rejects like `start`. */
-  async follow(configurationText: string): Promise<void> {
-    if (configurationText === this.followedText) return;
-    this.followedText = configurationText;
+  async updateMembers(configurationText: string): Promise<void> {
+    if (configurationText === this.membersText) return;
+    this.membersText = configurationText;
     const configuration = parseConfiguration(configurationText);
     if (configuration === null || isDeepStrictEqual(configuration.servers, this.servers)) return;
     this.servers = configuration.servers;

@@ -58,7 +58,7 @@ export class HostAgent {
   constructor(options: HostAgentOptions) {
     const { clusterKey, clock, log, command, noRestartExitCodes } = options;
     this.wiring = new Wiring(options.config);
-    this.wiring.follow(options.storedMembers ?? '');
+    this.wiring.updateMembers(options.storedMembers ?? '');
     const { config } = this.wiring;
     const { dataDir: directory } = config;
     this.options = options;
@@ -74,8 +74,8 @@ export class HostAgent {
         return typeof pid === 'number' ? WatchedProcess.of(pid) : null;
       },
       onMembers: (text) => {
-        this.wiring.follow(text);
-        void this.runStep('send dying gasps', () => this.announcer.follow(text));
+        this.wiring.updateMembers(text);
+        void this.runStep('send dying gasps', () => this.announcer.updateMembers(text));
       },
       onExit: (process) => this.launcher?.handleExit(process),
       onStop: () => this.launcher?.stop(),

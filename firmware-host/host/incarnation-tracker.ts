@@ -58,9 +58,9 @@ export class IncarnationTracker {
   handlePowerLoss(nowMs: number, sid: number): Incarnation | null {
     // Ignore the report: it must be wrong, because this host agent runs on that board.
     if (sid === this.local?.incarnation.sid) return null;
-    const run = this.known.get(sid);
-    if (run === undefined || nowMs - run.sinceMs <= POWER_LOSS_AGE_MS_MAX) return null;
-    return this.claimAnnouncement({ sid, boot: run.boot });
+    const latest = this.known.get(sid);
+    if (latest === undefined || nowMs - latest.sinceMs <= POWER_LOSS_AGE_MS_MAX) return null;
+    return this.claimAnnouncement({ sid, boot: latest.boot });
   }
 
   /** Announces each incarnation once, so that a server can rejoin after a false gasp. */

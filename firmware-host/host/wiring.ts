@@ -21,19 +21,19 @@ export class Wiring {
    * not list the server, the host that its `picket.power.N` line was first used with.
    */
   private wiredHosts = new Map<number, string>();
-  private followedText = '';
+  private membersText = '';
 
-  constructor(file: PeerConfig) {
-    this.config = { ...file };
-    this.reload(file);
+  constructor(fileConfig: PeerConfig) {
+    this.config = { ...fileConfig };
+    this.reload(fileConfig);
   }
 
   /** The hosts of the members, plus those of former and future members that zoo.cfg lists. */
   get hosts(): ReadonlyMap<number, string> {
     const hosts = new Map(this.config.servers.map(({ sid, host }) => [sid, host]));
-    const taken = new Set(hosts.values());
+    const memberHosts = new Set(hosts.values());
     for (const [sid, host] of this.wiredHosts) {
-      const isReplaced = taken.has(host) && sid !== this.config.sid;
+      const isReplaced = memberHosts.has(host) && sid !== this.config.sid;
       if (!hosts.has(sid) && !isReplaced) hosts.set(sid, host);
     }
     return hosts;
@@ -50,19 +50,19 @@ export class Wiring {
   }
 
   /** Updates the members from the text of the current ensemble configuration. */
-  follow(text: string): void {
-    const members = text === this.followedText ? null : parseConfiguration(text);
+  updateMembers(text: string): void {
+    const members = text === this.membersText ? null : parseConfiguration(text);
     if (members === null) return;
-    this.followedText = text;
+    this.membersText = text;
     Object.assign(this.config, withMembers(this.config, members));
     this.update();
   }
 
   /** Applies the `picket.power.N` lines of a reloaded zoo.cfg. */
-  reload(file: PeerConfig): void {
+  reload(fileConfig: PeerConfig): void {
     const power = new Map<number, PowerSwitchConfig>();
     const wiredHosts = new Map<number, string>();
-    for (const [sid, line] of file.power) {
+    for (const [sid, line] of fileConfig.power) {
       const previous = this.config.power.get(sid);
       const isKept = previous !== undefined && isDeepStrictEqual(previous, line);
       // Reuse the object of an unchanged line, so that its relay stays open.
@@ -71,7 +71,7 @@ export class Wiring {
       const host = isKept && !findServer(this.config, sid) ? this.wiredHosts.get(sid) : undefined;
       if (host !== undefined) wiredHosts.set(sid, host);
     }
-    for (const { sid, host } of file.servers) wiredHosts.set(sid, host);
+    for (const { sid, host } of fileConfig.servers) wiredHosts.set(sid, host);
     this.wiredHosts = wiredHosts;
     Object.assign(this.config, { power });
     this.update();

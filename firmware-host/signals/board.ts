@@ -56,7 +56,7 @@ const SKIPPED: Reading = unknown('not read: other sensors are hung');
 export class BoardSensors {
   readonly model: BoardModel;
   /** The kernel's name for the journal's disk, such as `mmcblk0`; null if unknown. */
-  readonly medium: string | null;
+  readonly diskName: string | null;
   readonly policy: FaultPolicy;
   private readonly timers: Timers;
   private readonly sensors: Sensor[] = [];
@@ -90,19 +90,19 @@ export class BoardSensors {
     };
     const criticalCelsius = 'criticalCelsius' in heat ? heat.criticalCelsius : null;
     const policy = new FaultPolicy({ model, rules: options.rules, criticalCelsius });
-    return new BoardSensors(timers, { model, medium: disk?.name ?? null, policy }, sources, host);
+    return new BoardSensors(timers, { model, diskName: disk?.name ?? null, policy }, sources, host);
   }
 
   private constructor(
     timers: Timers,
-    board: Pick<BoardSensors, 'model' | 'medium' | 'policy'>,
+    board: Pick<BoardSensors, 'model' | 'diskName' | 'policy'>,
     sources: Readonly<Record<SignalName, SourceLookup>>,
     host: HostReadings | undefined,
   ) {
     this.timers = timers;
     this.host = host;
     this.model = board.model;
-    this.medium = board.medium;
+    this.diskName = board.diskName;
     this.policy = board.policy;
     for (const signal of SIGNALS) {
       const source = sources[signal];

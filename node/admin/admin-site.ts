@@ -8,7 +8,7 @@ import type { Exchange } from '../http/exchange.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { Site } from '../http/http-service.ts';
 import { isLoopback } from '../net/names.ts';
-import { SNAPSHOT } from './commands/command-site.ts';
+import { SNAPSHOT_COMMAND_NAMES } from './commands/command-site.ts';
 
 export class AdminSite implements Site {
   private readonly config: AdminConfig;
@@ -72,7 +72,7 @@ export class AdminSite implements Site {
       throw new HttpError(403, 'This port requires HTTPS and a client certificate.');
     }
     // Commands other than backups ignore ACLs, so accept only certificates that ZooKeeper would.
-    const isBackup = SNAPSHOT.includes(path.slice(commandUrl.length + 1));
+    const isBackup = SNAPSHOT_COMMAND_NAMES.includes(path.slice(commandUrl.length + 1));
     if (tls.isInPortTrustStore || !this.isApiPath(path) || isBackup) return;
     throw new HttpError(
       403,

@@ -132,7 +132,7 @@ export class ClientCalls {
     path: string,
     group: WatchGroup,
     watcher: Watcher | undefined,
-    isLocalEnough: boolean,
+    allowsLocalRemoval: boolean,
   ): Promise<void> {
     const pathError = checkPath(path, CreateMode.persistent);
     if (pathError !== undefined) throw pathError;
@@ -149,7 +149,7 @@ export class ClientCalls {
         if (err === 0) remove();
       });
     } catch (error) {
-      if (!isLocalEnough || !hasCode(error, ErrorCode.connectionLoss)) throw error;
+      if (!allowsLocalRemoval || !hasCode(error, ErrorCode.connectionLoss)) throw error;
       return remove();
     }
     if (watcher === undefined) return;

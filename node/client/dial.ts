@@ -19,17 +19,17 @@ export interface DialOptions extends Logins {
   /** Sends the writes of one tick in one system call. */
   readonly isBatching?: boolean;
   /** The caller retries, so a plain port is probed only after several silent closes. */
-  readonly isRetried?: boolean;
+  readonly callerRetries?: boolean;
 }
 
 const PROBE_TIMEOUT_MS = 1000;
 /** The silent closes that are tolerated before the first probe, with `callerRetries`. */
-const SILENT_CLOSES_RETRIED = 2;
+const SILENT_CLOSES_BEFORE_PROBE = 2;
 /**
  * The silent closes that are tolerated from a server that has responded before. It is probably in
  * an election, and probes would load it with extra TLS handshakes.
  */
-const SILENT_CLOSES_AFTER_ANSWER = 10;
+const SILENT_CLOSES_AFTER_RESPONSE = 10;
 /** A TLS record with an empty ClientHello, which a TLS server answers with an alert. */
 const EMPTY_HELLO = '\x16\x03\x01\x00\x04\x01\x00\x00\x00';
 const TLS_ALERT = '\x15\x03';
@@ -41,8 +41,8 @@ const IS_PLAIN =
 
 /** A connection that fails because of TLS emits a TlsError. */
 export function createDial(options: DialOptions = {}): Dial {
-  const investigator = new Investigator(options);
-  return withLogins((address) => new SocketTransport(address, options, investigator), options);
+  const prober = new TlsProber(options);
+  return withLogins((address) => new SocketTransport(address, options, prober), options);
 }
 
 /** A silent close: the server closed a connection without sending anything. */
@@ -55,28 +55,28 @@ interface SilentClose {
 }
 
 /** Probes a server after a silent close to find out whether TLS was the cause. */
-class Investigator {
+class TlsProber {
   private readonly options: DialOptions;
   /** For each server, how many more silent closes pass without a probe. */
   private readonly allowances = new Map<string, number>();
-  private hasAnyAnswer = false;
+  private hasAnyResponse = false;
 
   constructor(options: DialOptions) {
     this.options = options;
   }
 
-  noteAnswer(address: HostPort): void {
-    this.hasAnyAnswer = true;
-    this.allowances.set(formatHostPort(address), SILENT_CLOSES_AFTER_ANSWER);
+  recordResponse(address: HostPort): void {
+    this.hasAnyResponse = true;
+    this.allowances.set(formatHostPort(address), SILENT_CLOSES_AFTER_RESPONSE);
   }
 
-  async investigate(close: SilentClose): Promise<TlsError | undefined> {
+  async diagnose(close: SilentClose): Promise<TlsError | undefined> {
     const isPlain = close.tls === undefined;
     // Without TLS, any earlier response rules out a TLS problem. With TLS, a certificate may have
     // expired since.
-    if (isPlain && this.hasAnyAnswer) return undefined;
+    if (isPlain && this.hasAnyResponse) return undefined;
     const server = formatHostPort(close.address);
-    const initial = isPlain && this.options.isRetried ? SILENT_CLOSES_RETRIED : 0;
+    const initial = isPlain && this.options.callerRetries ? SILENT_CLOSES_BEFORE_PROBE : 0;
     const allowance = this.allowances.get(server) ?? initial;
     if (allowance > 0) return void this.allowances.set(server, allowance - 1);
     this.allowances.delete(server);
@@ -90,7 +90,7 @@ class Investigator {
   private async findProblem(close: SilentClose): Promise<string | undefined> {
     const { address, tls, completed } = close;
     const result = await probe('srvr', close);
-    if (result === 'answer') return void this.noteAnswer(address);
+    if (result === 'answer') return void this.recordResponse(address);
     if (tls === undefined) {
       const isTls = result === 'alert' || (await probe(EMPTY_HELLO, close)) === 'alert';
       return isTls ? EXPECTS_TLS : undefined;
@@ -123,7 +123,7 @@ async function probe(
 
 class SocketTransport extends EventEmitter implements Transport {
   readonly #options: DialOptions;
-  readonly #investigator: Investigator | undefined;
+  readonly #prober: TlsProber | undefined;
   readonly #address: HostPort;
   readonly #destroyed = new AbortController();
   #socket: net.Socket | undefined;
@@ -133,10 +133,10 @@ class SocketTransport extends EventEmitter implements Transport {
   #hasData = false;
   #error: Error | undefined;
 
-  constructor({ host, port }: HostPort, options: DialOptions, investigator?: Investigator) {
+  constructor({ host, port }: HostPort, options: DialOptions, prober?: TlsProber) {
     super();
     this.#options = options;
-    this.#investigator = investigator;
+    this.#prober = prober;
     this.#address = { host, port };
     void this.#run();
   }
@@ -192,7 +192,7 @@ class SocketTransport extends EventEmitter implements Transport {
       this.#socket?.destroy(tlsError(this.#address, EXPECTS_TLS));
       return;
     }
-    if (!this.#hasData) this.#investigator?.noteAnswer(this.#address);
+    if (!this.#hasData) this.#prober?.recordResponse(this.#address);
     this.#hasData = true;
     this.emit('data', chunk);
   }
@@ -209,7 +209,7 @@ class SocketTransport extends EventEmitter implements Transport {
     }
     const completed = this.#wasConnected ? attempt : undefined;
     const close = { address, tls: this.#tls, completed, signal };
-    return (await this.#investigator?.investigate(close)) ?? error;
+    return (await this.#prober?.diagnose(close)) ?? error;
   }
 }
 

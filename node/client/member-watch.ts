@@ -43,13 +43,13 @@ export class MemberWatch {
   }
 
   /** Reads the members and sets the watch, unless it is already set on this connection. */
-  ensure(): void {
+  ensureWatching(): void {
     const { server } = this;
     if (server === undefined || this.isWatching) return;
     this.isWatching = true;
     this.options.send({ type: OpCode.getData, path: CONFIG_PATH, watch: true }, (err, body) => {
       // An ACL may hide the znode, and ZooKeeper 3.4 has none. The connect string still works.
-      if (err === 0) this.learn(Buffer.from(decodeGetDataReply(body).data ?? []), server);
+      if (err === 0) this.updateMembers(Buffer.from(decodeGetDataReply(body).data ?? []), server);
     });
   }
 
@@ -57,13 +57,13 @@ export class MemberWatch {
   onWatchGone(serverPath: string): void {
     if (serverPath !== CONFIG_PATH) return;
     this.isWatching = false;
-    this.ensure();
+    this.ensureWatching();
   }
 
-  private learn(data: Buffer, server: HostPort): void {
+  private updateMembers(data: Buffer, server: HostPort): void {
     const { servers, dial, onChange } = this.options;
     const hadMembers = servers.hasMembers;
-    servers.learn(data.toString(), server);
+    servers.updateMembers(data.toString(), server);
     if (!hadMembers && !servers.hasMembers) return;
     onChange(servers.ordered(server));
     this.probes?.abort();

@@ -23,11 +23,11 @@ export class ServerList {
    * Whether to use the plain client port of each `server.N` line instead of its secure port. With
    * port unification, the plain port also accepts TLS.
    */
-  private usesListedPorts: boolean;
+  private usesPlainPorts: boolean;
 
   constructor(configured: readonly HostPort[], isSecure: boolean) {
     this.configured = configured;
-    this.usesListedPorts = !isSecure;
+    this.usesPlainPorts = !isSecure;
   }
 
   get hasMembers(): boolean {
@@ -44,9 +44,9 @@ export class ServerList {
   }
 
   /** Updates the members from the config znode, as read from the server at `source`. */
-  learn(configText: string, source: HostPort): void {
+  updateMembers(configText: string, source: HostPort): void {
     const servers = parseServers(configText);
-    this.usesListedPorts ||= servers.some((it) => it.clientPort === source.port);
+    this.usesPlainPorts ||= servers.some((it) => it.clientPort === source.port);
     const addresses = servers.flatMap((server) => this.addressOf(server, source) ?? []);
     this.areMembersReachable ||= addresses.some((address) => isSame(address, source));
     // Until the first reconfiguration, the znode only reflects one server's zoo.cfg.
@@ -66,11 +66,11 @@ export class ServerList {
 
   /** Undefined if the client cannot use the address, such as a remote server's `localhost`. */
   private addressOf(server: ServerSpec, source: HostPort): HostPort | undefined {
-    const listed = this.usesListedPorts ? server : server.secureClient;
+    const listed = this.usesPlainPorts ? server : server.secureClient;
     const { clientHost, clientPort } = listed ?? {};
     const host = clientHost === undefined || WILDCARD.test(clientHost) ? server.host : clientHost;
-    const isElsewhere = LOOPBACK.test(host) && !LOOPBACK.test(source.host);
-    if (isElsewhere || WILDCARD.test(host) || !isHost(host)) return undefined;
+    const isRemoteLoopback = LOOPBACK.test(host) && !LOOPBACK.test(source.host);
+    if (isRemoteLoopback || WILDCARD.test(host) || !isHost(host)) return undefined;
     return { host, port: clientPort ?? source.port };
   }
 }

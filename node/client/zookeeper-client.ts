@@ -92,7 +92,8 @@ export class ZooKeeperClient {
       defer,
     );
     this.session = new ZooKeeperSession({
-      dial: options.dial ?? createDial({ tls: options.tls, sasl: options.sasl, isRetried: true }),
+      dial:
+        options.dial ?? createDial({ tls: options.tls, sasl: options.sasl, callerRetries: true }),
       hosts: (options.shuffle ?? shuffleItems)(hosts),
       serverList: options.serverList,
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
@@ -332,9 +333,12 @@ export class ZooKeeperClient {
   removeWatches(
     path: string,
     group: WatchGroup = 'any',
-    { watcher, isLocalEnough = false }: { watcher?: Watcher; isLocalEnough?: boolean } = {},
+    {
+      watcher,
+      allowsLocalRemoval = false,
+    }: { watcher?: Watcher; allowsLocalRemoval?: boolean } = {},
   ): Promise<void> {
-    return this.calls.removeWatches(path, group, watcher, isLocalEnough);
+    return this.calls.removeWatches(path, group, watcher, allowsLocalRemoval);
   }
 
   /** Whether the server holds a watch of that group on the path for this connection. */

@@ -203,7 +203,7 @@ export class ZooKeeperSession {
     const call: Call = { request, path, onReply, onFailure, xid: 0, timer: undefined };
     if (!this.isConnected) return this.enqueueCall(call);
     this.sendCall(call);
-    this.members?.ensure();
+    this.members?.ensureWatching();
   }
 
   /** Authenticates on this connection and every later one. */
@@ -350,7 +350,7 @@ export class ZooKeeperSession {
     this.members?.setServer(response.readOnly ? undefined : host);
     // Wait for the application's first request or a ping: a server that requires a login would
     // reject an earlier request, and the application may log in only after connecting.
-    if (this.lastXid > 0) this.members?.ensure();
+    if (this.lastXid > 0) this.members?.ensureWatching();
     this.options.onEvent(response.readOnly ? 'ConnectedReadOnly' : 'SyncConnected');
     this.onConnectedForClose?.();
   }
@@ -362,7 +362,7 @@ export class ZooKeeperSession {
     if (xid !== Xid.notification && zxid > this.lastReplyZxid) this.lastReplyZxid = zxid;
     if (xid === Xid.notification) this.onNotification(body);
     else if (xid === Xid.auth) this.onAuthReply(err);
-    else if (xid === Xid.ping) this.members?.ensure();
+    else if (xid === Xid.ping) this.members?.ensureWatching();
     else if (xid !== Xid.setWatches) this.onReply(xid, err, body);
     if (err === ErrorCode.sessionClosedRequireSaslAuth && !this.isDone) {
       this.failLogin(new LoginError(`${this.connection?.server} requires a login`));

@@ -148,7 +148,7 @@ class Tokens {
     for (let at = 0; at < text.length; at = TOKEN.lastIndex) {
       TOKEN.lastIndex = at;
       const match = TOKEN.exec(text);
-      if (match === null) throw errorAt(file, line, describeStray(text.slice(at, at + 2)));
+      if (match === null) throw errorAt(file, line, describeUnexpectedText(text.slice(at, at + 2)));
       const [whole, quoted, word, punctuation] = match;
       const value = quoted === undefined ? word : unescapeString(quoted);
       if (value !== undefined) this.#tokens.push({ kind: 'text', text: value, line });
@@ -175,7 +175,7 @@ class Tokens {
   }
 }
 
-function describeStray(start: string): string {
+function describeUnexpectedText(start: string): string {
   if (start.startsWith('"')) return 'a double quote is not closed on this line';
   if (start === '/*') return 'this comment is not closed with */';
   const remedy = 'put names and values in straight double quotes, and start comments with //';

@@ -75,7 +75,7 @@ export class DigestMd5Server {
     const fields = parseDirectives(response);
     const name = required(fields, 'username');
     const user = decodeName(name);
-    const expected = { nonce, nc: FIRST_USE, realm: service.realm, qop: 'auth' };
+    const expected = { nonce, nc: NONCE_COUNT, realm: service.realm, qop: 'auth' };
     if (!fields.has('qop')) fields.set('qop', 'auth');
     for (const [key, value] of Object.entries(expected)) {
       if (fields.get(key) !== value) throw new SaslError(`the response has the wrong ${key}`, user);
@@ -132,7 +132,7 @@ export class DigestMd5Client {
     this.serverProof = proofs.server;
     return toToken(
       `charset=utf-8,username=${quote(toUtf8Bytes(login.username))},realm="${realm}",` +
-        `nonce=${quote(nonce)},nc=${FIRST_USE},cnonce="${cnonce}",digest-uri="${uri}",` +
+        `nonce=${quote(nonce)},nc=${NONCE_COUNT},cnonce="${cnonce}",digest-uri="${uri}",` +
         `response=${proofs.client},qop=auth`,
     );
   }
@@ -147,7 +147,7 @@ export class DigestMd5Client {
 }
 
 /** The nonce count. There is no subsequent authentication, so it is always 1. */
-const FIRST_USE = '00000001';
+const NONCE_COUNT = '00000001';
 
 interface Exchange {
   readonly realm: string;
@@ -165,7 +165,7 @@ function computeProofs(
   const secret = md5(`${encode(username)}:${realm}:${encode(password)}`).toString('latin1');
   const key = md5Hex(`${secret}:${nonce}:${cnonce}${authzid === undefined ? '' : `:${authzid}`}`);
   const proof = (method: string): string =>
-    md5Hex(`${key}:${nonce}:${FIRST_USE}:${cnonce}:auth:${md5Hex(`${method}:${uri}`)}`);
+    md5Hex(`${key}:${nonce}:${NONCE_COUNT}:${cnonce}:auth:${md5Hex(`${method}:${uri}`)}`);
   return { client: proof('AUTHENTICATE'), server: proof('') };
 }
 

@@ -58,7 +58,7 @@ export class Https {
       allowsPlain: true,
       // A browser may keep the handshake open while its user selects a certificate.
       timeoutMs: HTTP_LIMITS.idleTimeoutMs,
-      isPaced: true,
+      isRateLimited: true,
       timers: systemTimers,
     });
     const onReload = (): void => {
@@ -103,8 +103,8 @@ export class Https {
     }
     const chain = peerChain(socket);
     return {
-      subject: leadsTo(chain, clientTrust.current.authorities) ? (subject ?? null) : null,
-      isInPortTrustStore: leadsTo(chain, credentials.current.authorities),
+      subject: chainsToAuthority(chain, clientTrust.current.authorities) ? (subject ?? null) : null,
+      isInPortTrustStore: chainsToAuthority(chain, credentials.current.authorities),
       isOwnName,
     };
   }
@@ -130,7 +130,7 @@ export class Https {
  * Whether a verified chain leads to one of `authorities`. OpenSSL does not report which authority
  * it used, and the caller chose the certificates, so each signature is checked again.
  */
-function leadsTo(
+function chainsToAuthority(
   [certificate, ...issuers]: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
 ): boolean {
@@ -139,5 +139,5 @@ function leadsTo(
     certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
   if (authorities.some((it) => it.raw.equals(certificate.raw) || isSignedBy(it))) return true;
   const [issuer] = issuers;
-  return issuer?.ca === true && isSignedBy(issuer) && leadsTo(issuers, authorities);
+  return issuer?.ca === true && isSignedBy(issuer) && chainsToAuthority(issuers, authorities);
 }

@@ -46,7 +46,7 @@ export interface LoginsOptions {
 }
 
 /** Verified credentials, and the ids that an in-process client gets for them. */
-interface Proof {
+interface VerifiedLogin {
   readonly credentials: Credentials;
   readonly ids: Ids;
 }
@@ -101,7 +101,7 @@ export class Logins {
   }
 
   /** One `user:password` can be both a digest login and a SASL login. Throws if it is neither. */
-  private verify(source: Source, login: string): Proof[] {
+  private verify(source: Source, login: string): VerifiedLogin[] {
     const { config, saslUsers, audit } = this.options;
     if (config.digestAlgorithm === null && !saslUsers) {
       throw new HttpError(401, 'Login is disabled: DigestAuthenticationProvider.enabled is off.');
@@ -119,7 +119,7 @@ export class Logins {
     throw new HttpError(401, LOGIN_FAILED);
   }
 
-  private verifyDigest(login: string): Proof[] {
+  private verifyDigest(login: string): VerifiedLogin[] {
     const { digestAlgorithm, superDigest } = this.options.config;
     if (digestAlgorithm === null) return [];
     const digest = computeAuthDigest(login, digestAlgorithm);
@@ -129,7 +129,7 @@ export class Logins {
     return [{ credentials: { scheme: 'digest', auth: login }, ids }];
   }
 
-  private verifySasl(login: string): Proof[] {
+  private verifySasl(login: string): VerifiedLogin[] {
     const user = userOf(login);
     if (!this.options.saslUsers?.hasLogin(user, login.slice(user.length + 1))) return [];
     const ids = idsOfVerified('sasl', user, this.options.config.logins);

@@ -72,14 +72,14 @@ export async function deleteOwn(
   { path, session }: Pick<CreatedInSession, 'path' | 'session'>,
 ): Promise<void> {
   try {
-    await cleanUp(() => connection.read(path, NO_DEADLINE, (it) => it.delete(path), session));
+    await retryCleanup(() => connection.read(path, NO_DEADLINE, (it) => it.delete(path), session));
   } catch (error) {
     if (session.endReason === undefined && !isError(error, 'NoNode')) throw error;
   }
 }
 
 /** Retries a cleanup step while the server is overloaded or read-only. */
-export async function cleanUp<T>(step: () => Promise<T>): Promise<T> {
+export async function retryCleanup<T>(step: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await step();
@@ -143,10 +143,10 @@ async function createOnce(
 ): Promise<CreatedInSession> {
   const { path, data, flags, acl, ttlMs = 0, isProtected } = znode;
   const isEphemeral = isEphemeralMode(flags);
-  let sentIn: Session | undefined;
+  let sendingSession: Session | undefined;
   let isInDoubt = false;
   const send = async (client: ZooKeeperClient, session: Session): Promise<CreatedInSession> => {
-    sentIn = session;
+    sendingSession = session;
     const sentAtMs = performance.now();
     const created = await client.create2(path, data, { flags, acl, ttlMs });
     session.lease.confirmWrite(sentAtMs);
@@ -155,14 +155,15 @@ async function createOnce(
   try {
     for (;;) {
       try {
-        return await connection.write(path, deadline, send, sentIn ?? znode.session);
+        return await connection.write(path, deadline, send, sendingSession ?? znode.session);
       } catch (error) {
-        if (!isError(error) || error.outcome === 'not-done' || sentIn === undefined) throw error;
+        if (!isError(error) || error.outcome === 'not-done' || sendingSession === undefined)
+          throw error;
         isInDoubt = true;
         const isFindable = isProtected || flags === CreateMode.ephemeral;
         if (!isFindable || error.code !== 'ConnectionLoss') throw error;
       }
-      const found = await findOwn(connection, znode, sentIn, deadline);
+      const found = await findOwn(connection, znode, sendingSession, deadline);
       if (found !== null) return found;
       isInDoubt = false;
     }
@@ -170,9 +171,9 @@ async function createOnce(
     if (!isInDoubt) throw error;
     // Delete the znode in the background. The caller never learns its name, and an abandoned lock
     // contender would block all others.
-    const session = sentIn;
+    const session = sendingSession;
     if (isProtected && isEphemeral && session !== undefined) {
-      cleanUp(() => findOwn(connection, znode, session, NO_DEADLINE))
+      retryCleanup(() => findOwn(connection, znode, session, NO_DEADLINE))
         .then((found) => (found === null ? undefined : deleteOwn(connection, found)))
         .catch((failure) => isError(failure, 'SessionExpired') || connection.report(failure));
     }

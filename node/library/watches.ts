@@ -82,8 +82,8 @@ export class Watches {
     const stream = new LatestStream<WatchEvent>(this.connection, signal);
     const onEvent = (event: WatchEvent): void => {
       if (stream.unread.size < UNREAD_EVENTS_MAX) {
-        const isOwnKind = event.type === 'resync' || event.type === 'children';
-        return stream.put(event, isOwnKind ? event.type : event.path);
+        const isKeyedByType = event.type === 'resync' || event.type === 'children';
+        return stream.put(event, isKeyedByType ? event.type : event.path);
       }
       stream.unread.clear();
       stream.put({ type: 'resync', path }, 'resync');

@@ -20,6 +20,7 @@ import type { Log } from '../core/log-sink.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { systemClock } from '../net/system-clock.ts';
 import { BridgeHealth } from './bridge-health.ts';
+import { BRIDGE_ID_PATH } from './bridge-id.ts';
 import {
   type BrokerLink,
   type ConnectionLoss,
@@ -31,14 +32,13 @@ import { ChangeRing } from './change-ring.ts';
 import { ClientId } from './client-id.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
 import { DeletedPaths } from './deleted-paths.ts';
-import { ENSEMBLE_ID_PATH } from './ensemble-id.ts';
 import { encodePeerState, type PeerRole, STOPPED } from './envelope.ts';
 import { BRIDGE_LIMITS, type BridgeLimits, ringLimits } from './limits.ts';
 import { MqttLink } from './link.ts';
 import { Outbox } from './outbox.ts';
 import { PathFilter } from './path-filter.ts';
 import { Publisher } from './publisher.ts';
-import { mayBeTakeover } from './reason-codes.ts';
+import { mayBeClientIdConflict } from './reason-codes.ts';
 import { RefusedPackets } from './refused-packets.ts';
 import type { NewLink } from './requests/request-listener.ts';
 import type { RequestService } from './requests/request-service.ts';
@@ -201,7 +201,7 @@ export class MqttBridge {
 
   /** Called on every server, in zxid order, after a committed change is applied. */
   observe(change: CommittedChange): void {
-    if (change.path === ENSEMBLE_ID_PATH) this.clock.afterIteration(() => this.recheckBridgeId());
+    if (change.path === BRIDGE_ID_PATH) this.clock.afterIteration(() => this.recheckBridgeId());
     if (!this.filter.isSelected(change.path)) return;
     if (change.kind === 'acl' && !this.appliesAcls) return;
     this.health.beforeChange();
@@ -327,7 +327,7 @@ export class MqttBridge {
     const hasKnownCause = this.outbox.onLinkDown(loss);
     this.stopPublishing();
     this.owner.onLinkDown();
-    this.clientId.onDisconnect(hasKnownCause || !mayBeTakeover(loss));
+    this.clientId.onDisconnect(hasKnownCause || !mayBeClientIdConflict(loss));
     if (hasKnownCause) this.link.reconnect();
   }
 

@@ -334,10 +334,10 @@ function refusalOf(code: number, packet?: Packet): Refusal {
   // MQTT 3.1.1 return codes are shown by name only, without the number.
   const text = code < ReasonCode.unspecified ? name : `0x${code.toString(16)} ${name}`;
   const properties = (packet && 'properties' in packet && packet.properties) || {};
-  const words = Object.entries(properties)
+  const details = Object.entries(properties)
     .filter(([key]) => key === 'reasonString' || key === 'serverReference')
     .map(([, value]) => String(value).slice(0, 200));
-  return { code, text, detail: words.join('; ') || undefined };
+  return { code, text, detail: details.join('; ') || undefined };
 }
 
 function messageBytes({ topic, payload, properties }: Message): number {

@@ -45,6 +45,6 @@ export interface TreeSource {
   count(): number;
   /** The last change to the data or children of a selected znode, or of one of its ancestors. */
   lastChangeZxid(filter: PathFilter): Zxid;
-  /** The bridge id (see ensemble-id.ts). Undefined until a leader has assigned it. */
-  ensembleId(): string | undefined;
+  /** The bridge id (see bridge-id.ts). Undefined until a leader has assigned it. */
+  bridgeId(): string | undefined;
 }

@@ -9,8 +9,8 @@ import { isUtf8 } from 'node:buffer';
 import type { BoardView } from '../core/boards/board-report.ts';
 import { validatePath } from '../core/tree/path.ts';
 import { epochOf, formatZxid, type Zxid } from '../core/zxid.ts';
+import { isBridgeId } from './bridge-id.ts';
 import type { CommittedChange, ZnodeState } from './committed-change.ts';
-import { isEnsembleId } from './ensemble-id.ts';
 import { type ChainLink, endOf, isEventPosition, isStreamId } from './event-chain.ts';
 
 export interface Cursor {
@@ -196,7 +196,7 @@ export function decodeCursor(payload: Uint8Array): Cursor | undefined {
     epoch,
     sid,
     isResyncing: resync,
-    ...(isEnsembleId(ensemble) ? { ensemble } : {}),
+    ...(isBridgeId(ensemble) ? { ensemble } : {}),
     ...(acl === true ? { appliesAcls: true } : {}),
     ...(chain !== undefined && chain.previous.zxid <= zxid ? { chain } : {}),
     ...(typeof filter === 'string' ? { filter } : {}),

@@ -22,8 +22,13 @@ import type {
   RetainedMessage,
   SubscribeOptions,
 } from './broker-link.ts';
+import {
+  ALL_FEATURES,
+  type ConnectFeatures,
+  isMqtt5Response,
+  reduceFeatures,
+} from './connect-features.ts';
 import type { BridgeLimits } from './limits.ts';
-import { FULL_TERMS, isMqtt5Response, type LoginTerms, reduceTerms } from './login-terms.ts';
 import { isLoginRefused } from './reason-codes.ts';
 import { RefusalLog } from './refusal-log.ts';
 
@@ -57,7 +62,7 @@ export class MqttLink implements BrokerLink {
   private readonly refusals: RefusalLog;
   private dialer: BrokerDialer | undefined;
   private connection: BrokerConnection | undefined;
-  private terms = FULL_TERMS;
+  private features = ALL_FEATURES;
   /** A second connection that checks whether the fallback to MQTT 3.1.1 was necessary. */
   private probe: BrokerConnection | undefined;
   /** The probe found MQTT 5. If the login still falls back, there is no second probe. */
@@ -85,7 +90,7 @@ export class MqttLink implements BrokerLink {
   }
 
   get protocolVersion(): ProtocolVersion {
-    return this.terms.protocolVersion;
+    return this.features.protocolVersion;
   }
 
   get messageBytesMax(): number {
@@ -158,9 +163,9 @@ export class MqttLink implements BrokerLink {
     if (!this.isStopped) this.retryTimer = setTimeout(() => this.connect(), backoffMs);
   }
 
-  private connect(terms = FULL_TERMS): void {
+  private connect(features = ALL_FEATURES): void {
     this.prepare()
-      .then((open) => this.logIn(open, terms))
+      .then((open) => this.logIn(open, features))
       .catch((error: unknown) =>
         this.retry({ reason: errorMessage(error), isTimeout: false, wasUp: false }),
       );
@@ -180,13 +185,13 @@ export class MqttLink implements BrokerLink {
     return (login, events) => new BrokerConnection(connect, login, limits, events);
   }
 
-  private logIn(open: Open, terms: LoginTerms): void {
+  private logIn(open: Open, features: ConnectFeatures): void {
     // A requested reconnect may have overtaken this attempt while it read the TLS stores.
     if (this.isStopped || this.connection !== undefined) return;
     const { limits, log, onMessage } = this.options;
     this.stopReloading ??= this.dialer?.watch(systemTimers, log);
-    this.terms = terms;
-    const { protocolVersion, willQos, isWillRetained } = terms;
+    this.features = features;
+    const { protocolVersion, willQos, isWillRetained } = features;
     const will = this.options.will();
     const login = {
       protocolVersion,
@@ -225,7 +230,7 @@ export class MqttLink implements BrokerLink {
     this.upSinceMs = performance.now();
     log.info('MQTT broker connected', { url, mqtt: this.protocolVersion === 5 ? '5' : '3.1.1' });
     if (this.problem === NO_RETAIN) log.warn(`MQTT bridge: ${NO_RETAIN}`);
-    if (!this.terms.isGuess) this.hasFoundMqtt5 = false;
+    if (!this.features.isGuess) this.hasFoundMqtt5 = false;
     else if (!this.hasFoundMqtt5) this.probeMqtt5(open);
     this.options.onUp();
   }
@@ -249,9 +254,9 @@ export class MqttLink implements BrokerLink {
 
   private onEnd(end: ConnectionEnd): void {
     this.forgetConnection();
-    const terms = end.wasUp ? undefined : reduceTerms(this.terms, end);
-    if (terms !== undefined) {
-      this.connect(terms);
+    const features = end.wasUp ? undefined : reduceFeatures(this.features, end);
+    if (features !== undefined) {
+      this.connect(features);
       return;
     }
     const hasOtherPassword = this.options.verbatimPassword !== undefined;

@@ -14,8 +14,8 @@ import type { TxnHeader } from '../core/tree/txn.ts';
 import type { Zxid } from '../core/zxid.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import type { ChangeKind } from '../replica/replica.ts';
+import { BRIDGE_ID_PATH, newBridgeIdData, parseBridgeId } from './bridge-id.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
-import { ENSEMBLE_ID_PATH, newEnsembleIdData, parseEnsembleId } from './ensemble-id.ts';
 import type { PathFilter } from './path-filter.ts';
 
 /** ACLs are checked as for a client without any identity, because subscribers are unknown. */
@@ -58,16 +58,16 @@ export function treeSource(tree: () => DataTree): TreeSource {
     // `nodeCount` counts the root twice and includes the unpublished /zookeeper znodes.
     count: () => tree().nodeCount - SPECIAL_PATHS.length,
     lastChangeZxid: (filter) => lastChangeZxid(tree(), filter),
-    ensembleId: () => {
-      const node = tree().get(ENSEMBLE_ID_PATH);
-      return node === undefined ? undefined : parseEnsembleId(node.data, node.mtime);
+    bridgeId: () => {
+      const node = tree().get(BRIDGE_ID_PATH);
+      return node === undefined ? undefined : parseBridgeId(node.data, node.mtime);
     },
   };
 }
 
 /** Stores a new bridge id if the tree has none. `leader` is null unless this server leads. */
 export function assignBridgeId(leader: LeaderService | null): void {
-  leader?.setDataIfEmpty(ENSEMBLE_ID_PATH, newEnsembleIdData());
+  leader?.setDataIfEmpty(BRIDGE_ID_PATH, newBridgeIdData());
 }
 
 /** Blocks the event loop, so it visits only selected znodes and builds no paths. */

@@ -427,7 +427,7 @@ export class Publisher {
       epoch: leadership.epoch,
       sid,
       isResyncing,
-      ensemble: source.ensembleId(),
+      ensemble: source.bridgeId(),
       appliesAcls,
       chain: this.ackedChain,
       filter: filter.fingerprint,

@@ -52,7 +52,7 @@ export function mayBeCausedByPacket(loss: ConnectionLoss | undefined): boolean {
 }
 
 /** Whether another client may have connected with the same id. Not every broker says so. */
-export function mayBeTakeover(loss: ConnectionLoss | undefined): boolean {
+export function mayBeClientIdConflict(loss: ConnectionLoss | undefined): boolean {
   const { reasonCode = ReasonCode.sessionTakenOver, isTimeout = false } = loss ?? {};
   return reasonCode === ReasonCode.sessionTakenOver && !isTimeout;
 }

@@ -56,10 +56,11 @@ export function findStart(cursor: Cursor | undefined, options: StartOptions): St
   const { ring, leadership, publishedTo, memory, source, filter } = options;
   const resyncReason = findResyncReason(cursor, options);
   const { received } = memory;
-  const latest = cursor ?? (received?.ensemble === source.ensembleId() ? received : undefined);
-  const trusted = latest !== undefined && isOfThisHistory(latest, options) ? latest : undefined;
-  const isRepeatable = resyncReason === undefined && trusted !== undefined;
-  const zxid = isRepeatable
+  const latest = cursor ?? (received?.ensemble === source.bridgeId() ? received : undefined);
+  const trusted =
+    latest !== undefined && belongsToThisHistory(latest, options) ? latest : undefined;
+  const canResume = resyncReason === undefined && trusted !== undefined;
+  const zxid = canResume
     ? trusted.zxid
     : Math.max(publishedTo, trusted?.zxid ?? leadership.zxid, ring.coveredAfter ?? leadership.zxid);
   // Ignore cursors with a different path filter: their chains cover a different set of events.
@@ -68,7 +69,7 @@ export function findStart(cursor: Cursor | undefined, options: StartOptions): St
     trusted && hasCurrentStream(trusted, options) ? trusted : undefined,
   ].filter((it) => it?.filter === filter.fingerprint);
   const stream = known.find((it) => it?.chain)?.chain?.stream ?? newStreamId();
-  if (isRepeatable && trusted.chain?.stream === stream) {
+  if (canResume && trusted.chain?.stream === stream) {
     return { zxid, chain: trusted.chain, resyncReason };
   }
   const base = known.find((it) => it?.chain?.stream === stream && it.zxid <= zxid);
@@ -97,7 +98,7 @@ function findResyncReason(cursor: Cursor | undefined, options: StartOptions): st
   const { ring, leadership, appliesAcls, filter, publishesValues } = options;
   if (cursor === undefined) return 'no cursor at the broker';
   if (isTakeOver(cursor)) return 'the topic was taken over';
-  if (!isOfThisHistory(cursor, options)) return 'the cursor does not match the local history';
+  if (!belongsToThisHistory(cursor, options)) return 'the cursor does not match the local history';
   if (cursor.zxid < (ring.coveredAfter ?? leadership.zxid)) {
     return 'the changes after the cursor are no longer kept';
   }
@@ -114,7 +115,7 @@ function findResyncReason(cursor: Cursor | undefined, options: StartOptions): st
 }
 
 /** False for a cursor that was written before the ensemble was restored from a backup. */
-function isOfThisHistory(cursor: Cursor, options: StartOptions): boolean {
+function belongsToThisHistory(cursor: Cursor, options: StartOptions): boolean {
   const { ring, leadership, publishedTo, memory, filter } = options;
   if (isTakeOver(cursor)) return false;
   if (cursor.zxid > Math.max(leadership.zxid, publishedTo, memory.sent?.zxid ?? 0)) return false;

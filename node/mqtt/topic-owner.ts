@@ -59,12 +59,12 @@ export class TopicOwner {
     this.read(decodeCursor(payload));
   }
 
-  /** Also call this when the bridge id in the tree (see ensemble-id.ts) may have changed. */
+  /** Also call this when the bridge id in the tree (see bridge-id.ts) may have changed. */
   updateOwnership(): void {
     if (!this.isRead) return;
     const { source, limits } = this.options;
     const cursorBridgeId = this.cursor?.ensemble;
-    const localBridgeId = source.ensembleId();
+    const localBridgeId = source.bridgeId();
     if (cursorBridgeId !== undefined && cursorBridgeId !== localBridgeId) {
       this.cancelWait?.();
       if (localBridgeId !== undefined) this.logForeign(cursorBridgeId, localBridgeId);

@@ -23,7 +23,7 @@ export interface Socket {
    * Checks the server id that the peer claims against its certificate. Returns the reason for
    * rejecting it, or null.
    */
-  rejectClaim?(sid: number | null): string | null;
+  checkClaimedSid?(sid: number | null): string | null;
   on(event: 'data', listener: (chunk: Buffer) => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
   on(event: 'close' | 'end', listener: () => void): unknown;

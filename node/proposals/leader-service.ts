@@ -296,12 +296,12 @@ export class LeaderService implements Upstream {
     body: Uint8Array,
     ids: Ids,
     owner: number,
-    refusal: SessionVerdict | null = null,
+    verdictOverride: SessionVerdict | null = null,
   ): void {
     const request = decodeWrite(opCode, body);
     const isMalformed = typeof request === 'number';
     const verdict = isMalformed ? UNCHECKED : this.checkSession(session, request, owner);
-    this.proposeRequest(session, cxid, request, ids, refusal ?? verdict);
+    this.proposeRequest(session, cxid, request, ids, verdictOverride ?? verdict);
   }
 
   /** Proposes `request`, or an error transaction if it is an error code. Null once stopped. */

@@ -11,7 +11,7 @@ import type { StoredMembership } from '../core/zab/journal-record.ts';
 import type { Disk } from '../log/disk.ts';
 import type { Store } from './store.ts';
 
-interface Opened {
+interface RecoveredState {
   readonly store: Pick<Store, 'log'>;
   readonly history: HistoryState;
   readonly members?: StoredMembership | null;
@@ -33,7 +33,7 @@ export function removeBootstrapMarker(disk: Disk, dataDir: string): void {
 export function withBootstrapVote(
   disk: Disk,
   config: PeerConfig,
-  { store, history, members = null }: Opened,
+  { store, history, members = null }: RecoveredState,
 ): HistoryState {
   const { dataDir, sid } = config;
   const { participants } = buildQuorumVerifier(config);

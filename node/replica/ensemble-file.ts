@@ -23,7 +23,7 @@ export const ENSEMBLE_FILE_NAME = 'ensemble';
 const JOURNAL_ID_MARKER = /^[0-9a-f]{32}\.id$/;
 
 /** Describes how `picket recover` formed a new ensemble after the permanent loss of a quorum. */
-export interface Origin {
+export interface RecoveryOrigin {
   /** The ensemble ids that the surviving servers had before the recovery. */
   readonly previousIds: readonly string[];
   /** The last transaction that was recovered. */
@@ -94,7 +94,10 @@ export function readEnsembleId(
  * Null unless `picket recover` has written the file. The origin is valid only for the ensemble id
  * in the returned `id`.
  */
-export function readOrigin(disk: Disk, dataDir: string): (Origin & { readonly id: string }) | null {
+export function readOrigin(
+  disk: Disk,
+  dataDir: string,
+): (RecoveryOrigin & { readonly id: string }) | null {
   const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME) ?? [];
   const [zxid, founders] = [fieldOf(lines, 'recoveredZxid'), fieldOf(lines, 'founders')];
   if (!/^0x[0-9a-f]{1,14}$/.test(zxid) || !/^\d+(,\d+)*$/.test(founders)) return null;
@@ -109,7 +112,7 @@ export function readOrigin(disk: Disk, dataDir: string): (Origin & { readonly id
 export function formatEnsembleFile(
   ensemble: EnsembleId,
   journalId: string,
-  origin?: Origin,
+  origin?: RecoveryOrigin,
 ): string {
   const { id, isSettled, epoch } = ensemble;
   return [
@@ -122,7 +125,7 @@ export function formatEnsembleFile(
   ].join('\n');
 }
 
-function formatOrigin({ previousIds, zxid, founders }: Origin): string[] {
+function formatOrigin({ previousIds, zxid, founders }: RecoveryOrigin): string[] {
   return [
     `previousIds=${previousIds.join()}`,
     `recoveredZxid=0x${zxid.toString(16)}`,

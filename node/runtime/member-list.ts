@@ -35,12 +35,12 @@ export class MemberList {
   private readonly parts: MemberListParts;
   /** The latest version of zoo.cfg. */
   file: PeerConfig;
-  private inForce: Configuration;
+  private appliedConfiguration: Configuration;
 
   constructor(parts: MemberListParts) {
     this.parts = parts;
     this.file = parts.file;
-    this.inForce = parts.configurations.file;
+    this.appliedConfiguration = parts.configurations.file;
     this.update();
     this.updateZnode();
   }
@@ -80,8 +80,8 @@ export class MemberList {
   update(): void {
     const { config, zab, configurations, net, clientPort, log } = this.parts;
     const { committed } = configurations;
-    if (committed !== this.inForce) {
-      this.inForce = committed;
+    if (committed !== this.appliedConfiguration) {
+      this.appliedConfiguration = committed;
       Object.assign(config, withMembers(config, committed));
       clientPort.listener.moveTo(config.clientPortAddress ?? '', config.clientPort);
       const override = describeOverride(this.file, committed);

@@ -107,9 +107,11 @@ export class PeerRuntime {
   private roleSinceMs = 0;
 
   /** Recovers from disk synchronously, and throws recovery errors. */
-  constructor(given: PeerRuntimeOptions) {
-    const file = given.config;
-    const options = isReconfigurable(file) ? { ...given, config: { ...file } } : given;
+  constructor(initialOptions: PeerRuntimeOptions) {
+    const file = initialOptions.config;
+    const options = isReconfigurable(file)
+      ? { ...initialOptions, config: { ...file } }
+      : initialOptions;
     const { config, log, clock, hooks } = options;
     this.limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
     checkLimits(this.limits, config.juteMaxBufferBytes);

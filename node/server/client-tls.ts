@@ -45,7 +45,7 @@ export class ClientTls {
       allowsPlain: false,
       timeoutMs: client.handshakeTimeoutMs,
       pendingMax: this.config.tlsHandshakesMax || Number.POSITIVE_INFINITY,
-      isPaced: true,
+      isRateLimited: true,
       timers: systemTimers,
     });
     await this.port.enableTls(acceptor);

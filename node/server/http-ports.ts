@@ -55,9 +55,9 @@ export class HttpPorts {
         const httpPort = this.newPort((services) => services.serve(registry), https);
         return await httpPort.listen({ host, port, purpose: 'registry', setting, log });
       } catch (error) {
-        const lost =
+        const feature =
           https === undefined ? 'the service registry' : 'HTTPS for the service registry';
-        log.warn(`${errorMessage(error)}; continuing without ${lost}`);
+        log.warn(`${errorMessage(error)}; continuing without ${feature}`);
         return undefined;
       }
     };
@@ -94,29 +94,29 @@ export class HttpPorts {
       'admin',
       'stays on loopback, without HTTPS',
     );
-    const isConfined = configured.https !== undefined && https === undefined;
-    const admin = isConfined ? { ...configured, address: undefined } : configured;
+    const isLoopbackOnly = configured.https !== undefined && https === undefined;
+    const admin = isLoopbackOnly ? { ...configured, address: undefined } : configured;
     const changes = new ChangeLog();
     const port = this.newPort((services) => services.admin(admin, changes), https);
-    const host = isConfined ? LOOPBACK : adminHost(admin, runtime.config);
+    const host = isLoopbackOnly ? LOOPBACK : adminHost(admin, runtime.config);
     const at = { purpose: 'admin', setting: 'admin.serverPort or admin.serverAddress', log };
-    let number: number;
+    let boundPort: number;
     try {
-      number = (await port.listen({ ...at, host, port: admin.port })).port;
+      boundPort = (await port.listen({ ...at, host, port: admin.port })).port;
     } catch (error) {
       return log.warn(`${errorMessage(error)}; continuing without the AdminServer and web UI`);
     }
     if (admin.page !== 'off') runtime.replica.recorders.push(changes);
     if (host !== ALL_ADDRESSES && !isLocal(host)) {
       // Also listen on loopback, where the super user may log in without HTTPS.
-      await port.listen({ ...at, host: LOOPBACK, port: number }).catch((error: unknown) => {
+      await port.listen({ ...at, host: LOOPBACK, port: boundPort }).catch((error: unknown) => {
         log.warn(errorMessage(error));
       });
     }
     const scheme = https === undefined ? 'http' : 'https';
-    const urls = adminUrls(admin, scheme, host, number, runtime.config);
+    const urls = adminUrls(admin, scheme, host, boundPort, runtime.config);
     this.parts.sampler.webUiUrl = urls.webUi;
-    log.info(describeUrls(admin, urls), { adminPort: number });
+    log.info(describeUrls(admin, urls), { adminPort: boundPort });
   }
 
   /** Undefined if HTTPS is off or its settings are unusable, which is logged with `consequence`. */

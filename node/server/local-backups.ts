@@ -6,7 +6,7 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import {
   BACKUP_IN_PROGRESS,
   BackupStream,
-  findBoardObstacle,
+  boardRefusalReason,
 } from '../admin/commands/backup-stream.ts';
 import type { Log } from '../core/log-sink.ts';
 import { formatZxid } from '../core/zxid.ts';
@@ -38,16 +38,16 @@ export class LocalBackups {
       return reply({ type: 'backupRecorded' });
     }
     if (message.get('type') !== 'backup') return;
-    const reason = this.findObstacle();
+    const reason = this.findRefusalReason();
     if (reason !== null) return reply({ type: 'backupFailed', reason });
     reply({ type: 'backupAccepted' });
     await this.send(link);
   }
 
-  private findObstacle(): string | null {
+  private findRefusalReason(): string | null {
     // In read-only mode, the tree may be arbitrarily old.
     if (!this.runtime.peer.isServing) return 'This server is not in a quorum; see picket status';
-    return this.isSending ? BACKUP_IN_PROGRESS : findBoardObstacle(this.runtime);
+    return this.isSending ? BACKUP_IN_PROGRESS : boardRefusalReason(this.runtime);
   }
 
   private async send(link: LocalLink): Promise<void> {

@@ -8,7 +8,7 @@ import { isatty } from 'node:tty';
 import type { Log } from '../core/log-sink.ts';
 
 /** Handles the signals that must not terminate the process. Call it first. */
-export function surviveSignals(log: Log): void {
+export function handleNonFatalSignals(log: Log): void {
   surviveClosedTerminal();
   if (!isOnTerminal()) process.on('SIGHUP', () => log.info('SIGHUP ignored'));
   // Without a handler, Node.js opens a debugger port through which any local user can run code.

@@ -243,7 +243,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.upstream = upstream;
     this.localSessions?.begin((id) => this.replica.tree.sessions.has(id));
     const clients = [...this.clients.values()];
-    const establishedClients = clients.filter(({ held }) => held === null);
+    const establishedClients = clients.filter(({ heldConnectFrame: held }) => held === null);
     // Run deferred handshakes before resending: resuming a session closes its old connection.
     for (const client of clients) this.startDeferredHandshake(client);
     let resentCount = 0;
@@ -266,8 +266,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   }
 
   private startDeferredHandshake(client: Client): void {
-    const { held, session } = client;
-    client.held = null;
+    const { heldConnectFrame: held, session } = client;
+    client.heldConnectFrame = null;
     if (held === null || session.isDisconnected) return;
     this.handshake.connect(client, held);
   }
@@ -285,7 +285,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
       requestedSession: NO_SESSION,
       timeoutMs: 0,
       requestedAtMs: 0,
-      held: null,
+      heldConnectFrame: null,
     });
   }
 

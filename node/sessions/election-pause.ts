@@ -61,7 +61,7 @@ export class ElectionPause {
   /** Holds a connect request and stops reading from that client. */
   hold(client: Client, frame: Buffer): void {
     client.session.connection.pause();
-    client.held = frame;
+    client.heldConnectFrame = frame;
   }
 
   /** Runs `action` after the Zab core has handled its current input, unless the pause has ended. */

@@ -46,7 +46,7 @@ export interface Client {
   /** When the connect request arrived, on the monotonic clock. */
   requestedAtMs: number;
   /** A connect request that arrived while there was no leader. */
-  held: Buffer | null;
+  heldConnectFrame: Buffer | null;
 }
 
 /** The part of `ClientService` that the handshake uses. */

@@ -31,7 +31,7 @@ export interface AcceptorOptions {
    * Whether handshakes are queued. Those between servers must not be, because that would delay a
    * failover.
    */
-  readonly isPaced: boolean;
+  readonly isRateLimited: boolean;
   readonly timers: Timers;
 }
 
@@ -85,7 +85,7 @@ export class TlsAcceptor {
 
   constructor(options: AcceptorOptions) {
     this.options = options;
-    this.queue = options.isPaced ? new HandshakeQueue(options.timers) : undefined;
+    this.queue = options.isRateLimited ? new HandshakeQueue(options.timers) : undefined;
   }
 
   /** Connections that are neither accepted nor refused yet. */
@@ -110,22 +110,22 @@ export class TlsAcceptor {
       if (!this.pending.delete(abort)) return;
       cancelTimer();
       leaveQueue?.();
-      socket.off('data', onData).off('end', onGone).off('close', onGone);
+      socket.off('data', onData).off('end', onDisconnect).off('close', onDisconnect);
       if (result.kind === 'refused') socket.destroy();
       onResult(result);
     };
     const abort = (): void => finish(refusal('closed', 'this server is stopping'));
-    const onGone = (): void => {
+    const onDisconnect = (): void => {
       if (socket === raw) finish(refusal('closed', 'it closed the connection'));
       else finish(refusal('handshake', 'it disconnected during the TLS handshake; see its log'));
     };
     const startTimer = (reason: string): Cancel =>
       timers.after(timeoutMs, () => finish(refusal('timeout', `${reason} in ${timeoutMs} ms`)));
     const startHandshake = (): void => {
-      raw.off('data', onData).off('end', onGone).off('close', onGone).pause();
+      raw.off('data', onData).off('end', onDisconnect).off('close', onDisconnect).pause();
       raw.unshift(received);
       cancelTimer = startTimer('it did not complete the TLS handshake');
-      socket = this.handshake(raw, finish).on('end', onGone).on('close', onGone);
+      socket = this.handshake(raw, finish).on('end', onDisconnect).on('close', onDisconnect);
     };
     let received = Buffer.alloc(0);
     const onData = (chunk: Buffer): void => {
@@ -145,7 +145,7 @@ export class TlsAcceptor {
     let cancelTimer = startTimer('it sent nothing');
     this.pending.add(abort);
     raw.on('error', () => undefined);
-    raw.on('data', onData).on('end', onGone).on('close', onGone).resume();
+    raw.on('data', onData).on('end', onDisconnect).on('close', onDisconnect).resume();
     if (this.pending.size > pendingMax) {
       finish(refusal('limit', `${pendingMax} TLS handshakes are already in progress`));
     }

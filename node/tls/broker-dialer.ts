@@ -70,7 +70,7 @@ export class BrokerDialer {
     const host = hostname.replace(/^\[(.*)\]$/, '$1');
     const socket = dialTls(credentials, { host, port: Number(port || DEFAULT_PORTS[protocol]) });
     socket.on('error', (error: Error) => {
-      error.message = nameCaFile(error.message);
+      error.message = substituteCaFileKey(error.message);
     });
     return socket;
   }
@@ -81,6 +81,6 @@ function withIpv6Brackets(url: string): string {
   return url.replace(/^(wss?:\/\/)([0-9a-f.]*:[0-9a-f:.]*)(:\d+\/)/i, '$1[$2]$3');
 }
 
-function nameCaFile(text: string): string {
+function substituteCaFileKey(text: string): string {
   return text.replaceAll('picket.mqtt.trustStore.location', CA_FILE_KEY);
 }

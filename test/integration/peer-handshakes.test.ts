@@ -312,7 +312,7 @@ describe('sslQuorum', () => {
       const listener = await Peer.listen([...sslQuorum(), ...lines]);
       const board = await certificates.boardCa.board('pi', { hosts });
       assert.ok(await (await Peer.open(2, sslQuorum(board))).reaches(listener));
-      return [2, 3, 9, null].map((sid) => listener.admitted[0]?.rejectClaim?.(sid) === null);
+      return [2, 3, 9, null].map((sid) => listener.admitted[0]?.checkClaimedSid?.(sid) === null);
     };
     assert.deepEqual(await claims([HOST]), [true, false, true, true]);
     assert.deepEqual(await claims(['pi3.example']), [false, true, true, true]);

@@ -8,7 +8,7 @@ import { formatZxid } from '../../core/zxid.ts';
 import { downloadHeaders, type Exchange } from '../../http/exchange.ts';
 import { HttpError } from '../../http/http-error.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
-import { BACKUP_IN_PROGRESS, BackupStream, findBoardObstacle } from './backup-stream.ts';
+import { BACKUP_IN_PROGRESS, BackupStream, boardRefusalReason } from './backup-stream.ts';
 
 export class Backups {
   private readonly config: AdminConfig;
@@ -75,16 +75,16 @@ export class Backups {
     if ((query.get('streaming') ?? 'true').toLowerCase() !== 'true') {
       throw new HttpError(400, 'Backups are not stored on the server; use streaming=true');
     }
-    const obstacle = findBoardObstacle(this.runtime);
+    const obstacle = boardRefusalReason(this.runtime);
     if (obstacle !== null) throw new HttpError(503, obstacle);
-    if (this.isSending) this.refuseForNow(BACKUP_IN_PROGRESS);
+    if (this.isSending) this.throwRateLimited(BACKUP_IN_PROGRESS);
     const seconds = Math.ceil((this.nextAllowedAtMs - performance.now()) / 1000);
     if (seconds <= 0) return;
     const message = `admin.rateLimiterIntervalInMS allows the next backup in ${seconds} s`;
-    this.refuseForNow(message, { 'Retry-After': String(seconds) });
+    this.throwRateLimited(message, { 'Retry-After': String(seconds) });
   }
 
-  private refuseForNow(message: string, headers: HttpError['headers'] = {}): never {
+  private throwRateLimited(message: string, headers: HttpError['headers'] = {}): never {
     this.runtime.metrics.counters.snapshot_rate_limited_count += 1;
     throw new HttpError(429, message, headers);
   }

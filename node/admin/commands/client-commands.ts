@@ -1,7 +1,7 @@
 /** AdminServer commands for client connections, sessions and watches. */
 import type { SessionId } from '../../core/session-id.ts';
 import type { ConnectionView, ServerView } from '../view/view-types.ts';
-import { addressText, onPort, operationText } from '../words/stat.ts';
+import { addressText, connectionsOnPort, operationText } from '../words/stat.ts';
 import { type AdminCommandContext, type Command, resetCommand } from './command.ts';
 import { type JsonObject, LazyObject } from './json-text.ts';
 
@@ -29,8 +29,8 @@ export function listByPort(
   format: (connection: ConnectionView) => JsonObject,
 ): JsonObject {
   return {
-    connections: mapLazily(onPort(connections, false), format),
-    secure_connections: mapLazily(onPort(connections, true), format),
+    connections: mapLazily(connectionsOnPort(connections, false), format),
+    secure_connections: mapLazily(connectionsOnPort(connections, true), format),
   };
 }
 

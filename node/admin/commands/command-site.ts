@@ -26,9 +26,13 @@ export interface CommandDependencies {
 }
 
 const COMMANDS = [...SERVER_COMMANDS, ...CLIENT_COMMANDS, ...ENSEMBLE_COMMANDS];
-export const SNAPSHOT: Command['names'] = ['snapshot', 'snap'];
-const RESTORE: Command['names'] = ['restore', 'rest'];
-export const COMMAND_NAMES = [...COMMANDS.map(({ names }) => names), SNAPSHOT, RESTORE];
+export const SNAPSHOT_COMMAND_NAMES: Command['names'] = ['snapshot', 'snap'];
+const RESTORE_COMMAND_NAMES: Command['names'] = ['restore', 'rest'];
+export const COMMAND_NAMES = [
+  ...COMMANDS.map(({ names }) => names),
+  SNAPSHOT_COMMAND_NAMES,
+  RESTORE_COMMAND_NAMES,
+];
 
 /** Replacing a running voter's tree would discard the epochs and writes it has acknowledged. */
 const RESTORE_UNSUPPORTED =
@@ -51,12 +55,12 @@ export class CommandSite implements Site {
   async handle(exchange: Exchange): Promise<void> {
     if (exchange.method === 'OPTIONS') return exchange.empty(200, { Allow: 'GET, HEAD, OPTIONS' });
     const name = exchange.path.slice(this.url.length + 1);
-    if (RESTORE.includes(name)) {
+    if (RESTORE_COMMAND_NAMES.includes(name)) {
       return await send(exchange, 503, { command: 'restore', error: RESTORE_UNSUPPORTED });
     }
     exchange.allow('GET');
     if (name === '') return exchange.send(200, 'text/html', this.renderIndex());
-    if (SNAPSHOT.includes(name)) return await this.snapshot(exchange);
+    if (SNAPSHOT_COMMAND_NAMES.includes(name)) return await this.snapshot(exchange);
     await send(exchange, 200, this.run(name, exchange.query));
   }
 

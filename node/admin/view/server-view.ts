@@ -13,7 +13,7 @@ import { OpCode } from '../../core/request/op-code.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
 import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { openFilesMax } from '../../net/open-files.ts';
-import type { Origin } from '../../replica/ensemble-file.ts';
+import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import { type BoardsView, boardsView } from '../words/boards.ts';
 import { processEnvironment } from '../words/environment.ts';
@@ -41,7 +41,7 @@ export interface ViewContext {
   readonly startedAtMs: number;
   readonly flash: FlashMonitor;
   readonly bridge?: { report(): BridgeReport } | null;
-  readonly origin?: (Origin & { readonly id: string }) | null;
+  readonly origin?: (RecoveryOrigin & { readonly id: string }) | null;
   readonly lastBackup?: { readonly seconds: number | undefined };
 }
 

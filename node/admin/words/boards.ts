@@ -14,7 +14,7 @@ import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { IdConflict } from '../../net/peer/election-identity.ts';
-import type { Origin } from '../../replica/ensemble-file.ts';
+import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
 
 export interface BoardsView extends EnsembleView {
   /** The time of this view, on the same clock as `sinceMs`. */
@@ -59,7 +59,7 @@ export interface JournalView {
   readonly isDiverged: boolean;
 }
 
-export interface RecoveryView extends Origin {
+export interface RecoveryView extends RecoveryOrigin {
   /** This server has not joined a leader since the recovery. */
   readonly isPending: boolean;
   /** The members in force, as in /zookeeper/config. */

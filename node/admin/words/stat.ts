@@ -45,14 +45,14 @@ export function srvrText(view: ServerView): string {
 }
 
 export function statText(view: ServerView, isSecurePort = false): string {
-  const clients = onPort(view.connections, isSecurePort)
+  const clients = connectionsOnPort(view.connections, isSecurePort)
     .map((connection) => `${briefText(connection)})\n`)
     .join('');
   return `${versionText(view)}Clients:\n${clients}\n${statisticsText(view)}`;
 }
 
 export function consText(view: ServerView, isSecurePort = false): string {
-  const lines = onPort(view.connections, isSecurePort).map((connection) => {
+  const lines = connectionsOnPort(view.connections, isSecurePort).map((connection) => {
     const { session, establishedMs } = connection;
     const details = session === undefined ? '' : sessionText(session, establishedMs);
     return `${briefText(connection)}${details})\n`;
@@ -61,7 +61,7 @@ export function consText(view: ServerView, isSecurePort = false): string {
 }
 
 /** ZooKeeper lists the connections of the two client ports separately. */
-export function onPort(
+export function connectionsOnPort(
   connections: readonly ConnectionView[],
   isSecurePort: boolean,
 ): ConnectionView[] {

@@ -46,11 +46,11 @@ interface Backup {
  */
 const RETRY_MS = { first: 250, max: 30_000 };
 
-export function runBackup(place: string, options: BackupOptions): Promise<number> {
+export function runBackup(destinationPath: string, options: BackupOptions): Promise<number> {
   const progress = new Progress();
   return runTool(progress, async () => {
     const { source, data } = await openSource(options);
-    const destination = new Destination(place, data, options.allowSameDisk);
+    const destination = new Destination(destinationPath, data, options.allowSameDisk);
     if (options.keep !== undefined && destination.fileName !== null) {
       const problem = '--keep applies to a directory, not to a named file';
       throw new ToolError(ExitCode.invalidInvocation, problem, 'Name the directory');

@@ -46,10 +46,13 @@ export function nextName(
 export function findExpired(names: readonly string[], verified: string, keep: number): string[] {
   const backups = listBackups(names);
   const index = backups.findIndex(({ name }) => name === verified);
-  const own = backups[index];
-  if (own === undefined || own.ensembleId === null) return [];
+  const verifiedBackup = backups[index];
+  if (verifiedBackup === undefined || verifiedBackup.ensembleId === null) return [];
   const superseded = backups
     .slice(index + 1)
-    .filter(({ ensembleId, zxid }) => ensembleId === own.ensembleId && zxid <= own.zxid);
+    .filter(
+      ({ ensembleId, zxid }) =>
+        ensembleId === verifiedBackup.ensembleId && zxid <= verifiedBackup.zxid,
+    );
   return superseded.slice(keep - 1).map(({ name }) => name);
 }

@@ -38,7 +38,7 @@ export class Destination {
       const remedy = `Mount its disk, or create it. A file's name must end with ${BACKUP_SUFFIX}`;
       throw invalid(`the directory ${this.directory} does not exist`, remedy);
     }
-    const dataDevices = data === null ? [] : placesOf(data).map(deviceOf);
+    const dataDevices = data === null ? [] : dataDirectoriesOf(data).map(deviceOf);
     this.isOnDataDisk = dataDevices.includes(fs.statSync(this.directory).dev);
     if (this.isOnDataDisk && !allowsSameDisk) {
       throw invalid(
@@ -84,7 +84,7 @@ function statIfExists(file: string): fs.Stats | undefined {
 }
 
 /** `journal` and `snapshots` may be links to other disks. */
-function placesOf(data: PicketDirectories): string[] {
+function dataDirectoriesOf(data: PicketDirectories): string[] {
   return [data.dataDir, data.dataLogDir, journalDirectoryOf(data), snapshotDirectoryOf(data)];
 }
 

@@ -19,7 +19,7 @@ import {
   readMembersInForce,
   snapshotDirectoryOf,
 } from '../storage/picket-data.ts';
-import { emptyServer, isLinkOrMount } from '../storage/set-aside-command.ts';
+import { isLinkOrMount, lockAndSetAside } from '../storage/set-aside-command.ts';
 import { ToolError } from '../storage/tool-errors.ts';
 import { writePicketData } from '../storage/write-picket-data.ts';
 
@@ -50,7 +50,7 @@ export async function replaceData(
   const { dataDir, dataLogDir } = config;
   const newDirectories = [dataDir, dataLogDir].filter((it) => !fs.existsSync(it));
   if (inspect(config) === 'complete') {
-    for (const target of emptyServer(config).targets) print(`set aside ${target}`);
+    for (const target of lockAndSetAside(config).targets) print(`set aside ${target}`);
     // An empty folder is not set aside, and would count as existing data.
     for (const folder of foldersOf(config)) if (fs.existsSync(folder)) fs.rmdirSync(folder);
   }

@@ -78,9 +78,9 @@ async function measureAll(
   });
   if (servers.length === 0) throw new Error(`no server of ${server} accepts a session`);
   // Without TLS and logins, the load generator uses sockets of its own, which cost less CPU time.
-  const isBare = !isSecure && (logins.sasl ?? logins.digest) === undefined;
-  const bareServers = servers.map(({ host, port }) => ({ host, port }));
-  const settings = buildWorkloadSettings(options, isBare ? bareServers : servers);
+  const usesRawSockets = !isSecure && (logins.sasl ?? logins.digest) === undefined;
+  const rawServers = servers.map(({ host, port }) => ({ host, port }));
+  const settings = buildWorkloadSettings(options, usesRawSockets ? rawServers : servers);
   const print = options.json
     ? () => undefined
     : (line: string) => process.stdout.write(`${line}\n`);

@@ -27,7 +27,7 @@ export interface LoadSocketEvents {
 export class LoadSocket {
   private readonly socket: Transport;
   /** The same socket, if it is plain TCP. Undefined if the endpoint has a `dial` function. */
-  private readonly bareSocket: net.Socket | undefined;
+  private readonly rawSocket: net.Socket | undefined;
   private readonly closed: Promise<void>;
   private readonly timer: NodeJS.Timeout;
   private readonly events: LoadSocketEvents;
@@ -42,8 +42,8 @@ export class LoadSocket {
     if (dial === undefined) {
       const callback = (bytes: number): boolean => this.onRead(readBuffer.subarray(0, bytes));
       const onread = { buffer: readBuffer, callback };
-      this.bareSocket = net.connect({ host, port, noDelay: true, onread }).on('error', fillMessage);
-      this.socket = this.bareSocket;
+      this.rawSocket = net.connect({ host, port, noDelay: true, onread }).on('error', fillMessage);
+      this.socket = this.rawSocket;
     } else {
       this.socket = dial(server);
       this.socket.on('data', (chunk) => this.onRead(chunk));
@@ -78,7 +78,7 @@ export class LoadSocket {
     this.socket.write(this.writeBuffer.subarray(0, this.length));
     this.length = 0;
     // Allocate a new buffer if an unfinished write still references the old one.
-    if (this.bareSocket?.writableLength !== 0) this.writeBuffer = Buffer.allocUnsafe(WRITE_BYTES);
+    if (this.rawSocket?.writableLength !== 0) this.writeBuffer = Buffer.allocUnsafe(WRITE_BYTES);
   }
 
   /** Flushes and closes. Resolves when the remote side has closed too. */
@@ -87,7 +87,7 @@ export class LoadSocket {
     this.isClosed = true;
     clearTimeout(this.timer);
     // A socket from `dial` is not half-closed: the server closes it after closing the session.
-    if (this.bareSocket !== undefined) this.bareSocket.end();
+    if (this.rawSocket !== undefined) this.rawSocket.end();
     else if (!this.hasReceived) this.socket.destroy();
     const timer = setTimeout(() => this.socket.destroy(), TIMEOUT_MS);
     await this.closed;

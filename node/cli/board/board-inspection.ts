@@ -78,7 +78,7 @@ export async function inspectBoard(options: InspectionOptions): Promise<BoardIns
     model: model.name,
     isKnown: model.isKnown,
     facts: (await readHardwareInfo?.()) ?? {},
-    medium: board.medium,
+    medium: board.diskName,
     isReadOnly: isDiskReadOnly,
     signals: Object.fromEntries(readings),
     findings: findings.map(({ sinceMs: _now, ...finding }) => {

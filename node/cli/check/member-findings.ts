@@ -30,10 +30,14 @@ export function checkStoredMembers({ config, settings }: ConfigReadResult): Peer
   if (conflict !== null) settings.problemWithTarget(KEY, conflict);
   const inForce = isReconfigurable(config) ? storedInForce(config, stored) : null;
   for (const sid of config.power.keys()) {
-    const [wired, host] = [config, inForce ?? config].map((it) => findServer(it, sid)?.host);
-    if (host === undefined || wired === undefined || host.toLowerCase() === wired.toLowerCase())
+    const [fileHost, host] = [config, inForce ?? config].map((it) => findServer(it, sid)?.host);
+    if (
+      host === undefined ||
+      fileHost === undefined ||
+      host.toLowerCase() === fileHost.toLowerCase()
+    )
       continue;
-    const problem = `is not used while server ${sid} is on ${host} but this file lists ${wired}`;
+    const problem = `is not used while server ${sid} is on ${host} but this file lists ${fileHost}`;
     settings.warn(`picket.power.${sid}`, `${problem}; update it together with server.${sid}`);
   }
   if (inForce === null) return config;

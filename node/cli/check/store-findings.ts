@@ -17,7 +17,7 @@ import { explainHostMismatch, explainValidity } from '../../tls/explain.ts';
 import { matchesHost, subjectName } from '../../tls/names.ts';
 
 const PEER_USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
-const NO_NEEDS = { needsKeyStore: false, needsTrustStore: false };
+const NO_REQUIRED_STORES = { needsKeyStore: false, needsTrustStore: false };
 
 /** The TLS settings of every port, and of the MQTT bridge. */
 export function listTlsConfigs({ tls, metrics, mqtt }: PeerConfig): TlsConfig[] {
@@ -37,7 +37,7 @@ export async function checkStores(readResult: ConfigReadResult): Promise<void> {
     const [own] = identity?.chain ?? [];
     if (identity === undefined || own === undefined) continue;
     const key = `${tls.prefix}keyStore.location`;
-    const host = findUnnamedHost(config, tls, own);
+    const host = findUnverifiableHost(config, tls, own);
     if (host !== undefined) {
       settings.warn(key, explainHostMismatch(own, host), { code: 'certificate-host', host });
     }
@@ -51,7 +51,7 @@ export async function checkStores(readResult: ConfigReadResult): Promise<void> {
 }
 
 /** Returns the host in this server's `server.N` line if it would fail host name verification. */
-function findUnnamedHost(
+function findUnverifiableHost(
   config: PeerConfig,
   tls: TlsConfig,
   own: X509Certificate,
@@ -85,8 +85,14 @@ async function checkStore(
   const store = tls[kind];
   if (store === undefined) return undefined;
   // Invalid settings have been reported with their lines.
-  const alone = { ...tls, keyStore: undefined, trustStore: undefined, problems: [], [kind]: store };
-  const result = await loadCredentials(alone, NO_NEEDS);
+  const singleStore = {
+    ...tls,
+    keyStore: undefined,
+    trustStore: undefined,
+    problems: [],
+    [kind]: store,
+  };
+  const result = await loadCredentials(singleStore, NO_REQUIRED_STORES);
   if (typeof result !== 'string') {
     for (const [key, certificates] of result.monitored) {
       for (const certificate of certificates) checkDates(settings, key, certificate);

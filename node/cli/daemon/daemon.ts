@@ -3,7 +3,7 @@ import type { Log } from '../../core/log-sink.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { moveLookupsToChild } from '../../net/resolver-process.ts';
 import { createLogger } from '../../runtime/logger.ts';
-import { surviveSignals } from '../../server/signals.ts';
+import { handleNonFatalSignals } from '../../server/signals.ts';
 
 /** Returns the logger, or null after reporting invalid log settings. */
 export function setUpDaemon(): Log | null {
@@ -14,7 +14,7 @@ export function setUpDaemon(): Log | null {
     createLogger({ level: 'error' }).error(errorMessage(error));
     return null;
   }
-  surviveSignals(log);
+  handleNonFatalSignals(log);
   moveLookupsToChild();
   return log;
 }

@@ -99,17 +99,17 @@ function createComponents(
   const { config, clock: timers } = context;
   const supervisor = new SupervisorComponent(context, announcer, wiring);
   const relays = new Map<number, () => Promise<Relay>>();
-  let lines: typeof config.power = new Map();
-  const listRelays = (): void => {
-    for (const sid of lines.keys()) if (!config.power.has(sid)) relays.delete(sid);
+  let knownPower: typeof config.power = new Map();
+  const updateRelays = (): void => {
+    for (const sid of knownPower.keys()) if (!config.power.has(sid)) relays.delete(sid);
     for (const [sid, line] of config.power) {
-      if (line === lines.get(sid)) continue;
+      if (line === knownPower.get(sid)) continue;
       relays.set(sid, () => openRelay(line, { timers, supervisor: supervisor.link }));
     }
-    lines = config.power;
+    knownPower = config.power;
   };
-  listRelays();
-  wiring.listeners.add(listRelays);
+  updateRelays();
+  wiring.listeners.add(updateRelays);
   const ensemble = createEnsembleProbe(config);
   const power = new PowerControl(context, { relays, ensemble, wiring });
   return [supervisor, power, new HostSensors(context, { readHardwareInfo })];

@@ -19,7 +19,7 @@ import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.
 import { type Finding, type Findings, finding } from './finding.ts';
 import { type LocalServer, nameOfUser, outputOf, type ServerUser, statOf } from './local-server.ts';
 
-type Need = readonly [file: string, mode: number];
+type AccessCheck = readonly [file: string, mode: number];
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 const FULL_ACCESS = R_OK | W_OK | X_OK;
@@ -42,12 +42,12 @@ process.stdout.write('done');`;
 export function* accessFindings({ config, user, unit }: LocalServer): Findings {
   if (user === undefined || config.dataDir === '') return;
   const directories = [...new Set([config.dataDir, config.dataLogDir])];
-  const inputs = listInputFiles(config).map((file): Need => [path.resolve(file), R_OK]);
+  const inputs = listInputFiles(config).map((file): AccessCheck => [path.resolve(file), R_OK]);
   const ancestors = [...directories, ...inputs.map(([file]) => file)].flatMap(listAncestors);
-  const paths = [...new Set(ancestors)]
+  const ancestorChecks = [...new Set(ancestors)]
     .filter((directory) => !directories.includes(directory))
-    .map((directory): Need => [directory, X_OK]);
-  const denied = findDenied([...paths, ...inputs, ...listDataNeeds(config)], user);
+    .map((directory): AccessCheck => [directory, X_OK]);
+  const denied = findDenied([...ancestorChecks, ...inputs, ...listDataChecks(config)], user);
   if (denied === null) {
     const text = `permissions were not checked, because this process cannot become ${user.name}`;
     yield finding('note', 'not-examined', text);
@@ -56,13 +56,15 @@ export function* accessFindings({ config, user, unit }: LocalServer): Findings {
   const denial = (action: string, remedy: string): Finding => {
     const text = `permission denied: the server's user ${user.name} cannot ${action}`;
     const hint = 'if the server runs as another user, run picket doctor with sudo. Otherwise: ';
-    const mayBeOther = user.isGuessed && process.getuid?.() !== 0;
-    return finding('error', 'permissions', text, mayBeOther ? hint + remedy : remedy);
+    const mayBeOtherUser = user.isGuessed && process.getuid?.() !== 0;
+    return finding('error', 'permissions', text, mayBeOtherUser ? hint + remedy : remedy);
   };
-  const [closed] = denied.filter((it) => paths.includes(it)).map(([directory]) => directory);
-  if (closed !== undefined) {
+  const [deniedAncestor] = denied
+    .filter((it) => ancestorChecks.includes(it))
+    .map(([directory]) => directory);
+  if (deniedAncestor !== undefined) {
     const remedy = "allow that, or move the server's files out of that directory";
-    yield denial(`enter ${describeFile(closed)}`, remedy);
+    yield denial(`enter ${describeFile(deniedAncestor)}`, remedy);
     return;
   }
   const [data, ...moreData] = denied.filter((it) => !inputs.includes(it)).map(([file]) => file);
@@ -100,17 +102,17 @@ function listInputFiles(config: PeerConfig): string[] {
   return [...new Set(files)].filter((file) => file !== undefined);
 }
 
-function listDataNeeds(config: PeerConfig): Need[] {
+function listDataChecks(config: PeerConfig): AccessCheck[] {
   const { dataDir, dataLogDir } = config;
   const [journal, snapshots] = [journalDirectoryOf(config), snapshotDirectoryOf(config)];
   const roots = [...new Set([dataDir, dataLogDir])];
-  const filesIn = (directory: string, mode: number): Need[] =>
+  const filesIn = (directory: string, mode: number): AccessCheck[] =>
     listReadable(directory).map((name) => [path.join(directory, name), mode]);
   return [
-    ...roots.map((it): Need => [findExistingAncestor(it), FULL_ACCESS]),
-    ...[journal, snapshots].map((it): Need => [it, FULL_ACCESS]),
-    ...roots.map((it): Need => [path.join(it, KERNEL_LOCK_NAME), R_OK | W_OK]),
-    ...['myid', 'voters', 'ensemble'].map((name): Need => [path.join(dataDir, name), R_OK]),
+    ...roots.map((it): AccessCheck => [findExistingAncestor(it), FULL_ACCESS]),
+    ...[journal, snapshots].map((it): AccessCheck => [it, FULL_ACCESS]),
+    ...roots.map((it): AccessCheck => [path.join(it, KERNEL_LOCK_NAME), R_OK | W_OK]),
+    ...['myid', 'voters', 'ensemble'].map((name): AccessCheck => [path.join(dataDir, name), R_OK]),
     ...filesIn(journal, R_OK | W_OK),
     ...filesIn(snapshots, R_OK),
   ];
@@ -125,16 +127,16 @@ function listReadable(directory: string): string[] {
 /**
  * Returns the checks that fail for `user`. Null if root cannot switch users, as in some containers.
  */
-function findDenied(needs: readonly Need[], user: ServerUser): Need[] | null {
+function findDenied(checks: readonly AccessCheck[], user: ServerUser): AccessCheck[] | null {
   const ownUid = process.getuid?.();
-  if (ownUid === user.uid) return needs.filter((it) => accessError(...it) === 'EACCES');
+  if (ownUid === user.uid) return checks.filter((it) => accessError(...it) === 'EACCES');
   if (ownUid !== 0) {
     throw new SettingsError(`the server runs as user ${user.name}; run this with sudo`);
   }
-  const output = outputOf(process.execPath, '-e', AS_USER, JSON.stringify([user, needs]));
+  const output = outputOf(process.execPath, '-e', AS_USER, JSON.stringify([user, checks]));
   if (output === '') return null;
   const indexes = (output.match(/^\d+$/gm) ?? []).map(Number);
-  return needs.filter((_, index) => indexes.includes(index));
+  return checks.filter((_, index) => indexes.includes(index));
 }
 
 /** The system's error code; empty if the access is allowed. */

@@ -80,17 +80,17 @@ async function memberFindings(
   return survey.members.flatMap(({ sid }) => {
     const lines = new Map<number, string>();
     const targets = new Set<string>();
-    const rests = new Set<string>();
+    const portsAndRoles = new Set<string>();
     for (const [reporter, list] of lists) {
       const server = list.find((it) => it.sid === sid);
       if (server === undefined) continue;
       const { host, quorumPort, electionPort, role } = server;
-      const rest = `${quorumPort}:${electionPort}${role === 'observer' ? ':observer' : ''}`;
-      lines.set(reporter, `${host}:${rest}`);
-      rests.add(rest);
+      const portsAndRole = `${quorumPort}:${electionPort}${role === 'observer' ? ':observer' : ''}`;
+      lines.set(reporter, `${host}:${portsAndRole}`);
+      portsAndRoles.add(portsAndRole);
       if (!isAnyAddress(host)) targets.add(addresses.get(host) ?? host);
     }
-    if (rests.size <= 1 && targets.size <= 1) return [];
+    if (portsAndRoles.size <= 1 && targets.size <= 1) return [];
     const text = `the servers' zoo.cfg files differ: server.${sid} is ${describe(lines)}`;
     // Lines may differ on purpose, as behind NAT.
     return [finding(isWorking(survey) ? 'warning' : 'error', 'members-differ', text, remedy)];
@@ -134,10 +134,10 @@ export function* clusterKeyFindings({ views, leaderView }: Survey): Findings {
     if (otherKeySids === undefined) continue;
     const serving = boards.filter(({ role }) => SERVING_ROLES.has(role)).map(({ sid }) => sid);
     const same = isLeader ? serving.filter((sid) => !otherKeySids.includes(sid)) : [askedSid];
-    const [odd, usual] = [otherKeySids, same]
+    const [minority, majority] = [otherKeySids, same]
       .sort((a, b) => a.length - b.length)
       .map(formatServers);
-    const text = `the cluster key of ${odd} differs from that of ${usual}`;
+    const text = `the cluster key of ${minority} differs from that of ${majority}`;
     const remedy =
       "they ignore each other's dying gasps; copy the same picket.cluster.keyFile to every " +
       'board, and restart the servers that you change';
@@ -225,7 +225,7 @@ export function* clockFindings(
   }
   const earlyMs = (statOf(import.meta.filename)?.mtimeMs ?? 0) - (Date.now() + ownOffsetMs);
   if (earlyMs > DAY_MS) {
-    const text = `the clock of this board is ${formatAge(earlyMs)} behind the date of Picket's files`;
+    const text = `the clock of this board is ${formatAge(earlyMs)} behind Picket's file dates`;
     yield finding(severityOf(earlyMs), 'clock', text, CLOCK_REMEDY);
   }
 }
@@ -281,6 +281,6 @@ function groupByValue(values: Values): Array<readonly [value: string, sids: numb
 /** For example `off on server 3, but require on servers 1 and 2`: the exception comes first. */
 function describe(values: Values): string {
   const parts = groupByValue(values).map(([value, sids]) => `${value} on ${formatServers(sids)}`);
-  const [usual, ...exceptions] = parts;
-  return `${exceptions.join(', ')}, but ${usual}`;
+  const [majority, ...exceptions] = parts;
+  return `${exceptions.join(', ')}, but ${majority}`;
 }

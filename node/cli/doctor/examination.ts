@@ -106,8 +106,8 @@ export async function examine(file: string, options: ExaminationOptions): Promis
     ...configFindings(checked),
     ...accessFindings(local),
     ...boardFindings(board, local),
-    ...attempt('the disk', diskFindings(local)),
-    ...attempt('the data', dataFindings(local)),
+    ...catchDiskErrors('the disk', diskFindings(local)),
+    ...catchDiskErrors('the data', dataFindings(local)),
   ];
   const rules = outputOf('iptables-save') + outputOf('nft', 'list', 'ruleset');
   const { endpoint, extra, notes } = await findEndpoints(local, options);
@@ -118,7 +118,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
     ...idFindings(local, survey),
     ...portFindings(checked, local, survey),
     ...processFindings(local, survey),
-    ...attempt('the ensemble id', ensembleIdFindings(local, survey)),
+    ...catchDiskErrors('the ensemble id', ensembleIdFindings(local, survey)),
     ...(await settingFindings(local, survey)),
     ...clusterKeyFindings(survey),
     ...firewallFindings(local, survey, rules),
@@ -150,7 +150,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
 }
 
 /** A disk that cannot be read is a finding, and must not end the examination. */
-function* attempt(subject: string, findings: Findings): Findings {
+function* catchDiskErrors(subject: string, findings: Findings): Findings {
   try {
     yield* findings;
   } catch (error) {

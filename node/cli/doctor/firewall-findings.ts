@@ -19,10 +19,10 @@ export function* firewallFindings(local: LocalServer, survey: Survey, rules: str
   const addresses = members.flatMap((it) => it.addresses);
   const lines = rules.split('\n').flatMap((line) => {
     const [, source] = SINGLE_SOURCE.exec(line) ?? [];
-    const isForStranger = source !== undefined && !addresses.includes(source) && DENIES.test(line);
-    return isForStranger ? [] : [line.trim()];
+    const isForNonMember = source !== undefined && !addresses.includes(source) && DENIES.test(line);
+    return isForNonMember ? [] : [line.trim()];
   });
-  const isStuck = [...views.values()].some(({ leaderSid }) => leaderSid === null);
+  const lacksLeader = [...views.values()].some(({ leaderSid }) => leaderSid === null);
   const reachesAll = members.every(({ ports }) => ports?.election === 'open');
   const ports = new Map<number, string>([
     [local.config.clientPort, 'client'],
@@ -52,7 +52,7 @@ export function* firewallFindings(local: LocalServer, survey: Survey, rules: str
   // has no leader although all election ports are reachable from here.
   if (
     unopened.length > 0 &&
-    isStuck &&
+    lacksLeader &&
     reachesAll &&
     lines.some((it) => DENIES_BY_DEFAULT.test(it))
   ) {

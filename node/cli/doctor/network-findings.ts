@@ -23,20 +23,20 @@ const CLONE_REMEDY =
   "write that board's own id into its myid file. If its card is a clone, also run " +
   'picket set-aside there';
 const NAME_REMEDY = 'correct /etc/hosts, DNS or the server.N lines';
-export const THERE = 'run picket doctor on that board';
+export const RUN_DOCTOR_THERE = 'run picket doctor on that board';
 /** The payload of a full TCP segment on Ethernet. */
 const SEGMENT_BYTES = 1448;
 
 export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey): Findings {
   const isOnLoopback = ({ addresses: [first = ''] }: Member): boolean =>
     isLoopback(first) || isAnyAddress(first);
-  const isSpread = members.some((it) => it.addresses.length > 0 && !isOnLoopback(it));
+  const isMultiHost = members.some((it) => it.addresses.length > 0 && !isOnLoopback(it));
   for (const member of members) {
     const { sid, host, addresses } = member;
     const subject = `${host}, the host of server ${sid},`;
     if (sid === ownSid) {
       // A server copes with Debian's 127.0.1.1 for its own name, but not with explicit loopback.
-      if (!(isSpread && isLoopbackHost(host))) continue;
+      if (!(isMultiHost && isLoopbackHost(host))) continue;
       const text = `server.${sid} has the loopback host ${host}, which other boards cannot reach`;
       yield finding('error', 'name', text, "use this board's name or address in that line");
     } else if (addresses.length === 0) {
@@ -44,15 +44,15 @@ export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey)
         ? `a .local name resolves only while its board is up; check the board, or server.${sid}`
         : `correct server.${sid} in zoo.cfg, or add the name to DNS or /etc/hosts`;
       yield finding('error', 'name', `the name ${subject} does not resolve`, remedy);
-    } else if (isSpread && isOnLoopback(member) && member.ports?.election !== 'open') {
+    } else if (isMultiHost && isOnLoopback(member) && member.ports?.election !== 'open') {
       const text = `${subject} resolves to the loopback address ${addresses[0]} on this board`;
       yield finding('error', 'name', text, `correct /etc/hosts, or server.${sid} in zoo.cfg`);
     } else {
-      const twin = members.find((it) => it !== member && hasSameEndpoint(it, member));
-      if (twin === undefined) continue;
-      const sids = formatServers([sid, twin.sid].sort((a, b) => a - b));
+      const duplicate = members.find((it) => it !== member && hasSameEndpoint(it, member));
+      if (duplicate === undefined) continue;
+      const sids = formatServers([sid, duplicate.sid].sort((a, b) => a - b));
       const kind = isOnLoopback(member) ? 'loopback address' : 'address';
-      const hosts = [...new Set([host, twin.host].sort())].join(' and ');
+      const hosts = [...new Set([host, duplicate.host].sort())].join(' and ');
       const text = `${sids} (${hosts}) resolve to the same ${kind}, ${addresses[0]}, and ports`;
       yield finding('error', 'name', text, NAME_REMEDY);
     }
@@ -88,8 +88,8 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
     if (addresses.some(isLoopback) && !claimed?.addresses.some(isLoopback)) continue;
     // If the responder has a leader and no other server answers with its id, then the id is correct
     // and the name resolves to the wrong address.
-    const hasTwin = viewOf(claimed?.contact)?.askedSid === view.askedSid;
-    if (ports?.election === 'open' && view.leaderSid !== null && !hasTwin) {
+    const isIdSeenTwice = viewOf(claimed?.contact)?.askedSid === view.askedSid;
+    if (ports?.election === 'open' && view.leaderSid !== null && !isIdSeenTwice) {
       const text =
         `${host}, the host of server ${sid}, resolves to ${addresses[0]} on this board, which is ` +
         `the address of server ${view.askedSid}`;
@@ -182,7 +182,7 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
     const state =
       contact?.port === 'open' ? 'answers no query, so it may be hung' : 'is not serving';
     const text = `${server} accepts connections, but ${state}${lastReport}`;
-    yield finding('error', 'peer-absent', text, THERE);
+    yield finding('error', 'peer-absent', text, RUN_DOCTOR_THERE);
   } else if (!isSelf && isStandalone(viewOf(contact))) {
     const text = `${server} runs standalone, with its own tree: its zoo.cfg has no other server`;
     const remedy =
@@ -195,12 +195,17 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
     yield finding('error', 'peer-unreachable', text, remedy);
   } else if (!isAlive && isRefused && closed.length > 1) {
     const text = `${server} is not running: its board is up, but its ports are closed${lastReport}`;
-    yield finding('error', 'peer-down', text, `start it; if it does not stay up, ${THERE}`);
+    yield finding(
+      'error',
+      'peer-down',
+      text,
+      `start it; if it does not stay up, ${RUN_DOCTOR_THERE}`,
+    );
   } else if (!isAlive && isRefused) {
     const text =
       `${server} refuses connections to its ${named}, but not to its other port: another ` +
       'program may hold that one, or a firewall rejects this one';
-    yield finding('error', 'port-blocked', text, THERE);
+    yield finding('error', 'port-blocked', text, RUN_DOCTOR_THERE);
   } else {
     const waitsFor = survey.views.get(sid)?.waitsFor;
     const symptom = isRefused ? 'connections are refused' : 'connections time out';

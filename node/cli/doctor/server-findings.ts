@@ -15,7 +15,7 @@ import { listLocalPorts } from '../check/port-findings.ts';
 import { probePort } from '../connection/probe-port.ts';
 import { type Findings, finding } from './finding.ts';
 import { type LocalServer, statOf, type Unit } from './local-server.ts';
-import { THERE } from './network-findings.ts';
+import { RUN_DOCTOR_THERE } from './network-findings.ts';
 import { describeProcess, findServerOn, readOrEmpty } from './processes.ts';
 import { boardOf, hasResponded, QUERY_TIMEOUT_MS, type Survey, viewOf } from './survey.ts';
 
@@ -156,8 +156,8 @@ export function* portFindings(
   const seesOwnPorts = process !== undefined && listeners.some(({ pid }) => pid === process.pid);
   for (const { purpose, port, portKey, isOptional } of ports) {
     const holders = listeners.filter((it) => it.port === port).map(({ pid }) => pid);
-    const isLost = seesOwnPorts && holders.length > 0 && !holders.includes(process?.pid);
-    if (!(isRunning ? isLost && isOptional : takenPorts.includes(port))) continue;
+    const isHeldByOther = seesOwnPorts && holders.length > 0 && !holders.includes(process?.pid);
+    if (!(isRunning ? isHeldByOther && isOptional : takenPorts.includes(port))) continue;
     const holder = describeProcess(holders.length === 1 ? holders[0] : undefined);
     const otherSid = findServerOn(port, listeners)?.sid ?? viewOf(own)?.askedSid;
     const text = `the ${purpose} port ${port} is in use by ${holder}`;
@@ -199,7 +199,8 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
   for (const { askedSid, waitsFor, reconfigured, mqtt, leaderSid } of survey.views.values()) {
     if (waitsFor !== undefined) {
       const text = `server ${askedSid} is not serving: ${waitsFor}`;
-      const step = askedSid === local.sid ? 'run picket doctor on another board too' : THERE;
+      const step =
+        askedSid === local.sid ? 'run picket doctor on another board too' : RUN_DOCTOR_THERE;
       const remedy = `if this lasts, ${step}. See docs/troubleshooting.md, "No leader"`;
       yield finding('error', 'not-serving', text, remedy);
     }

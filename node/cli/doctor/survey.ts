@@ -66,17 +66,19 @@ export async function surveyEnsemble(
     Promise.all(extra.map(contactServer)),
   ]);
   const ownView = isRunning ? viewOf(own) : undefined;
-  const visitAll = (servers: readonly ServerSpec[]): Promise<Member[]> =>
-    Promise.all(servers.map((server) => visit(server, servers, { local, endpoint, own, given })));
+  const surveyMembers = (servers: readonly ServerSpec[]): Promise<Member[]> =>
+    Promise.all(
+      servers.map((server) => surveyMember(server, servers, { local, endpoint, own, given })),
+    );
   const viewsOf = (members: readonly Member[]): BrdsResponse[] =>
     [...members.map((it) => it.contact), ...given].flatMap((it) => viewOf(it) ?? []);
-  let members = await visitAll(config.mode === 'standalone' ? [] : config.servers);
+  let members = await surveyMembers(config.mode === 'standalone' ? [] : config.servers);
   // The local server may have missed reconfigurations while it was down. Use the newer member list.
   const newer = viewsOf(members).find(
     (view) => view.leaderSid !== null && versionOf(view) > config.configVersion,
   );
   if (newer?.settings !== undefined && config.reconfigEnabled) {
-    members = await visitAll(serversOf(newer.settings));
+    members = await surveyMembers(serversOf(newer.settings));
   }
   // Ignore standalone servers: they report themselves as leaders, but not of this ensemble.
   const others = viewsOf(members).filter((it) => it.askedSid !== local.sid && !isStandalone(it));
@@ -140,17 +142,17 @@ export function lookUp(host: string): Promise<readonly string[]> {
   return Promise.race([systemResolver.lookUp(host).catch(() => []), timeout]);
 }
 
-interface VisitContext {
+interface SurveyContext {
   readonly local: LocalServer;
   readonly endpoint: Endpoint | undefined;
   readonly own: Contact | undefined;
   readonly given: readonly Contact[];
 }
 
-async function visit(
+async function surveyMember(
   server: ServerSpec,
   servers: readonly ServerSpec[],
-  { local, endpoint, own, given }: VisitContext,
+  { local, endpoint, own, given }: SurveyContext,
 ): Promise<Member> {
   const { sid, host } = server;
   const addresses = await lookUp(host);
@@ -171,7 +173,7 @@ async function visit(
 async function contactMember(
   { sid, host, addresses, isHere, electionPort, ...line }: Member,
   servers: readonly ServerSpec[],
-  { local, endpoint, own }: Pick<VisitContext, 'local' | 'own'> & { endpoint: Endpoint },
+  { local, endpoint, own }: Pick<SurveyContext, 'local' | 'own'> & { endpoint: Endpoint },
 ): Promise<Contact | undefined> {
   const { clientHost = '0.0.0.0' } = line;
   const neighbor = isHere ? findServerOn(electionPort, local.listeners) : undefined;
@@ -179,8 +181,8 @@ async function contactMember(
   const port = endpoint.isSecure
     ? reported || neighbor?.secureClientPort
     : line.clientPort || neighbor?.clientPort;
-  const hasOwnHost = !isAnyAddress(clientHost) && (isHere || !isLoopback(clientHost));
-  const address = { host: hasOwnHost ? clientHost : host, port: port || endpoint.port };
+  const usesClientHost = !isAnyAddress(clientHost) && (isHere || !isLoopback(clientHost));
+  const address = { host: usesClientHost ? clientHost : host, port: port || endpoint.port };
   const contact = await contactServer({ ...endpoint, ...address });
   const isShared = isHere || servers.some((it) => it.sid !== sid && it.host === host);
   if (port || !isShared || viewOf(contact)?.askedSid === sid) return contact;

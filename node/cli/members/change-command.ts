@@ -22,7 +22,7 @@ import { Failure, notify, reportingFailure } from '../script/failure.ts';
 import { findRisks, planChange } from './change-plan.ts';
 import { COMMAND, EnsembleAccess, POLL_MS, queryEndpoint, type Report } from './ensemble-access.ts';
 
-export interface Order {
+export interface ChangeRequest {
   readonly leaving?: number;
   /** A `server.N=…` line. */
   readonly joining?: string;
@@ -44,18 +44,18 @@ const START_REMEDY =
   'check its line, and start it with a zoo.cfg that lists the members and itself, and has ' +
   'reconfigEnabled=true';
 
-const tell = (message: string): void => notify(COMMAND, message);
+const printNotice = (message: string): void => notify(COMMAND, message);
 
-export function runChange(order: Order, options: ChangeOptions): Promise<number> {
+export function runChange(request: ChangeRequest, options: ChangeOptions): Promise<number> {
   return reportingFailure(COMMAND, async () => {
-    const joining = order.joining === undefined ? undefined : parseLine(order.joining);
-    const target = await resolveTarget(options, { warn: tell, opensSession: true });
+    const joining = request.joining === undefined ? undefined : parseLine(request.joining);
+    const target = await resolveTarget(options, { warn: printNotice, opensSession: true });
     const ensemble = new EnsembleAccess(target);
     await ensemble.identifyNamedServers();
     const { current, leader } = await ensemble.findLeader();
     await ensemble.withClient(leader, checkPermission);
     const online = await ensemble.findOnline(current);
-    const steps = planChange(current, online, { ...order, joining });
+    const steps = planChange(current, online, { ...request, joining });
     const risks = findRisks(current, online, steps, readDomains(options.config, joining));
     if (risks.length > 0 && !options.force) {
       throw new Failure(
@@ -63,11 +63,11 @@ export function runChange(order: Order, options: ChangeOptions): Promise<number>
         ExitCode.boardNeeded,
       );
     }
-    if (joining !== undefined && online.has(joining.sid)) await checkReturn(ensemble, joining);
+    if (joining !== undefined && online.has(joining.sid)) await checkReachable(ensemble, joining);
     let version = current.configVersion;
     for (const [index, { members, awaited, summary, command }] of steps.entries()) {
       // Print this before the step, so that the user also has it after a failure or Ctrl-C.
-      if (index > 0) tell(`one step is left; if it does not complete, run ${command}`);
+      if (index > 0) printNotice(`one step is left; if it does not complete, run ${command}`);
       if (awaited !== undefined)
         await awaitCaughtUp(ensemble, awaited, !online.has(awaited.sid), options.wait);
       const change = { members: memberLines(members), version };
@@ -77,10 +77,10 @@ export function runChange(order: Order, options: ChangeOptions): Promise<number>
         .withClient(server, (client) => client.reconfig(change))
         .catch(explainRefusal);
       version = parseConfigVersion(result.text());
-      tell(summary);
+      printNotice(summary);
     }
     const lines = memberLines(steps.at(-1)?.members ?? current);
-    tell('put these lines into zoo.cfg on every board; no restart is needed');
+    printNotice('put these lines into zoo.cfg on every board; no restart is needed');
     process.stdout.write(`${lines.join('\n')}\n`);
     return ExitCode.ok;
   });
@@ -111,7 +111,7 @@ async function checkPermission(client: Client): Promise<void> {
  * A running member that gets a new line is removed and then added again. Checks beforehand that it
  * is reachable at the new address.
  */
-async function checkReturn(ensemble: EnsembleAccess, server: ServerSpec): Promise<void> {
+async function checkReachable(ensemble: EnsembleAccess, server: ServerSpec): Promise<void> {
   const { mode, endpoint } = await ensemble.query(server);
   if (mode !== undefined) return;
   const remedy = 'to move its client port there, add its present address to --server';
@@ -160,7 +160,7 @@ async function awaitCaughtUp(
       const remedy = reason === IS_BEHIND ? 'give it more time with --wait' : START_REMEDY;
       throw new Failure(`server ${server.sid} ${reason}; ${remedy}`, ExitCode.unreachable);
     }
-    if (reason !== lastReason) tell(`waiting: server ${server.sid} ${reason}`);
+    if (reason !== lastReason) printNotice(`waiting: server ${server.sid} ${reason}`);
     lastReason = reason;
     await delay(POLL_MS);
     await ensemble.identifyNamedServers();
@@ -219,11 +219,13 @@ function readDomains(given: string | undefined, joining: ServerSpec | undefined)
   try {
     fs.accessSync(file, fs.constants.R_OK);
   } catch {
-    tell('failure domains are not checked without a zoo.cfg (--config)');
+    printNotice('failure domains are not checked without a zoo.cfg (--config)');
     return new Map();
   }
   const { domains } = readConfig(readConfigText(file), { file, allowsRemoteCheck: true }).config;
   if (joining !== undefined && domains.size > 0 && !domains.has(joining.sid))
-    tell(`${file} has no picket.domain.${joining.sid}, so that server counts as independent`);
+    printNotice(
+      `${file} has no picket.domain.${joining.sid}, so that server counts as independent`,
+    );
   return domains;
 }

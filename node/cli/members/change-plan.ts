@@ -43,9 +43,9 @@ export function planChange(
   }
   const { leaving, joining, promoted } = change;
   if (promoted !== undefined)
-    return planPromotion(current, online, member(current, promoted, ADD_REMEDY));
+    return planPromotion(current, online, requireMember(current, promoted, ADD_REMEDY));
   if (joining === undefined)
-    return leaving === undefined ? [] : [remove(current, member(current, leaving).sid)];
+    return leaving === undefined ? [] : [remove(current, requireMember(current, leaving).sid)];
   checkNewcomer(current, online, joining, leaving);
   if (leaving === undefined) return [add(current, joining)];
   // Add first, to preserve fault tolerance. There are two exceptions. If the old server is down,
@@ -75,9 +75,9 @@ export function findRisks(
       risks.add('the ensemble would tolerate no failure');
   }
   const criticalIn = (members: Membership) => analyzeDomains(verifierOf(members), domains).lethal;
-  const known = criticalIn(current).map(({ domain }) => domain);
+  const alreadyCritical = criticalIn(current).map(({ domain }) => domain);
   for (const critical of criticalIn(steps.at(-1)?.members ?? current)) {
-    if (!known.includes(critical.domain)) risks.add(formatCriticalDomain(critical));
+    if (!alreadyCritical.includes(critical.domain)) risks.add(formatCriticalDomain(critical));
   }
   return [...risks];
 }
@@ -93,12 +93,13 @@ function checkNewcomer(
   const listed = findServer(current, sid);
   const hasLine = listed !== undefined && formatServerLine(listed) === formatServerLine(joining);
   if (listed !== undefined && sid !== leaving) {
-    const isLeft = hasLine && leaving !== undefined && findServer(current, leaving) !== undefined;
+    const isRemovalPending =
+      hasLine && leaving !== undefined && findServer(current, leaving) !== undefined;
     const finish = `, or if this replacement was interrupted, run picket members remove ${leaving}`;
-    const remedy = `use another id${isLeft ? finish : ''}`;
+    const remedy = `use another id${isRemovalPending ? finish : ''}`;
     throw new Failure(`server ${sid} is a member already; ${remedy}`);
   }
-  if (leaving !== undefined) member(current, leaving, ADD_REMEDY);
+  if (leaving !== undefined) requireMember(current, leaving, ADD_REMEDY);
   if (hasLine) {
     const remedy = 'after replacing its board or disk, just start it';
     throw new Failure(`server ${sid} already has this line; ${remedy}`);
@@ -142,7 +143,7 @@ function planPromotion(
   return isNeeded ? [removal, addition] : [{ ...addition, awaited: observer }];
 }
 
-function member(current: Membership, sid: number, remedy = ''): ServerSpec {
+function requireMember(current: Membership, sid: number, remedy = ''): ServerSpec {
   const server = findServer(current, sid);
   if (server !== undefined) return server;
   const sids = current.servers.map((it) => it.sid).join(', ');

@@ -4,7 +4,7 @@ import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts
 import { addConnectionOptions, serverOption } from '../connection/connection-options.ts';
 import { durationParser } from '../power/duration.ts';
 import { wholeNumber } from '../whole-number.ts';
-import type { ChangeOptions, Order } from './change-command.ts';
+import type { ChangeOptions, ChangeRequest } from './change-command.ts';
 import type { MembersOptions } from './members-command.ts';
 
 const WAIT_MS_DEFAULT = 120_000;
@@ -28,7 +28,7 @@ export function addMembersCommand(program: Command, setExitCode: (exitCode: numb
       setExitCode(await runMembers(file, options));
     });
 
-  const add = (name: string, description: string, example: string): Command =>
+  const addSubcommand = (name: string, description: string, example: string): Command =>
     addConnectionOptions(members.command(name), ['board', 'tls', 'login'])
       .description(description)
       .addOption(serverOption('any servers of the ensemble').env('PICKET_SERVER'))
@@ -46,23 +46,23 @@ export function addMembersCommand(program: Command, setExitCode: (exitCode: numb
         'after',
         `\nExample:\n  picket members ${name} ${example} --login-file super.txt`,
       );
-  const run = async (order: Order, options: Partial<ChangeOptions>): Promise<void> => {
+  const run = async (request: ChangeRequest, options: Partial<ChangeOptions>): Promise<void> => {
     const { runChange } = await import('./change-command.ts');
-    setExitCode(await runChange(order, { wait: WAIT_MS_DEFAULT, force: false, ...options }));
+    setExitCode(await runChange(request, { wait: WAIT_MS_DEFAULT, force: false, ...options }));
   };
   const sid = ['<id>', 'the server id', wholeNumber(0, APACHE_SID_MAX)] as const;
   const line = 'server.4=board4:2888:3888';
 
-  add('add', 'add a running server once it has caught up', line)
+  addSubcommand('add', 'add a running server once it has caught up', line)
     .argument(...LINE)
     .action((joining: string, options) => run({ joining }, options));
-  add('remove', 'remove a server', '4')
+  addSubcommand('remove', 'remove a server', '4')
     .argument(...sid)
     .action((leaving: number, options) => run({ leaving }, options));
-  add('promote', 'make an observer a voter', '4')
+  addSubcommand('promote', 'make an observer a voter', '4')
     .argument(...sid)
     .action((promoted: number, options) => run({ promoted }, options));
-  add('replace', 'replace a server with a running one', `3 ${line}`)
+  addSubcommand('replace', 'replace a server with a running one', `3 ${line}`)
     .argument(...sid)
     .argument(...LINE)
     .action((leaving: number, joining: string, options) => run({ leaving, joining }, options));

@@ -8,8 +8,8 @@ import { LoginError, TlsError, ZooKeeperError } from '../../client/client-error.
 import { ConfigError } from '../../config/config-error.ts';
 import { SecretFileError } from '../../config/secret-file.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
+import { isBridgeId } from '../../mqtt/bridge-id.ts';
 import { BrokerError } from '../../mqtt/cursor-client.ts';
-import { isEnsembleId } from '../../mqtt/ensemble-id.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
@@ -50,7 +50,7 @@ async function runAction(
   file: string,
   { ensemble, ...options }: MqttOptions,
 ): Promise<number> {
-  if (ensemble !== undefined && !isEnsembleId(ensemble)) {
+  if (ensemble !== undefined && !isBridgeId(ensemble)) {
     return fail(
       "--ensemble must be 16 hexadecimal digits; see the `ensemble` field in the server's log",
     );

@@ -5,8 +5,8 @@ import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { MQTT_PASSWORD, readSecret } from '../../config/secret-file.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { BRIDGE_ID_PATH, parseBridgeId } from '../../mqtt/bridge-id.ts';
 import { CursorClient } from '../../mqtt/cursor-client.ts';
-import { ENSEMBLE_ID_PATH, parseEnsembleId } from '../../mqtt/ensemble-id.ts';
 import { displayPath, ownCommand } from '../invocation.ts';
 
 const TIMEOUT_MS = 5000;
@@ -18,9 +18,9 @@ export async function fetchEnsembleId(server: Endpoint): Promise<string | undefi
   const client = new ZooKeeperClient({ connectString, dial, sessionTimeoutMs: TIMEOUT_MS });
   try {
     await client.connect();
-    await client.sync(ENSEMBLE_ID_PATH);
-    const { data, stat } = await client.getData(ENSEMBLE_ID_PATH);
-    return parseEnsembleId(data, stat.mtime);
+    await client.sync(BRIDGE_ID_PATH);
+    const { data, stat } = await client.getData(BRIDGE_ID_PATH);
+    return parseBridgeId(data, stat.mtime);
   } finally {
     await client.close();
   }

@@ -104,8 +104,8 @@ export function copyData(config: PeerConfig): string {
 export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promise<string[]> {
   const { dataDir, sid } = config;
   const { isSource, ensembleId: id, epoch, origin, members: text } = plan;
-  const isEmptied = isSource || readOrigin(disk, dataDir)?.id === id;
-  const movedTo = isEmptied ? [] : [...setAside(config).targets];
+  const keepsData = isSource || readOrigin(disk, dataDir)?.id === id;
+  const movedTo = keepsData ? [] : [...setAside(config).targets];
   const knownJournalId = readJournalId(disk, config);
   await new Promise<void>((resolve, reject) => {
     const { journal, members, promisedEpoch, confirmed } = recoverJournal(

@@ -33,15 +33,16 @@ export function planEdits(config: PeerConfig, members: Membership): FileEdit[] {
     const listed = findServer(config, server.sid);
     // Keep this board's address for the server, because zoo.cfg files may use different ones. After
     // a reconfiguration, all boards use the same lines.
-    const isShared = isReconfiguration(members.configVersion);
-    return listed === undefined || isShared ? server : { ...listed, role: server.role };
+    const isReconfigured = isReconfiguration(members.configVersion);
+    return listed === undefined || isReconfigured ? server : { ...listed, role: server.role };
   });
   const lineOf = (it: ServerSpec): string => `server.${it.sid}=${formatServerLine(it)}`;
   const newLines = servers.map(lineOf).filter((it) => !config.servers.map(lineOf).includes(it));
   // A single voter must not run standalone, or it could not reject lost servers or add members.
-  const isAlone = sidsWithRole(servers, 'participant').length === 1 && config.standaloneEnabled;
+  const disablesStandalone =
+    sidsWithRole(servers, 'participant').length === 1 && config.standaloneEnabled;
   const isObsolete = (key: string): boolean => {
-    if (key === 'standaloneEnabled') return isAlone;
+    if (key === 'standaloneEnabled') return disablesStandalone;
     if (key === 'peerType')
       return config.isObserver && findServer(members, config.sid)?.role !== 'observer';
     const [, kind, number] = /^(server|picket\.domain|picket\.power)\.(\d+)$/.exec(key) ?? [];
@@ -52,7 +53,7 @@ export function planEdits(config: PeerConfig, members: Membership): FileEdit[] {
   };
   const { entries } = parseProperties(readTextFile(config.file).text);
   const dynamicFile = entries.findLast(({ key }) => key === 'dynamicConfigFile')?.value || null;
-  const settings = isAlone ? ['standaloneEnabled=false'] : [];
+  const settings = disablesStandalone ? ['standaloneEnabled=false'] : [];
   const edits = [
     edit(config.file, isObsolete, dynamicFile === null ? [...settings, ...newLines] : settings),
     ...(dynamicFile === null ? [] : [edit(dynamicFile, isObsolete, newLines)]),

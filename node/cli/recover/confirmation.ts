@@ -19,15 +19,15 @@ export async function confirm(
   const wrong = off.find((given) => !names.some((name) => isSameName(name, given)));
   if (wrong !== undefined)
     return `--off: ${wrong} is not a missing board; missing: ${names.join(', ') || 'none'}.`;
-  const open = missing.filter(({ name }) => !off.some((given) => isSameName(name, given)));
-  if (yes && open.length === 0) return null;
+  const unconfirmed = missing.filter(({ name }) => !off.some((given) => isSameName(name, given)));
+  if (yes && unconfirmed.length === 0) return null;
   if (yes || !process.stdin.isTTY) {
     const flags = names.length === 0 ? '--yes' : `--off ${shellQuote(names.join())} --yes`;
     const condition = names.length === 0 ? 'To go ahead' : 'Once these boards are off';
     return `the plan is not confirmed. ${condition}, run this command with: ${flags}`;
   }
   return await ask([
-    ...open.map(({ sid, name }) => ({
+    ...unconfirmed.map(({ sid, name }) => ({
       question: `Type ${name} to confirm that the board of server ${sid} is off: `,
       answer: name,
     })),

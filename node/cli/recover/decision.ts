@@ -20,7 +20,7 @@ import { parseConfiguration } from '../../core/zab/membership/parse-membership.t
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { EPOCH_MAX, epochOf, makeZxid } from '../../core/zxid.ts';
-import type { Origin } from '../../replica/ensemble-file.ts';
+import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
 import type { KnownMembers, Responses, Survivor } from './survey.ts';
 
 export interface Situation extends Responses {
@@ -41,7 +41,7 @@ export interface RecoveryPlan {
   readonly ensembleId: string;
   /** The first leader's epoch is above this one. */
   readonly epoch: number;
-  readonly origin: Origin;
+  readonly origin: RecoveryOrigin;
   /** As in /zookeeper/config. */
   readonly members: string;
   /** The servers that the source leaves out, as far as their lines are known, in the same form. */
@@ -76,7 +76,10 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   const related = all.filter((it) => !isForeign(it));
   const serving = [...related, ...opaque].filter((it) => it.hasLeader).map(({ sid }) => sid);
   if (serving.length > 0)
-    return refuse(`the ensemble has a leader, as reported by ${formatServers(serving)}`, NO_NEED);
+    return refuse(
+      `the ensemble has a leader, as reported by ${formatServers(serving)}`,
+      NOTHING_TO_RECOVER,
+    );
 
   // If this server is already recovered, ignore the lists and votes of unrecovered survivors.
   const isPending = own.recovery?.isPending === true;
@@ -89,7 +92,10 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   const voters = peers.filter((it) => it.hasVote).map(({ sid }) => sid);
   if (lists.every((list) => isQuorum(list, voters))) {
     const remedy = `Start ${formatServers(voters)}, and see picket status if no leader is elected`;
-    return refuse('the servers with data are enough for a quorum', `${NO_NEED}. ${remedy}`);
+    return refuse(
+      'the servers with data are enough for a quorum',
+      `${NOTHING_TO_RECOVER}. ${remedy}`,
+    );
   }
   const [reporter] = recovered;
   if (reporter?.recovery !== undefined) return join(own, reporter.recovery, recovered);
@@ -108,10 +114,10 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
     const remedy = 'With this server running, run this command on that board first';
     return refuse(`${name} has the most recent data`, remedy);
   }
-  const informed = survivors.find(({ version }) => version > known.version);
-  if (informed !== undefined) {
+  const withNewerList = survivors.find(({ version }) => version > known.version);
+  if (withNewerList !== undefined) {
     const remedy = 'Start this server so that it learns the list, then stop it and try again';
-    return refuse(`server ${informed.sid} knows a more recent list of members`, remedy);
+    return refuse(`server ${withNewerList.sid} knows a more recent list of members`, remedy);
   }
   const intact = ranked.filter((it) => it.hasVote).map(({ sid }) => sid);
   const mayLoseWrites = lists.some((list) => {
@@ -129,7 +135,7 @@ export function hasData({ epoch, zxid }: Survivor): boolean {
   return epoch > 0 || zxid > 0;
 }
 
-const NO_NEED = 'There is nothing to recover';
+const NOTHING_TO_RECOVER = 'There is nothing to recover';
 
 function refuse(problem: string, remedy: string): Decision {
   return { kind: 'refuse', reason: `${problem}. ${remedy}.` };
@@ -181,23 +187,23 @@ function findOutsider(situation: Situation, missing: readonly MissingServer[]): 
 
 /** Refuses if some server's data cannot be compared with that of the others. */
 function findObstacle({ survivors, opaque }: Situation, foreign: Survivor[]): Decision | null {
-  const [silent] = opaque;
-  if (silent !== undefined) {
+  const [opaqueServer] = opaque;
+  if (opaqueServer !== undefined) {
     const remedy =
       'Give its client port with --server. If it runs ZooKeeper or Picket before 0.3.0, ' +
       'upgrade it, or switch its board off';
-    return refuse(`server ${silent.sid} is running, but does not report its data`, remedy);
+    return refuse(`server ${opaqueServer.sid} is running, but does not report its data`, remedy);
   }
   const identified = survivors.filter(({ ensembleId }) => ensembleId !== null);
   // A server without an id cannot tell which of two ensembles is its own.
   const isMixed = !identified.some((one) =>
     identified.every(({ ensembleId }) => idsOf(one).includes(ensembleId ?? '')),
   );
-  const [stranger] = foreign.length > 0 || !isMixed ? foreign : identified;
-  if (stranger === undefined) return null;
-  const problem = `the servers have data from different ensembles: server ${stranger.sid} has the id`;
+  const [outsider] = foreign.length > 0 || !isMixed ? foreign : identified;
+  if (outsider === undefined) return null;
+  const problem = `the data is from different ensembles: server ${outsider.sid} has the id`;
   const remedy = 'Run picket set-aside on the servers whose data is misplaced or outdated';
-  return refuse(`${problem} ${stranger.ensembleId}`, remedy);
+  return refuse(`${problem} ${outsider.ensembleId}`, remedy);
 }
 
 /** The servers with usable data, most recent first. Ties go to voters, and then to `all[0]`. */

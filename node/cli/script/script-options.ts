@@ -9,7 +9,10 @@ import type { WatchOptions } from './watch-command.ts';
 import type { ListOptions, RemoveOptions, SetOptions, ZnodeOptions } from './znode-command.ts';
 
 const VERSION = wholeNumber(0, 2 ** 31 - 1);
-const NO_LEARNING = ['--no-learn-servers', 'use only --server, even after a reconfig'] as const;
+const NO_LEARN_SERVERS_OPTION = [
+  '--no-learn-servers',
+  'use only --server, even after a reconfig',
+] as const;
 const UNIT_SECONDS: Readonly<Record<string, number>> = { m: 60, h: 3600 };
 const SECONDS_MAX = 7 * 24 * 3600;
 
@@ -34,7 +37,7 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
       .option('--id <text>', 'identifies this contender to others (default: the host name)')
       .addOption(timeOption('--session-timeout <time>', 'time to replace a failed holder', 1, 10))
       .option('--foreground', 'keep the terminal; the watchdog then misses child processes', false)
-      .option(...NO_LEARNING)
+      .option(...NO_LEARN_SERVERS_OPTION)
       .exitOverride((error) => {
         // The usual code for invalid arguments could be mistaken for the command's own.
         if (error.exitCode !== 0) error.exitCode = ExitCode.wrapperFailed;
@@ -82,7 +85,7 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
     .usage('[options] <path> [-- <command...>]')
     .argument('[command...]', 'run this instead of printing, with the data on standard input')
     .option('-r, --recursive', 'also watch its descendants', false)
-    .option(...NO_LEARNING)
+    .option(...NO_LEARN_SERVERS_OPTION)
     .hook('preAction', requireSeparator)
     .action(async (path: string, command: string[], options: WatchOptions) => {
       const { runWatch } = await import('./watch-command.ts');

@@ -40,7 +40,7 @@ const BATCH_SIZE = 256;
 export function runGet(path: string, options: ZnodeOptions): Promise<number> {
   return withSession('get', path, options, async (client) => {
     const znode = await client.get(path, { sync: true });
-    if (znode === null) throw missing(path, options);
+    if (znode === null) throw noNodeError(path, options);
     await (options.json ? printJson(znodeJson(znode)) : printData(znode.data));
   });
 }
@@ -92,12 +92,12 @@ export function runRemove(path: string, options: RemoveOptions): Promise<number>
   return withSession('rm', path, options, async (client) => {
     const { recursive, ifVersion: version } = options;
     const deleted = await client.delete(path, { recursive, version });
-    if (!deleted && !options.force) throw missing(path, options);
+    if (!deleted && !options.force) throw noNodeError(path, options);
     if (options.json) await printJson({ path, deleted });
   });
 }
 
-function missing(path: string, { server }: SessionOptions): PicketError {
+function noNodeError(path: string, { server }: SessionOptions): PicketError {
   const chroot = server === undefined ? '' : parseConnectString(server).chroot;
   const detail = path === '/' ? describeMissingChroot(chroot) : 'the znode does not exist';
   return new PicketError('NoNode', { path, detail });

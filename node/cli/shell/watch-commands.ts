@@ -33,7 +33,7 @@ const REMOVE_WATCHES: Command = {
   async run(context, flags) {
     const [path = ''] = flags.operands;
     const group = GROUPS.find(([letter]) => flags.has(letter))?.[1] ?? 'any';
-    await context.client.removeWatches(path, group, { isLocalEnough: flags.has('l') });
+    await context.client.removeWatches(path, group, { allowsLocalRemoval: flags.has('l') });
   },
 };
 

@@ -28,7 +28,7 @@ const PREFIX = 'set-aside.';
 export function runSetAside(file: string): Promise<number> {
   return runTool(new Progress(), async () => {
     const { config } = loadConfigFile(file);
-    const lines = describeMove(config, emptyServer(config));
+    const lines = describeMove(config, lockAndSetAside(config));
     process.stdout.write(`${printableLines(lines.join('\n'))}\n`);
     return ExitCode.ok;
   });
@@ -41,7 +41,7 @@ export interface MovedData {
 }
 
 /** Takes the lock, and sets the data aside. Throws StorageError. */
-export function emptyServer(config: PeerConfig): MovedData {
+export function lockAndSetAside(config: PeerConfig): MovedData {
   const directories = [...new Set([config.dataDir, config.dataLogDir])].filter(fs.existsSync);
   const lock = lockDirectories(directories);
   try {

@@ -39,6 +39,9 @@ export async function runWord(word: string, options: ConnectionOptions): Promise
   if (response === '')
     return fail(problem ?? `${name} did not respond to ${word}`, ExitCode.notAsked);
   process.stdout.write(printableLines(Buffer.from(response, 'latin1').toString()));
-  const isCut = response.length > RESPONSE_BYTES_MAX || performance.now() - startMs >= TIMEOUT_MS;
-  return isCut ? fail(`the response from ${name} is incomplete`, ExitCode.notAsked) : ExitCode.ok;
+  const isTruncated =
+    response.length > RESPONSE_BYTES_MAX || performance.now() - startMs >= TIMEOUT_MS;
+  return isTruncated
+    ? fail(`the response from ${name} is incomplete`, ExitCode.notAsked)
+    : ExitCode.ok;
 }

@@ -39,11 +39,11 @@ export function readAdminHttps(
   const [firstKey] = keys;
   if (firstKey === undefined) return undefined;
   const [isForced, isUnified, isNeeded] = ADMIN_HTTPS_KEYS.map((key) => keys.includes(key));
-  const own = quorum.keyStore === undefined ? client : quorum;
-  const trustStore = own.trustStore ?? client.trustStore;
+  const portTls = quorum.keyStore === undefined ? client : quorum;
+  const trustStore = portTls.trustStore ?? client.trustStore;
   const isWanted = trustStore !== undefined && client.clientAuth !== 'none';
   const clientAuth = isNeeded ? 'need' : isWanted ? 'want' : 'none';
-  const tls = { ...own, trustStore, clientAuth } as const;
+  const tls = { ...portTls, trustStore, clientAuth } as const;
   const problems = keys
     .filter((key) => settings.text(key)?.toLowerCase() !== 'true')
     .map((key) => ({ key, message: 'must be true or false' }));
@@ -57,7 +57,7 @@ export function readAdminHttps(
     client.trustStore !== undefined &&
     client.trustStore.location !== trustStore?.location;
   return {
-    tls: { ...tls, problems: [...own.problems, ...problems] },
+    tls: { ...tls, problems: [...portTls.problems, ...problems] },
     ...(hasClientTrust ? { clientTrust: { ...client, keyStore: undefined } } : {}),
     allowsPlain: !isForced,
   };

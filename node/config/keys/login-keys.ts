@@ -48,7 +48,7 @@ export function readLogins(settings: Settings, hasDigest: boolean): LoginConfig 
       (key) => settings.text(key)?.toLowerCase() === 'true',
     );
   const providers = [...readProviders(settings), ...(hasTlsPort ? ['x509'] : [])];
-  const obstacles = new Map([
+  const missingSettings = new Map([
     ['digest', hasDigest ? null : 'DigestAuthenticationProvider.enabled=true'],
     ['sasl', settings.get(JAAS_FILE_KEY) === undefined ? JAAS_FILE_KEY : null],
     ['x509', hasTlsPort ? null : 'secureClientPort or client.portUnification'],
@@ -57,7 +57,7 @@ export function readLogins(settings: Settings, hasDigest: boolean): LoginConfig 
     .map(([key]) => key)
     .filter((key) => key === 'superUser' || key.startsWith('superUser.'));
   const warnIfUnusable = (scheme: string, keys: readonly string[]): void => {
-    const missing = obstacles.get(scheme);
+    const missing = missingSettings.get(scheme);
     for (const key of keys) {
       if (missing !== null && settings.get(key) !== undefined) {
         settings.warn(key, `has no effect without ${missing}`);
@@ -68,7 +68,7 @@ export function readLogins(settings: Settings, hasDigest: boolean): LoginConfig 
   warnIfUnusable('x509', [X509_SUPER_USER_KEY]);
   return {
     providers,
-    requiredSchemes: readRequiredSchemes(settings, obstacles),
+    requiredSchemes: readRequiredSchemes(settings, missingSettings),
     keepsFailedSaslClients: settings.flag('allowSaslFailedClients', false),
     saslSuperUsers: superUserKeys.flatMap((key) => settings.text(key) || []),
     superPassword: readSuperPassword(settings),
@@ -120,7 +120,7 @@ export function checkSaslUsers(
 /** `missingSettings` maps each login scheme to the setting that it lacks, or to null if usable. */
 function readRequiredSchemes(
   settings: Settings,
-  obstacles: ReadonlyMap<string, string | null>,
+  missingSettings: ReadonlyMap<string, string | null>,
 ): string[] {
   const requiresSasl = settings.flag(REQUIRE_SASL_KEY, false);
   const isEnforced = settings.flag(ENFORCE_KEY, false);
@@ -138,7 +138,7 @@ function readRequiredSchemes(
   }
   const choice = `list digest, sasl or x509 in ${SCHEMES_KEY}`;
   const remedies = schemes.flatMap((scheme) => {
-    const missing = obstacles.get(scheme);
+    const missing = missingSettings.get(scheme);
     if (missing === null) return [];
     return missing === undefined ? `${choice}, not ${scheme}` : `set ${missing} for ${scheme}`;
   });
@@ -147,7 +147,7 @@ function readRequiredSchemes(
   } else if (remedies.length > 0) {
     settings.warn(SCHEMES_KEY, `lists a scheme that no client can use; ${remedies.join('; ')}`);
   }
-  return schemes.filter((scheme) => obstacles.get(scheme) === null);
+  return schemes.filter((scheme) => missingSettings.get(scheme) === null);
 }
 
 function readSuperPassword(settings: Settings): Password | undefined {

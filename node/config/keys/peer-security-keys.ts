@@ -18,12 +18,12 @@ export function readPeerSecurity(
   /** A strict key enforces protection, so a misspelled value is an error instead of false. */
   const isOn = (key: string, isStrict: boolean, overriddenBy?: string): boolean => {
     if (!(isStrict ? settings.boolean(key, false) : settings.flag(key, false))) return false;
-    const obstacle = isReplicated ? overriddenBy : 'on a standalone server';
-    if (obstacle !== undefined) settings.warn(key, `has no effect ${obstacle}`);
-    return obstacle === undefined;
+    const noEffectReason = isReplicated ? overriddenBy : 'on a standalone server';
+    if (noEffectReason !== undefined) settings.warn(key, `has no effect ${noEffectReason}`);
+    return noEffectReason === undefined;
   };
-  const onlyKey = 'with picket.cluster.tls=require, which accepts only the cluster key';
-  const overriddenBy = clusterTls === 'require' ? onlyKey : undefined;
+  const clusterKeyOnlyText = 'with picket.cluster.tls=require, which accepts only the cluster key';
+  const overriddenBy = clusterTls === 'require' ? clusterKeyOnlyText : undefined;
   const sslQuorum = isOn('sslQuorum', true, overriddenBy);
   const portUnification = isOn('portUnification', false, overriddenBy);
   for (const key of ['ssl.quorum.keyStore.location', 'ssl.quorum.trustStore.location']) {

@@ -48,8 +48,8 @@ export function checkJaasFile(
   } catch (error) {
     if (!(error instanceof JaasError)) throw error;
     // EACCES is only a warning: the check may run as a user other than the server's.
-    const isExcused = error.code === 'EACCES' || (isRemoteCheck && error.code !== undefined);
-    if (isExcused) settings.warn(JAAS_FILE_KEY, error.message);
+    const isOnlyWarning = error.code === 'EACCES' || (isRemoteCheck && error.code !== undefined);
+    if (isOnlyWarning) settings.warn(JAAS_FILE_KEY, error.message);
     else settings.problemWithTarget(JAAS_FILE_KEY, error.message);
   }
 }

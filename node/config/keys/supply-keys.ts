@@ -16,7 +16,7 @@ const UPS = /^([\w.-]{1,64})(?:@([\w.-]+|\[[\da-f:.]+\])(?::(\d{1,5}))?)?$/i;
 const LINE = /^gpio(\d{1,2})(?:,(high|low))?$/i;
 
 export function readSupplies(settings: Settings): SupplyConfig {
-  return { ups: readUps(settings), mainsLost: readLine(settings) };
+  return { ups: readUps(settings), mainsLost: readGpioLine(settings) };
 }
 
 function readUps(settings: Settings): UpsConfig | undefined {
@@ -32,7 +32,7 @@ function readUps(settings: Settings): UpsConfig | undefined {
   return undefined;
 }
 
-function readLine(settings: Settings): GpioLineConfig | undefined {
+function readGpioLine(settings: Settings): GpioLineConfig | undefined {
   const key = 'picket.mainsLost';
   const text = settings.text(key);
   if (text === undefined) return undefined;

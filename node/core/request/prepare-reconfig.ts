@@ -31,14 +31,16 @@ export function prepareReconfig(scope: PrepareScope, request: ReconfigRequest): 
   }
   const membership = changeMembership(committed, request, context.zxid, options.reconfig);
   if (membership instanceof MembershipProblem) {
-    const code = membership.isUnexpected ? ErrorCode.marshallingError : ErrorCode.badArguments;
+    const code = membership.isMarshallingError
+      ? ErrorCode.marshallingError
+      : ErrorCode.badArguments;
     return refuse(code, membership.reason);
   }
   const { text, verifier } = toConfiguration(membership);
-  const staticVoter = state.findStaticVoter(verifier);
-  if (staticVoter !== undefined) {
+  const voterWithoutReconfig = state.findVoterWithoutReconfig(verifier);
+  if (voterWithoutReconfig !== undefined) {
     const remedy = 'upgrade it if necessary, and set reconfigEnabled=true there';
-    const reason = `server ${staticVoter} does not support reconfiguration`;
+    const reason = `server ${voterWithoutReconfig} does not support reconfiguration`;
     return refuse(ErrorCode.badArguments, `${reason}; ${remedy}`);
   }
   if (!state.isQuorumSynced(verifier)) {

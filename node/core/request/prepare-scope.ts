@@ -41,7 +41,7 @@ export interface ReconfigState {
    * The sid of a connected server that does not support reconfiguration, and is a voter now or in
    * `verifier`.
    */
-  findStaticVoter(verifier: QuorumVerifier): number | undefined;
+  findVoterWithoutReconfig(verifier: QuorumVerifier): number | undefined;
 }
 
 export interface ReconfigOptions extends MembershipRules {

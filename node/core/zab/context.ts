@@ -285,7 +285,7 @@ export class ZabContext {
   markServed(): void {
     this.isBootstrapping = false;
     this.refusal = null;
-    this.affiliations.served();
+    this.affiliations.endStartupWait();
   }
 
   leaveRole(): void {

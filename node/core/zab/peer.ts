@@ -324,13 +324,13 @@ export class ZabPeer {
 
   private electionLink(sid: number, isUp: boolean): void {
     if (isUp) this.lost.delete(sid);
-    else this.lose(sid);
+    else this.markLost(sid);
     if (isUp) this.election?.resendSoon(this.ctx.nowMs);
     this.reviewCandidates();
   }
 
   /** Marks a peer as unreachable, so that elections do not wait for it. */
-  private lose(sid: number): void {
+  private markLost(sid: number): void {
     this.lost.add(sid);
     this.ctx.affiliations.disconnected(sid);
   }
@@ -354,7 +354,7 @@ export class ZabPeer {
       this.ctx.log('debug', `ignoring a dying gasp from an unknown incarnation of server ${sid}`);
       return;
     }
-    this.lose(sid);
+    this.markLost(sid);
     if (this.learner?.leader === sid)
       return this.startElection(`leader ${sid} is stopping: ${reason}`);
     this.ctx.log('info', `server ${sid} is stopping: ${reason}`);
@@ -393,14 +393,14 @@ export class ZabPeer {
     if (learner?.leader === from && !learner.isServing && !isSameVote) {
       return this.startElection(`the elected leader, server ${from}, is looking for a leader`);
     }
-    const mayServe = leader === null || leader.isServing;
+    const isLearnerOrServing = leader === null || leader.isServing;
     if (
-      !mayServe &&
+      !isLearnerOrServing &&
       this.supporters?.canReachQuorum(from, notification, leader.learners) === false
     ) {
       return this.startElection(`server ${from} is looking for another leader`);
     }
-    if (!mayServe) leader.heartbeat.recordLooking(from, notification);
+    if (!isLearnerOrServing) leader.heartbeat.recordLooking(from, notification);
     if (!this.isVoter(config.sid)) return;
     this.notify(from, this.leaderNotification());
   }
@@ -642,7 +642,7 @@ export class ZabPeer {
     this.leader?.close(reason);
     if (this.learner !== null) {
       // A leader that timed out will not vote, so do not wait for it until it responds again.
-      if (this.learner.monitor.hasTimedOut) this.lose(this.learner.leader);
+      if (this.learner.monitor.hasTimedOut) this.markLost(this.learner.leader);
       this.learner.close(reason);
       this.wantsSnapshot = this.learner.wantsSnapshot;
       const { leader, isServing, hasDialed } = this.learner;

@@ -143,7 +143,7 @@ export interface RealOptions {
 export type OperatorPrompt = (request: string, signal: AbortSignal) => Promise<void>;
 
 /** The sids of the initial members: all boards except spares. */
-export function membersOf({ boards }: Layout): number[] {
+export function initialMembersOf({ boards }: Layout): number[] {
   return boards.flatMap(({ isSpare }, index) => (isSpare ? [] : [index + 1]));
 }
 

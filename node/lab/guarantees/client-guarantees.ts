@@ -43,7 +43,7 @@ export function checkClientGuarantees(
       ...checkDurability(history, writes, finalState),
       isAboutLoss: true,
     },
-    [ClientGuarantee.appliedOnce]: appliedOnce(history, finalState),
+    [ClientGuarantee.appliedOnce]: checkNoDuplicates(history, finalState),
     [ClientGuarantee.order]: checkOrder(history, writes),
     ...('value' in committed && isPicketOnly
       ? replayHistory(history, committed.value)
@@ -101,7 +101,10 @@ function checkDurability(
     : heldFinding(readBack);
 }
 
-function appliedOnce({ operations }: ClientHistory, { trees, committed }: FinalState): Finding {
+function checkNoDuplicates(
+  { operations }: ClientHistory,
+  { trees, committed }: FinalState,
+): Finding {
   const violation =
     'value' in committed && catchViolation(() => checkAppliedOnce(operations, committed.value));
   if (violation) return violation;

@@ -4,7 +4,7 @@ import {
   BoardsError,
   type FaultTiming,
   type InjectionHandle,
-  membersOf,
+  initialMembersOf,
 } from '../boards/boards.ts';
 import { type Fault, sidsOf } from '../boards/faults.ts';
 import { isGuaranteePending } from '../guarantees/during-faults.ts';
@@ -130,7 +130,7 @@ export class StepExecutor {
       if (!(error instanceof BoardsError)) throw error;
       return this.abortAt(sentence, error.message);
     }
-    const before = this.members ?? membersOf(scenario.layout);
+    const before = this.members ?? initialMembersOf(scenario.layout);
     this.members = [...before.filter((sid) => sid !== leaving), spare];
     const text = `Board ${spare} has replaced board ${leaving} as a member, without a restart.`;
     recorder.add({ type: 'note', text });

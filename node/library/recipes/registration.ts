@@ -12,7 +12,7 @@ import { nameOf, parentOf } from '../../core/tree/path.ts';
 import type { AclOptions, CallOptions, Registration } from '../api.ts';
 import { CALL_RULES, checkOptions } from '../arguments.ts';
 import type { Connection } from '../connection.ts';
-import { cleanUp, createZnode, inheritedAcl } from '../create.ts';
+import { createZnode, inheritedAcl, retryCleanup } from '../create.ts';
 import { awaitBriefly, type Deadline, NO_DEADLINE, until } from '../deadline.ts';
 import { isError, PicketError, withCallerStack, withOutcome } from '../errors.ts';
 import { afterSync, nullIfMissing } from '../reads.ts';
@@ -224,7 +224,8 @@ export class EphemeralRegistration<T> implements Registration<T> {
       await client.delete(path).catch(nullIfMissing);
     };
     try {
-      if (this.owners.size > 0) await cleanUp(() => connection.read(path, NO_DEADLINE, removeOwn));
+      if (this.owners.size > 0)
+        await retryCleanup(() => connection.read(path, NO_DEADLINE, removeOwn));
     } catch (error) {
       if (connection.state !== 'closed') throw error;
     } finally {

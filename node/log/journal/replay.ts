@@ -91,7 +91,7 @@ export class Replay {
     this.fold.commit(this.markCommitted);
     this.drainToSink();
     this.detach(segment.bytes.buffer);
-    this.measure(segment, scan);
+    this.updateLogSize(segment, scan);
   }
 
   /** A segment's initial state must equal the state after the previous segments. */
@@ -133,7 +133,7 @@ export class Replay {
     }
   }
 
-  private measure(
+  private updateLogSize(
     { header, bytes }: OpenedSegment,
     { records, end }: { readonly records: readonly PlacedRecord[]; readonly end: number },
   ): void {

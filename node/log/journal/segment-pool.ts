@@ -60,7 +60,7 @@ export class SegmentPool {
   createSegment(image: SegmentImage, grows: boolean, done: FileDone): void {
     const { disk, directory } = this.options;
     const target = path.join(directory, segmentName(image.seq));
-    const finish = this.begin(done);
+    const finish = this.trackOperation(done);
     const open: FileDone = (openError, file) => {
       if (openError !== null || file === null) return finish(openError, null);
       const steps: Step[] = [
@@ -71,20 +71,20 @@ export class SegmentPool {
       ];
       this.inSeries(steps, (error) => finish(error, error === null ? file : null));
     };
-    if (grows) this.fill(image.seq, 0, open);
+    if (grows) this.createZeroFilled(image.seq, 0, open);
     else this.openSpare(image.seq, open);
   }
 
   /** Writes the last bytes of a sealed segment and closes its file. */
-  complete(file: DiskFile, bytes: Buffer, offset: number, done: Done): void {
+  writeAndClose(file: DiskFile, bytes: Buffer, offset: number, done: Done): void {
     const steps: Step[] = [(next) => file.write([bytes], offset, next), (next) => file.close(next)];
-    this.inSeries(steps, this.begin(done));
+    this.inSeries(steps, this.trackOperation(done));
   }
 
   /** Durably turns a segment into a spare, or deletes it if `sparesMax` spares exist already. */
   recycle(seq: number, sparesMax: number, done: Done): void {
     const { disk, directory } = this.options;
-    const finish = this.begin(done);
+    const finish = this.trackOperation(done);
     const file = path.join(directory, segmentName(seq));
     const spare = segmentName(seq).replace('.seg', '.spare');
     const isKept = this.spares.length < sparesMax;
@@ -113,7 +113,9 @@ export class SegmentPool {
   }
 
   /** Counts an operation as active until the returned wrapper of `done` is called. */
-  private begin<T extends unknown[]>(done: (...result: T) => void): (...result: T) => void {
+  private trackOperation<T extends unknown[]>(
+    done: (...result: T) => void,
+  ): (...result: T) => void {
     this.activeOperations += 1;
     return (...result) => {
       this.activeOperations -= 1;
@@ -137,7 +139,7 @@ export class SegmentPool {
   private openSpare(seq: number, done: FileDone): void {
     const { disk, directory, segmentBytes } = this.options;
     const name = this.spares.shift();
-    if (name === undefined) return this.fill(seq, segmentBytes, done);
+    if (name === undefined) return this.createZeroFilled(seq, segmentBytes, done);
     const spare = path.join(directory, name);
     disk.open(spare, 'durable', (openError, file) => {
       if (openError !== null || file === null) return done(openError, null);
@@ -154,7 +156,7 @@ export class SegmentPool {
   }
 
   /** Creates a zero-filled file of `bytes` bytes. */
-  private fill(seq: number, bytes: number, done: FileDone): void {
+  private createZeroFilled(seq: number, bytes: number, done: FileDone): void {
     const { disk, directory } = this.options;
     const temporary = path.join(directory, segmentName(seq) + TEMPORARY_SUFFIX);
     // Check for space first, or a restart loop would wear out a full disk with failing writes.

@@ -252,7 +252,7 @@ export class SegmentWriter {
     const from = Math.min(at, allocatedEnd);
     const bytes = buildSealedBlock(recordKey(chain.seed), this.options, at - from);
     this.pendingSeals += 1;
-    this.pool.complete(file, bytes, from, (error) => {
+    this.pool.writeAndClose(file, bytes, from, (error) => {
       this.pendingSeals -= 1;
       if (error !== null) this.options.onNextFailed(error);
       const callback = this.onSealed;

@@ -79,8 +79,8 @@ function findOwnerPid(text: string | null): number | null | undefined {
   return typeof found === 'number' ? found : undefined;
 }
 
-function removeStale(file: string, found: string, temporary: string): void {
-  expectNoOwner(file, found);
+function removeStale(file: string, expectedText: string, temporary: string): void {
+  expectNoOwner(file, expectedText);
   try {
     fs.renameSync(file, temporary);
   } catch (error) {
@@ -90,14 +90,14 @@ function removeStale(file: string, found: string, temporary: string): void {
   const movedText = readText(temporary) ?? '';
   // The file may be another user's, which can be removed but not overwritten.
   fs.rmSync(temporary, { force: true });
-  if (movedText === found) return;
+  if (movedText === expectedText) return;
   // Another process has taken over in the meantime, so restore its file.
   publish(temporary, file, movedText);
   throw new DataDirLockedError(file, null);
 }
 
-function expectNoOwner(file: string, found: string): void {
-  const pid = findOwnerPid(found);
+function expectNoOwner(file: string, lockText: string): void {
+  const pid = findOwnerPid(lockText);
   if (pid === undefined) return;
   const remedy =
     'The lock is from version 0.1.0. If that server is still running in another container, ' +

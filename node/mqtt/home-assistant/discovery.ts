@@ -33,7 +33,7 @@ export interface DiscoveryOptions {
   readonly onResigned: () => void;
 }
 
-export interface Situation {
+export interface DiscoveryInput {
   readonly view: EnsembleView;
   /** By sid, the states of the servers that have a bridge, including this one. */
   readonly states: ReadonlyMap<number, PeerState>;
@@ -64,17 +64,17 @@ export class Discovery {
     this.options = options;
   }
 
-  update(situation: Situation): void {
+  update(input: DiscoveryInput): void {
     const { clock, limits, homeAssistantPrefix: prefix } = this.options;
-    this.announced = situation.announced;
+    this.announced = input.announced;
     const wasReporter = prefix !== undefined && this.wanted !== undefined;
-    this.wanted = this.wantedDevices(situation);
+    this.wanted = this.wantedDevices(input);
     if (this.wanted === undefined) {
       this.pause();
       if (wasReporter) this.options.onResigned();
       return;
     }
-    this.summary = prefix === undefined ? '' : encodeSummary(situation.view);
+    this.summary = prefix === undefined ? '' : encodeSummary(input.view);
     if (this.summary !== this.publishedSummary) this.publishSummary();
     if (this.cancelBatch !== undefined || !this.isOutdated) return;
     // The delay combines the changes of a startup or an election.
@@ -99,14 +99,14 @@ export class Discovery {
     this.invalidate();
   }
 
-  private wantedDevices(situation: Situation): Devices | undefined {
+  private wantedDevices(input: DiscoveryInput): Devices | undefined {
     const { base, sid, limits, homeAssistantPrefix: prefix } = this.options;
-    const { view, states, announced } = situation;
+    const { view, states, announced } = input;
     if (prefix === undefined) {
       const isAnnounced = decodeList(announced) !== undefined;
-      return isAnnounced && isSwitchedOff(situation) ? new Map() : undefined;
+      return isAnnounced && isSwitchedOff(input) ? new Map() : undefined;
     }
-    if (reporterOf(situation) !== sid) return undefined;
+    if (reporterOf(input) !== sid) return undefined;
     const members = view.boards.map((it) => ({ ...it, hasBridge: states.has(it.sid) }));
     const expireAfterS = Math.ceil((REFRESHES_UNTIL_EXPIRY * limits.statusRefreshMs) / 1000);
     return deviceMessages({ base, prefix, members, expireAfterS });
@@ -183,7 +183,7 @@ export class Discovery {
 }
 
 /** Among the connected servers with discovery on: the leader, or else the lowest serving sid. */
-function reporterOf({ view: { leaderSid }, states }: Situation): number | undefined {
+function reporterOf({ view: { leaderSid }, states }: DiscoveryInput): number | undefined {
   const rank = (sid: number, role: string): number => {
     if (sid === leaderSid) return 0;
     // Probably a former leader that lost power, and whose last will has not arrived yet.
@@ -200,7 +200,7 @@ function reporterOf({ view: { leaderSid }, states }: Situation): number | undefi
  * Whether discovery is off in the ensemble. Failed servers may have it on, so the connected servers
  * must outnumber them. Otherwise an outage would remove the entities that report it.
  */
-function isSwitchedOff({ states }: Situation): boolean {
+function isSwitchedOff({ states }: DiscoveryInput): boolean {
   const all = [...states.values()];
   const connected = all.filter(({ state }) => state !== 'offline');
   const failed = all.filter(({ state, reason }) => state === 'offline' && reason !== STOPPED);

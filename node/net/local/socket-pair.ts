@@ -121,7 +121,7 @@ class PairEnd extends Duplex implements Socket {
   private deliver(): void {
     const { other, inFlight } = this;
     while (other !== null && inFlight.length > 0) {
-      if (other.destroyed) return this.lose();
+      if (other.destroyed) return this.discardInFlight();
       if (!other.acceptsMore) return;
       const chunk = inFlight.shift() ?? null;
       this.inFlightBytes -= chunk?.length ?? 0;
@@ -138,7 +138,7 @@ class PairEnd extends Duplex implements Socket {
   }
 
   /** Discards the data in flight to a destroyed end. */
-  private lose(): void {
+  private discardInFlight(): void {
     const hasData = this.inFlight.some((chunk) => chunk !== null);
     this.inFlight.length = 0;
     this.inFlightBytes = 0;

@@ -338,7 +338,7 @@ export class ElectionPort {
   private admit(message: InitialMessage, socket: Socket, rest: Buffer): void {
     const { sid, addresses } = message;
     const { sid: self, boot, peers } = this.options;
-    const mismatch = socket.rejectClaim?.(sid) ?? null;
+    const mismatch = socket.checkClaimedSid?.(sid) ?? null;
     if (mismatch !== null) {
       this.refuse(socket, mismatch);
       return;

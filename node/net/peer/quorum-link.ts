@@ -206,7 +206,7 @@ export class QuorumLink {
       }
       if (message === null || !this.isUsable) return;
       if (message.type === 'learnerInfo') {
-        const mismatch = this.socket.rejectClaim?.(message.sid) ?? null;
+        const mismatch = this.socket.checkClaimedSid?.(message.sid) ?? null;
         if (mismatch !== null) return this.fail(mismatch);
       }
       this.counts.recordReceived(message);

@@ -290,12 +290,12 @@ export class QuorumPort {
     const remote = this.remotes.get(link);
     if (remote === undefined) return;
     // Rate-limit by address for identified peers, which are few, and by reason for all other links.
-    const isStranger = this.unidentified.has(link);
+    const isUnidentified = this.unidentified.has(link);
     const { log } = this.options;
-    const sink = isStranger ? countPeerRefusal(log, this.remoteAddress(link), reason) : log;
+    const sink = isUnidentified ? countPeerRefusal(log, this.remoteAddress(link), reason) : log;
     this.logLimiter.warn(
       sink,
-      isStranger ? reason : remote,
+      isUnidentified ? reason : remote,
       `closed the link to ${remote}: ${reason}`,
     );
   }

@@ -366,10 +366,20 @@ export class BoardReports {
     const ends = Array.from(this.haltNotices, ([sid, halt]) => {
       return { sid, reason: halt.reason, agoMs: Math.max(0, this.nowMs - halt.atMs) };
     });
-    return { sid: config.sid, boot, health, reason, forMs, celsius, ...board, ...this.links, ends };
+    return {
+      sid: config.sid,
+      boot,
+      health,
+      reason,
+      forMs,
+      celsius,
+      ...board,
+      ...this.linkProtection,
+      ends,
+    };
   }
 
-  private get links(): LinkProtection {
+  private get linkProtection(): LinkProtection {
     const { config, isEncrypted, certificates } = this.options;
     return pickLinkProtection({
       secureClientPort: config.secureClientPort,
@@ -410,7 +420,7 @@ export class BoardReports {
 
   private ownSummary(): Omit<ReportedSummary, 'role'> {
     const { sid, health, reason, forMs, celsius, card, facts } = this.report();
-    return { sid, health, reason, forMs, celsius, card, facts, ...this.links, behind: 0 };
+    return { sid, health, reason, forMs, celsius, card, facts, ...this.linkProtection, behind: 0 };
   }
 
   private summarizeLearner({
@@ -441,8 +451,8 @@ export class BoardReports {
     const lags = [received.behind, isObserver ? null : acked].filter((count) => count !== null);
     const behind = lags.length === 0 ? null : Math.min(...lags);
     const state = { health, reason, forMs: forMs + this.nowMs - received.atMs };
-    const links = pickLinkProtection(received.report);
-    return { sid, role, ...state, celsius, card, facts, ...links, behind };
+    const protection = pickLinkProtection(received.report);
+    return { sid, role, ...state, celsius, card, facts, ...protection, behind };
   }
 
   /** Summarizes an offline board. Durations are relative to `atMs`, the time of the view. */
@@ -494,7 +504,7 @@ export class BoardReports {
         celsius,
         card,
         facts,
-        ...this.links,
+        ...this.linkProtection,
         behind: summary?.behind ?? null,
         isSpare,
       };

@@ -55,7 +55,7 @@ export async function readPkcs12(
   // In a trust store that has a key, Java does not trust the issuers of that key's certificate.
   const certificates = bags
     .filter((bag) => bag.at(0).oid === CERTIFICATE_BAG)
-    .filter((bag) => wantsKeys || keyBags.length === 0 || isOwnEntry(bag))
+    .filter((bag) => wantsKeys || keyBags.length === 0 || isTrustedEntry(bag))
     .map((bag) => parseCertificate(bag.at(1).at(0).at(1).at(0).octets));
   const content: StoreContent = { keys: [], certificates };
   if (!wantsKeys) return content;
@@ -70,7 +70,7 @@ export async function readPkcs12(
 }
 
 /** Whether a certificate belongs to a key or is marked as trusted, as opposed to a mere issuer. */
-function isOwnEntry(bag: Der): boolean {
+function isTrustedEntry(bag: Der): boolean {
   const attributes = bag.children[2]?.children ?? [];
   return attributes.some((it) => [LOCAL_KEY_ID, JAVA_TRUSTED].includes(it.at(0).oid));
 }

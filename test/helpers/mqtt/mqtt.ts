@@ -267,7 +267,7 @@ export class FakeTree implements TreeSource {
     return this.log.at(-1) ?? 0;
   }
 
-  ensembleId(): string | undefined {
+  bridgeId(): string | undefined {
     return this.id;
   }
 

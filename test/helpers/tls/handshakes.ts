@@ -43,7 +43,7 @@ export async function openEchoPort(
     clientAuth: 'need',
     allowsPlain: false,
     timeoutMs: 60_000,
-    isPaced: true,
+    isRateLimited: true,
     timers: systemTimers,
     ...options,
   });

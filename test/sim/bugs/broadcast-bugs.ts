@@ -21,7 +21,7 @@ export const BROADCAST_BUGS: readonly Bug[] = [
     name: 'applied-when-proposed',
     description: 'the leader applies its proposals without waiting for a quorum',
     file: 'core/zab/leader/leader',
-    from: 'const held = this.acks.heldAbove(history.committed);',
+    from: 'const held = this.acks.lastHeldByQuorum(history.committed);',
     to: 'const held = history.last;',
     seedsMax: 60,
   },

@@ -15,9 +15,9 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
     name: 'announced-peer-leaves-the-quorum',
     description: 'a dying gasp shrinks the quorum size until the server is seen again',
     file: 'core/zab/peer',
-    from: 'this.lose(sid);\n        if (this.learner?.leader === sid)',
+    from: 'this.markLost(sid);\n        if (this.learner?.leader === sid)',
     to:
-      'this.lose(sid);\n        const { verifier } = this.ctx.config;\n' +
+      'this.markLost(sid);\n        const { verifier } = this.ctx.config;\n' +
       '        const ended = (this.ended ??= new Set()).add(sid);\n' +
       '        verifier.containsQuorum = (sids) => {\n' +
       '            const all = [...verifier.participants];\n' +
@@ -45,9 +45,9 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
     name: 'announced-peer-never-heard-again',
     description: "a live server's votes are ignored after a false dying gasp",
     file: 'core/zab/peer',
-    from: 'this.lose(sid);\n        if (this.learner?.leader === sid)',
+    from: 'this.markLost(sid);\n        if (this.learner?.leader === sid)',
     to:
-      'this.lose(sid);\n        const hear = this.notification.bind(this);\n' +
+      'this.markLost(sid);\n        const hear = this.notification.bind(this);\n' +
       '        this.notification = (from, it) => (from === sid ? undefined : hear(from, it));\n' +
       '        if (this.learner?.leader === sid)',
     narrow: onlyFalseGasps,

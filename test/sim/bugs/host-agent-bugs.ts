@@ -42,7 +42,7 @@ export const HOST_AGENT_BUGS: readonly Bug[] = [
     name: 'next-run-announced-for-a-late-fall',
     description: 'a late power-loss report causes a dying gasp for the next incarnation',
     file: '../firmware-host/host/incarnation-tracker',
-    from: 'nowMs - run.sinceMs <= POWER_LOSS_AGE_MS_MAX',
+    from: 'nowMs - latest.sinceMs <= POWER_LOSS_AGE_MS_MAX',
     to: 'false',
     narrow: hostAgentPlan,
     seedsMax: 40,

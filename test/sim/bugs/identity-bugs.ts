@@ -65,7 +65,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     name: 'members-elect-an-outsider',
     description: 'a quorum that shares an id elects a server without one',
     file: 'core/zab/election/affiliations',
-    from: ' && !this.haveQuorum',
+    from: ' && !this.hasQuorumWithSameId',
     to: ' || !this.isForeign(sid)',
     test: 'sim/foreign-data',
     seedsMax: 0,

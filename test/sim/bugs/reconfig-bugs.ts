@@ -102,7 +102,7 @@ export const RECONFIG_BUGS: readonly Bug[] = [
     name: 'pending-of-a-vote-activated',
     description: "a server takes another one's pending configuration for committed",
     file: 'core/zab/membership/config-exchange',
-    from: 'this.configurations.report(pendingConfig)',
+    from: 'this.configurations.recordReported(pendingConfig)',
     to: 'this.configurations.adopt(pendingConfig)',
     narrow,
     seedsMax: 10,

@@ -106,7 +106,7 @@ export class SimBroker {
       sid,
       log: this.log.of(sid),
       // Use a fixed id, so that no leader writes one: the checkers know only clients' writes.
-      source: { ...treeSource(() => peer.replica.tree), ensembleId: () => '0123456789abcdef' },
+      source: { ...treeSource(() => peer.replica.tree), bridgeId: () => '0123456789abcdef' },
       limits: LIMITS,
       clock,
       newLink: (events) => this.connect(board, events),

@@ -26,7 +26,7 @@ function orderAfter(servers: string, texts: readonly string[], isSecure = false)
   const { hosts } = parseConnectString(servers);
   const source = hosts[0] ?? assert.fail();
   const list = new ServerList(hosts, isSecure);
-  for (const text of texts) list.learn(text, source);
+  for (const text of texts) list.updateMembers(text, source);
   return list.ordered(source).map(formatHostPort);
 }
 

@@ -85,7 +85,7 @@ describe("the host agent's announcer", () => {
     const [own, , newcomer] = servers.map((it) => it.electionPort);
     servers.pop();
     await start(KEY);
-    await announcer.follow(`server.1=127.0.0.1:1:${own}\nserver.3=127.0.0.1:2:${newcomer}`);
+    await announcer.updateMembers(`server.1=127.0.0.1:1:${own}\nserver.3=127.0.0.1:2:${newcomer}`);
     announcer.announceProcessExit('p1', 'it hung');
     await eventually('three datagrams', () => received.length >= 3);
     assert.deepEqual(new Set(received), new Set(['3 receives run of 1: it hung']));

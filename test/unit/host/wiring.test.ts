@@ -32,7 +32,7 @@ function fileOf(hosts: string, power = POWER): PeerConfig {
 describe('a power line', () => {
   it('is not used for an id that has moved, until zoo.cfg has the new host too', () => {
     const wiring = new Wiring(fileOf('abc'));
-    wiring.follow(linesOf('abd'));
+    wiring.updateMembers(linesOf('abd'));
     assert.equal(wiring.hosts.get(3), 'd');
     assert.match(
       wiring.findProblem(3) ?? '',
@@ -46,12 +46,12 @@ describe('a power line', () => {
 
   it('may precede its server, and stays with that board after a removal', () => {
     const wiring = new Wiring(fileOf('ab'));
-    wiring.follow(linesOf('abc'));
+    wiring.updateMembers(linesOf('abc'));
     assert.equal(wiring.findProblem(3), null);
-    wiring.follow(linesOf('ab'));
+    wiring.updateMembers(linesOf('ab'));
     wiring.reload(fileOf('ab'));
     assert.deepEqual([wiring.findProblem(3), wiring.hosts.get(3)], [null, 'c']);
-    wiring.follow(linesOf('abd'));
+    wiring.updateMembers(linesOf('abd'));
     assert.notEqual(wiring.findProblem(3), null);
     wiring.reload(fileOf('ab'));
     assert.equal(wiring.findProblem(3), null);
@@ -73,7 +73,7 @@ describe('a power line', () => {
     t.after(() => component.stop().then(() => cable.dispose()));
     await component.start();
     wiring.reload(fileOf('abc', portLine + lines.join('')));
-    wiring.follow(linesOf('abd'));
+    wiring.updateMembers(linesOf('abd'));
     await until('the link to be up', 20_000, () => component.link?.state);
     // Repeated, because the link ignores a report that a busy machine has delayed.
     await until('a gasp', 20_000, () => {

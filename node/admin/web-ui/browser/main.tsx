@@ -50,7 +50,7 @@ function App(): VNode {
           </p>
         )}
         {loginRequirement.value === null ? (
-          <view.Body key={view.spansPaths || path} path={path} />
+          <view.Body key={view.staysMounted || path} path={path} />
         ) : (
           <p class="note">{loginRequirement.value}</p>
         )}

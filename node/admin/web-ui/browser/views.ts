@@ -11,13 +11,13 @@ export interface View {
   readonly name: string;
   readonly title: string;
   /** The view stays mounted when the path changes, to keep its focus and scroll position. */
-  readonly spansPaths?: boolean;
+  readonly staysMounted?: boolean;
   readonly Body: FunctionComponent<{ readonly path: string }>;
 }
 
 export const VIEWS: readonly [View, ...View[]] = [
   { name: 'boards', title: 'Overview', Body: BoardsView },
-  { name: 'tree', title: 'Tree', Body: TreeView, spansPaths: true },
+  { name: 'tree', title: 'Tree', Body: TreeView, staysMounted: true },
   { name: 'clients', title: 'Clients', Body: ClientsView },
   { name: 'happened', title: 'History', Body: HistoryView },
   { name: 'registry', title: 'Registry', Body: RegistryView },

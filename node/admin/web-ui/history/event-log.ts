@@ -106,8 +106,11 @@ export class EventLog {
   }
 
   /** `incarnations` has the id of each server's latest incarnation. */
-  recordBoards({ boards, leaderSid }: EnsembleView, boots?: ReadonlyMap<number, string>): void {
-    this.servers.onBoards(boards, boots);
+  recordBoards(
+    { boards, leaderSid }: EnsembleView,
+    incarnations?: ReadonlyMap<number, string>,
+  ): void {
+    this.servers.onBoards(boards, incarnations);
     const previous = this.leaderSid;
     this.leaderSid = leaderSid;
     if (leaderSid === previous) return;
@@ -136,7 +139,14 @@ export class EventLog {
     return [...this.earlier.slice(Math.max(0, excess)), ...sorted];
   }
 
-  private recordState({ sid, state, previous, reason, timeMs, isHearsay }: StateChange): void {
+  private recordState({
+    sid,
+    state,
+    previous,
+    reason,
+    timeMs,
+    isLeaderReportOnly: isHearsay,
+  }: StateChange): void {
     if (previous === 'offline' && this.retractOffline(sid) && state === 'online') return;
     const text = `Server ${sid} ${STATE_TEXTS[state]}${reason === '' ? '' : `: ${reason}`}`;
     const event = this.record(state, sid, text, timeMs);

@@ -18,7 +18,7 @@ export interface StateChange {
   readonly reason: string;
   readonly timeMs: number;
   /** Only the leader reports it as offline, so it may just be slow to join that leader. */
-  readonly isHearsay: boolean;
+  readonly isLeaderReportOnly: boolean;
 }
 
 interface TrackedServer {
@@ -26,7 +26,7 @@ interface TrackedServer {
   /** Undefined until the server has been seen. */
   state: ServerState | undefined;
   /** The ids of its last two incarnations. The leader's view can lag behind the server's votes. */
-  boots: readonly string[];
+  incarnations: readonly string[];
   /** Set from the loss of its election connection until its next vote. */
   lostLink: { readonly atMs: number; readonly cancel: Cancel; isConfirmed: boolean } | null;
 }
@@ -48,7 +48,7 @@ export class ServerTracker {
   }
 
   /** `incarnations` has the id of each server's latest incarnation, as known to the leader. */
-  onBoards(boards: readonly BoardView[], boots?: ReadonlyMap<number, string>): void {
+  onBoards(boards: readonly BoardView[], incarnations?: ReadonlyMap<number, string>): void {
     for (const [sid, { lostLink }] of this.servers) {
       if (boards.some((board) => board.sid === sid)) continue;
       lostLink?.cancel();
@@ -58,7 +58,7 @@ export class ServerTracker {
       const server = this.servers.get(board.sid) ?? {
         board,
         state: undefined,
-        boots: [],
+        incarnations: [],
         lostLink: null,
       };
       this.servers.set(board.sid, server);
@@ -67,15 +67,15 @@ export class ServerTracker {
       if (server.lostLink?.isConfirmed && isServing(server.board) && !isServing(board))
         this.awaitReconnect(server);
       server.board = board;
-      this.checkIncarnation(server, boots?.get(board.sid));
+      this.checkIncarnation(server, incarnations?.get(board.sid));
       this.update(server);
     }
   }
 
-  onVote(sid: number, boot: string | undefined): void {
+  onVote(sid: number, incarnation: string | undefined): void {
     const server = this.servers.get(sid);
     if (server === undefined) return;
-    this.checkIncarnation(server, boot);
+    this.checkIncarnation(server, incarnation);
     server.lostLink?.cancel();
     server.lostLink = null;
     // A vote counts as recovery only if no leader reports on this server (`isSpare` is null).
@@ -98,11 +98,11 @@ export class ServerTracker {
   }
 
   /** A new incarnation proves that the previous one ended, even if no outage was noticed. */
-  private checkIncarnation(server: TrackedServer, boot: string | undefined): void {
-    if (boot === undefined || server.boots.includes(boot)) return;
+  private checkIncarnation(server: TrackedServer, incarnation: string | undefined): void {
+    if (incarnation === undefined || server.incarnations.includes(incarnation)) return;
     const wasRunning = server.state !== 'offline' && server.state !== 'stopped';
-    if (wasRunning && server.boots.length > 0) this.set(server, 'offline');
-    server.boots = [...server.boots.slice(-1), boot];
+    if (wasRunning && server.incarnations.length > 0) this.set(server, 'offline');
+    server.incarnations = [...server.incarnations.slice(-1), incarnation];
   }
 
   private update(server: TrackedServer): void {
@@ -113,7 +113,8 @@ export class ServerTracker {
     else if (lostLink?.isConfirmed && !isServing(board)) {
       if (state !== 'stopped') this.set(server, 'offline', { timeMs: lostLink.atMs });
     } else if (role === 'offline') {
-      if (state !== undefined) this.set(server, 'offline', { isHearsay: lostLink === null });
+      if (state !== undefined)
+        this.set(server, 'offline', { isLeaderReportOnly: lostLink === null });
       // It failed before this server joined, or else was never seen and is probably starting.
       else if (sinceMs !== null) this.set(server, 'offline', { timeMs: sinceMs });
     } else if (health !== null || ((state ?? 'offline') === 'offline' && isServing(board))) {
@@ -127,9 +128,9 @@ export class ServerTracker {
     server.state = state;
     if (state === (previous ?? 'online')) return;
     // If the election connection was just lost, that is a more exact failure time than the report.
-    const isDated = state === 'offline' && lostLink?.isConfirmed === false;
-    const timeMs = isDated ? lostLink.atMs : this.wallMs();
-    const defaults = { reason: '', timeMs, isHearsay: false };
+    const usesLinkLossTime = state === 'offline' && lostLink?.isConfirmed === false;
+    const timeMs = usesLinkLossTime ? lostLink.atMs : this.wallMs();
+    const defaults = { reason: '', timeMs, isLeaderReportOnly: false };
     this.onChange({ sid: board.sid, state, previous, ...defaults, ...details });
   }
 }

@@ -52,7 +52,7 @@ export class Affiliations {
     this.startedAtMs = this.ctx.nowMs;
   }
 
-  served(): void {
+  endStartupWait(): void {
     this.startedAtMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -104,11 +104,13 @@ export class Affiliations {
     const { identity, nowMs } = this.ctx;
     if (identity.current?.isSettled !== true || !this.lastVotes.has(sid)) return true;
     if (identity.isSharedBy(this.idOf(sid))) return true;
-    return !this.isForeign(sid) && !this.haveQuorum && nowMs >= this.startedAtMs + PRESENT_MS;
+    return (
+      !this.isForeign(sid) && !this.hasQuorumWithSameId && nowMs >= this.startedAtMs + PRESENT_MS
+    );
   }
 
   /** Whether the present voters that share this server's settled id are a quorum. */
-  get haveQuorum(): boolean {
+  get hasQuorumWithSameId(): boolean {
     const { identity, config, members, nowMs } = this.ctx;
     const present = new Set([config.sid]);
     for (const [sid, { notification, atMs }] of this.lastVotes) {

@@ -19,7 +19,7 @@ export interface ElectionConfig {
   /** Returns false for a candidate that this peer must not vote for now. Default: allow all. */
   readonly mayElect?: (sid: number) => boolean;
   /** Non-voters that may know a newer configuration. Each resend of the vote also goes to them. */
-  readonly bystanders?: readonly number[];
+  readonly nonVoters?: readonly number[];
   /** An alternative quorum rule, used only to join a leader that the others have elected. */
   readonly joinVerifier?: QuorumVerifier;
 }
@@ -110,7 +110,7 @@ export class Election {
     if (nowMs >= this.finalAtMs) return this.electionResult();
     if (nowMs >= this.resendAtMs) {
       this.broadcast();
-      for (const sid of this.config.bystanders ?? []) this.send(sid);
+      for (const sid of this.config.nonVoters ?? []) this.send(sid);
       this.resendIntervalMs = Math.min(this.resendIntervalMs * 2, this.resendIntervalMsMax);
       this.resendAtMs = nowMs + this.resendIntervalMs;
     }

@@ -32,7 +32,7 @@ export class AckCount {
    * pending reconfiguration. ACKs of later proposals are counted after the new configuration is in
    * force.
    */
-  heldAbove(committed: Zxid): Zxid {
+  lastHeldByQuorum(committed: Zxid): Zxid {
     let held =
       this.ownZxid > committed && this.isHeldByQuorum(this.ownZxid) ? this.ownZxid : committed;
     for (const { ackedZxid } of this.handlers.values()) {

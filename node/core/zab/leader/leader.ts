@@ -78,7 +78,7 @@ export class Leader {
     this.heartbeat = new LeaderHeartbeat(ctx);
     this.syncs = new PendingSyncs(ctx, this.handlers);
     this.ids = new IdAgreement(ctx, this.handlers);
-    this.isElectedByMembers = ctx.affiliations.haveQuorum;
+    this.isElectedByMembers = ctx.affiliations.hasQuorumWithSameId;
     const { configurations } = ctx;
     this.reconfiguration =
       configurations && new Reconfiguration(ctx, configurations, this.handlers, this.heartbeat);
@@ -241,7 +241,7 @@ export class Leader {
   transferLeadership(reason: string, ranks: ReadonlyMap<number, number>): void {
     if (this.phase !== 'broadcast' || isOnlyVoter(this.ctx)) return;
     this.startTransfer(reason, ranks);
-    this.transfer?.hurry();
+    this.transfer?.markUrgent();
   }
 
   private startTransfer(reason: string, ranks: ReadonlyMap<number, number>): void {
@@ -505,7 +505,7 @@ export class Leader {
     const { history } = this.ctx;
     if (this.phase !== 'broadcast' || history.outstanding === 0) return;
     const pending = this.ctx.configurations?.pending;
-    const held = this.acks.heldAbove(history.committed);
+    const held = this.acks.lastHeldByQuorum(history.committed);
     // Commit up to each pending sync in turn, so that it is answered before any later write.
     while (history.committed < Math.min(held, this.syncs.commitLimit)) {
       this.commit(Math.min(held, this.syncs.commitLimit));
@@ -541,7 +541,7 @@ export class Leader {
     // Prefer a leadership transfer. A designated leader has to run discovery, which pauses writes
     // for longer.
     if (mustStepDown && chooseSuccessor(ctx, handlers, NO_RANKS) === null)
-      this.designatedLeader = reconfiguration.designate();
+      this.designatedLeader = reconfiguration.chooseDesignatedLeader();
     for (const handler of handlers.values()) {
       if (!handler.isForwarding) continue;
       sendActivation(ctx, handler, entries, this.designatedLeader ?? ctx.config.sid);

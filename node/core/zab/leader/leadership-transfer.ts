@@ -80,7 +80,7 @@ export class LeadershipTransfer {
     return this.dueMs;
   }
 
-  hurry(): void {
+  markUrgent(): void {
     if (!this.hasStoppedProposing)
       this.dueMs = Math.min(this.dueMs, this.ctx.nowMs + URGENT_PREPARE_MS);
   }

@@ -36,7 +36,7 @@ export class LearnerHandler {
   /** It gets PROPOSAL and COMMIT instead of INFORM, so a reconfiguration can make it a voter. */
   getsProposals = false;
   /** The learner is a Picket server that is too old for reconfiguration, or has it disabled. */
-  isStatic = false;
+  lacksReconfig = false;
   /** An observer that is a voter in a remembered voter list, and so helps to establish an epoch. */
   wasVoter = false;
   /** The learner's incarnation id, if it sent one. */
@@ -95,7 +95,7 @@ export class LearnerHandler {
     this.claimsObserver = info.isObserver;
     this.updateRole(members);
     this.getsProposals = configurations === null ? !this.isObserver : !info.isObserver;
-    this.isStatic = isStaticPicket(info);
+    this.lacksReconfig = isPicketWithoutReconfig(info);
     this.wasVoter = info.isObserver && members.wasVoter(info.sid);
     this.boot = info.boot ?? null;
     this.hasVote = info.hasVote ?? true;
@@ -212,7 +212,7 @@ export function sendActivation(
 }
 
 /** `digests` identifies a Picket server: every release sends it, and ZooKeeper does not. */
-function isStaticPicket({ digests, supportsReconfig }: LearnerInfoMessage): boolean {
+function isPicketWithoutReconfig({ digests, supportsReconfig }: LearnerInfoMessage): boolean {
   return digests !== undefined && supportsReconfig !== true;
 }
 
@@ -244,7 +244,11 @@ export function learnerRejection(
       );
     }
   }
-  if (configurations?.pending != null && verifier.isParticipant(info.sid) && isStaticPicket(info)) {
+  if (
+    configurations?.pending != null &&
+    verifier.isParticipant(info.sid) &&
+    isPicketWithoutReconfig(info)
+  ) {
     return 'a reconfiguration is pending, and it does not have reconfigEnabled=true';
   }
   const hasReconfigured = configurations !== null && isReconfiguration(info.configVersion);

@@ -38,9 +38,10 @@ export class Reconfiguration implements ReconfigState {
     return verifier.containsQuorum(synced);
   }
 
-  findStaticVoter(verifier: QuorumVerifier): number | undefined {
+  findVoterWithoutReconfig(verifier: QuorumVerifier): number | undefined {
     return [...this.handlers.values()].find(
-      ({ sid, isObserver, isStatic }) => isStatic && (!isObserver || verifier.isParticipant(sid)),
+      ({ sid, isObserver, lacksReconfig: isStatic }) =>
+        isStatic && (!isObserver || verifier.isParticipant(sid)),
     )?.sid;
   }
 
@@ -58,7 +59,7 @@ export class Reconfiguration implements ReconfigState {
   }
 
   /** The voter that has acknowledged the most, or null if no other peer can lead. */
-  designate(): number | null {
+  chooseDesignatedLeader(): number | null {
     const { verifier } = this.configurations.committed;
     const candidates = [...this.handlers.values()].filter(
       ({ sid, isCounted }) => isCounted && verifier.weightOf(sid) > 0,

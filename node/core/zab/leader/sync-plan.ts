@@ -75,13 +75,15 @@ export function sendDifference(
   const isLogged = pending !== null && ctx.configurations?.isUnlogged === false;
   const isOutstanding = isLogged && pending.configVersion > syncPoint;
   const entries = history.entriesAfter(from);
-  const late = isOutstanding ? entries.filter(({ zxid }) => zxid >= pending.configVersion) : [];
+  const afterNewLeader = isOutstanding
+    ? entries.filter(({ zxid }) => zxid >= pending.configVersion)
+    : [];
   const propose = ({ zxid, txn }: HistoryEntry): void => {
     if (!handler.getsProposals) return;
     ctx.send(handler.link, { type: 'proposal', zxid, txn });
     handler.proposed(zxid, ctx.nowMs);
   };
-  for (const { zxid, txn } of entries.slice(0, entries.length - late.length)) {
+  for (const { zxid, txn } of entries.slice(0, entries.length - afterNewLeader.length)) {
     if (zxid <= syncPoint) {
       ctx.send(handler.link, { type: 'proposal', zxid, txn });
       ctx.send(handler.link, { type: 'commit', zxid });
@@ -93,7 +95,7 @@ export function sendDifference(
   const config =
     pending === null || isOutstanding ? withVersion(ctx.config.configText, version) : pending.text;
   ctx.send(handler.link, { type: 'newLeader', epoch, config });
-  for (const entry of late) propose(entry);
+  for (const entry of afterNewLeader) propose(entry);
   ctx.log('info', `synchronizing server ${handler.sid} with ${plan.type.toUpperCase()}`, {
     lastZxid: formatZxid(handler.lastZxid),
     syncPoint: formatZxid(syncPoint),

@@ -20,7 +20,7 @@ export class LeaderDial {
   constructor(ctx: ZabContext, leader: number) {
     this.ctx = ctx;
     this.leader = leader;
-    this.giveUpAtMs = this.limitMs;
+    this.giveUpAtMs = this.connectDeadlineMs;
   }
 
   /** Whether `attempt` is the dial in progress. */
@@ -38,7 +38,7 @@ export class LeaderDial {
     return Math.min(this.retryAtMs, this.giveUpAtMs, this.responseDeadlineMs);
   }
 
-  private get limitMs(): number {
+  private get connectDeadlineMs(): number {
     const { connectLimitTicks, tickTimeMs } = this.ctx.config;
     return this.ctx.nowMs + connectLimitTicks * tickTimeMs;
   }
@@ -69,7 +69,7 @@ export class LeaderDial {
 
   /** Retries after an established link was closed. Resets the timeout but not the dial count. */
   restart(reason: string): string | null {
-    this.giveUpAtMs = this.limitMs;
+    this.giveUpAtMs = this.connectDeadlineMs;
     return this.retry(reason);
   }
 

@@ -352,7 +352,7 @@ export class Learner {
       this.abandonReason = 'unexpected PROPOSAL';
       return;
     }
-    const rejected = entries.find((entry) => !sync.take(entry));
+    const rejected = entries.find((entry) => !sync.tryAppend(entry));
     if (rejected !== undefined) this.handleGap(sync.last, rejected.zxid);
   }
 
@@ -415,8 +415,8 @@ export class Learner {
   private takeLeaderConfig({ config }: NewLeaderMessage): boolean {
     const { configurations, members } = this.ctx;
     const isNewer = configurations?.isNewer(config) === true;
-    const listed = this.committedConfig ?? (isNewer ? '' : config);
-    this.leaderVoterList = voterListFromConfig(listed) ?? members.own;
+    const voterConfigText = this.committedConfig ?? (isNewer ? '' : config);
+    this.leaderVoterList = voterListFromConfig(voterConfigText) ?? members.own;
     configurations?.recordRaisedVersion(config);
     if (!isNewer || this.sync === null) return true;
     this.sync.offered = parseConfiguration(config);

@@ -46,7 +46,7 @@ export class Synchronization {
   }
 
   /** False when the entry does not follow the last one. */
-  take(entry: TxnRecord): boolean {
+  tryAppend(entry: TxnRecord): boolean {
     // The transactions after a fuzzy snapshot may include some that it already contains.
     if (this.mode === 'snap' && entry.zxid <= this.zxid) return true;
     if (!isNext(this.lastZxid, entry.zxid)) return false;

@@ -44,10 +44,11 @@ export function changeMembership(
   if (voters < votersMin) {
     const hint = votersMin > 1 ? ', or one with standaloneEnabled=false' : '';
     // ZooKeeper's parser fails on these lists before it counts their voters.
-    const isUnexpected = newMembers !== null && (votersMin === 1 || next.servers.length > voters);
+    const isMarshallingError =
+      newMembers !== null && (votersMin === 1 || next.servers.length > voters);
     return new MembershipProblem(
       `an ensemble needs ${votersMin} or more voters${hint}`,
-      isUnexpected,
+      isMarshallingError,
     );
   }
   return formatMembership(next).length > TEXT_CHARS_MAX ? TOO_LONG : next;

@@ -34,7 +34,7 @@ export class ConfigExchange {
     return {
       ...config,
       verifier,
-      bystanders: known.filter((sid) => sid !== config.sid && !verifier.isParticipant(sid)),
+      nonVoters: known.filter((sid) => sid !== config.sid && !verifier.isParticipant(sid)),
       // A peer may wrongly believe that it is a voter. It then gets no notifications and must poll.
       notificationMaxMs: Math.min(
         config.notificationMaxMs,
@@ -49,7 +49,7 @@ export class ConfigExchange {
   learn({ config, pendingConfig }: Notification, isElecting: boolean): boolean {
     const isAdopted = this.configurations.adopt(config);
     if (!isElecting || pendingConfig === undefined) return isAdopted;
-    return this.configurations.report(pendingConfig) || isAdopted;
+    return this.configurations.recordReported(pendingConfig) || isAdopted;
   }
 
   /**

@@ -131,8 +131,10 @@ export class Configurations {
    * vote. So does an observer that a pending or reported configuration makes a voter.
    */
   isObserver(sid: number): boolean {
-    const isNeeded = [this.pending, this.reported].some((it) => it?.verifier.isParticipant(sid));
-    return this.committed.verifier.observers.has(sid) && !isNeeded;
+    const isFutureVoter = [this.pending, this.reported].some((it) =>
+      it?.verifier.isParticipant(sid),
+    );
+    return this.committed.verifier.observers.has(sid) && !isFutureVoter;
   }
 
   /** Whether `text` has the version of a reconfiguration that is not committed here. */
@@ -157,7 +159,7 @@ export class Configurations {
   /**
    * Records the pending configuration of another peer. Returns false unless it is valid and new.
    */
-  report(text: string): boolean {
+  recordReported(text: string): boolean {
     const version = parseConfigVersion(text);
     const isKnown = version === this.pending?.configVersion;
     if (!this.isNewer(text) || isKnown || version <= (this.reported?.configVersion ?? 0)) {

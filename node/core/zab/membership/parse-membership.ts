@@ -19,11 +19,11 @@ export class MembershipProblem {
    * ZooKeeper returns MarshallingError instead of BadArguments for this problem, because it does
    * not check for it explicitly.
    */
-  readonly isUnexpected: boolean;
+  readonly isMarshallingError: boolean;
 
-  constructor(reason: string, isUnexpected = false) {
+  constructor(reason: string, isMarshallingError = false) {
     this.reason = reason;
-    this.isUnexpected = isUnexpected;
+    this.isMarshallingError = isMarshallingError;
   }
 }
 

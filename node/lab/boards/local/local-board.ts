@@ -10,7 +10,7 @@ import {
   type BoardSpec,
   type BoardsOptions,
   type Domains,
-  membersOf,
+  initialMembersOf,
 } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import { type Command, PICKET_MAIN, programFile } from '../commands.ts';
@@ -56,10 +56,10 @@ export class LocalBoard implements Board {
   /** True after a heat fault is repaired, until the next heat or read-only card fault. */
   hasCooled = false;
   private readonly localEnv: LocalEnvironment;
-  private plan: BoardSpec;
+  private spec: BoardSpec;
   private condition: BoardCondition = { clockAheadMs: 0, flushDelayMs: 0, isReadOnly: false };
 
-  constructor(sid: number, plan: BoardSpec, localEnv: LocalEnvironment) {
+  constructor(sid: number, spec: BoardSpec, localEnv: LocalEnvironment) {
     const { run, hardware, options } = localEnv;
     const ports = new Map(
       [...hardware.clientPorts(sid)].map(([key, { connectAddress }]) => [key, connectAddress]),
@@ -69,14 +69,14 @@ export class LocalBoard implements Board {
     ports.delete('clientPort');
     this.sid = sid;
     this.name = `board ${sid}`;
-    this.isObserver = plan.isObserver === true;
+    this.isObserver = spec.isObserver === true;
     this.client = client;
     this.ports = ports;
-    this.domains = plan.domains ?? {};
+    this.domains = spec.domains ?? {};
     this.files = boardFiles(run.dir, sid);
     this.dataDir = hardware.localPath(this.files.dataDir);
     this.localEnv = localEnv;
-    this.plan = plan;
+    this.spec = spec;
     this.server = new ServerService({
       launch: () => this.launch(),
       onExit: (how, isRequested) => {
@@ -86,7 +86,7 @@ export class LocalBoard implements Board {
   }
 
   get program(): Program {
-    return this.plan.program ?? 'this';
+    return this.spec.program ?? 'this';
   }
 
   async install(): Promise<void> {
@@ -99,7 +99,7 @@ export class LocalBoard implements Board {
 
   /** Takes effect at the next start. */
   change(change: ServerChange): void {
-    this.plan = { ...this.plan, ...change };
+    this.spec = { ...this.spec, ...change };
   }
 
   setCondition(condition: BoardCondition): void {
@@ -118,7 +118,7 @@ export class LocalBoard implements Board {
   }
 
   private get servers(): readonly number[] {
-    const members = this.plan.servers ?? membersOf(this.localEnv.options.layout);
+    const members = this.spec.servers ?? initialMembersOf(this.localEnv.options.layout);
     return members.includes(this.sid) ? members : [...members, this.sid];
   }
 

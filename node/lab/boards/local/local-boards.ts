@@ -46,7 +46,7 @@ export class LocalBoards implements Boards {
     const { kind, layout } = localEnv.options;
     this.kind = kind;
     this.localEnv = localEnv;
-    this.all = layout.boards.map((plan, index) => new LocalBoard(index + 1, plan, localEnv));
+    this.all = layout.boards.map((spec, index) => new LocalBoard(index + 1, spec, localEnv));
   }
 
   start(): Promise<void> {

@@ -61,11 +61,11 @@ function createBoard(board: InspectedBoard, index: number, layout: Layout): Boar
   const { sid, isObserver, client, settings } = board;
   const isFromInventory = board.domains !== undefined;
   const name = isFromInventory ? board.name : `board ${sid}`;
-  const plan = layout.boards[index];
+  const spec = layout.boards[index];
   const missingSettingError = (setting: string): LayoutError => {
     return new LayoutError(`${name} needs ${setting}: set it in the inventory's picket_settings`);
   };
-  for (const [key, value] of Object.entries({ ...layout.config, ...plan?.config })) {
+  for (const [key, value] of Object.entries({ ...layout.config, ...spec?.config })) {
     if (!TIMING_KEYS.includes(key) && getJsonText(settings, key) !== value)
       throw missingSettingError(`${key}=${value}`);
   }
@@ -75,5 +75,5 @@ function createBoard(board: InspectedBoard, index: number, layout: Layout): Boar
     if (!Number.isInteger(port)) throw missingSettingError(key);
     ports.set(key, { host: client.host, port });
   }
-  return { sid, name, isObserver, client, ports, domains: { ...plan?.domains, ...board.domains } };
+  return { sid, name, isObserver, client, ports, domains: { ...spec?.domains, ...board.domains } };
 }

@@ -104,9 +104,9 @@ export class RealBoards implements Boards {
     const stillFaulted = this.faults.flatMap((other) => (other.kind === kind ? other.sids : []));
     const boards = this.all.filter(({ sid }) => sids.includes(sid) && !stillFaulted.includes(sid));
     if (boards.length === 0) return { requestedMs, atMs: requestedMs };
-    const eachAtMs = await this.switcher[action](kind, boards, this.down);
-    const atMs = (action === 'takeDown' ? Math.min : Math.max)(...eachAtMs.values());
-    return { requestedMs, atMs, atMsBySid: eachAtMs };
+    const switchTimes = await this.switcher[action](kind, boards, this.down);
+    const atMs = (action === 'takeDown' ? Math.min : Math.max)(...switchTimes.values());
+    return { requestedMs, atMs, atMsBySid: switchTimes };
   }
 }
 

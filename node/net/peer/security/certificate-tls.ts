@@ -48,7 +48,7 @@ export class CertificateTls implements TlsMethod {
       clientAuth,
       allowsPlain: false,
       timeoutMs,
-      isPaced: false,
+      isRateLimited: false,
       timers,
     });
   }
@@ -65,7 +65,7 @@ export class CertificateTls implements TlsMethod {
         'TLS with certificates is not accepted there; it needs sslQuorum or portUnification',
       );
     }
-    this.watchVerdict(socket, sid);
+    this.watchForRejection(socket, sid);
   }
 
   async accept(socket: GuardedSocket): Promise<void> {
@@ -74,17 +74,17 @@ export class CertificateTls implements TlsMethod {
       return;
     const address = unmapIpv4(socket.remoteAddress ?? '');
     const { hosts, names } = this.options;
-    const mayBeUnlisted =
+    const isAllowedUnlisted =
       [address, ...hosts.values()].some((it) => matchesHost(certificate, it)) ||
       (names !== null && (await resolvesTo(certificate, address, names)));
-    socket.rejectClaim = (sid) => {
+    socket.checkClaimedSid = (sid) => {
       const host = sid === null ? undefined : hosts.get(sid);
       if (host !== undefined) {
         if (matchesHost(certificate, host)) return null;
         return `it claims to be server ${sid}, but ${explainHostMismatch(certificate, host)}`;
       }
       // The peer is a server without a `server.N` line, or a probe, which has no server id.
-      if (mayBeUnlisted) return null;
+      if (isAllowedUnlisted) return null;
       return `it has no server line, and ${explainHostMismatch(certificate, address)}`;
     };
   }
@@ -94,20 +94,20 @@ export class CertificateTls implements TlsMethod {
    * rejects the certificate, ZooKeeper sends an alert. Picket only closes the connection, so this
    * side must infer the cause.
    */
-  private watchVerdict(socket: GuardedSocket, sid: number): void {
+  private watchForRejection(socket: GuardedSocket, sid: number): void {
     let alert: Refusal | undefined;
     socket.once('error', (error) => {
       if (errorCode(error).startsWith('ERR_SSL_')) alert = new Refusal(errorMessage(error));
     });
     socket.once('close', () => {
       if (socket.hasReceived) return;
-      const refusal = alert ?? this.suspectOwnCertificate();
+      const refusal = alert ?? this.diagnoseOwnCertificate();
       if (refusal !== undefined) this.options.refusals.record(sid, refusal);
     });
   }
 
   /** Checks this server's certificate as a peer with the same settings would. */
-  private suspectOwnCertificate(): Refusal | undefined {
+  private diagnoseOwnCertificate(): Refusal | undefined {
     const { credentials, hosts, sid } = this.options;
     const { chain, authorities } = credentials.current;
     const [own] = chain;

@@ -60,7 +60,7 @@ export class ClusterTls implements TlsMethod {
         },
         allowsPlain: false,
         timeoutMs,
-        isPaced: false,
+        isRateLimited: false,
         timers,
       });
     this.acceptors = { election: newAcceptor('election'), quorum: newAcceptor('quorum') };

@@ -18,7 +18,7 @@ export class GuardedSocket extends EventEmitter implements Socket {
   remoteAddress: string | undefined;
   remotePort: number | undefined;
   isHandshaking = false;
-  rejectClaim: NonNullable<Socket['rejectClaim']> = () => null;
+  checkClaimedSid: NonNullable<Socket['checkClaimedSid']> = () => null;
   /** This side called `destroy`, so a failed handshake must not be blamed on the peer. */
   isAbandoned = false;
   /** Some data has arrived since the last completed handshake. */

@@ -94,7 +94,8 @@ export class QuorumSasl {
         // Only Picket sends probes, and it sends its first token in the same write.
         if (isProbe(message)) waitMs = 0;
       }
-      if ((await this.peekByte(socket, waitMs)) === AUTH_MAGIC[0]) await this.verifyCaller(socket);
+      if ((await this.peekByte(socket, waitMs)) === AUTH_MAGIC[0])
+        await this.authenticatePeer(socket);
       else if (isRequired) {
         throw new Refusal('it did not log in, and quorum.auth.serverRequireSasl is true', failed);
       }
@@ -111,7 +112,7 @@ export class QuorumSasl {
     }
   }
 
-  private async verifyCaller(socket: GuardedSocket): Promise<void> {
+  private async authenticatePeer(socket: GuardedSocket): Promise<void> {
     const server = new DigestMd5Server(QUORUM_SERVICE, this.options.users);
     await receive(socket, AuthStatus.inProgress);
     socket.send(encodeAuthPacket(AuthStatus.inProgress, server.challenge()));

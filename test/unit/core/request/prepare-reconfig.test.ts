@@ -39,7 +39,7 @@ function setUp(situation: Situation = {}) {
       visibleVersion: 2 ** 32,
     },
     isQuorumSynced: () => situation.isSynced ?? true,
-    findStaticVoter: () => situation.staticVoter,
+    findVoterWithoutReconfig: () => situation.staticVoter,
   };
   const reconfig = {
     state: situation.isStandalone ? null : state,

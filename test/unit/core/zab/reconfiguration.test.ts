@@ -167,7 +167,10 @@ describe('a reconfiguring leader', () => {
   it('knows a Picket voter without reconfigEnabled, and keeps it out while a change is pending', () => {
     const driver = newLeader();
     driver.connectLearner(31, 3, 2, false, { digests: 1 });
-    assert.equal(driver.peer.leading?.reconfiguration?.findStaticVoter(driver.peer.verifier), 3);
+    assert.equal(
+      driver.peer.leading?.reconfiguration?.findVoterWithoutReconfig(driver.peer.verifier),
+      3,
+    );
     propose(driver, '1 2 3 4', '2.1');
     assert.match(
       driver.connectLearner(32, 3, 2, false, { digests: 1 }).join(),

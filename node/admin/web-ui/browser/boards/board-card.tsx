@@ -59,7 +59,7 @@ export function BoardCard({ board, view, groupKind }: Props): VNode {
           ))}
         </dl>
       )}
-      {stats === null && tone !== 'bad' && <p class="quiet">{explainSilence(board)}</p>}
+      {stats === null && tone !== 'bad' && <p class="quiet">{explainMissingStats(board)}</p>}
       {verdict !== null && (
         <p class={`spare ${verdict.tone}`}>
           <b>{verdict.answer}.</b> {toSentence(verdict.reason)}
@@ -115,7 +115,7 @@ function readingsOf(board: Board, view: BoardsResponse): [name: string, text: st
   }).flatMap(([name, text]) => (text ? [[name, text]] : []));
 }
 
-function explainSilence(board: Board): string {
+function explainMissingStats(board: Board): string {
   if (board.role === null) return 'The leader reports no status, like a ZooKeeper server.';
   if (!isOnline(board)) return 'It reports its version and load once it has a leader.';
   if (board.health === null) return 'It reports no health or load, like a ZooKeeper server.';

@@ -23,7 +23,7 @@ const FAULTS: Partial<Record<string, Phase>> = {
 };
 
 /** The events from one start of the responding server to its stop. */
-interface Run {
+interface Incarnation {
   readonly events: readonly PeerEvent[];
   readonly toMs: number;
   readonly isCurrent: boolean;
@@ -31,8 +31,8 @@ interface Run {
 
 /** `events` are oldest first. Nothing is known about the time before the first. */
 export function leaderSpans(events: readonly PeerEvent[], nowMs: number): Span[] {
-  return acrossRuns(events, nowMs, UNKNOWN, (run) =>
-    toSpans(run.events, run.toMs, (_, leaderSid) => {
+  return spansAcrossIncarnations(events, nowMs, UNKNOWN, (incarnation) =>
+    toSpans(incarnation.events, incarnation.toMs, (_, leaderSid) => {
       if (leaderSid === undefined) return UNKNOWN;
       return leaderSid === null ? LEADERLESS : { kind: 'leader', label: `Server ${leaderSid}` };
     }),
@@ -46,18 +46,20 @@ export function boardSpans(
   view: BoardsResponse,
 ): Span[] {
   const whileStopped = board.sid === view.askedSid ? STOPPED : UNKNOWN;
-  return acrossRuns(events, nowMs, whileStopped, (run) => boardSpansOfRun(run, board, view));
+  return spansAcrossIncarnations(events, nowMs, whileStopped, (incarnation) =>
+    boardSpansOfIncarnation(incarnation, board, view),
+  );
 }
 
 /**
  * Builds the spans of each incarnation separately and joins them. The server records nothing while
  * it is stopped, and does not know of earlier faults when it starts.
  */
-function acrossRuns(
+function spansAcrossIncarnations(
   events: readonly PeerEvent[],
   nowMs: number,
   whileStopped: Phase,
-  spansOf: (run: Run) => Span[],
+  spansOf: (incarnation: Incarnation) => Span[],
 ): Span[] {
   const types = events.map(({ type }) => type);
   const start = types.lastIndexOf('started');
@@ -67,12 +69,12 @@ function acrossRuns(
     const { sid } = events[end] ?? {};
     const nextMs = spans[0]?.fromMs ?? nowMs;
     const first = types.lastIndexOf('started', end - 1);
-    const run = events.slice(Math.max(0, first), end);
-    const stop = run.find((it) => it.type === 'stopped' && it.sid === sid);
+    const incarnation = events.slice(Math.max(0, first), end);
+    const stop = incarnation.find((it) => it.type === 'stopped' && it.sid === sid);
     const stopMs = stop?.timeMs ?? nextMs;
-    const toMs = stop?.afterMs ?? stop?.timeMs ?? run.at(-1)?.timeMs ?? nextMs;
+    const toMs = stop?.afterMs ?? stop?.timeMs ?? incarnation.at(-1)?.timeMs ?? nextMs;
     const before = [
-      ...spansOf({ events: run.filter((it) => it !== stop), toMs, isCurrent: false }),
+      ...spansOf({ events: incarnation.filter((it) => it !== stop), toMs, isCurrent: false }),
       { ...UNKNOWN, fromMs: toMs, toMs: stopMs },
       { ...whileStopped, fromMs: stopMs, toMs: nextMs },
     ];
@@ -85,8 +87,12 @@ function acrossRuns(
   return starts.map((span, i) => ({ ...span, toMs: starts[i + 1]?.fromMs ?? nowMs }));
 }
 
-function boardSpansOfRun(run: Run, board: Board, view: BoardsResponse): Span[] {
-  const { events, toMs: nowMs, isCurrent } = run;
+function boardSpansOfIncarnation(
+  incarnation: Incarnation,
+  board: Board,
+  view: BoardsResponse,
+): Span[] {
+  const { events, toMs: nowMs, isCurrent } = incarnation;
   const { sid, stats, isObserver } = board;
   const isOwn = sid === view.askedSid;
   const hasFaults = events.some((it) => it.sid === sid && it.kind === 'fault');
@@ -98,8 +104,8 @@ function boardSpansOfRun(run: Run, board: Board, view: BoardsResponse): Span[] {
     (isCurrent ? board.role === null && view.leaderSid !== null : !isOwn && stats === null);
   const startedMs = hasFaults || isOwn || stats === null ? 0 : view.timeMs - stats.uptimeMs;
   const start: PeerEvent = { timeMs: startedMs, kind: 'recovery', text: '', count: 1 };
-  const isStartInRun = startedMs > (events[0]?.timeMs ?? nowMs) && startedMs < nowMs;
-  const steps = isStartInRun ? [...events, start] : [...events];
+  const isStartInIncarnation = startedMs > (events[0]?.timeMs ?? nowMs) && startedMs < nowMs;
+  const steps = isStartInIncarnation ? [...events, start] : [...events];
   let fault: Phase | undefined;
   steps.sort((a, b) => a.timeMs - b.timeMs);
   return toSpans(steps, nowMs, ({ type = '', sid: subject, timeMs }, leaderSid) => {

@@ -21,7 +21,7 @@ export const SESSION_FACTS: readonly Fact[] = [
   ['Timeout', ({ timeoutMs }) => `${timeoutMs / 1000} s`],
 ];
 
-export function Scope(): VNode {
+export function SessionScopeNote(): VNode {
   const { askedSid, boards: all = [] } = boards.value ?? {};
   return (
     <p class="quiet">

@@ -9,7 +9,7 @@ import { SessionLink } from '../parts/session-link.tsx';
 import { Filter } from './filter.tsx';
 import { holderLabel } from './lock-card.tsx';
 import { usePoll } from './poll.ts';
-import { type Fact, Scope, SESSION_FACTS } from './session-facts.tsx';
+import { type Fact, SESSION_FACTS, SessionScopeNote } from './session-facts.tsx';
 
 const { rowsMax } = WEB_UI_LIMITS;
 
@@ -48,7 +48,7 @@ export function SessionList({ locks }: { readonly locks: readonly Lock[] }): VNo
           onInput={(text) => setQuery({ text, offset: 0 })}
         />
       </div>
-      <Scope />
+      <SessionScopeNote />
       <Loaded result={result}>
         {({ sessions }) =>
           sessions.length === 0 ? (

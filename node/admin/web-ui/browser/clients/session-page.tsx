@@ -9,7 +9,7 @@ import { Timestamp } from '../parts/time.tsx';
 import { linkTo } from '../route.ts';
 import { LockCard } from './lock-card.tsx';
 import { usePoll } from './poll.ts';
-import { Scope, SESSION_FACTS } from './session-facts.tsx';
+import { SESSION_FACTS, SessionScopeNote } from './session-facts.tsx';
 
 export function SessionPage({ id }: { readonly id: string }): VNode {
   const result = usePoll<SessionDetail>('session', { id }, ({ error }) => error?.status !== 400);
@@ -60,7 +60,7 @@ function ConnectionCard({ session }: { readonly session: SessionDetail }): VNode
           </>
         )}
       </dl>
-      <Scope />
+      <SessionScopeNote />
     </section>
   );
 }

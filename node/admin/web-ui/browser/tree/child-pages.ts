@@ -16,11 +16,11 @@ export interface ChildPages {
 }
 
 /** See `useFollowed` for `changeKey` and `isForbidden`. */
-export function useChildPages(query: Query, news: unknown, isForbidden: boolean): ChildPages {
+export function useChildPages(query: Query, changeKey: unknown, isForbidden: boolean): ChildPages {
   /** The last name on each page before the current one. */
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const pageQuery = { ...query, order: 'natural', after: cursors.at(-1) ?? '' };
-  const result = useFollowed<Children>('children', pageQuery, news, isForbidden);
+  const result = useFollowed<Children>('children', pageQuery, changeKey, isForbidden);
   const lastName = nameOf(result.value?.rows.at(-1)?.path ?? '');
   const next = (): void => setCursors([...new Set([...cursors, lastName])]);
   return {

@@ -39,16 +39,16 @@ export function FollowSwitch(): VNode {
 export function useFollowed<T extends { readonly count?: number; readonly path?: string }>(
   route: string,
   query: Query,
-  news: unknown,
+  changeKey: unknown,
   isForbidden: boolean,
 ): FetchResult<T> {
-  const [last, setLast] = useState({ news, serial: 0, replaces: {} });
+  const [last, setLast] = useState({ changeKey, serial: 0, replaces: {} });
   const result = useFetch<T>(route, query, `${isForbidden} ${last.serial}`);
   const isLoading = result === last.replaces || (result.value ?? result.error) === undefined;
-  const isDue = isFollowing.value && news !== last.news && !isLoading;
+  const isDue = isFollowing.value && changeKey !== last.changeKey && !isLoading;
   useEffect(() => {
     if (!isDue) return;
-    const refetch = (): void => setLast({ news, serial: last.serial + 1, replaces: result });
+    const refetch = (): void => setLast({ changeKey, serial: last.serial + 1, replaces: result });
     const timer = setTimeout(refetch, (result.value?.count ?? 0) / CHILDREN_PER_MS);
     return () => clearTimeout(timer);
   }, [isDue, result]);

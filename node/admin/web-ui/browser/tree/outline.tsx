@@ -73,10 +73,10 @@ function Item({ stat, ...props }: BranchProps & { readonly stat?: Row['stat'] })
   const link = useRef<HTMLAnchorElement>(null);
   const isSelected = path === selected;
   // An ancestor of the selected znode is expandable even if it is unreadable.
-  const leadsOn = !isSelected && isInSubtree(selected, path);
+  const isAncestorOfSelected = !isSelected && isInSubtree(selected, path);
   const live = liveBranches.value[path];
   const hasChildren = typeof live === 'object' ? live.descendants > 0 : stat === undefined;
-  const isParent = leadsOn || hasChildren || (stat?.children ?? 0) > 0;
+  const isParent = isAncestorOfSelected || hasChildren || (stat?.children ?? 0) > 0;
   const isExpanded = isParent && expanded.value.includes(path);
   useLayoutEffect(() => {
     if (isSelected) link.current?.scrollIntoView({ block: 'nearest' });
@@ -118,8 +118,8 @@ function Item({ stat, ...props }: BranchProps & { readonly stat?: Row['stat'] })
 
 function Branch({ path, level, selected }: BranchProps): VNode {
   const live = liveBranches.value[path];
-  const news = JSON.stringify(live);
-  const { result, previous, next } = useChildPages({ path }, news, live === 'forbidden');
+  const changeKey = JSON.stringify(live);
+  const { result, previous, next } = useChildPages({ path }, changeKey, live === 'forbidden');
   const { rows = [], pzxid } = result.value ?? {};
   const isNewer =
     typeof live === 'object' ? BigInt(live.pzxid) > BigInt(pzxid ?? live.pzxid) : false;
@@ -133,10 +133,11 @@ function Branch({ path, level, selected }: BranchProps): VNode {
   }, [isStale]);
   const items: { path: string; stat?: Row['stat'] }[] = [...rows];
   // Always show the child that leads to the selected znode, even if it is on another page.
-  const onward = childToward(path, selected);
+  const childTowardSelected = childToward(path, selected);
   const isLoaded = (result.value ?? result.error) !== undefined;
-  if (onward && isLoaded && liveBranches.value[onward] !== 'missing') {
-    if (rows.every((row) => row.path !== onward)) items.push({ path: onward });
+  if (childTowardSelected && isLoaded && liveBranches.value[childTowardSelected] !== 'missing') {
+    if (rows.every((row) => row.path !== childTowardSelected))
+      items.push({ path: childTowardSelected });
   }
   const { rowsMax } = WEB_UI_LIMITS;
   const isBusy = result.error !== undefined && ![403, 404].includes(result.error.status);
@@ -161,7 +162,7 @@ interface PagerProps {
 function Pager({ label, level, onClick }: PagerProps): VNode {
   const button = useRef<HTMLButtonElement>(null);
   // Move the focus to the parent's row, so that the user reads the new page from the top.
-  const turn = (): void => {
+  const changePage = (): void => {
     parentRowOf(button.current)?.focus();
     onClick();
   };
@@ -174,7 +175,7 @@ function Pager({ label, level, onClick }: PagerProps): VNode {
       tabIndex={-1}
       aria-level={level}
       style={{ '--level': level }}
-      onClick={turn}
+      onClick={changePage}
     >
       {label}
     </button>

@@ -7,7 +7,7 @@ import type { ConnectionEnd } from './broker-connection.ts';
 import type { ProtocolVersion } from './broker-link.ts';
 import { ReasonCode } from './reason-codes.ts';
 
-export interface LoginTerms {
+export interface ConnectFeatures {
   readonly protocolVersion: ProtocolVersion;
   readonly willQos: 0 | 1;
   readonly isWillRetained: boolean;
@@ -15,7 +15,7 @@ export interface LoginTerms {
   readonly isGuess: boolean;
 }
 
-export const FULL_TERMS: LoginTerms = {
+export const ALL_FEATURES: ConnectFeatures = {
   protocolVersion: 5,
   willQos: 1,
   isWillRetained: true,
@@ -31,17 +31,20 @@ const NOT_UNDERSTOOD: readonly number[] = [
 const CLOSED_BY_PEER: readonly unknown[] = [undefined, 'ECONNRESET', 'EPIPE'];
 
 /** The features to try immediately after a failed login; undefined if fewer would not help. */
-export function reduceTerms(terms: LoginTerms, end: ConnectionEnd): LoginTerms | undefined {
+export function reduceFeatures(
+  features: ConnectFeatures,
+  end: ConnectionEnd,
+): ConnectFeatures | undefined {
   const { reasonCode, errorCode } = end;
-  if (terms.protocolVersion === 4) return undefined;
-  if (reasonCode === ReasonCode.qosNotSupported && terms.willQos === 1) {
-    return { ...terms, willQos: 0 };
+  if (features.protocolVersion === 4) return undefined;
+  if (reasonCode === ReasonCode.qosNotSupported && features.willQos === 1) {
+    return { ...features, willQos: 0 };
   }
-  if (reasonCode === ReasonCode.retainNotSupported && terms.isWillRetained) {
-    return { ...terms, isWillRetained: false };
+  if (reasonCode === ReasonCode.retainNotSupported && features.isWillRetained) {
+    return { ...features, isWillRetained: false };
   }
   if (isMqtt5Response(end) || !CLOSED_BY_PEER.includes(errorCode)) return undefined;
-  return { ...terms, protocolVersion: 4, isGuess: reasonCode === undefined };
+  return { ...features, protocolVersion: 4, isGuess: reasonCode === undefined };
 }
 
 /** Whether the broker understood an MQTT 5 login, although it refused it. */

@@ -6,14 +6,14 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 
-export const ENSEMBLE_ID_PATH = '/zookeeper';
+export const BRIDGE_ID_PATH = '/zookeeper';
 const PREFIX = 'picket ensemble ';
 
-export function isEnsembleId(value: unknown): value is string {
+export function isBridgeId(value: unknown): value is string {
   return typeof value === 'string' && /^[0-9a-f]{16}$/.test(value);
 }
 
-export function newEnsembleIdData(): Uint8Array {
+export function newBridgeIdData(): Uint8Array {
   return Buffer.from(PREFIX + randomBytes(8).toString('hex'));
 }
 
@@ -21,10 +21,10 @@ export function newEnsembleIdData(): Uint8Array {
  * Undefined while the znode is empty. Data that a client wrote there is not overwritten: the id is
  * then derived from that data and its mtime.
  */
-export function parseEnsembleId(data: Uint8Array | null, mtime: number): string | undefined {
+export function parseBridgeId(data: Uint8Array | null, mtime: number): string | undefined {
   if (data === null || data.length === 0) return undefined;
   const text = Buffer.from(data).toString('latin1');
   const id = text.slice(PREFIX.length);
-  if (text.startsWith(PREFIX) && isEnsembleId(id)) return id;
+  if (text.startsWith(PREFIX) && isBridgeId(id)) return id;
   return createHash('sha256').update(`${mtime} `).update(data).digest('hex').slice(0, 16);
 }
