@@ -1,6 +1,6 @@
 /**
  * The origin of a request. Behind a proxy the connection has the proxy's address, and any caller
- * can forge forwarding headers. Those headers can therefore only reduce privileges.
+ * can forge forwarding headers. Those headers are therefore used only to reduce privileges.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { unmapIpv4 } from '../net/java-address.ts';
@@ -10,7 +10,7 @@ import { isLoopback } from '../net/names.ts';
 export interface TlsPeer {
   /** The x509 id of the caller's verified certificate. */
   readonly subject: string | null;
-  /** False without a certificate, and for one that only `HttpsConfig.clientTrust` trusts. */
+  /** Whether the port's own trust store, not only `HttpsConfig.clientTrust`, trusts the caller. */
   readonly isInPortTrustStore: boolean;
   /** Whether this server's certificate lists a host name. */
   readonly isOwnName: (name: string) => boolean;

@@ -32,7 +32,7 @@ export interface RunMetadata {
     readonly lesson: string;
     readonly text: string;
   };
-  /** `model`: the scenario has no boards. */
+  /** The type of boards that the run used. `model` means that the scenario needs none. */
   readonly kind: 'virtual' | 'processes' | 'real' | 'model';
   readonly seed: number;
   /** The command line that repeats the run. */
@@ -72,7 +72,7 @@ export type EventBody =
       readonly type: 'board';
       readonly board: number;
       readonly state: BoardState;
-      /** Only for a leader. Added once the leader is seen to commit. */
+      /** Set only for a leader, once the lab has seen it commit a transaction. */
       readonly epoch?: number;
       readonly detail?: string;
     }

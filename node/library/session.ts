@@ -1,4 +1,4 @@
-/** One session of a client, with its lease and znode listeners, which end with it. */
+/** One session of a client. Its lease (see lease.ts) and znode listeners end with the session. */
 import type { ZooKeeperClientOptions } from '../client/client-options.ts';
 import type { Watcher } from '../client/watch-registry.ts';
 import { ZooKeeperClient } from '../client/zookeeper-client.ts';
@@ -18,8 +18,8 @@ export class Session {
     this.client = new ZooKeeperClient({
       ...options,
       expiresWithoutContact: true,
-      // Followers report a session's activity to the leader with a delay. A new lease is therefore
-      // safe only if the session was already pinging as often as a lease sends probes.
+      // Followers report a session's activity to the leader with a delay. Ping as often as a lease
+      // sends probes, even while no lease is held, or a new lease could outlast the session.
       pingsPerTimeout: PROBES_PER_TIMEOUT,
     });
     this.lease = new Lease(this.client);

@@ -1,4 +1,4 @@
-/** The bridge's broker connection. It reconnects by itself and then discards in-flight packets. */
+/** The bridge's broker connection. It reconnects automatically, discarding in-flight packets. */
 export interface BrokerLink {
   readonly isUp: boolean;
   /** True if another PUBLISH fits in the in-flight window. */
@@ -7,12 +7,12 @@ export interface BrokerLink {
   readonly protocolVersion: ProtocolVersion;
   /** The broker's announced limit for a topic and its payload together, or Infinity. */
   readonly messageBytesMax: number;
-  /** What the broker refuses although the link is up, or empty. Never contains a topic. */
+  /** Describes what the broker refuses while connected; empty if nothing. Never names a topic. */
   readonly problem: string;
   start(): void;
   /**
-   * Publishes with QoS 1. `onAck` runs on PUBACK, and never after a disconnect. It gets a refusal
-   * if the broker will never take the message; the link has logged that.
+   * Publishes with QoS 1. `onAck` runs on PUBACK, and never after a disconnect. It receives a
+   * Refusal if the broker rejects the message permanently; the link has already logged that.
    */
   publish(
     topic: string,

@@ -1,6 +1,6 @@
 /**
- * Recently deleted paths. If the broker may not have sent all of its retained messages,
- * orphan-sweep.ts clears the topics of all these paths.
+ * Recently deleted paths. If the broker's listing of retained messages may be incomplete,
+ * orphan-sweep.ts cannot find every stale topic, so it clears the topics of all these paths.
  */
 const BYTES_MAX = 1024 * 1024;
 /** Approximate overhead per entry, excluding its path. */

@@ -1,7 +1,7 @@
 /**
- * Decides whether this server may publish under its topic. The topic belongs to the ensemble named
- * in the last cursor, and is free if none is named. Every server tracks the cursor, because it must
- * not overwrite another ensemble's status topics either.
+ * Decides whether this server may publish under its base topic. The topic belongs to the ensemble
+ * named in the last cursor message, and is free if none is named. Followers track the cursor too,
+ * because they must not overwrite another ensemble's status topics.
  */
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -12,8 +12,8 @@ import type { BridgeLimits } from './limits.ts';
 import { cursorTopic } from './topics.ts';
 
 /**
- * `unread`: the cursor has not been read on this connection. `undecided`: it names an ensemble, but
- * the local tree has no id to compare yet.
+ * `unread`: the cursor has not been read on this connection. `undecided`: the cursor names an
+ * ensemble, but the local tree has no bridge id (see bridge-id.ts) to compare it with yet.
  */
 export type Ownership = 'unread' | 'own' | 'undecided' | 'foreign';
 
@@ -77,7 +77,8 @@ export class TopicOwner {
       // The broker lost its retained messages. Give the owner time to reconnect.
       this.wait(2 * limits.backoffMaxMs, () => this.reclaim());
     }
-    // Otherwise the cursor has no id, because the owner's leader still runs an older version.
+    // Otherwise the cursor has no id because the owner's leader runs an older version. Do not
+    // reclaim the topic.
   }
 
   private read(cursor: Cursor | undefined): void {

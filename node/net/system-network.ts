@@ -24,7 +24,7 @@ const ADDRESSES_MAX = 8;
 /** The retry interval for a name that has never resolved. */
 const UNRESOLVED_RETRY_MS = 1000;
 
-/** `at.host` is an address, or empty for all. Rejects when the port cannot be bound. */
+/** `at.host` is an IP address, or empty for all interfaces. Rejects if the port cannot be bound. */
 export async function bindUdp(
   at: NetAddress,
   peers: readonly NetAddress[],
@@ -32,7 +32,7 @@ export async function bindUdp(
   names: NameResolver = systemResolver,
   timers: Timers = systemTimers,
 ): Promise<DatagramPort> {
-  // A kernel without IPv6 has no dual-stack sockets.
+  // For all interfaces, use a dual-stack socket, or an IPv4 one if the kernel lacks IPv6.
   const address = at.host || ((await names.isOwn('::')) ? '::' : '0.0.0.0');
   const socket = await bind(address, at.port);
   socket.on('message', (bytes, from) => onDatagram(bytes, `${from.address}:${from.port}`));
@@ -53,7 +53,7 @@ function bind(address: string, port: number): Promise<dgram.Socket> {
     };
     socket.once('error', onBindError);
     socket.bind({ port, address }, () => {
-      // No response is expected, so a missing receiver is not an error.
+      // Ignore later errors: no response is expected, so an unreachable receiver does not matter.
       resolve(socket.off('error', onBindError).on('error', () => undefined));
     });
   });

@@ -34,8 +34,8 @@ export class LeaderSnapshot {
       fuzzyReplay.apply(header, txn);
     }
     if (replay.length > 0) tree.quotas.rebuild();
-    // With dynamic reconfiguration, a transaction may have written the config znode, so
-    // runtime/member-list.ts updates it instead.
+    // Set the config znode from zoo.cfg. With dynamic reconfiguration, that could overwrite what a
+    // transaction wrote, so runtime/member-list.ts updates the znode instead.
     if (this.config.mode === 'replicated' && !this.config.reconfigEnabled) {
       tree.setConfig(configText(this.config), this.config.configVersion);
     }

@@ -26,7 +26,7 @@ export type ChangeListener = (kind: ChangeKind, node: Znode, header: TxnHeader) 
 /** Called for every committed change while the znode still has its old values. */
 export interface ChangeRecorder {
   record(kind: 'created' | 'data' | 'acl' | 'deleted', node: Znode, header: TxnHeader): void;
-  /** The tree was replaced, so the changes in between are unknown. */
+  /** A snapshot replaced the tree, so the changes that led to the new tree are unknown. */
   clear(): void;
 }
 

@@ -1,8 +1,8 @@
 /**
  * The Unix socket in the data directory through which the host agent reaches its server. The agent
- * uses it to check liveness, to learn the incarnations needed for dying gasps, and to report
- * readings that the server cannot take itself. The server also works without an agent or this
- * socket.
+ * uses it to check liveness, to learn the incarnation ids that dying gasps carry, and to report
+ * sensor readings that the server cannot take itself. The server also works without an agent or
+ * this socket.
  */
 import fs from 'node:fs';
 import net from 'node:net';

@@ -1,12 +1,13 @@
 /**
- * Issues and verifies session passwords. A keyed session's password is an HMAC of its id under the
- * cluster key. Any other session has ZooKeeper's password, which anybody can derive from the id.
+ * Issues and verifies session passwords. A keyed session (see session-id-generator.ts) has an HMAC
+ * of its id under the cluster key as its password. Any other session has ZooKeeper's password,
+ * which anybody can derive from the id.
  *
  * The session id alone determines the kind of password. A session therefore keeps its kind at every
  * stage of `picket.cluster.tls`, and the derivable password is never accepted for a keyed session.
  *
- * Clients adopt the password of each connect response. A key rotation restarts every server with
- * the new key, so every client has a password under the new key before the old one is removed.
+ * Sessions survive a key rotation. It restarts every server with the new key, so every client
+ * reconnects and adopts the new password in the connect response before the old key is removed.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { acceptedKeys, type ClusterKey } from '../core/boards/key-forms.ts';

@@ -12,7 +12,7 @@ export type RelayOpeners = ReadonlyMap<number, RelayOpener>;
 export interface RelayRules {
   /** Why the relay of a server must not be used, or null. */
   readonly findProblem: (sid: number) => string | null;
-  /** Whether this agent has cut the power and not restored it. The same relay must restore it. */
+  /** Whether this agent has switched the board off. If so, its relay is kept to switch it on. */
   readonly isCut: (sid: number) => boolean;
 }
 

@@ -6,7 +6,7 @@ import type { BoardModel } from '../board-model.ts';
 import { known, type SourceLookup, unsupported } from './source.ts';
 import { createVcgencmd, NO_RESPONSE, type RunProgram, VCGENCMD_INTERVAL_MS } from './vcgencmd.ts';
 
-/** Pass nothing else: a further argument clears firmware flags that other programs read too. */
+/** Do not add an argument: it would clear firmware flags that other programs also read. */
 const ARGS = ['get_throttled'];
 /** The frequency is currently capped, or the processor is currently throttled. */
 const THROTTLED = 0x2 | 0x4;

@@ -22,7 +22,7 @@ export function boardRefusalReason({ monitor }: PeerRuntime): string | null {
   return 'This board is overheating or has undervoltage; use another server';
 }
 
-/** Always call `close`. */
+/** The caller must always call `close`, which stops the timer and releases the backlog. */
 export class BackupStream {
   readonly snapshot: ApacheSnapshot;
   /** A second pass over the same state. It measures the size, which is sent before the data. */

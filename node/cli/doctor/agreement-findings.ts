@@ -40,7 +40,7 @@ export async function settingFindings(local: LocalServer, survey: Survey): Promi
     settings.set(view.askedSid, view.settings);
     versions.add(versionOf(view));
   }
-  // A server that has missed a reconfiguration learns the members when it joins.
+  // Skip the comparison if a server has missed a reconfiguration: it catches up when it joins.
   const isCatchingUp = config.reconfigEnabled && versions.size > 1;
   const members = isCatchingUp ? [] : await memberFindings(settings, survey);
   return [...members, ...valueFindings(settings, survey)];
@@ -68,7 +68,7 @@ async function memberFindings(
     return [finding('error', 'members-differ', text, remedy)];
   }
   if (differs(ids)) {
-    // Voters admit an observer that they do not list.
+    // A difference in observers alone is only a warning: voters also admit unlisted observers.
     const severity = differs(mapValues(roles, String)) ? 'error' : 'warning';
     const text = `the servers' zoo.cfg files differ: the server list is ${describe(ids)}`;
     return [finding(severity, 'members-differ', text, remedy)];
@@ -92,7 +92,7 @@ async function memberFindings(
     }
     if (portsAndRoles.size <= 1 && targets.size <= 1) return [];
     const text = `the servers' zoo.cfg files differ: server.${sid} is ${describe(lines)}`;
-    // Lines may differ on purpose, as behind NAT.
+    // Not an error while the ensemble works: the lines may differ on purpose, as behind NAT.
     return [finding(isWorking(survey) ? 'warning' : 'error', 'members-differ', text, remedy)];
   });
 }
@@ -179,8 +179,8 @@ export function* ensembleIdFindings(local: LocalServer, survey: Survey): Finding
   const groups = groupByValue(ids);
   const [first, second] = groups;
   const isTied = first?.[1].length === second?.[1].length;
-  // Prefer the id that `picket recover` created: lost boards that return can outnumber the
-  // survivors and elect a leader of their own.
+  // Trust the id that `picket recover` created over the leader's or the majority's: lost boards
+  // that return can outnumber the survivors and elect a leader of their own.
   const recovered = [...survey.views.values()].find(({ recovery }) => {
     return groups.some(([id]) => recovery?.previousIds.includes(id));
   });
@@ -218,7 +218,8 @@ export function* clockFindings(
     const errorMs = Math.abs(offsetMs - referenceMs);
     if (errorMs <= CLOCK_TOLERANCE_MS) continue;
     const direction = offsetMs < referenceMs ? 'behind' : 'ahead of';
-    // The offset is a lower bound and `formatAge` rounds down, so pad it to show 2 h as 2 h.
+    // The measured offset is a lower bound and `formatAge` rounds down. Add a margin so that an
+    // offset of exactly 2 h is not shown as less.
     const span = formatAge(errorMs + 900);
     const text = `the clock of ${name} is about ${span} ${direction} the other boards'`;
     yield finding(severityOf(errorMs), 'clock', text, CLOCK_REMEDY);

@@ -101,7 +101,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
   const { config } = checked;
   const local = findLocalServer(checked, options.user);
   const board = await examineBoard(config);
-  // These block the event loop, so they must not overlap with the survey's timeouts.
+  // These checks block the event loop. Run them before the survey, or its queries could time out.
   const findings = [
     ...configFindings(checked),
     ...accessFindings(local),

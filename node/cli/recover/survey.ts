@@ -29,12 +29,12 @@ export interface Survivor extends JournalView {
   readonly ensembleId: string | null;
   readonly hasVote: boolean;
   readonly hasLeader: boolean;
-  /** The version of the last reconfiguration that it knows; 0 if there is none. */
+  /** The version of the last reconfiguration that the server knows; 0 if there is none. */
   readonly version: number;
-  /** It needs a quorum of each of these lists. */
+  /** The server's current and remembered voter lists. It needs a quorum of each one. */
   readonly lists: readonly VoterList[];
   readonly recovery?: RecoveryView | undefined;
-  /** The highest epoch that it has accepted. Known only for a stopped local server. */
+  /** The server's acceptedEpoch. Known only for a stopped local server. */
   readonly promisedEpoch?: number;
   /** When its last transaction was proposed. Known only for a stopped local server. */
   readonly lastWriteMs?: number | undefined;
@@ -43,9 +43,9 @@ export interface Survivor extends JournalView {
 /** The servers that this board knows. */
 export interface KnownMembers {
   readonly inForce: Membership;
-  /** Those in force, those of a pending reconfiguration, and this server. */
+  /** The current members, the members of a pending reconfiguration, and this server. */
   readonly servers: readonly ServerSpec[];
-  /** The other lines of zoo.cfg: removed servers, or new ones that the journal has missed. */
+  /** Servers listed only in zoo.cfg: removed ones, or new ones that this journal does not know. */
   readonly onlyInFile: readonly ServerSpec[];
   /** The version of the last committed or pending reconfiguration; 0 if there is none. */
   readonly version: number;
@@ -62,7 +62,7 @@ export interface Responses {
   readonly outsiders: readonly Survivor[];
 }
 
-/** The server may be running. Throws StorageError. */
+/** Safe to call while the local server is running. Throws StorageError. */
 export function readKnownMembers(config: PeerConfig): KnownMembers {
   const stored = config.reconfigEnabled ? tryReadStoredMembership(config) : null;
   const inForce = storedInForce(config, stored) ?? config;
@@ -116,8 +116,8 @@ export function readLocalSurvivor(config: PeerConfig, known: KnownMembers): Surv
 }
 
 /**
- * A server is missing only if neither its client port nor its election port answers. Outsiders are
- * looked for among `otherLines` and the servers that the user named.
+ * A server is missing only if neither its client port nor its election port answers. To find
+ * non-members (`outsiders`), also queries `otherLines` and the servers that the user named.
  */
 export async function queryServers(
   target: Target,
@@ -132,7 +132,7 @@ export async function queryServers(
   const query = async (server: ServerSpec): Promise<void> => {
     const { sid, host, electionPort } = server;
     const { boards, mode } = await access.query(server);
-    // A different server may respond if the line has no client port and both share a host.
+    // If the server.N line has no client port, another server on the same host may respond.
     const isOther = boards !== undefined && boards.askedSid !== sid;
     const hasLeader = !isOther && mode !== undefined;
     if (!isOther && boards?.journal) survivors.push(toSurvivor(boards, boards.journal));

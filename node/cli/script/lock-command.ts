@@ -60,7 +60,7 @@ export function runLock(
       const isBusy = ifAvailable
         ? isError(error, 'NotAvailable')
         : wait !== undefined && isError(error, 'Timeout') && client.state === 'connected';
-      // Silent, as in flock: cron would mail a message each time that another board ran the job.
+      // Print nothing, like flock(1), or cron would send mail whenever another board ran the job.
       if (isBusy) return options.conflictExitCode;
       throw error;
     }
@@ -166,7 +166,7 @@ async function connectContender(
       return await openSession(name, path, { ...options, timeout: options.sessionTimeout }, signal);
     } catch (error) {
       const isUnreachable = error instanceof Failure && error.exitCode === ExitCode.unreachable;
-      // Certificates are invalid until this board or a server has set its clock.
+      // Retry TLS failures too: certificates appear invalid until both ends have set their clocks.
       const isTls = isError(error, 'TlsFailed');
       if (name === 'lock' || !(isUnreachable || isTls)) throw error;
       if (isFirst) notify(name, `still trying: ${error.message}`);

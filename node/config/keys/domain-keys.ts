@@ -45,7 +45,7 @@ function parseDomains(text: string): ReadonlyMap<string, string> | string {
   return domains;
 }
 
-/** Warns about names that a voter's line omits, which could hide a shared domain. */
+/** Warns if a voter omits a name (such as `rack`) that others set: it may hide a shared domain. */
 function warnAboutMissingDomains(
   settings: Settings,
   servers: readonly ServerSpec[],

@@ -74,7 +74,7 @@ export function readSubtrees(settings: Settings, key: string): string[] {
 }
 
 function subtreeProblem(path: string): string | null {
-  // These are valid znode names, but such a line would silently select nothing.
+  // These are valid znode paths, but probably typos that would silently select nothing.
   if (/\/(\*+|#|\+)(\/|$)/.test(path)) return 'a path covers its subtree, so remove the wildcard';
   if (/[\s;]\//.test(path)) return 'a comma is missing';
   if (/\s#/.test(path)) return 'move the comment to a separate line';
@@ -139,7 +139,7 @@ function checkUrl(settings: Settings, text: string): void {
   const key = 'picket.mqtt.url';
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const isValid = url !== undefined && PROTOCOLS.has(url.protocol) && url.hostname !== '';
-  // An invalid URL can contain a password too, and `problem` prints the value.
+  // Check invalid URLs for credentials too, because `settings.problem` would print the password.
   if (isValid ? url.username !== '' || url.password !== '' : text.includes('@')) {
     settings.problemWithoutValue(
       key,

@@ -4,7 +4,7 @@ import { detectTemplate } from '../near-misses.ts';
 import type { Settings } from '../settings.ts';
 import { findKnownKey, nearestKnownKey } from './known-keys.ts';
 
-/** Caps the warnings: each suggestion takes 1 ms, and a real zoo.cfg has fewer unknown keys. */
+/** Caps the warnings, as each spelling suggestion takes 1 ms. A real zoo.cfg stays below this. */
 const UNKNOWN_KEYS_MAX = 50;
 
 /** Warns about keys that may need attention. Returns one line that lists any harmless ones. */
@@ -12,7 +12,7 @@ export function reportUnusedKeys(settings: Settings): string | undefined {
   const unneeded: string[] = [];
   let unknownCount = 0;
   for (const [key, { value }] of settings.entries()) {
-    // Skip the second byte of a UTF-16 newline. The preceding line gets the warning.
+    // Skip the NUL byte left by a UTF-16 newline. The UTF-16 line before it gets the warning.
     if (key === '\0' && value === '') continue;
     const known = findKnownKey(key);
     if (known === undefined) {

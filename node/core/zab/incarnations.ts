@@ -22,7 +22,7 @@ export class PeerIncarnations {
     }
   }
 
-  /** Forgets incarnation `boot` of a peer. Returns false if it is not the last known one. */
+  /** Forgets a peer's incarnation id, `boot`. Returns false if it is not the last one recorded. */
   end(sid: number, boot: string): boolean {
     return this.bySid.get(sid) === boot && this.bySid.delete(sid);
   }

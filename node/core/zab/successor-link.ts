@@ -1,6 +1,7 @@
 /**
- * The link to the successor, opened while the old leader still leads. It buffers the successor's
- * messages, because they may arrive before this peer learns that the transfer is complete.
+ * The link to the next leader (the successor) in a leadership transfer, opened while the old leader
+ * still leads. It buffers the successor's messages, because they may arrive before this peer learns
+ * that the transfer is complete.
  */
 import type { ZabMessage } from './messages.ts';
 import type { Output } from './outputs.ts';

@@ -60,7 +60,7 @@ export const ELECTION: Workload = {
   },
 };
 
-/** The counter may be ahead, because the unacknowledged last write may have been committed. */
+/** `finalValue` may exceed `acknowledged`: the last, unacknowledged write may have committed. */
 export function checkCounter(acknowledged: number, finalValue: number): Finding {
   const evidence =
     `${ZNODE} was acknowledged up to ${acknowledged}, and its final value is ` + `${finalValue}.`;
@@ -100,7 +100,8 @@ class ElectionDriver {
     const { context } = this;
     const boards = context.boardIds;
     const leaderSid = await this.awaitStableLeader();
-    // Reconnect so that the session can be closed. Its expiry would log an extra transaction.
+    // The read reconnects the client, so that it can close its session. Otherwise the session would
+    // expire later and log an extra transaction.
     await this.client.readLatest(ZNODE);
     await this.client.close();
     this.client = new CourseClient(context, 'client', [leaderSid]);

@@ -1,7 +1,7 @@
 /**
- * Writes batches to the open segment, each with one durable write. The next file is prepared when
- * the open one is half full. Its `begin` record, which says where the old segment ends, is written
- * with its first batch, so rolling over does not delay writes.
+ * Writes batches to the open segment, each with one durable write. The next segment is prepared
+ * when the open one is half full. A new segment's `begin` record, which says where the previous one
+ * ends, is written with its first batch, so rolling over does not delay writes.
  */
 import { invariant } from '../../core/invariant.ts';
 import type { Zxid } from '../../core/zxid.ts';
@@ -78,7 +78,7 @@ export class SegmentWriter {
   private allocatedEnd: number;
   /** The begin record, if the open segment has no batch yet. */
   private begin: RecordBody | null = null;
-  /** Whether any record was written since startup. Recovery made all earlier data durable. */
+  /** Whether a record was written since startup. Older data needs no seal: recovery flushed it. */
   private hasWritten = false;
   private full: FullSegment | null = null;
   private isShuttingDown = false;
@@ -96,7 +96,7 @@ export class SegmentWriter {
     this.chain = start.chain;
     this.openVersion = start.version;
     this.nextVersion = start.version;
-    // The first batch of the file may have been larger than a segment.
+    // The file exceeds `segmentBytes` if its first batch was larger than a segment.
     this.allocatedEnd = Math.max(
       options.segmentBytes,
       alignUp(start.chain.offset, options.blockBytes),
@@ -240,8 +240,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Writes the sealed block. Except at shutdown, it first pads the file with zeros to the full
-   * segment size, because only full-size files can be recycled.
+   * Writes the block that marks the previous segment as having a successor. Except at shutdown, the
+   * file is first padded with zeros to the segment size, as only full-size files can be recycled.
    */
   private sealFullSegment(): void {
     if (this.full === null) return;

@@ -57,7 +57,7 @@ export function removeOldLock(directory: string, ownText: string): void {
   if (readText(file) === ownText) fs.rmSync(file, { force: true });
 }
 
-/** The pid of a 0.1.0 lock holder; null if it is not visible, undefined if there is none. */
+/** The pid of a 0.1.0 lock holder; null if it may run outside this container, undefined if none. */
 export function findOldLockOwner(directory: string): number | null | undefined {
   return findOwnerPid(readText(path.join(directory, LOCK_NAME)));
 }
@@ -88,7 +88,7 @@ function removeStale(file: string, expectedText: string, temporary: string): voi
     throw error;
   }
   const movedText = readText(temporary) ?? '';
-  // The file may be another user's, which can be removed but not overwritten.
+  // Remove the file before its name is reused: if another user owns it, it cannot be overwritten.
   fs.rmSync(temporary, { force: true });
   if (movedText === expectedText) return;
   // Another process has taken over in the meantime, so restore its file.
@@ -107,15 +107,15 @@ function expectNoOwner(file: string, lockText: string): void {
     : new DataDirLockedError(file, pid);
 }
 
-/** Throws DataDirLockedError when another process was faster. */
+/** Throws DataDirLockedError if another process created the file first. */
 function publish(temporary: string, file: string, text: string): void {
   fs.writeFileSync(temporary, text);
   try {
     fs.linkSync(temporary, file);
   } catch (error) {
     if (errorCode(error) === 'EEXIST') throw new DataDirLockedError(file, null);
-    // FAT and some shared folders have no hard links. Version 0.1.0 cannot start on them, so it
-    // cannot see a partially written file.
+    // FAT and some shared folders have no hard links. A non-atomic write is safe there, because
+    // 0.1.0 cannot start on them and so never reads a partially written file.
     writeExclusive(file, text);
   }
 }

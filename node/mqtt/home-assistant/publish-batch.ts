@@ -1,7 +1,7 @@
 /**
- * Publishes retained messages on a short-lived connection. They lie outside the base topic, and
- * some brokers disconnect a client that their ACL refuses. On the bridge's own connection, that
- * would interrupt the events and trigger the last will.
+ * Publishes retained messages on a separate, short-lived connection. Their topics are outside the
+ * base topic, so the broker's ACL may forbid them, and some brokers then disconnect the client. On
+ * the bridge's own connection, that would interrupt the events and trigger the last will.
  */
 import type { Cancel } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
@@ -12,11 +12,11 @@ export type OpenLink = (events: LinkEvents, log: Log) => BrokerLink;
 export interface BatchResult {
   /** The topics that the broker acknowledged without a refusal. */
   readonly accepted: ReadonlySet<string>;
-  /** Empty if it accepted all of them. */
+  /** The reason for a failure; empty if the broker accepted all messages. */
   readonly problem: string;
 }
 
-/** The second attempt may use the untrimmed password (see `LinkOptions.verbatimPassword`). */
+/** Two, so that the link can also try the untrimmed password (`LinkOptions.verbatimPassword`). */
 const ATTEMPTS_MAX = 2;
 
 /** `messages` holds the payloads by topic. After a cancellation, `onDone` does not run. */
@@ -56,7 +56,7 @@ export function publishBatch(
     onUnreachable: (reason) => ++attempts === ATTEMPTS_MAX && finish(reason),
     onMessage: () => undefined,
   };
-  // The caller reports a problem once, whereas the link would report it for each batch.
+  // Log at debug level, or every batch would repeat a problem that the caller reports once.
   const debug: Log['debug'] = (message, fields) => log.debug(message, fields);
   const link = openLink(events, { debug, info: debug, warn: debug, error: debug });
   link.start();

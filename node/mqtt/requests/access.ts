@@ -41,7 +41,7 @@ export class Access {
   }
 
   checkWritable({ path, isSequential }: Request): void {
-    // A sequential /home becomes /home0000000001, which is a sibling of /home.
+    // For a sequential znode, check the parent: /home becomes /home0000000001, outside /home.
     if (this.writable.isSelected(isSequential ? parentOf(path) : path)) return;
     if (isInSubtree(path, '/zookeeper')) throw noAuth('/zookeeper cannot be written over MQTT');
     throw noAuth('the znode is outside picket.mqtt.writable');
@@ -53,7 +53,7 @@ export class Access {
     throw noAuth('the znode is not published; see picket.mqtt.include and picket.mqtt.exclude');
   }
 
-  /** Any client may subscribe to replies, so the data must be public as well as readable. */
+  /** Any client may subscribe to replies, so the data must be published as well as readable. */
   checkReadable(node: Znode): void {
     if (!this.isPublished(node)) throw noAuth('the ACL does not let world:anyone read the znode');
     this.checkPermission(node, 'read');

@@ -1,7 +1,7 @@
 /**
  * Executes one request at a time through the in-process client. Every request starts with a sync,
- * which a quorum confirms. That proves that this server still leads, so a deposed leader executes
- * no stale request, and that the local tree is current, so reads and checks can use it.
+ * which a quorum confirms. The sync proves that this server still leads, so a deposed leader
+ * executes no stale request. It also proves that the local tree is current for reads and checks.
  */
 import { MultiError, ZooKeeperError } from '../../client/client-error.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
@@ -34,7 +34,7 @@ export interface ExecutorOptions {
 }
 
 const ATTEMPTS_MAX = 3;
-/** A concurrent write changed what the plan relied on, or another leader wrote the receipt. */
+/** Retried: a concurrent write invalidated the plan, or another leader wrote the receipt. */
 const CONFLICTS: readonly number[] = [ErrorCode.nodeExists, ErrorCode.noNode];
 /** An upper bound on the encoded size of an operation's fixed fields. */
 const OP_HEADER_BYTES = 48;
@@ -112,7 +112,7 @@ export class Executor {
       if (hasId) receipts.rememberUnwritten(request, predicted);
       return predicted;
     }
-    // The queue has already admitted a plain set.
+    // For a plain set (see `Request.isPlain`), the request queue has already checked the budget.
     if (!request.isPlain && !budget.allowsWrite) throw overBudget();
     const receiptOps = hasId ? receipts.createOps(request, predicted, isPublic) : [];
     const { path, stat } = (await this.submit([...receiptOps, ...ops], request)).at(-1) ?? {};
@@ -133,7 +133,7 @@ export class Executor {
     try {
       await this.submit([this.receipts.correction(request, actual)], request);
     } catch (error) {
-      // The write itself has succeeded, and a repeat recovers its result from the tree.
+      // Ignore the failure: the write has succeeded, and a retry recovers its result from the tree.
       if (!(error instanceof ZooKeeperError)) throw error;
     }
   }
@@ -141,7 +141,7 @@ export class Executor {
   private submit(ops: readonly MultiOp[], { isPlain, path }: Request): Promise<TxnResult[]> {
     const { budget, client, config } = this.options;
     const bytes = ops.reduce((sum, op) => sum + estimateBytes(op), 0);
-    // The server would close the in-process connection.
+    // Reject an oversized write here, or the server would close the in-process connection.
     if (bytes > config.juteMaxBufferBytes) {
       throw badArguments(`the write is above jute.maxbuffer (${config.juteMaxBufferBytes} bytes)`);
     }
@@ -161,7 +161,7 @@ export function notExecuted(): RequestError {
   return new RequestError(ErrorCode.connectionLoss, message);
 }
 
-/** Replaces the client's errors, whose messages contain a path. */
+/** Converts in-process client errors to RequestErrors. Their messages would reveal a path. */
 function explain(error: unknown, { id }: Request): unknown {
   if (error instanceof RequestError || !(error instanceof ZooKeeperError)) return error;
   if (!(error instanceof MultiError)) {

@@ -1,10 +1,10 @@
 /** Messages between a server and `picket backup` on the local link. */
 import type { Fields } from './local-link.ts';
 
-/** The chunk size. A chunk and the rest of its message must fit the link's size limit. */
+/** The data size of one `backupPiece`. The whole message must fit the link's size limit. */
 export const BACKUP_PIECE_BYTES = 32 * 1024;
 
-/** `backupStored` reports a verified backup, and is answered with `backupRecorded`. */
+/** `backupStored` tells the server that a backup was verified; the reply is `backupRecorded`. */
 export interface BackupRequest {
   readonly type: 'backup' | 'backupStored';
 }

@@ -52,7 +52,7 @@ export function readJks(file: Buffer, password: string, wantsKeys: boolean): Sto
       encryptedKeys.push(take(int()));
       const chainStart = content.certificates.length;
       for (let left = int(); left > 0; left--) readCertificate();
-      // Java trusts the certificate of a key entry, but not its issuers.
+      // In a trust store, Java trusts a key entry's own certificate, but not the rest of its chain.
       if (!wantsKeys) content.certificates.splice(chainStart + 1);
     } else throw damaged();
   }

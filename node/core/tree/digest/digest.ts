@@ -37,7 +37,7 @@ export function contentDigest(path: string, data: Data): number {
 /** Extends a content digest with the stat. Returns the znode's digest as a signed number. */
 export function statDigest(content: number, node: ZnodeRecord): number {
   const { czxid, mzxid, pzxid, ctime, mtime, ephemeralOwner } = node;
-  // Split here, because V8 allocates each number above 32 bits that is passed to a call.
+  // Pass 32-bit halves, because V8 heap-allocates any larger number that is passed to a call.
   let crc = crc32Long(content, highHalf(czxid), czxid | 0);
   crc = crc32Long(crc, highHalf(mzxid), mzxid | 0);
   crc = crc32Long(crc, highHalf(pzxid), pzxid | 0);

@@ -1,7 +1,8 @@
 /**
  * The only place that counts acknowledgments. An ACK counts if it arrived on the current connection
- * of a participant that may vote (see amnesia.ts). The leader's own ACK counts once the proposal is
- * on its disk. A pending reconfiguration also needs a quorum of its new configuration.
+ * of a participant, unless that peer has lost its vote along with its data (see amnesia.ts). The
+ * leader's own ACK counts once the proposal is on its disk. A pending reconfiguration also needs a
+ * quorum of its new configuration.
  */
 import { counterOf, type Zxid } from '../../zxid.ts';
 import type { ZabConfig, ZabContext } from '../context.ts';
@@ -41,7 +42,7 @@ export class AckCount {
     const reconfigZxid = this.configurations?.pending?.configVersion;
     if (reconfigZxid === undefined) return held;
     if (held >= reconfigZxid) return reconfigZxid;
-    // Earlier proposals do not wait for the new voters.
+    // Proposals before the reconfiguration need only a quorum of the old configuration.
     const before = reconfigZxid - 1;
     return counterOf(before) > 0 && before > held && this.isHeldByQuorum(before) ? before : held;
   }

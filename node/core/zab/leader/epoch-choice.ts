@@ -7,12 +7,12 @@ import type { LearnerHandler } from './learner-handler.ts';
 /** Returns null until a quorum, including the leader, has reported its accepted epochs. */
 export function chooseEpoch(ctx: ZabContext, handlers: Iterable<LearnerHandler>): number | null {
   const reported = new EpochQuorum(ctx);
-  // The zxid of a reconfiguration must exceed the current configuration version, which may come
-  // from a dynamic configuration file instead of the history.
+  // A reconfiguration's zxid becomes the next configuration version, so it must exceed the current
+  // version. That may come from a dynamic configuration file and be ahead of the history.
   const configEpoch = epochOf(ctx.configurations?.committed.configVersion ?? 0);
   let epoch = Math.max(ctx.history.acceptedEpoch, configEpoch) + 1;
   for (const handler of handlers) {
-    // An observer's epoch must not raise the ensemble's.
+    // Only voters, and observers that used to be voters, may raise the ensemble's epoch.
     const isCounted = !handler.isObserver || handler.wasVoter;
     if (handler.phase === 'connected' || !isCounted) continue;
     reported.add(handler.sid, handler.hasVote, handler.rememberedVoters);

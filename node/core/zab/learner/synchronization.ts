@@ -47,7 +47,7 @@ export class Synchronization {
 
   /** False when the entry does not follow the last one. */
   tryAppend(entry: TxnRecord): boolean {
-    // The transactions after a fuzzy snapshot may include some that it already contains.
+    // Skip a transaction that the fuzzy snapshot already contains; the leader may send it again.
     if (this.mode === 'snap' && entry.zxid <= this.zxid) return true;
     if (!isNext(this.lastZxid, entry.zxid)) return false;
     this.lastZxid = entry.zxid;
@@ -104,8 +104,8 @@ function truncationPoint(history: History, zxid: Zxid): Zxid | null {
 }
 
 /**
- * Adopts the received history and joins `epoch` in one append, whose completion triggers the ACK of
- * NEWLEADER. The caller logs the pending entries after it.
+ * Adopts the received history and joins `epoch` in one append. Once that is durable, the caller
+ * acknowledges NEWLEADER. The caller appends the uncommitted entries separately, after this call.
  */
 export function join(
   ctx: ZabContext,

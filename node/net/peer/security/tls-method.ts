@@ -11,7 +11,7 @@ export interface DialTarget {
   readonly port: PeerPortName;
 }
 
-/** A handshake rejects with a Refusal if it can explain its failure. */
+/** Both handshake methods reject with a Refusal if the reason for the failure is known. */
 export interface TlsMethod {
   dial(socket: GuardedSocket, target: DialTarget): Promise<void>;
   /** Called once the first TLS record has been received. */

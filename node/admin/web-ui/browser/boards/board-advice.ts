@@ -42,8 +42,8 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
 }
 
 /**
- * Null if the board's web UI is off, or only on its own loopback interface. Servers that are listed
- * with loopback addresses share a machine, which the browser knows as `pageHost`.
+ * Null if the board's web UI is off, or listens only on another machine's loopback interface. If
+ * the server's own address is loopback too, all servers share the machine at `pageHost`.
  */
 export function webUiLink({ stats, host }: Board, pageHost: string): string | null {
   const [, scheme, name = '', port] = /^(\w+):\/\/(.+):(\d+)\/$/.exec(stats?.webUiUrl ?? '') ?? [];
