@@ -4,7 +4,7 @@
  */
 
 const ARTICLES = ['a', 'an', 'the'];
-/** Parts of a name or sentence that can be omitted without changing its meaning. */
+/** Parts that users often omit from a key, an option or the name of a lab guarantee. */
 const OPTIONAL = [/^picket/, /acknowledged/, /(?:ms|file|name)$/];
 const LENGTH_MAX = 200;
 

@@ -2,9 +2,9 @@
  * Clears orphans: the retained messages of znodes that were deleted or are no longer selected. A
  * broker retains a message until it is cleared, and a deletion can happen while no server can
  * publish it. The sweep lists the retained messages, compares them with the tree, and yields the
- * paths to clear. A state message whose payload does not contain its topic's path belongs to
- * another application and is kept. If the broker may have truncated a listing, the sweep continues
- * subtree by subtree.
+ * paths to clear. Picket's state payloads contain the znode's path, so a message without it belongs
+ * to another application and is kept. If the broker may have truncated a listing, the sweep
+ * continues subtree by subtree.
  */
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -36,7 +36,7 @@ export interface SweepScope {
 
 export interface Orphan {
   readonly path: string;
-  /** The state topic was not listed, so another application may be using it. */
+  /** Clear only the value topic: the state topic may hold another application's message. */
   readonly isValueOnly: boolean;
 }
 
@@ -161,7 +161,7 @@ export class OrphanSweep {
     }
   }
 
-  /** The next znode to clear. Publish that immediately: the znode could be recreated. */
+  /** The next orphan. Clear its topics immediately, before the znode can be recreated. */
   takeOrphan(): Orphan | undefined {
     for (;;) {
       const orphan = this.orphans.pop();

@@ -13,8 +13,8 @@ export function monitorPauses(onPause: (pauseMs: number) => void, timers: Timers
       sleep();
     };
     cancel = timers.after(SLEEP_MS, wake, 'coarse');
-    // Read the clock after setting the timer. An earlier reading could round to an earlier coarse
-    // step than the timer's, which would look like a pause.
+    // Read the clock after setting the timer. Coarse timers round their start (see clock.ts), and
+    // an earlier reading could round down while the timer rounds up, which would look like a pause.
     const dueMs = nearestCoarseStepMs(timers.nowMs()) + SLEEP_MS;
   };
   sleep();

@@ -78,7 +78,7 @@ export class HttpPorts {
       sid: config.sid,
       body: () => {
         if (!main.isOpen || runtime.role === 'looking') return null;
-        // While there is a plain port, its clients must keep finding it.
+        // Prefer the HTTP URL as `endpoint`, so that clients without TLS can discover the registry.
         const endpoint = url(plain === undefined ? 'https' : 'http', main);
         return { endpoint, ...(secure && { secureEndpoint: url('https', secure) }) };
       },

@@ -1,7 +1,7 @@
 /**
  * The audit log: one log line for each write of this server's clients and for each failed login,
- * with ZooKeeper's field and operation names. A write is recorded when it is sent upstream and
- * logged when it is applied, so a client cannot avoid the log by disconnecting.
+ * with ZooKeeper's field and operation names. A write is kept in memory when it is sent to the
+ * leader and logged when it is applied, so a client cannot avoid the log by disconnecting.
  *
  * It must never log a password, a password hash or znode data, and never flushes a disk.
  */
@@ -202,7 +202,10 @@ export class AuditLog implements ChangeRecorder {
   }
 }
 
-/** `user` is ZooKeeper's field. Anyone can choose a digest name, so `ids` adds the schemes. */
+/**
+ * The field `user` has names only, as in ZooKeeper. A digest user can take any name, including a
+ * SASL user's, so the field `ids` lists each one as `scheme:name`.
+ */
 function describeIds(ids: Ids): Fields {
   const nameOf = (id: Id): string => truncate(splitSecret(id)[0]);
   const users = ids.filter(({ scheme }) => scheme !== 'super');

@@ -38,10 +38,10 @@ export async function readBoardAccess(file: string): Promise<BoardAccess> {
   const address = (key: string): HostPort | undefined =>
     localAddress(settings.text(`${key}Address`), Number(settings.text(key)));
   const plain = address('clientPort');
-  const mayHaveLinePort = [...settings.entries()].some(
+  const mayHavePortInServerLine = [...settings.entries()].some(
     ([key, { value }]) => key === 'dynamicConfigFile' || (/^server\./.test(key) && /;/.test(value)),
   );
-  if (plain === undefined && mayHaveLinePort) return await loadBoardAccess(file);
+  if (plain === undefined && mayHavePortInServerLine) return await loadBoardAccess(file);
   const secure = address('secureClientPort');
   return { file, plain, secure, tls: readTls(settings, 'ssl.'), sasl: readSasl(settings) };
 }

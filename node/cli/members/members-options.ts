@@ -39,7 +39,7 @@ export function addMembersCommand(program: Command, setExitCode: (exitCode: numb
       )
       .option(
         '--force',
-        'go ahead even if one server or failure domain could stop the ensemble',
+        'proceed even if losing one server or failure domain would break the quorum',
         false,
       )
       .addHelpText(

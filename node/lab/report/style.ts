@@ -97,7 +97,7 @@ const TIMELINE = html`
     box-shadow: -1px 0 var(--card) }
   .bar::before { content: ""; width: 1px; height: 100% }
   .bar span { white-space: nowrap; padding: 0 .3rem }
-  .bar.struck { top: calc(50% + .58rem); height: .22rem; border-radius: 0 }
+  .bar.underline { top: calc(50% + .58rem); height: .22rem; border-radius: 0 }
   .bar.breach { width: 1.2rem !important; margin-left: -.6rem }
   .fault, .breach { background: var(--bad); color: var(--card); font-weight: 600 }
   .breach { clip-path: polygon(50% 0, 100% 50%, 50% 100%, 0 50%) }

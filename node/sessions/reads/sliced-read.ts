@@ -86,7 +86,7 @@ export function estimateReadCost(
   }
 }
 
-/** Null if the read fails, in which case the error is sent immediately. */
+/** Null if the read would fail. The caller then answers it at once, without slicing. */
 export function beginSlicedRead(
   reader: Reader,
   request: ReadRequest,

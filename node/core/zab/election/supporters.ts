@@ -21,8 +21,8 @@ export class Supporters {
 
   /**
    * Whether a quorum is still possible after the LOOKING peer `from` sent `n`. A peer's votes
-   * arrive in order, so a vote that differs from the counted one is newer. The link that `from`
-   * abandoned may still appear open, so `from` does not count as a connected learner either.
+   * arrive in order, so a vote for another leader or round withdraws its support. The link that
+   * `from` abandoned may still appear open, so `from` does not count as a connected learner either.
    */
   canReachQuorum(from: number, n: Notification, learners: Iterable<LearnerHandler>): boolean {
     const { sid, verifier } = this.config;

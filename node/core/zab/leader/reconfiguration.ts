@@ -28,7 +28,10 @@ export class Reconfiguration implements ReconfigState {
     this.heartbeat = heartbeat;
   }
 
-  /** A follower without a vote does not count: it would never acknowledge the reconfiguration. */
+  /**
+   * A follower that has no vote because it lost its data (see amnesia.ts) does not count: it would
+   * never acknowledge the reconfiguration.
+   */
   isQuorumSynced(verifier: QuorumVerifier): boolean {
     const synced = new Set([this.sid]);
     for (const handler of this.handlers.values()) {
@@ -40,8 +43,8 @@ export class Reconfiguration implements ReconfigState {
 
   findVoterWithoutReconfig(verifier: QuorumVerifier): number | undefined {
     return [...this.handlers.values()].find(
-      ({ sid, isObserver, lacksReconfig: isStatic }) =>
-        isStatic && (!isObserver || verifier.isParticipant(sid)),
+      ({ sid, isObserver, lacksReconfig }) =>
+        lacksReconfig && (!isObserver || verifier.isParticipant(sid)),
     )?.sid;
   }
 

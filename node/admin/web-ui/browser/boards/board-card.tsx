@@ -116,8 +116,8 @@ function readingsOf(board: Board, view: BoardsResponse): [name: string, text: st
 }
 
 function explainMissingStats(board: Board): string {
-  if (board.role === null) return 'The leader reports no status, like a ZooKeeper server.';
+  if (board.role === null) return 'No status from the leader, which may be running ZooKeeper.';
   if (!isOnline(board)) return 'It reports its version and load once it has a leader.';
   if (board.health === null) return 'It reports no health or load, like a ZooKeeper server.';
-  return 'No version or load: it or the leader runs a Picket version before 0.3.0.';
+  return 'Version and load are unavailable: this server or the leader runs Picket before 0.3.0.';
 }

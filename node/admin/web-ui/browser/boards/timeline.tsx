@@ -23,8 +23,8 @@ const LEGEND: Readonly<Record<SpanKind, string>> = {
 };
 
 export function Timeline({ view }: { readonly view: BoardsResponse }): VNode | null {
-  // Use `peek`, so that events are refetched only when `view` changes. Refused logins also
-  // increment the serial number, as often as once a second.
+  // Refused logins can increment `eventSerial` every second, so do not subscribe to it. With
+  // `peek`, events are refetched only when `view` changes.
   const { value } = useFetch<EventsResponse>('events', {}, eventSerial.peek());
   if (value === undefined) return null;
   const newestFirst = value.events.filter(({ kind }) => kind !== 'warning');
