@@ -36,7 +36,7 @@ export interface BoardSensorsOptions {
   readonly wallMs?: () => number;
   readonly longestPauseMs?: MaxLatencyReader;
   readonly longestFlushMs?: MaxLatencyReader;
-  /** Runs a sensor program such as `vcgencmd`. Absent in a server, which runs none. */
+  /** Runs a sensor program such as `vcgencmd`. Omitted in a server, which runs no programs. */
   readonly run?: RunProgram;
   /** For a server: the readings from its host agent. */
   readonly host?: HostReadings;

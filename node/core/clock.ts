@@ -9,8 +9,8 @@ export interface Timers {
   /** Monotonic milliseconds from an arbitrary start. */
   nowMs(): number;
   /**
-   * Runs `action` once after `delayMs`, unless canceled. A `coarse` delay may count from
-   * `nearestCoarseStepMs` instead of from now, so that periodic tasks share their wake-ups.
+   * Runs `action` once after `delayMs`, unless canceled. A `coarse` delay may count from the
+   * nearest multiple of `COARSE_STEP_MS` instead of from now, so that periodic tasks wake together.
    */
   after(delayMs: number, action: () => void, precision?: 'coarse'): Cancel;
   /** Runs `action` after the event loop has read the pending input. */
@@ -30,7 +30,7 @@ export function nearestCoarseStepMs(nowMs: number): number {
   return Math.round(nowMs / COARSE_STEP_MS) * COARSE_STEP_MS;
 }
 
-/** How long the offset between the two clocks is cached. */
+/** How long the offset between the wall clock and the monotonic clock is cached. */
 const OFFSET_CACHE_MS = 1000;
 
 /** Converts monotonic time to wall-clock time without reading a clock for every packet. */

@@ -24,7 +24,7 @@ export function invariant(condition: boolean, name: string, fields?: LogFields):
   if (!condition) throw new InvariantError(name, fields ?? {});
 }
 
-/** Throws InvariantError. For hot paths, where `invariant` would format its fields every time. */
+/** Throws InvariantError. For hot paths, where `invariant` would build `fields` on every call. */
 export function failInvariant(name: string, fields: LogFields): never {
   throw new InvariantError(name, fields);
 }

@@ -122,8 +122,8 @@ export function limitsFor(
   memoryBytes = Number.POSITIVE_INFINITY,
 ): Limits {
   const scaleTotal = (fullBytes: number): number => bufferBytes(fullBytes, memoryBytes);
-  // Limits that affect single clients or requests shrink later than the totals: only once those are
-  // at half their full size.
+  // Limits that affect single clients or requests keep their full size until the total limits have
+  // shrunk to half of theirs.
   const scalePart = (fullBytes: number): number => Math.min(fullBytes, scaleTotal(2 * fullBytes));
   const txnBytesMax = 2 * frameBytesMax;
   const packetBytesMax = packetBytesMaxOf({ ...LIMITS, txnBytesMax }, frameBytesMax);
@@ -183,7 +183,7 @@ export function checkLimits(limits: Limits, frameBytesMax: number): void {
     'one client cannot use all watch memory',
     { watchBytesMax: limits.watchBytesMax },
   );
-  // The last proposal or request may exceed the limit by its own size.
+  // These checks add one packet, because the last proposal or request may overshoot its limit.
   invariant(
     limits.learnerOutboundBytesMax > limits.proposalBytesMax + packetBytesMax,
     "uncommitted proposals fit in each learner's outbound limit",

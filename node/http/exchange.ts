@@ -25,7 +25,7 @@ const HEADERS = {
   'X-Content-Type-Options': 'nosniff',
   'Cache-Control': 'no-store',
 };
-/** Home Assistant shows the web UI in a same-origin frame. */
+/** Home Assistant's ingress proxy shows the web UI in a frame, so allow same-origin framing. */
 const INGRESS_HEADERS = { ...HEADERS, 'Content-Security-Policy': `${POLICY} 'self'` };
 /** Smaller responses fit in the kernel's buffer, so they are exempt from the memory limit. */
 const SMALL_BYTES = 16 * 1024;

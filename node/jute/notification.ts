@@ -1,6 +1,6 @@
 /**
  * Notifications on the election port (3888), as in ZooKeeper's QuorumCnxManager and
- * FastLeaderElection. This file handles the body; the port adds the length prefix.
+ * FastLeaderElection. This file handles the body; the caller adds the length prefix.
  *
  *   int state · long leader · long zxid · long electionEpoch         28 bytes: before 3.4
  *   long peerEpoch · 4 bytes                                         40 bytes: before 3.4.6

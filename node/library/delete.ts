@@ -30,8 +30,8 @@ export async function deleteSubtree(
   const isSystemPath = root === '/zookeeper' && connection.chroot === '';
   if (root === '/' || isSystemPath) throw badArguments('this znode cannot be deleted', root);
   let hasDeleted = false;
-  // Deleting first saves a listing for every leaf. It also checks the root's version and the
-  // permission to delete it before any descendant is touched.
+  // Try the delete before listing children: that saves a request for every leaf, and checks the
+  // root's version and delete permission before any descendant is touched.
   const remove = async (path: string, version: number): Promise<boolean> => {
     for (;;) {
       try {

@@ -13,7 +13,7 @@ export async function readChildren(client: ZooKeeperClient, path: string): Promi
   return (await client.getChildren(path).catch(nullIfMissing)) ?? [];
 }
 
-/** Pipelines `read` behind a `sync` if wanted. Servers answer a session's requests in order. */
+/** If `needsSync`, sends a `sync` first. `read` need not wait, as requests execute in order. */
 export function afterSync<T>(
   client: ZooKeeperClient,
   isWanted: boolean | undefined,

@@ -104,7 +104,7 @@ export class JournalMissingError extends StorageError {
   }
 }
 
-/** The journal may be on a separate disk that is not mounted. */
+/** Suggests mounting first, because the journal may be on a separate disk that is not mounted. */
 function missingJournalRemedy(snapshots: string): string {
   return (
     'Mount the disk for dataLogDir, or correct that key. After an import without --to-log-dir, ' +
@@ -167,7 +167,7 @@ export class DirectoryNotWritableError extends StorageError {
   }
 }
 
-/** Another user, such as root, has run this server before. */
+/** Data files are inaccessible, usually because another user (such as root) ran this server. */
 export class FilesDeniedError extends StorageError {
   constructor(directory: string, names: readonly string[]) {
     super(

@@ -28,10 +28,10 @@ export class ChangeRing {
   private bytes = 0;
   private coveredZxid: Zxid | undefined;
   private last: Zxid | undefined;
-  /** No event lies between this position and the oldest change in the ring. */
+  /** The last evicted event, or a later position: no event lies between it and the oldest entry. */
   private lastDropped = endOf(0);
 
-  /** `isFiltered`: the ring gets only some changes, so a transaction's size is unknown. */
+  /** If `isFiltered`, changes are missing, so LISTED_CHARS_MAX cannot be checked: always sort. */
   constructor(countMax: number, bytesMax: number, isFiltered = false) {
     this.listedCharsMax = isFiltered ? 0 : LISTED_CHARS_MAX;
     this.countMax = countMax;
@@ -171,7 +171,8 @@ export class ChangeRing {
     while (this.firstSeq < this.endSeq && this.at(this.firstSeq)?.zxid === zxid) this.dropFirst();
     if (zxid === undefined) return;
     this.coveredZxid = zxid;
-    // The rest of the newest transaction may be still to come, and is then ignored.
+    // More changes of this transaction may still arrive. `push` will ignore them, so count them as
+    // dropped too.
     if (zxid === this.last) this.lastDropped = endOf(zxid);
   }
 

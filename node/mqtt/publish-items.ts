@@ -2,8 +2,9 @@
  * Generates the leader's messages on demand and in order: the retained state of each change, then
  * its event. During a resync, these alternate with the state messages of a walk of the whole tree.
  *
- * A plain value's payload does not contain its path, so the sweep (orphan-sweep.ts) finds it by the
- * state topic of its znode. A value is therefore published after that state, and cleared before it.
+ * A value message holds only the znode's data, not its path, so the cleanup in orphan-sweep.ts can
+ * find it only through the znode's state message. A value is therefore published after that state,
+ * and cleared before it.
  */
 import type { Zxid } from '../core/zxid.ts';
 import type { Payload } from './broker-link.ts';
@@ -22,7 +23,7 @@ import type { BridgeLimits } from './limits.ts';
 import type { PathFilter } from './path-filter.ts';
 import { cursorTopic, eventTopic, stateTopic, valueTopic } from './topics.ts';
 
-/** The walk pauses after this many unselected znodes in a row, to yield to the event loop. */
+/** The walk yields to the event loop after this many consecutive znodes outside the filter. */
 const SKIPS_MAX = 256;
 
 export interface PublishItem {
@@ -32,7 +33,7 @@ export interface PublishItem {
   readonly isRetained: boolean;
   /** The payload without data, for a broker that refuses the full message. */
   readonly withoutData?: () => Payload;
-  /** Returns a replacement payload if the znode became private after the item was created. */
+  /** Returns a replacement payload if the znode has since stopped being world-readable. */
   readonly redacted?: () => Payload | undefined;
   /** Once this and all earlier items are acknowledged, everything up to this zxid is published. */
   readonly completes?: Zxid;
@@ -45,14 +46,14 @@ export interface PublishItemsOptions {
   readonly ring: ChangeRing;
   readonly source: TreeSource;
   readonly limits: BridgeLimits;
-  /** If false, the data of private znodes is published too. */
+  /** If false, the data of private (not world-readable) znodes is published too. */
   readonly appliesAcls: boolean;
   readonly filter: PathFilter;
   readonly publishesValues: boolean;
 }
 
 export class PublishItems {
-  /** Values are switched off, but the broker may still retain some. */
+  /** Set if value topics are switched off, but the broker may still retain some to clear. */
   clearsValues = false;
   private readonly options: PublishItemsOptions;
   /** The ring sequence number of the next change to publish. */

@@ -29,12 +29,12 @@ export interface PeerHooks {
   readonly onTreeReplaced?: () => void;
   /** This server's view of the boards has changed. */
   readonly onBoards?: (view: EnsembleView) => void;
-  /** Server `sid` has sent a vote. Only Picket servers identify their incarnation. */
+  /** Server `sid` has sent a vote. Only Picket servers send an `incarnationId`. */
   readonly onVote?: (sid: number, boot: string | undefined) => void;
   readonly onElectionLinkDown?: (sid: number) => void;
   /** The current member list, `PeerRuntime.config.servers`, may have changed. */
   readonly onMembers?: () => void;
-  /** The reason why the server or its client port is waiting may have changed. */
+  /** The reason why the server is not serving, or its client port is closed, may have changed. */
   readonly onWaiting?: () => void;
   /** The server has halted; the process must exit with this code. */
   readonly onHalt: (exitCode: ExitCode, reason: string) => void;

@@ -67,11 +67,11 @@ export class StatsSampler {
     const { boards, peer } = this.runtime;
     const views = boards.view().boards;
     const servers = new Map<number, ServerSample>(boards.serverStats());
-    // Older versions report a temperature, but no statistics.
+    // Include servers without statistics: older Picket versions report only a temperature.
     for (const { sid, celsius } of views) {
       if (celsius !== null) servers.set(sid, { ...servers.get(sid), celsius });
     }
-    // A server without a leader does not know whether the others commit.
+    // A server without a leader does not know the commit rate, so it records null, not 0.
     this.samples.record(peer.isServing ? commitsPerSecond : null, servers);
   }
 }

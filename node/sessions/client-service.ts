@@ -42,7 +42,7 @@ import { admitLocalWrite, type LocalSessionRules } from './session-upgrade.ts';
 import { SlicedWork, WorkUnits } from './sliced-work.ts';
 import type { Downstream, Upstream } from './upstream.ts';
 
-/** A sync needs a path, but the leader ignores it. */
+/** The path `/` in jute encoding. A sync needs a path, although the leader ignores it. */
 const ROOT_RECORD = Uint8Array.of(0, 0, 0, 1, 0x2f);
 const KNOWN_SCHEMES = ['digest', 'ip', 'sasl', 'x509'];
 
@@ -163,7 +163,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   /**
    * Starts serving in this epoch; everything committed earlier has been applied. If the epoch is
    * unchanged, only the link to the leader was lost, and the leader may still hold uncommitted
-   * requests from that link. `isOldLinkClosed` means that the leader no longer reads from it.
+   * requests from that link. `isOldLinkClosed` means that the leader no longer reads that link.
    */
   begin(upstream: Upstream, epoch: number, isOldLinkClosed = true): void {
     const isSameEpoch = epoch === this.epoch;
@@ -209,7 +209,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     connection.close(reason);
   }
 
-  /** Disconnects paused clients: a snapshot carries no write results or watch events for them. */
+  /** Disconnects clients waiting for a leader: a snapshot has no write results or watch events. */
   onTreeReplaced(): void {
     if (this.pause.isActive) this.end('the tree was replaced by a snapshot from the leader');
   }
@@ -223,7 +223,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.disconnectClients(reason, () => true);
   }
 
-  /** Clears all session state, so only clients without a session may stay connected. */
+  /** Clears all session state, so `shouldDisconnect` must select every client with a session. */
   private disconnectClients(reason: string, shouldDisconnect: (client: Client) => boolean): void {
     for (const [id, client] of [...this.clients]) {
       if (!shouldDisconnect(client)) continue;
@@ -244,7 +244,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.localSessions?.begin((id) => this.replica.tree.sessions.has(id));
     const clients = [...this.clients.values()];
     const establishedClients = clients.filter(({ heldConnectFrame: held }) => held === null);
-    // Run deferred handshakes before resending: resuming a session closes its old connection.
+    // Run deferred handshakes first: resuming a session closes its old connection, whose requests
+    // must then not be resent.
     for (const client of clients) this.startDeferredHandshake(client);
     let resentCount = 0;
     for (const client of establishedClients) {
@@ -413,7 +414,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.authFailures += 1;
     const address = parseRemoteAddress(remote);
     this.audit?.onLoginFailed(address, scheme, user);
-    // An unknown scheme may be a password, if the user swapped the arguments of addauth.
+    // Omit an unknown scheme from the reason: it is a password if addauth arguments were swapped.
     const refused = KNOWN_SCHEMES.includes(scheme)
       ? `the ${scheme} login failed`
       : 'unknown scheme';
@@ -470,8 +471,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
 
 /**
  * Resends a session's pending requests to a new leader, in order and with the same cxids, and
- * returns their number. They are not in the new leader's history, so they never took effect and
- * never will.
+ * returns their number. This cannot apply a write twice: the originals are not in the new leader's
+ * history, so they never took effect and never will.
  */
 function resend(session: ClientSession, host: SessionHost): number {
   let sentCount = 0;

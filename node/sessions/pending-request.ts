@@ -7,7 +7,7 @@ export type Pending =
       readonly kind: 'write';
       readonly xid: number;
       readonly opCode: number;
-      /** Kept with its ids, in case it must be resent to a new leader. */
+      /** Kept, with the client's auth `ids`, in case the write must be resent to a new leader. */
       readonly body: Buffer;
       readonly ids: Ids;
       readonly startMs: number;
@@ -31,7 +31,7 @@ export type Pending =
       weight?: number;
     }
   | { readonly kind: 'ping'; readonly xid: number; readonly startMs: number }
-  /** A write whose result is known locally, so it was not sent upstream. */
+  /** A write whose result is known locally, so it was not sent to the leader. */
   | {
       readonly kind: 'unsent';
       readonly xid: number;

@@ -28,7 +28,7 @@ const DOCS_HINT = 'see docs/host-agent.md, "Authorization"';
 export interface AuthorizationRequest {
   readonly requester: PowerRequester;
   readonly deed: PowerAction;
-  /** The board that the action (`deed`) applies to. */
+  /** The board that the action applies to. */
   readonly sid: number;
   readonly ownSid: number;
   readonly hasKey: boolean;

@@ -23,12 +23,12 @@ export const WEB_UI_LIMITS = {
   subtreeBytesMax: 4 * 1024 * 1024,
   /** Concurrent exports, imports and recursive deletes per server. */
   subtreesMax: 2,
-  /** How long a deleted subtree can be restored. All of them share `subtreeBytesMax`. */
+  /** How long a deleted subtree can be restored. All such subtrees share `subtreeBytesMax`. */
   restoreMs: 600_000,
   /** Znodes per transaction in an import or recursive delete. */
   batchZnodesMax: 500,
   aclEntriesMax: 1000,
-  /** Locks that one search finds, and the contenders shown for each in a list of locks. */
+  /** Locks found per search, and the holders and waiters shown per lock in a list of locks. */
   lockPathsMax: 5000,
   listedContendersMax: 6,
   /** Paths per live message, and the minimum interval between messages. */

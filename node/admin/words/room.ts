@@ -1,7 +1,7 @@
-/** The Picket-specific `room` command: memory usage and limits, to explain a SystemError. */
+/** Picket's four-letter word `room`: memory usage and limits, for diagnosing a SystemError. */
 import type { ServerView } from '../view/view-types.ts';
 
-/** One name TAB value per line. Sizes are in bytes. */
+/** One tab-separated name and value per line. Sizes are in bytes. */
 export function roomText({ memory, mode }: ServerView): string {
   const { leader } = memory;
   const lines = [

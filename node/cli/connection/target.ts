@@ -63,7 +63,7 @@ export async function resolveTarget(
   const isSecure = wantsTls || (board !== undefined && needsTls(board, given));
   const stores = isSecure ? selectStores(options, properties, board) : undefined;
   const tls = stores && (await loadTls(stores));
-  // A user who gives their own TLS stores does not get the board's SASL login either.
+  // If the user gives their own TLS stores, use none of the board's credentials, not even SASL.
   const loginBoard = stores?.isBoard === false ? undefined : board;
   const logins = readLogins(options, properties, loginBoard, context);
   for (const key of properties.unusedKeys) {

@@ -1,7 +1,8 @@
 /**
- * Looks for firewall rules on this board that block the servers' ports. A local probe cannot show
- * that other boards are blocked, and established connections hide the problem until the next
- * election. Rules are matched individually, not evaluated as a chain. Only root can list them.
+ * Looks for firewall rules on this board that block the servers' ports. It reads the rules,
+ * which needs root, because a probe from this board cannot show that other boards are blocked, and
+ * established connections hide the problem until the next election. Rules are matched
+ * individually, not evaluated as a chain.
  */
 import { type Findings, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';

@@ -53,8 +53,8 @@ export class EnsembleAccess {
   }
 
   /**
-   * Returns the leader and its configuration. Only that one is authoritative: a server that has not
-   * been added yet may report the members in its own zoo.cfg.
+   * Returns the leader and its configuration. Only the leader's is authoritative: a server that has
+   * not been added yet may report the members in its own zoo.cfg.
    */
   async findLeader(): Promise<{ current: Configuration; leader: Endpoint }> {
     const { servers } = await this.readConfiguration(undefined);
@@ -81,8 +81,8 @@ export class EnsembleAccess {
   }
 
   /**
-   * The members that serve, except for followers that have no vote yet (core/zab/amnesia.ts),
-   * because those do not count toward a quorum.
+   * The members that are serving. Excludes followers that lost their data and may not vote yet
+   * (core/zab/amnesia.ts), because they do not count toward a quorum.
    */
   async findOnline({ servers }: Configuration): Promise<Set<number>> {
     const reports = await Promise.all(servers.map((server) => this.query(server)));
@@ -134,8 +134,8 @@ export class EnsembleAccess {
     const fromLine = { ...first, host: isAny ? host : clientHost, port };
     const named = this.named.get(sid);
     if (named === undefined || formatHostPort(named) === formatHostPort(fromLine)) return fromLine;
-    // Use the address from the user only if the line's election port is open. Otherwise a mistake
-    // in the line would go unnoticed.
+    // Prefer the user's address only if the election port in the `server.N` line is reachable.
+    // Otherwise the server would appear online even if its line were wrong.
     return (await probePort({ host, port: electionPort })) === 'open' ? named : fromLine;
   }
 }

@@ -1,4 +1,4 @@
-/** Forwards signals to the running command. While none runs, they stop this process instead. */
+/** Forwards signals to the running command. If none is running, a signal stops this process. */
 import os from 'node:os';
 import process from 'node:process';
 
@@ -19,7 +19,7 @@ export class Signals {
     for (const signal of FORWARDED) process.on(signal, () => this.receive(signal));
   }
 
-  /** Aborts only while no command runs: a running command decides for itself when it is done. */
+  /** Aborted by a signal only while no command runs: a running command decides when to exit. */
   get interrupted(): AbortSignal {
     return this.controller.signal;
   }
@@ -36,7 +36,7 @@ export class Signals {
     return exitCode;
   }
 
-  /** Call last. Re-raises SIGINT: a shell aborts its script only if the child dies of it. */
+  /** Call last. Re-raises SIGINT: a shell aborts its script only if SIGINT killed the child. */
   conclude(exitCode: number): number {
     if (this.stopSignal === 'SIGINT' && exitCode === exitCodeOf(null, 'SIGINT')) {
       process.removeAllListeners('SIGINT').kill(process.pid, 'SIGINT');

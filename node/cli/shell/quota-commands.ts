@@ -201,7 +201,7 @@ async function withExistingQuota(
   }
 }
 
-/** The extra `=` in the middle hides the later keys from servers that do not support them. */
+/** The extra `=` before the `;` hides the hard limits from servers that do not support them. */
 function formatLimits(limits: QuotaNumbers): string {
   const { count, bytes, byteHardLimit, countHardLimit } = limits;
   const hard = `byteHardLimit=${byteHardLimit};countHardLimit=${countHardLimit}`;

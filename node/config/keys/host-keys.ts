@@ -13,7 +13,7 @@ export function readHost(settings: Settings, isTrial: boolean): HostConfig {
     settings.warn('picket.host.port', 'has no effect without picket.cluster.keyFile');
   }
   const key = 'picket.host.poweroff';
-  // No default with picket.trial: `picket up` sets it on a workstation, which must stay on.
+  // No default with picket.trial, which `picket up` sets: never power off a user's workstation.
   const text = settings.text(key) ?? (isTrial ? '' : POWEROFF_DEFAULT);
   const poweroff = text.split(/\s+/).filter((word) => word !== '');
   if (poweroff.length === 0 && settings.text(key) !== undefined) {
@@ -31,7 +31,7 @@ export function checkHostPort(
   const ports = [clientPort, self?.quorumPort, self?.electionPort];
   const key = 'picket.host.port';
   if (clusterKeyFile === undefined) return;
-  // Only a warning, because 0.2.0 ignored secureClientPort and started.
+  // Only warn: Picket 0.2.0 ignored secureClientPort, and a zoo.cfg that it accepted must load.
   if (secureClientPort === host.port)
     settings.warn('secureClientPort', `is also the host agent's port (${key}); use another port`);
   if (!ports.includes(host.port)) return;

@@ -65,7 +65,7 @@ export function readTimeouts(settings: Settings, isReplicated: boolean): Timeout
   };
 }
 
-/** As in ZooKeeper, a standalone server has no local sessions: they only save quorum traffic. */
+/** As in ZooKeeper, a standalone server has no local sessions: it has no quorum traffic to save. */
 export function readLocalSessions(
   settings: Settings,
   isReplicated: boolean,
@@ -106,7 +106,7 @@ export function readClientListener(
   const backlog = { fallback: -1, min: -1, max: INT_MAX };
   const clientPortListenBacklog = settings.lenientInteger('clientPortListenBacklog', backlog);
   const isPortUnknown = isOwnLineUnknown || settings.isInvalid('clientPort');
-  // Without a plain port, clientPortAddress still applies to the service registry and the web UI.
+  // With only a secure port, clientPortAddress is valid: the service registry and web UI use it.
   const hasSecurePort = Boolean(settings.get('secureClientPort'));
   const linePort = self?.clientPort;
   if (linePort !== undefined) {
@@ -239,7 +239,7 @@ export function readDataRules(settings: Settings): DataRules {
   return { extendedTypesEnabled, enforceQuota, fsyncWarningMs };
 }
 
-/** How the leader deletes containers and TTL znodes. It checks far more often than ZooKeeper. */
+/** Cleanup of containers and TTL znodes. The default interval is far shorter than ZooKeeper's. */
 export function readContainers(settings: Settings): PeerConfig['containers'] {
   const integer = (key: string, fallback: number, min: number): number =>
     settings.lenientInteger(`znode.container.${key}`, { fallback, min, max: INT_MAX });

@@ -3,7 +3,7 @@
  * it will be when the request is applied, and the transaction states the results in absolute terms.
  * A failed request becomes an ErrorTxn, which is proposed like any other so that its response stays
  * in order. The checks run in ZooKeeper's order (PrepRequestProcessor.java), because clients can
- * see which one failed. Only the overlay changes, never the tree.
+ * see which one failed. Only the pending state (overlay.ts) changes, never the tree.
  */
 import { assertNever, invariant } from '../invariant.ts';
 import { Perms } from '../tree/acl/acl.ts';
@@ -58,7 +58,7 @@ export class Preparer {
     return prepareMulti(request, this.overlay, (op) => prepareOne(scope, op));
   }
 
-  /** A point for `rollback`; valid until the next `applied`. */
+  /** Returns a savepoint for `rollback`; valid until the next `applied`. */
   mark(): number {
     return this.overlay.mark();
   }
@@ -225,7 +225,7 @@ function prepareCloseSession(scope: PrepareScope): CloseSessionTxn {
   return { type: OpCode.closeSession, paths: isListed ? paths.toSorted() : null };
 }
 
-/** The error for a missing znode. The path is only validated in this case. */
+/** The error for a missing znode. Only then is the path validated: an existing one is valid. */
 function missingNodeError(path: string): ErrorTxn {
   const isValidPath = validatePath(path, false) === null;
   return errorTxn(isValidPath ? ErrorCode.noNode : ErrorCode.badArguments);

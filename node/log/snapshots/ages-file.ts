@@ -23,7 +23,7 @@ export const AGES_NAME = 'ages';
 const AGES_VERSION = 1;
 
 export interface SavedAges {
-  /** The current time on the clock that measures ages. */
+  /** The time of the save, on a clock that runs only while serving. `atMs` uses the same clock. */
   readonly nowMs: number;
   /** The time by which each zxid had been applied, in whole milliseconds. Oldest first. */
   readonly points: readonly { readonly zxid: Zxid; readonly atMs: number }[];

@@ -7,7 +7,7 @@
 
 /** Below this journal size, replay at startup is cheaper than another snapshot. */
 export const LOG_BYTES_MIN = 16 * 1024 * 1024;
-/** Journal bytes per snapshot byte. */
+/** A snapshot is due when the journal reaches this multiple of the last snapshot's size. */
 export const SNAPSHOT_RATIO = 2;
 /**
  * A snapshot is also due when `allocatedBytes` reaches this many times the `writtenBytes` limit.
@@ -19,7 +19,7 @@ export const ALLOCATION_RATIO = 4;
 export interface LogSize {
   /** Bytes written to disk, in whole blocks. */
   readonly writtenBytes: number;
-  /** Total size of the segments started since. */
+  /** Total size of the segments created since the snapshot. */
   readonly allocatedBytes: number;
 }
 

@@ -1,10 +1,10 @@
 /**
  * Announces the ensemble to Home Assistant. One server, the reporter, publishes all devices and the
- * ensemble's summary. It is not always the leader, which may be missing or have no bridge. The
- * devices are retained, so they survive a restart of Home Assistant.
+ * ensemble's summary. The reporter is not always the leader: there may be no leader, or it may have
+ * no MQTT bridge. The device messages are retained, so they survive a restart of Home Assistant.
  *
- * `<base>/discovery` lists their topics. From that list any server can remove them later, even
- * after the prefix has been deleted from its configuration.
+ * `<base>/discovery` lists the device topics. From that list any server can remove the devices
+ * later, even after Home Assistant's discovery prefix has been deleted from its configuration.
  */
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import type { Cancel, Clock } from '../../core/clock.ts';
@@ -27,7 +27,7 @@ export interface DiscoveryOptions {
   /** Undefined if discovery is off on this server. */
   readonly homeAssistantPrefix: string | undefined;
   readonly openLink: OpenLink;
-  /** Receives what this server publishes on `<base>/discovery`, since an ACL may hide the echo. */
+  /** Gets each list published on `<base>/discovery`: the broker's ACL may block reading it back. */
   readonly onAnnounced: (payload: string) => void;
   /** This server is no longer the reporter. Its last messages may have replaced its successor's. */
   readonly onResigned: () => void;
@@ -77,7 +77,7 @@ export class Discovery {
     this.summary = prefix === undefined ? '' : encodeSummary(input.view);
     if (this.summary !== this.publishedSummary) this.publishSummary();
     if (this.cancelBatch !== undefined || !this.isOutdated) return;
-    // The delay combines the changes of a startup or an election.
+    // Wait briefly, so that the many changes of a startup or an election go out in one batch.
     this.cancelBatch = clock.after(limits.cursorWaitMs, () => this.publishDevices());
   }
 
@@ -151,7 +151,8 @@ export class Discovery {
       this.publishedDevices = '';
       this.cancelBatch = clock.after(limits.discoveryRetryMs, () => this.publishDevices());
     }
-    // Home Assistant expires an entity whose configuration changes, until its next message.
+    // Republish the summary: after an entity's configuration changes, Home Assistant shows it as
+    // expired until its next state message.
     this.cancelRepeat?.();
     if (wanted.size === 0) this.publishSummary();
     else this.cancelRepeat = clock.after(limits.cursorWaitMs, () => this.publishSummary());
@@ -163,7 +164,7 @@ export class Discovery {
     onAnnounced(list);
   }
 
-  /** With discovery on, even an empty list is retained, because the summary needs removing too. */
+  /** With discovery on, even an empty list is retained, to trigger the summary's later removal. */
   private encodeList(topics: readonly string[]): string {
     if (topics.length === 0 && this.options.homeAssistantPrefix === undefined) return '';
     return JSON.stringify({ topics: [...topics].sort() });
@@ -207,7 +208,7 @@ function isSwitchedOff({ states }: DiscoveryInput): boolean {
   return connected.length > failed.length && !connected.some((it) => it.homeAssistant);
 }
 
-/** Null stands for unknown. Only a Picket leader knows which servers follow it. */
+/** Null in the summary means unknown: only a Picket leader knows which servers follow it. */
 function encodeSummary({ leaderSid, mayFail, boards }: EnsembleView): string {
   const roles = boards.map(({ sid, role }) => [sid, sid === leaderSid ? 'leading' : role]);
   return JSON.stringify({
@@ -221,7 +222,7 @@ function fingerprint(devices: Devices): string {
   return JSON.stringify([...devices]);
 }
 
-/** Undefined for another program's message. */
+/** Undefined if the payload is not a topic list, as when another program published it. */
 function decodeList(payload: string): string[] | undefined {
   try {
     const { topics }: { topics: unknown[] } = JSON.parse(payload);

@@ -1,7 +1,8 @@
 /**
- * Receives requests for as long as this server leads and owns the topic. It has a connection of its
- * own, so that requests do not wait behind the stream of changes. The session is clean: a request
- * is executed promptly or never, whereas a persistent session would deliver stale ones later.
+ * Receives requests while this server leads and owns the base topic. It has its own broker
+ * connection, so that requests do not wait behind the stream of changes. It uses a clean MQTT
+ * session, so a request is executed promptly or never; a persistent session would deliver stale
+ * requests later.
  */
 import { randomBytes } from 'node:crypto';
 import type { RequestCounts } from '../../core/bridge-report.ts';
@@ -35,7 +36,7 @@ export interface RequestListenerOptions {
   readonly onRefused: (request: Request | InvalidRequest, error: RequestError) => void;
 }
 
-/** How long the connection stays open for the reply to a write that spans an election. */
+/** How long `end` keeps the connection open for the reply to a write that spans an election. */
 const LAST_REPLY_MS = 5000;
 
 export class RequestListener {
@@ -62,7 +63,7 @@ export class RequestListener {
         this.failure = reason;
       },
       onMessage: (topic, payload, isRetained, properties) => {
-        // Ignore stored messages. A live message has no retain flag, even if its sender set one.
+        // Ignore retained messages, which are stale. The broker clears the flag on live messages.
         if (!isRetained && !this.isEnded) this.onMessage(topic, payload, properties);
       },
     });

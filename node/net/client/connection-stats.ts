@@ -59,7 +59,7 @@ export class ConnectionStats {
   /** Frames in and out. */
   received = 0;
   sent = 0;
-  /** Requests that have no reply yet (`queued`). */
+  /** Requests that have no reply yet, reported as `queued`. */
   outstanding = 0;
   /** The op code of the last reply; null before the first. */
   lastOpCode: number | null = null;

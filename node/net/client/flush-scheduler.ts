@@ -23,7 +23,7 @@ export class FlushScheduler {
     this.timers = timers;
   }
 
-  /** Call at most once per connection between flushes. */
+  /** Do not add a connection again until it has been flushed. */
   add(connection: Flushable): void {
     this.added.push(connection);
     this.schedule();

@@ -49,7 +49,7 @@ export class MemberAddresses {
       (addresses) => {
         if (this.addressesByHost.has(host)) this.addressesByHost.set(host, addresses);
       },
-      // Keep the previous addresses. The ports already log names that do not resolve.
+      // Keep the previous addresses. The election and quorum ports log failed lookups.
       () => undefined,
     );
   }

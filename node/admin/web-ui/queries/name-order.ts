@@ -8,7 +8,7 @@ import { BYTES_PER_UNIT } from './scan.ts';
 export interface NameOrder {
   /** Keys compare as strings, and sort before U+FFFF. The empty name has the smallest key. */
   keyOf(name: string): string;
-  /** The work units that building and comparing the key costs. */
+  /** The cost of building and comparing the key, in the work units of sliced-work.ts. */
   unitsOf(name: string): number;
 }
 
@@ -20,7 +20,7 @@ export const PLAIN_ORDER: NameOrder = {
   unitsOf: (name) => WorkUnits.path + name.length / BYTES_PER_UNIT,
 };
 
-/** Ignores case and compares numbers by value. Sequential names follow, by their counter alone. */
+/** Ignores case and compares numbers by value. Sequential names come last, by counter. */
 export const NATURAL_ORDER: NameOrder = {
   keyOf(name) {
     const sequence = SEQUENCE.exec(name.slice(-11))?.[1];
@@ -35,7 +35,7 @@ export function nameOfKey(key: string): string {
   return key.slice(key.lastIndexOf('\0') + 1);
 }
 
-/** Makes a number with more digits sort later. */
+/** Prefixes a number with its digit count, so that longer numbers sort later. */
 function withLength(_match: string, digits: string): string {
   return `0${String.fromCharCode(digits.length)}${digits}`;
 }

@@ -5,7 +5,7 @@
  * A server is foreign if its id is settled (see identity.ts) and differs from ours. Foreign servers
  * are ignored. A server without the id (ZooKeeper, an earlier Picket version, or imported data) may
  * or may not be a member. It may be elected only if the voters that share the id are not a quorum,
- * because such a quorum would already hold every committed write.
+ * because such a quorum holds every committed write and can elect one of its own members instead.
  */
 
 import { areForeign, type EnsembleId, type EnsembleIdentity } from '../identity.ts';
@@ -75,7 +75,8 @@ export class Affiliations {
   disconnected(sid: number): void {
     const lastVote = this.lastVotes.get(sid);
     if (lastVote === undefined) return;
-    // Forget a foreign server. Remember any other, because peers may still forward votes for it.
+    // Forget a foreign server. Keep the last vote of any other: peers may still vote for that
+    // server, and `mayElect` then needs its ensemble id.
     if (this.isForeign(sid)) this.lastVotes.delete(sid);
     else this.lastVotes.set(sid, { ...lastVote, atMs: Number.NEGATIVE_INFINITY });
   }
@@ -148,7 +149,7 @@ export class Affiliations {
   }
 }
 
-/** While a server waits for its board to recover, it asks who leads (round 0) but does not vote. */
+/** A server waiting for its board to recover does not vote; it only probes for the leader. */
 function isProbe({ state, electionEpoch }: Notification): boolean {
   return state === PeerState.looking && electionEpoch === 0;
 }

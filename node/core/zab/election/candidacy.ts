@@ -68,9 +68,9 @@ export class Candidacy {
   private get mayLead(): boolean {
     const { nowMs, stalledAtMs, mustResync, members } = this.ctx;
     if (mustResync || nowMs < this.declinesUntilMs || nowMs >= stalledAtMs) return false;
-    // Servers with the old zoo.cfg ignore votes for a new voter. If the others voted for it, the
-    // vote could split so that no candidate gets a quorum. This does not apply to a
-    // reconfiguration, which tells the others about its new voters.
+    // Servers with the old zoo.cfg ignore votes for a new voter. If the updated servers voted
+    // for it, the vote could split so that no candidate gets a quorum. This does not apply to a
+    // reconfiguration, which announces its new voters to all servers.
     const isAnnounced = this.ctx.configurations?.pending != null;
     if (members.isNewVoter && !isAnnounced && !(this.isNeeded && members.isElectable(this.lost)))
       return false;

@@ -17,7 +17,7 @@ import type { LearnerHandler } from './learner-handler.ts';
 export class IdAgreement {
   private readonly ctx: ZabContext;
   private readonly handlers: ReadonlyMap<number, LearnerHandler>;
-  /** By sid, the voters that have promised this epoch. A promise outlasts its connection. */
+  /** By sid, the voters that sent ACKEPOCH (the Paxos promise). Kept after they disconnect. */
   private readonly promised = new Map<number, LearnerHandler>();
   private readonly storedBy = new Set<number>();
   private readonly sent = new WeakMap<LearnerHandler, EnsembleId>();

@@ -38,7 +38,7 @@ export interface LocalEnvironment {
   readonly hardware: Hardware;
   /** The main module of the `--other` version of Picket. */
   readonly otherMain: string | undefined;
-  /** The super user's `name:password`, which only a layout with spares uses. */
+  /** The super user's `name:password`, used only to reconfigure a layout with spare boards. */
   readonly login: string;
 }
 
@@ -53,7 +53,7 @@ export class LocalBoard implements Board {
   /** The path as seen from this process. */
   readonly dataDir: string;
   readonly server: ServerService;
-  /** True after a heat fault is repaired, until the next heat or read-only card fault. */
+  /** Set from the repair of a heat fault until the next heat or read-only disk fault. */
   hasCooled = false;
   private readonly localEnv: LocalEnvironment;
   private spec: BoardSpec;

@@ -13,12 +13,12 @@ import { usePoll } from './poll.ts';
 import { SessionList } from './session-list.tsx';
 import { SessionPage } from './session-page.tsx';
 
-/** More would push the sessions off the screen. */
+/** Locks shown before the list is expanded. More would push the sessions off the screen. */
 const FIRST_LOCKS = 6;
 
 /** `path` is `/`, or `/` and a session id. */
 export function ClientsView({ path }: { readonly path: string }): VNode {
-  // Without a login, the status 401 would be taken to mean that the whole web UI requires one.
+  // Fetch sessions only after a login: a 401 would be taken to mean that the whole UI needs one.
   const isLoggedIn = authorization.value !== null || currentUser.value.user !== null;
   const id = path.slice(1);
   if (boards.value?.tree === 'closed') {

@@ -98,9 +98,9 @@ function Dialog({ entry }: { readonly entry: Entry }): VNode {
   const removeEntry = (): void => {
     entries.value = entries.value.filter((each) => each !== entry);
   };
-  // For other ways to close a dialog, such as the Back gesture of a phone.
+  // Handles close requests other than Escape and ×, such as the Back gesture of a phone.
   const onCancel = (event: Event): void => {
-    // A file input fires `cancel` too.
+    // Ignore the `cancel` event that bubbles up from a file input.
     if (event.target !== element.current || !event.cancelable) return;
     event.preventDefault();
     requestClose();

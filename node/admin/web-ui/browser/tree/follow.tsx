@@ -6,7 +6,7 @@ import { type Query, storage } from '../api.ts';
 import { type FetchResult, useFetch } from '../parts/fetch.tsx';
 
 const FOLLOW_KEY = 'picket follow';
-/** The server scans all children for each page, so longer lists are reloaded less often. */
+/** A reload waits 1 ms per this many children, because the server scans them all for each page. */
 const CHILDREN_PER_MS = 20;
 
 export const isFollowing = signal(storage()?.getItem(FOLLOW_KEY) === 'true');
@@ -31,8 +31,8 @@ export function FollowSwitch(): VNode {
 }
 
 /**
- * Like `useFetch`, but while Follow is on, it refetches when `changeKey` changes. It waits for the
- * running request, or responses from a slow server would always be aborted. A change of
+ * Like `useFetch`, but while Follow is on, it refetches when `changeKey` changes. It first lets the
+ * running request finish; otherwise every request to a slow server would be aborted. A change of
  * `isForbidden` always refetches, to remove content from the screen as soon as read permission is
  * lost.
  */
