@@ -44,9 +44,9 @@ interface Rule {
   /** The rule applies only while this other signal is bad too. */
   readonly onlyWith?: SignalName;
   readonly action: FaultAction;
-  /** A halt needs the leader's permission. */
+  /** The server asks the leader for permission before it halts. */
   readonly asksFirst?: true;
-  /** Snapshots are postponed while the finding lasts. */
+  /** Snapshots are postponed while the finding (a confirmed fault; see signal.ts) lasts. */
   readonly holdsSnapshots?: true;
   /**
    * The rule triggers when the signal has been bad for a total of `bad` seconds within `window`.
@@ -225,7 +225,7 @@ export function buildFaultTable({ model, rules, criticalCelsius }: PolicyOptions
     const configuredAction = rules.maxActions.get(signal) ?? 'halt';
     if (configuredAction === 'off' || (usesCriticalTrip && criticalCelsius === null)) continue;
     const action = milderAction(rule.action, milderAction(configuredAction, maxAction));
-    // Skip a rule whose action was downgraded, if an earlier rule for this signal has that action.
+    // A downgraded rule is redundant if an earlier rule for this signal has the same action.
     if (rows.some((it) => it.signal === signal && it.action === action && action !== rule.action))
       continue;
     const { bad, hysteresis, unit, range, limit: defaultLimit } = LIMITS[signal];

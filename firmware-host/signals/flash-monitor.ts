@@ -1,6 +1,6 @@
 /**
  * Monitors wear of the journal's disk: logs the assumed endurance at startup, and warns daily if
- * writes exceed the budget. It must never write to the disk, or stop a server for lack of a sensor.
+ * writes exceed the budget. It must never write to the disk, or fail if wear data is unavailable.
  */
 
 import os from 'node:os';
@@ -135,7 +135,7 @@ export class FlashMonitor {
     const processBytes = this.options.processBytes();
     yield ['avg_journal_bytes_per_txn', ratio(journalBytes, txns)];
     yield ['avg_journal_flushes_per_txn', ratio(flushes, txns)];
-    // At first, most writes come from preallocating journal segments.
+    // At first, most writes come from preallocating journal segments, which inflates the ratio.
     const hasEnoughData = txnBytes >= AMPLIFICATION_SAMPLE_BYTES_MIN;
     yield ['avg_write_amplification', hasEnoughData ? processBytes / txnBytes : 0];
     yield ['storage_written_bytes', processBytes];

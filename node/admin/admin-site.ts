@@ -46,7 +46,7 @@ export class AdminSite implements Site {
     if (exchange.path.startsWith('/api/')) return await (await this.loadedWebUi()).handle(exchange);
     const { sendFile } = await import('./web-ui/static-files.ts').catch(explainUpgrade);
     sendFile(exchange);
-    // The API loads while the browser is busy with the files. Its first call reports a failure.
+    // Preload the API while the browser fetches files. The first API request reports any failure.
     this.loadedWebUi().catch(() => undefined);
   }
 
@@ -71,7 +71,8 @@ export class AdminSite implements Site {
       if (isLoopback) return;
       throw new HttpError(403, 'This port requires HTTPS and a client certificate.');
     }
-    // Commands other than backups ignore ACLs, so accept only certificates that ZooKeeper would.
+    // Commands other than backups ignore ACLs, so they require a certificate from the port's own
+    // trust store, as in ZooKeeper. One that only the client trust store accepts is not enough.
     const isBackup = SNAPSHOT_COMMAND_NAMES.includes(path.slice(commandUrl.length + 1));
     if (tls.isInPortTrustStore || !this.isApiPath(path) || isBackup) return;
     throw new HttpError(

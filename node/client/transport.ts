@@ -24,7 +24,7 @@ export type Dial = (address: HostPort) => Transport;
 export interface Endpoint extends HostPort {
   /** Default: TCP, without a login. */
   readonly dial?: Dial | undefined;
-  /** `dial` uses TLS. */
+  /** Whether `dial` uses TLS. */
   readonly isSecure?: boolean | undefined;
 }
 

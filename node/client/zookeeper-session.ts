@@ -86,7 +86,10 @@ interface Authentication {
 const CALLS_MAX = 10_000;
 const LENGTH_PREFIX_BYTES = 4;
 const XID_MAX = 0x7fffffff;
-/** Minimum connection attempts per session timeout: a starting server may never respond. */
+/**
+ * Minimum connection attempts per session timeout. A server that is starting may accept a
+ * connection and never respond, so one attempt must not use up the whole timeout.
+ */
 const ATTEMPTS_MIN = 3;
 /**
  * Upper limit for the attempts per session timeout when the client has learned of more servers, so
@@ -98,7 +101,7 @@ const STABLE_MS = 1_000;
 const CLOSE_TIMEOUT_MS_MAX = 3_000;
 
 export class ZooKeeperSession {
-  /** A LoginError, or a TlsError while no server has been reached. */
+  /** Why the client cannot connect: a LoginError, or a TlsError if no server was ever reached. */
   failure: ZooKeeperError | undefined;
   private readonly options: SessionOptions;
   private readonly rotation: HostRotation;
@@ -116,8 +119,8 @@ export class ZooKeeperSession {
   private grantedTimeoutMs: number;
   private lastZxidSeen = 0;
   /**
-   * Watches are restored as of this zxid. An event's zxid would be too late, because the connection
-   * can close between two events of one transaction.
+   * Watches are restored as of this zxid. Using the zxid of a watch event could lose events,
+   * because the connection can close between two events of one transaction.
    */
   private lastReplyZxid = 0;
   private lastXid = 0;
@@ -348,8 +351,8 @@ export class ZooKeeperSession {
     // it answers that read, and an out-of-order reply closes the connection. The server's member
     // list may be outdated anyway.
     this.members?.setServer(response.readOnly ? undefined : host);
-    // Wait for the application's first request or a ping: a server that requires a login would
-    // reject an earlier request, and the application may log in only after connecting.
+    // Watch the member list only after the application's first request or a ping. The application
+    // may log in only after connecting, and a server that requires a login would reject the read.
     if (this.lastXid > 0) this.members?.ensureWatching();
     this.options.onEvent(response.readOnly ? 'ConnectedReadOnly' : 'SyncConnected');
     this.onConnectedForClose?.();

@@ -32,7 +32,7 @@ export interface InstanceDetails {
   readonly createdAtMs: number;
   /** The session that owns the znode; null if it is not ephemeral. */
   readonly session: string | null;
-  /** The timeout of that session, which is the TTL of a lease. */
+  /** The timeout of that session. For a lease (see `isLease`), this is its TTL. */
   readonly timeoutMs: number | null;
   /** True if the instance was registered over HTTP, and not by a ZooKeeper client. */
   readonly isLease: boolean;

@@ -13,8 +13,9 @@ export const text: Codec<string> = {
 };
 
 /**
- * JSON. `parse` returns the value, or throws if it is wrong, like a schema's `parse`. It validates
- * what is read, and what is about to be written, in the form that a reader would get.
+ * JSON. `parse` is a validator, like a schema's `parse`: it returns the value, or throws if the
+ * value is invalid. It runs on every read, and before every write on the value as a reader would
+ * decode it.
  */
 export function json<T = unknown>(parse: (value: unknown) => T = (value) => value as T): Codec<T> {
   const validate = (encoded: string): T => {
@@ -36,7 +37,7 @@ export function json<T = unknown>(parse: (value: unknown) => T = (value) => valu
   };
 }
 
-/** `JSON.stringify` would write null or `{}` for these. */
+/** Rejects values that `JSON.stringify` would silently turn into null or `{}`. */
 function refuseLossy(_key: string, value: unknown): unknown {
   if (value instanceof Map) throw new TypeError('JSON cannot represent a Map; use an object');
   if (value instanceof Set) throw new TypeError('JSON cannot represent a Set; use an array');

@@ -14,7 +14,10 @@ export type Interruption = 'Aborted' | 'Timeout';
 /** One listener per signal: Node.js warns of a leak when many calls add their own. */
 const abortCallbacks = new WeakMap<AbortSignal, Set<() => void>>();
 
-/** Calls back when the signal aborts, unless it already has. Returns a function that cancels. */
+/**
+ * Calls back when the signal aborts, but not if it is already aborted. Returns a function that
+ * cancels the callback.
+ */
 export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
   if (signal === undefined) return () => undefined;
   const callbacks = abortCallbacks.get(signal) ?? new Set();
@@ -33,7 +36,10 @@ export function interruptionOf({ atMs, signal }: Deadline): Interruption | undef
   return performance.now() >= atMs ? 'Timeout' : undefined;
 }
 
-/** The caller checks `interruptionOf` first. Returns a function that cancels. */
+/**
+ * Calls back on timeout or abort. An earlier abort is not reported, so check `interruptionOf`
+ * first. Returns a function that cancels the callback.
+ */
 export function onDeadline(
   { atMs, signal }: Deadline,
   callback: (code: Interruption) => void,

@@ -97,7 +97,7 @@ export function isErrorCode(name: string): name is ErrorCode {
   return Object.hasOwn(MESSAGES, name);
 }
 
-/** The detail of NoNode for "/", which can be missing only below a chroot. */
+/** The `detail` of a NoNode error for "/", which means that the client's chroot is missing. */
 export function describeMissingChroot(chroot: string): string {
   return `the chroot ${JSON.stringify(chroot)} does not exist`;
 }

@@ -35,7 +35,7 @@ export class LatestStream<T> implements Stream<T> {
     this.readers.shift()?.();
   }
 
-  /** With a failure, the reader's loop throws it. */
+  /** If `failure` is given, the reader's `for await` loop throws it. */
   end(failure?: unknown): void {
     if (this.isEnded) return;
     this.isEnded = true;

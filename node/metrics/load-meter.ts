@@ -40,7 +40,7 @@ export class LoadMeter {
     const { count, sum } = summary;
     const previous = this.totals.get(summary) ?? ZERO;
     this.totals.set(summary, { count, sum });
-    // `srst` resets the summaries.
+    // A decrease means that the four-letter word `srst` has reset the summaries.
     const base = count < previous.count || sum < previous.sum ? ZERO : previous;
     return { count: count - base.count, sum: sum - base.sum };
   }

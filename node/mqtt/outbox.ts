@@ -1,5 +1,5 @@
 /**
- * Sends the bridge's packets to the link in order, and works around packets that make the broker
+ * Sends the MQTT bridge's packets in order, and works around packets that make the broker
  * disconnect. A packet that was in flight at a disconnect (a suspect) is resent with nothing else
  * in flight. An oversized message is sent without its data. A packet that the broker still refuses
  * is skipped and treated as acknowledged, so no packet can block the others for long.
@@ -53,7 +53,7 @@ export class Outbox {
 
   /**
    * For a znode's state or event, `withoutData` builds the shortest payload, and `redacted`
-   * replaces the payload if the znode became private while the packet was queued.
+   * replaces the payload if the znode stopped being world-readable while the packet was queued.
    */
   publish(
     topic: string,
@@ -155,7 +155,7 @@ export class Outbox {
     });
   }
 
-  /** The UNSUBACK also acknowledges earlier subscriptions, because a busy broker drops SUBACKs. */
+  /** An UNSUBACK also counts for earlier subscriptions, because a busy broker drops SUBACKs. */
   private sendUnsubscribe(packet: Packet): void {
     const pendingSubscriptions = [...this.inFlight].filter(({ kind }) => kind === 'subscribe');
     packet.send(() => {

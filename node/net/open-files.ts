@@ -13,7 +13,7 @@ export function openFilesMax(): number | null {
   return limit === null ? null : Number(limit[1]);
 }
 
-/** The files left for connections: `limit` minus `reserved`, but at least a quarter of `limit`. */
+/** Descriptors for connections: `limit` minus `reserved`, but at least a quarter of `limit`. */
 export function computeConnectionLimit(limit: number | null, reserved: number): number {
   if (limit === null) return Number.POSITIVE_INFINITY;
   return limit - Math.min(reserved, Math.floor((limit * 3) / 4));

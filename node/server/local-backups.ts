@@ -15,7 +15,7 @@ import type { Fields, LocalLink } from '../net/local/local-link.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { LastBackup } from './last-backup.ts';
 
-/** A receiver that reads nothing for this long must not block other backups. */
+/** A receiver that reads nothing for this long is disconnected, or it would block other backups. */
 const STALLED_MS = 120_000;
 
 export class LocalBackups {
@@ -45,7 +45,7 @@ export class LocalBackups {
   }
 
   private findRefusalReason(): string | null {
-    // In read-only mode, the tree may be arbitrarily old.
+    // Require a quorum, because in read-only mode the tree may be arbitrarily old.
     if (!this.runtime.peer.isServing) return 'This server is not in a quorum; see picket status';
     return this.isSending ? BACKUP_IN_PROGRESS : boardRefusalReason(this.runtime);
   }
@@ -63,7 +63,7 @@ export class LocalBackups {
       if (bytes === null) return;
       await send({ type: 'backupSize', bytes });
       for (const chunk of stream.chunks()) {
-        // A write to a fast receiver completes without returning to the event loop.
+        // Writes to a fast receiver complete at once, and would otherwise block the event loop.
         await yieldToEventLoop();
         if (link.isClosed) return;
         for (let at = 0; at < chunk.length; at += BACKUP_PIECE_BYTES)

@@ -11,7 +11,7 @@ import { onStopSignal } from './signals.ts';
 /** How long the process may linger after its work is done. */
 const EXIT_DELAY_MS = 300;
 
-/** Collects the exit code. The first reason wins. */
+/** Records why the process exits. The first `request` determines the exit code and the reason. */
 export class Shutdown {
   readonly done: Promise<number>;
   isFault = false;

@@ -156,7 +156,8 @@ export class Handshake {
         hasReadOnly: request?.hasReadOnly ?? false,
       }),
     );
-    // Use the leader's zxid if higher, because an observer has not logged outstanding proposals.
+    // Writes from the session's earlier connections may still be outstanding. An observer has not
+    // logged those proposals, so use the leader's `lastZxid` if it is higher.
     client.sinceZxid = Math.max(this.options.lastLogged(), lastZxid);
     client.session.establish(id, client.timeoutMs);
     if (request?.session.isNone === true) this.recordCreated(client);
@@ -217,7 +218,7 @@ export class Handshake {
     }
   }
 
-  /** Skips ids in use: a board without a real-time clock may reuse its startup timestamp. */
+  /** Skips ids in use: without a real-time clock, a restart may generate the same ids again. */
   private newId(): SessionId {
     let id = this.ids.next();
     while (this.host.replica.tree.sessions.has(id)) id = this.ids.next();
@@ -242,7 +243,7 @@ export class Handshake {
     else upstream?.revalidate(session, client.timeoutMs);
   }
 
-  /** As in ZooKeeper, a new session counts as a reply, and a resumed session does not. */
+  /** As in ZooKeeper, the statistics count a new session as a reply, but not a resumed session. */
   private recordCreated({ session: { connection }, requestedAtMs }: Client): void {
     const { host } = this;
     const { lastZxid } = host.replica.tree;
@@ -271,11 +272,13 @@ export function findRefusalReason(request: ConnectRequest, state: ServingState):
   if (isReadOnly && tree.sessions.has(request.session)) {
     return 'this server is read-only and cannot validate global sessions';
   }
-  // Refuse only a live session, so that a client learns of expiry even if no server has the key.
+  // The password of a keyed session (see session-id-generator.ts) needs the cluster key. Refuse
+  // only live sessions, so that a client learns of expiry even if no server has the key.
   if (state.lacksKey && isKeyedSession(request.session) && tree.sessions.has(request.session)) {
     return `the password of session ${request.session} needs the key in picket.cluster.keyFile`;
   }
-  // A ZooKeeper leader reports (e, 0) to its clients before the first transaction of its epoch.
+  // A client may have seen zxid (epoch, 0), which a ZooKeeper leader reports before the first
+  // transaction of its epoch.
   const lastZxid = Math.max(tree.lastZxid, makeZxid(epoch, 0));
   if (request.lastZxidSeen <= lastZxid) return null;
   const [clientZxid, serverZxid] = [formatZxid(request.lastZxidSeen), formatZxid(lastZxid)];

@@ -1,5 +1,5 @@
 /**
- * Tracks the count and size of local clients' writes that have been sent upstream and not yet
+ * Tracks the count and size of local clients' writes that have been sent to the leader and not yet
  * applied. A write still counts after its client disconnects (an orphan), so that a client cannot
  * bypass the limits by connecting, writing and disconnecting.
  */
@@ -22,7 +22,7 @@ export class InFlight {
   private orphanCount = 0;
   private orphanBytes = 0;
   private readonly isLarge: (bytes: number) => boolean;
-  /** Bytes of the large writes, awaited or not. */
+  /** Total size of the writes for which `isLarge` is true, including orphans. */
   largeBytes = 0;
 
   constructor(isLarge: (bytes: number) => boolean = () => false) {

@@ -43,7 +43,7 @@ export class BrokerDialer {
     return (options) => connect({ ...options, wsOptions: { createConnection: dial } });
   }
 
-  /** Also reloads the stores periodically, so that a renewal clears the expiry warning. */
+  /** Reloads the stores periodically, so that renewing a certificate clears its expiry warning. */
   watch(timers: Timers, log: Log): Cancel | undefined {
     return this.config && this.credentials?.watch(timers, log);
   }
@@ -51,7 +51,7 @@ export class BrokerDialer {
   private async load(): Promise<TlsCredentials | string> {
     const needs = { needsKeyStore: false, needsTrustStore: false };
     if (this.config !== undefined) return await loadCredentials(this.config, needs);
-    // Without settings, keep all the cipher suites of Node.js, which an old broker may need.
+    // Without TLS settings, keep Node.js's default cipher suites, which an old broker may need.
     const material = {
       context: tls.createSecureContext(),
       options: {},

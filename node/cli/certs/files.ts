@@ -14,7 +14,7 @@ export const roleFolder = (role: Role): string => `${role}s`;
 export const keyStoreFile = (role: Role, name: string): string => `${roleFolder(role)}/${name}.pem`;
 export const propertiesFile = (name: string): string => `clients/${name}.properties`;
 
-/** File names are relative to the directory. Everything in a subfolder is private. */
+/** File names are relative to the directory. Only the owner can read the files in subfolders. */
 export class CertsDirectory {
   readonly root: string;
   isChanged = false;

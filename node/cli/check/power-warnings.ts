@@ -1,4 +1,4 @@
-/** Warnings of `picket check` about power control, which would otherwise fail only when used. */
+/** `picket check` warnings for power control settings that would otherwise fail only when used. */
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';

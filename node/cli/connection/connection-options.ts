@@ -15,8 +15,8 @@ export interface ConnectionOptions {
 }
 
 /**
- * `board` is --config, the zoo.cfg on this board. Commands that send only four-letter words omit
- * `login`.
+ * The group `board` contains only --config, the zoo.cfg on this board. Commands that send only
+ * four-letter words omit the group `login`.
  */
 export type OptionGroup = 'board' | 'tls' | 'login';
 
@@ -43,7 +43,7 @@ export function addConnectionOptions(command: Command, groups: readonly OptionGr
   return command;
 }
 
-/** The default is applied in target.ts, because it differs on a board that has no plain port. */
+/** target.ts applies the default, which differs if this board's server accepts only TLS. */
 export function serverOption(description: string): Option {
   return new Option('--server <host:port,...>', `${description} (default: ${SERVER_DEFAULT})`);
 }

@@ -44,19 +44,19 @@ export interface RecoveryPlan {
   readonly origin: RecoveryOrigin;
   /** As in /zookeeper/config. */
   readonly members: string;
-  /** The servers that the source leaves out, as far as their lines are known, in the same form. */
+  /** The known `server.N` lines of the servers that the source removes, in the same format. */
   readonly removed: string;
 }
 
 export type Decision =
   | { readonly kind: 'refuse'; readonly reason: string }
-  /** This server has been recovered, and waits for its start or for the others. */
+  /** This server is already recovered. It only has to be started, or to wait for the others. */
   | { readonly kind: 'done'; readonly members: string }
   | {
       readonly kind: 'recover';
       readonly plan: RecoveryPlan;
       readonly missing: readonly MissingServer[];
-      /** The lost servers may have committed writes without any survivor. */
+      /** The lost servers may have committed writes that no survivor has. */
       readonly mayLoseWrites: boolean;
     };
 
@@ -81,10 +81,11 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
       NOTHING_TO_RECOVER,
     );
 
-  // If this server is already recovered, ignore the lists and votes of unrecovered survivors.
+  // If this server is recovered, ignore the voter lists and votes of unrecovered survivors.
   const isPending = own.recovery?.isPending === true;
   const peers = isPending ? related.filter((it) => it.ensembleId === own.ensembleId) : related;
-  // After a reconfiguration, use only the stored lists: joining or lagging servers have stale ones.
+  // After a reconfiguration, use only this server's stored voter lists, because joining or lagging
+  // servers report stale ones.
   const lists = known.version > 0 ? known.lists : peers.flatMap((it) => it.lists);
   const missing = findMissing(situation, lists);
   if (own.recovery?.isPending && missing.length === 0 && all.length === related.length)
@@ -141,7 +142,10 @@ function refuse(problem: string, remedy: string): Decision {
   return { kind: 'refuse', reason: `${problem}. ${remedy}.` };
 }
 
-/** Until a recovered ensemble has served, some survivors still have a previous id. */
+/**
+ * The ensemble ids that a server treats as its own. While its recovery is pending, these include
+ * the previous ids, which unrecovered survivors still have.
+ */
 function idsOf({ ensembleId, recovery }: Survivor): string[] {
   if (ensembleId === null) return [];
   return [ensembleId, ...(recovery?.isPending ? recovery.previousIds : [])];
@@ -195,7 +199,7 @@ function findObstacle({ survivors, opaque }: Situation, foreign: Survivor[]): De
     return refuse(`server ${opaqueServer.sid} is running, but does not report its data`, remedy);
   }
   const identified = survivors.filter(({ ensembleId }) => ensembleId !== null);
-  // A server without an id cannot tell which of two ensembles is its own.
+  // If this server has no id, `foreign` is empty, so also compare the survivors with each other.
   const isMixed = !identified.some((one) =>
     identified.every(({ ensembleId }) => idsOf(one).includes(ensembleId ?? '')),
   );
@@ -206,7 +210,7 @@ function findObstacle({ survivors, opaque }: Situation, foreign: Survivor[]): De
   return refuse(`${problem} ${outsider.ensembleId}`, remedy);
 }
 
-/** The servers with usable data, most recent first. Ties go to voters, and then to `all[0]`. */
+/** The servers with usable data, most recent first. Ties go to voters, then to this server. */
 function rank(all: readonly Survivor[], inForce: Membership): Survivor[] {
   const usable = all.filter((it) => hasData(it) && !it.isDiverged);
   // Prefer data with an ensemble id, because other data could be from any ensemble.
@@ -245,7 +249,10 @@ function planSource(
   };
 }
 
-/** `recovered` are the servers that have the new id, and `view` is that of the first. */
+/**
+ * Plans how this server joins the `recovered` servers, which have the new ensemble id. `view` is
+ * the recovery state that the first of them reports.
+ */
 function join(own: Survivor, view: RecoveryView, recovered: readonly Survivor[]): Decision {
   const { previousIds, zxid, founders, members } = view;
   const sids = recovered.map(({ sid }) => sid);

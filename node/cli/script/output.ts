@@ -30,7 +30,7 @@ export function textOf(data: Uint8Array): string {
   return Buffer.from(data).toString();
 }
 
-/** Waits for a slow reader, so that `watch` skips states instead of buffering them. */
+/** Waits for a slow reader, so that `watch` skips intermediate states instead of buffering them. */
 function write(output: string | Uint8Array): Promise<void> {
   return new Promise((resolve) => process.stdout.write(output, () => resolve()));
 }

@@ -11,9 +11,9 @@ export interface CliOutput {
 }
 
 export interface CommandContext extends CliOutput {
-  /** May still be connecting. A watch that is set by passing `true` prints its events. */
+  /** May still be connecting. Its default watcher (pass `true` as the watch) prints the events. */
   readonly client: ZooKeeperClient;
-  /** For four-letter words. */
+  /** Opens the connections for four-letter words. */
   readonly dial?: Dial | undefined;
 }
 

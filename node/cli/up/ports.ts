@@ -25,7 +25,7 @@ const BASE_PORTS = [12_181, 22_181, 32_181, 42_181, 52_181];
 /** Ports are tried in steps of 10, which keeps the last digit and skips other servers' ports. */
 const STEP = 10;
 const STEPS_MAX = 200;
-/** The services in the service registry examples listen on these ports. */
+/** Kept free, because the services in the service registry examples listen on them. */
 const EXAMPLE_PORTS = Array.from({ length: 12 }, (_, i) => 2059 + i);
 const IN_USE = 'is in use';
 const TIMEOUT_MS = 1000;
@@ -150,7 +150,8 @@ async function probePort(port: number): Promise<string | undefined> {
   const reason = await tryListen(port, '127.0.0.1');
   if (reason !== undefined) return reason;
   if ((await tryListen(port, '::1')) === IN_USE) return IN_USE;
-  // Windows and macOS allow binding 127.0.0.1 even if a program listens on all addresses.
+  // Windows and macOS allow binding 127.0.0.1 even if a program listens on all addresses, so also
+  // try to connect.
   return process.platform !== 'linux' && (await acceptsConnections(port)) ? IN_USE : undefined;
 }
 

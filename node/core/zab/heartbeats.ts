@@ -45,8 +45,9 @@ export class Heartbeats {
   }
 
   /**
-   * 0 if that peer sends no heartbeats before it serves. A candidate known only from the votes of
-   * others is assumed to send them, so that the short timeout applies if it is dead.
+   * The heartbeat interval of peer `sid`; 0 if it sends no heartbeats until it serves. A candidate
+   * known only from other peers' votes is assumed to send them, so that the short timeout applies
+   * if it is dead.
    */
   intervalOf(sid: number): number {
     const { heartbeatMs } = this.config;

@@ -61,7 +61,7 @@ export interface SealedSegment {
   readonly seq: number;
   /** Null if a running server has purged it since the journal was listed. */
   readonly segment: OpenedSegment | null;
-  /** Null for the last one. */
+  /** Where the segment ends. Null for the last segment, which is still open. */
   readonly seal: Seal | null;
 }
 
@@ -93,7 +93,10 @@ export function readSegment(disk: Disk, directory: string, seq: number): OpenedS
   return openSegment(file, disk.readFileSync(file));
 }
 
-/** Reads the last block first, so that a concurrent append cannot look like a hole. */
+/**
+ * Reads the last block first. A forward read that races with appends could see an unwritten block
+ * followed by a written one, which would look like damage.
+ */
 function readBackwards(disk: Disk, path: string): Uint8Array {
   const bytes = Buffer.alloc(disk.readFileSync(path).length);
   const file = disk.openSync(path, 'read');
@@ -117,7 +120,7 @@ function followChain(
   for (let seq: number | undefined = last; seq !== undefined; ) {
     const head = heads.get(seq);
     if (head === undefined) {
-      // Segments are purged oldest first, so none precedes a purged one.
+      // Segments are purged oldest first, so the chain ends at a purged segment.
       if (oldest > seq || purged.has(seq)) break;
       const file = path.join(directory, segmentName(seq));
       throw new JournalDamagedError(file, 0, 'this segment, because earlier and later ones exist');

@@ -2,8 +2,8 @@
  * An established election connection, with length-prefixed notifications in both directions. Only
  * the newest notification is queued, because an older one would carry an outdated vote.
  *
- * Peers whose votes advertise a heartbeat interval also exchange single-byte ping frames. ZooKeeper
- * servers and earlier Picket versions would reject them and are never sent any.
+ * Peers whose votes advertise a heartbeat interval also exchange single-byte ping frames. No pings
+ * are sent to ZooKeeper servers or earlier Picket versions, which would reject them.
  */
 
 import type { Notification } from '../../core/zab/election/vote.ts';
@@ -24,7 +24,7 @@ const PONG = 1;
 
 export class ElectionLink {
   readonly sid: number;
-  /** Replaced when a connection passes the identity check and is adopted. */
+  /** election-port.ts replaces the handlers when it admits an incoming connection. */
   handlers: ElectionLinkHandlers;
   /** The last notification received on this connection. */
   lastVote: Notification | null = null;
@@ -87,7 +87,7 @@ export class ElectionLink {
   /**
    * Pings the peer if it supports pings, and returns the number of consecutive checks without data.
    * Counting checks instead of time keeps a local pause from being blamed on the peer. A peer
-   * without ping support may stay idle once it has responded.
+   * that is not pinged has no reason to send, so its count stays 0 once it has responded.
    */
   check(mayPing: boolean): number {
     if (mayPing && this.supportsPings) this.ping();

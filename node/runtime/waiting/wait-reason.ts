@@ -40,7 +40,7 @@ export function explainWait(
   const kind = servers.length > participants.size ? 'voting servers' : 'servers';
   return [
     `${reachableVoters.length} of ${participants.size} ${kind} reachable`,
-    // A reason that ends in a command comes last, so that the command can be pasted.
+    // `foreignReason` goes last because it may end with a shell command for the user to copy.
     ...(foreignReason === null
       ? [zab.refusal ?? explainElectionDelay(sid, zab, lastVotes, reachableVoters)]
       : []),

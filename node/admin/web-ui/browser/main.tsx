@@ -1,6 +1,6 @@
 /**
- * Browser entry point of the web UI: the tabs and login around the current view. The UI must insert
- * znode names and data into the document only as text.
+ * Browser entry point of the web UI: the tabs and login around the current view. Znode names and
+ * data are untrusted, so the UI must insert them into the document only as text, never as HTML.
  */
 import { render, type VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';

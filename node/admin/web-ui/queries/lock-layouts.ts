@@ -6,10 +6,10 @@
  * | InterProcessMutex, LeaderSelector        | `…lock-N`                                      |
  * | InterProcessReadWriteLock                | `…__READ__N`, `…__WRIT__N`                     |
  * | LeaderLatch                              | `…latch-N`                                     |
- * | InterProcessSemaphoreV2                  | `leases/…lease-N`, after the mutex `locks`     |
+ * | InterProcessSemaphoreV2                  | `leases/…lease-N`, guarded by mutex `locks`    |
  * | kazoo's Lock, WriteLock and Election     | `…__lock__N`                                   |
  * | kazoo's ReadLock                         | `…__rlock__N`                                  |
- * | kazoo's Semaphore                        | A UUID, after the mutex `PATH-__lock__`        |
+ * | kazoo's Semaphore                        | A UUID, guarded by mutex `PATH-__lock__`       |
  */
 
 const MARKERS = {

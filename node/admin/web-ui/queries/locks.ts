@@ -1,6 +1,6 @@
 /**
  * Reads locks, elections and semaphores, and applies each recipe's rule for who holds them. The
- * caller needs READ on a znode to see its contenders, and on a contender to see whose it is.
+ * caller needs READ on a znode to see its contenders, and on a contender to see its owner.
  */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { childPath, nameOf, parentOf } from '../../../core/tree/path.ts';
@@ -50,7 +50,7 @@ export class LockReader {
     this.options = options;
   }
 
-  /** The locks that the caller could reach by listing from the root, and whose path has `text`. */
+  /** Lists the locks that the caller can reach from the root and whose path contains `text`. */
   *list({ paths, isPartial }: LockCandidates, text = ''): Scan<Locks> {
     const { tree, access } = this.options;
     const locks = new Map<string, Lock>();
@@ -73,7 +73,7 @@ export class LockReader {
     return { locks: [...locks.values()], hasMore: isPartial };
   }
 
-  /** The lock at `path`, or the semaphore that `path` is a part of. Null if nobody contends. */
+  /** The lock at `path`, or the semaphore that `path` is a part of. Null without contenders. */
   *read(path: string): Scan<Lock | null> {
     if (this.readable(path) === undefined) return null;
     const isCuratorPart = [CURATOR_LEASES, CURATOR_MUTEX].includes(nameOf(path));
@@ -98,7 +98,7 @@ export class LockReader {
     let isShared = true;
     const contenders = entries.map((entry): Contender => {
       isShared &&= entry.role === 'read';
-      // A Curator writer that also takes the read lock reuses its sequence number.
+      // A Curator writer that also takes the read lock reuses its sequence number and holds both.
       const contender = this.describe(entry, isShared || entry.sequence === first.sequence);
       if (!isReadWrite) return contender;
       return { ...contender, mode: entry.role === 'read' ? 'read' : 'write' };
@@ -131,7 +131,7 @@ export class LockReader {
     return { path, kind: 'semaphore', layout: 'curator', count, contenders };
   }
 
-  /** Every lease is granted, and the contenders of the mutex wait for one. */
+  /** In kazoo, every lease znode is a holder, and the contenders for the mutex are the waiters. */
   private *readKazooSemaphore(path: string): Scan<Lock | null> {
     const mutexPath = `${path}${KAZOO_MUTEX_SUFFIX}`;
     const text = readIdentifier(this.readable(path)) ?? '';
@@ -167,7 +167,10 @@ export class LockReader {
     return queue;
   }
 
-  /** Omits what was deleted or hidden during the scan. Valid until the next yield. */
+  /**
+   * Looks up the contenders' znodes, omitting those that were deleted or became unreadable during
+   * the scan. The result is valid until the next yield.
+   */
   private resolve({ path, first }: Queue, names: readonly ContenderName[] = first): Entry[] {
     if (this.readable(path) === undefined) return [];
     return names.flatMap((name) => {
@@ -198,14 +201,17 @@ export class LockReader {
   }
 }
 
-/** Collects the first contenders by sequence number. A snapshot may store them in any order. */
+/**
+ * Collects the contenders with the lowest sequence numbers. It sorts them, because children that
+ * were loaded from a snapshot may be listed in any order.
+ */
 class Queue implements NameSink {
   readonly path: string;
   readonly first: ContenderName[] = [];
   last: ContenderName | null = null;
   count = 0;
   readonly roles = new Set<Role>();
-  /** The values of `isKazoo`. */
+  /** The distinct values of `isKazoo`. Two values mean a mix of Curator and kazoo clients. */
   readonly layouts = new Set<boolean>();
   private readonly wanted: readonly Role[];
   private readonly firstMax: number;

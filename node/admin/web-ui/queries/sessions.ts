@@ -18,7 +18,7 @@ import { ReachableSet } from './search.ts';
 
 const { rowsMax } = WEB_UI_LIMITS;
 const PATH_CHARS_MAX = 200_000;
-/** Larger data is not parsed to find out whether it is a registry entry. */
+/** Larger znodes are assumed not to be service registry entries, and are not parsed. */
 const ENTRY_BYTES_MAX = 8192;
 const ROW_UNITS = 100;
 
@@ -77,8 +77,8 @@ export function describeSession(
 }
 
 /**
- * The first ephemerals of the session that the caller could find by listing from the root, and may
- * read. The owner is part of the stat, which requires READ.
+ * Lists the session's ephemerals, up to a limit. Includes only those that the caller can reach by
+ * listing from the root and may read, because the owner is part of the stat, which requires READ.
  */
 export function* listEphemeralPaths(
   tree: DataTree,

@@ -12,7 +12,7 @@ interface TrackedSession {
   readonly timeoutMs: number;
   /** The key of the session's bucket. */
   deadlineMs: number;
-  /** `touch` cannot revive it, but it may still write until its closeSession is proposed. */
+  /** An expired session cannot be touched, but may write until its closeSession is proposed. */
   isExpired: boolean;
   isClosing: boolean;
   owner: number | null;
@@ -90,7 +90,7 @@ export class SessionTracker {
     return session?.isExpired === true && !session.isClosing;
   }
 
-  /** Extends every session by `delayMs`, after a period in which no heartbeat could be received. */
+  /** Extends every session by `delayMs`, after a pause in which the leader received no pings. */
   postpone(delayMs: number): void {
     const buckets = Array.from(this.buckets);
     this.buckets.clear();

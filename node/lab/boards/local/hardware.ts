@@ -9,7 +9,7 @@ export interface Hardware {
   peerAddress(from: number, to: number): PeerAddress;
   /**
    * For the board `from`, maps each port of another server to the port of its relay (a socket
-   * proxy). Needed if `peerAddress` returns real addresses: see preload/redirect-peers.ts.
+   * proxy). Needed if `peerAddress` bypasses the relays: see ../preload/redirect-peers.ts.
    */
   hiddenRelays?(from: number): Readonly<Record<number, number>>;
   /** Indexed by `zoo.cfg` key, including `clientPort`. */
@@ -21,7 +21,7 @@ export interface Hardware {
   connect(wiring: Wiring): Promise<void>;
   /** Called once the board is disconnected and its server suspended. Must call `killServer`. */
   cutPower(sid: number, killServer: () => Promise<void>): Promise<void>;
-  /** Undefined if the boards have no separate file systems. */
+  /** Controls the boards' disks. Undefined if the boards have no separate file systems. */
   readonly cards?: Cards;
   close(): void;
 }

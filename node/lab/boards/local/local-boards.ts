@@ -124,7 +124,7 @@ export class LocalBoards implements Boards {
     const startMs = performance.now();
     await this.applyActiveFaults(fault);
     await Promise.all(newlyAffected.map((board) => this.applyFault(fault.kind, board)));
-    // These faults take effect when the process is signaled; clients do not see the later steps.
+    // For clients, a server is down as soon as it is signaled, so the remaining steps do not count.
     return SERVER_DOWN_FAULTS.includes(fault.kind) ? startMs : performance.now();
   }
 
