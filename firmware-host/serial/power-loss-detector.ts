@@ -45,9 +45,9 @@ export class PowerLossDetector {
   }
 
   /**
-   * Returns the boards whose power loss this status is the first to prove. `isFresh` means that it
-   * answers a request that was just sent. Any other status may be stale, so it is ignored until
-   * the supervisor's clock is known and the age of a status can be measured.
+   * Returns the boards whose power loss this status is the first to prove. `isFresh` means that the
+   * status answers a request that was just sent. Any other status may be stale, so it is ignored
+   * until the supervisor's clock is known and the age of a status can be measured.
    */
   handleStatus({ boot, now, boards }: SupervisorStatus, atMs: number, isFresh = true): number[] {
     if (this.supervisorClock?.boot !== boot) {
@@ -78,7 +78,7 @@ export class PowerLossDetector {
     return lostBoards;
   }
 
-  /** Discards all state after the supervisor has timed out. */
+  /** Discards all state except unconfirmed losses, when the supervisor times out or restarts. */
   reset(): void {
     this.supervisorClock = null;
     this.powered.clear();

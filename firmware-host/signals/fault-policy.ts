@@ -20,7 +20,7 @@ type Readings = ReadonlyMap<SignalName, Reading>;
 export class FaultPolicy {
   readonly rows: readonly FaultRow[];
   private readonly states: readonly RuleState[];
-  /** Whether a UPS alarm halts the server. Unlike a rule, it does so even on an unknown board. */
+  /** Whether a UPS alarm halts the server. Unlike rules, alarms act on unknown board models too. */
   private readonly honorsAlarms: boolean;
   private readonly lastKnown = new Map<SignalName, { reading: Reading; atMs: number }>();
   private alarm: Finding | undefined;
@@ -67,7 +67,7 @@ export class FaultPolicy {
     if (state !== undefined) state.finding = { ...createFinding(state.row, nowMs, ''), reason };
   }
 
-  /** Returns the first finding that each signal would produce if the readings stayed the same. */
+  /** Returns the earliest finding that each signal would produce if its reading stayed the same. */
   predictFindings(nowMs: number, readings: Readings): Finding[] {
     const next = new Map<SignalName, FaultRow>();
     for (const row of this.rows) {
@@ -102,7 +102,7 @@ interface Span {
   readonly weightMs: number;
 }
 
-/** The state of one rule. Each reading applies until the next one. */
+/** The state of one rule. A signal is assumed to keep its value until the next reading. */
 class RuleState {
   finding: Finding | null = null;
   readonly row: FaultRow;
@@ -132,7 +132,7 @@ class RuleState {
     return zone === 'bad' ? row.formatReason(text) : row.formatRecovered(text);
   }
 
-  /** Applies a new reading. The `onlyWith` signal may come from an earlier poll. */
+  /** Applies a new reading. `current` supplies the rule's `onlyWith` signal, which may be older. */
   applyReading(nowMs: number, reading: Reading | undefined, current: Readings): void {
     if (reading === undefined) return;
     const { badMs, windowMs, goodMs } = this.row;

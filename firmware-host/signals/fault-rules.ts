@@ -2,7 +2,7 @@
 import type { FaultAction, SignalName } from './signal.ts';
 
 export interface FaultRules {
-  /** `picket.trial`: servers share one machine's sensors, so signals must not trigger actions. */
+  /** `picket.trial`: all servers share one machine and its sensors, so faults are only logged. */
   readonly isTrial: boolean;
   /** The most severe action allowed for each signal; `off` ignores the signal. */
   readonly maxActions: ReadonlyMap<SignalName, FaultAction | 'off'>;

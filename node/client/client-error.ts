@@ -3,7 +3,7 @@ import { ErrorCode } from '../core/request/error-code.ts';
 import type { MultiOp } from '../core/request/requests.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
 
-/** Overrides. By default, the name is the capitalized `ErrorCode` key and is also the message. */
+/** The default name and message are the capitalized `ErrorCode` key. These maps override them. */
 const NAMES = new Map<number, string>([
   [ErrorCode.invalidAcl, 'InvalidACL'],
   [ErrorCode.apiError, 'APIError'],

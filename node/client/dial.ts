@@ -18,7 +18,7 @@ export interface DialOptions extends Logins {
   readonly tls?: TlsSource | undefined;
   /** Sends the writes of one tick in one system call. */
   readonly isBatching?: boolean;
-  /** The caller retries, so a plain port is probed only after several silent closes. */
+  /** The caller retries, so a plain port is probed only after several `SilentClose` events. */
   readonly callerRetries?: boolean;
 }
 
@@ -72,8 +72,8 @@ class TlsProber {
 
   async diagnose(close: SilentClose): Promise<TlsError | undefined> {
     const isPlain = close.tls === undefined;
-    // Without TLS, any earlier response rules out a TLS problem. With TLS, a certificate may have
-    // expired since.
+    // Without TLS, any earlier response rules out a TLS problem. With TLS it does not, because a
+    // certificate may have expired since.
     if (isPlain && this.hasAnyResponse) return undefined;
     const server = formatHostPort(close.address);
     const initial = isPlain && this.options.callerRetries ? SILENT_CLOSES_BEFORE_PROBE : 0;
@@ -86,7 +86,7 @@ class TlsProber {
     return tlsError(close.address, problem);
   }
 
-  /** Every server answers `srvr`, even without a quorum. */
+  /** Probes with `srvr`, because every server answers it, even without a quorum. */
   private async findProblem(close: SilentClose): Promise<string | undefined> {
     const { address, tls, completed } = close;
     const result = await probe('srvr', close);
@@ -100,7 +100,10 @@ class TlsProber {
   }
 }
 
-/** `close`: the server accepted the connection, and closed it without an answer. */
+/**
+ * Sends `word` on a new connection. `alert` means a TLS error, `close` that the server accepted the
+ * connection and closed it without an answer, and `nothing` that the probe was inconclusive.
+ */
 async function probe(
   word: string,
   { address, tls, signal }: SilentClose,

@@ -409,7 +409,7 @@ function deferWith(onError: ((error: unknown) => void) | undefined): Defer {
 
 function readData(body: JuteReader): DataAndStat {
   const { data, stat } = decodeGetDataReply(body);
-  // Copied, because the view would keep a whole chunk of the connection in memory.
+  // Copy the data, because a view would keep the whole received chunk in memory.
   return { data: data === null ? null : Buffer.from(data), stat };
 }
 

@@ -1,4 +1,4 @@
-/** The quorum configuration of a server, which may be standalone. */
+/** Values derived from the quorum configuration of a server, whether replicated or standalone. */
 import {
   formatMembership,
   type Membership,

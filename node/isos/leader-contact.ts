@@ -1,7 +1,8 @@
 /**
  * Checks that this server is in contact with the leader. A partitioned learner takes seconds to
- * notice the partition, and a lease renewal that it confirmed in that time would never reach the
- * leader. Requests therefore wait for a `sync`, which writes nothing. They can share one `sync`.
+ * notice the partition. In that time, it could confirm a lease renewal that never reaches the
+ * leader. Registry requests therefore wait for a `sync`, which needs the leader but writes nothing.
+ * Concurrent requests share one `sync`.
  */
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { HttpError } from '../http/http-error.ts';

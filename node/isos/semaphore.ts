@@ -3,7 +3,7 @@ import { PendingQueue } from '../core/pending-queue.ts';
 
 export class Semaphore {
   private permits: number;
-  /** Bounded by the port's limit on open requests. */
+  /** Needs no limit of its own, because the registry's HTTP port limits the open requests. */
   private readonly waiters = new PendingQueue<() => void>();
 
   constructor(concurrency: number) {

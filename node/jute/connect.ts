@@ -79,7 +79,7 @@ export function encodeConnectRefusal(hasReadOnly: boolean, readOnly = false): Bu
   });
 }
 
-/** Decodes a frame without its length prefix. The password is a view. Throws JuteError. */
+/** Decodes a frame without its length prefix. The password is not copied. Throws JuteError. */
 export function decodeConnectResponse(frame: Buffer): ConnectResponse {
   const reader = new JuteReader(frame);
   reader.int();

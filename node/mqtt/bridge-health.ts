@@ -42,7 +42,7 @@ export class BridgeHealth {
   private cursorZxid: Zxid = 0;
   /** When the wait for the current leader's first cursor began. */
   private claimWaitStartMs = 0;
-  /** When the wait for its next cursor began. */
+  /** When the wait for the leader's next cursor began. */
   private progressWaitStartMs = 0;
 
   constructor(ring: ChangeRing, clock: Clock, limits: BridgeLimits, appliesAcls: boolean) {
@@ -120,7 +120,7 @@ export class BridgeHealth {
       return [isResyncing ? 'resyncing' : 'publishing', problem];
     }
     if (this.role === 'looking') return ['paused', NO_LEADER];
-    // The leader is waiting for the bridge id to be committed.
+    // A leader has no publisher until the bridge id (see bridge-id.ts) is committed.
     if (this.role === 'leading') return ['connecting', ''];
     const nowMs = this.clock.monotonicMs();
     const { claimWaitMs, ackTimeoutMs } = this.limits;

@@ -11,7 +11,7 @@ export interface ConnectFeatures {
   readonly protocolVersion: ProtocolVersion;
   readonly willQos: 0 | 1;
   readonly isWillRetained: boolean;
-  /** The broker did not say that it lacks MQTT 5, so an outage may have caused the fallback. */
+  /** The fallback to MQTT 3.1.1 followed a close without a reason code, possibly an outage. */
   readonly isGuess: boolean;
 }
 
@@ -27,7 +27,10 @@ const NOT_UNDERSTOOD: readonly number[] = [
   ReasonCode.malformedPacket,
   ReasonCode.protocolError,
 ];
-/** Other socket errors, and those of DNS and TLS, occur before the broker sees the CONNECT. */
+/**
+ * The error codes with which a broker may have rejected the CONNECT by closing the connection.
+ * Other socket, DNS and TLS errors occur before the broker sees the CONNECT.
+ */
 const CLOSED_BY_PEER: readonly unknown[] = [undefined, 'ECONNRESET', 'EPIPE'];
 
 /** The features to try immediately after a failed login; undefined if fewer would not help. */

@@ -47,7 +47,7 @@ export function peerBoardTopic(base: string, sid: number): string {
   return `${base}/peer/${sid}/board`;
 }
 
-/** Match the state and the board of every server. A broker's ACL may allow nothing wider. */
+/** Filters for every server's state and board topics. A broker's ACL may refuse a wider filter. */
 export function peerFilters(base: string): string[] {
   return [`${base}/peer/+/state`, `${base}/peer/+/board`];
 }

@@ -8,7 +8,7 @@ import type { Timers } from '../core/clock.ts';
 
 /** 4 MiB per second, an estimate of what a cheap SD card sustains alongside the journal. */
 const BYTES_PER_MS = 4194;
-/** Once a walk has accumulated this many znode copies, it continues without rate limiting. */
+/** Rate limiting stops while the tree walk holds more znode copies than this, to save memory. */
 const BACKLOG_MAX = 2000;
 
 export class SnapshotHeldError extends Error {}

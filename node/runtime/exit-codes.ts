@@ -39,7 +39,7 @@ export const ExitCode = {
   boardFailed: 34,
   /** The board is not safe to take down. Returned by `picket spare` and `picket power`. */
   boardNeeded: 35,
-  /** The power was not switched, or that is unconfirmed. Returned by `picket power`. */
+  /** Switching the power failed or could not be confirmed. Returned by `picket power`. */
   notSwitched: 36,
   /** A guarantee was violated. Returned by `picket lab`. */
   promiseBroken: 37,
@@ -57,8 +57,8 @@ export const ExitCode = {
   /** Returned by `picket doctor`. */
   problemFound: 50,
   /**
-   * 123 to 127 are returned by `picket lock` and `elect`. These also pass on their command's exit
-   * code, so they use codes that commands rarely return.
+   * 123 to 127 are returned by `picket lock` and `elect`. Both also pass on the exit code of the
+   * user's command, so their own codes are ones that commands rarely return.
    */
   lockLost: 123,
   lockBusy: 124,

@@ -83,7 +83,7 @@ export class ClientSession implements HostedSession {
     return this.sessionTimeoutMs;
   }
 
-  /** The load counted against this session's limit; infinite during a time-sliced read. */
+  /** The pending requests, weighted for the per-session limit. Infinite in a time-sliced read. */
   get pendingWeight(): number {
     return this.reads.isBusy ? Number.POSITIVE_INFINITY : this.pending.weight;
   }
@@ -128,7 +128,7 @@ export class ClientSession implements HostedSession {
     this.connection.resume();
   }
 
-  /** Handles one request frame. With `isThrottled`, it has waited too long and is rejected. */
+  /** Handles one request frame. With `isThrottled`, the request waited too long and is rejected. */
   handleFrame(frame: Buffer, isThrottled = false, nowMs = this.host.nowMs()): void {
     if (this.isClosing || this.login.isRejected) return;
     this.lastRequestAtMs = nowMs;

@@ -91,14 +91,15 @@ export class InProcessClients {
    * ThrottledOp if a client limit is reached, ConnectionLoss if the server is stopping.
    *
    * A read waits for its session's earlier writes, and therefore for the leader. Reads that must
-   * not wait should use the identity's second client, `reading`.
+   * not wait should set `use` to `reading`, which selects a second session for the same identity.
    */
   clientFor({ address, auth }: Identity, use: 'any' | 'reading' = 'any'): InProcessClient {
     const normalized = this.validateAddress(address);
     const key = JSON.stringify([normalized, use, ...auth.map((each) => [each.scheme, each.auth])]);
     const existing = this.entries.get(key);
     this.entries.delete(key);
-    // An identity that has written needs a new, local session to read without a quorum.
+    // A write makes a session global, and a read-only server refuses global sessions. Replace such
+    // a session with a new, local one, so that the identity can still read without a quorum.
     if (
       existing !== undefined &&
       this.options.isRefused(SessionId.fromBigInt(existing.client.sessionId))
@@ -116,8 +117,8 @@ export class InProcessClients {
   }
 
   /**
-   * A client with an unshared session, which requires a quorum. The caller must close it and limit
-   * the number of such clients. Throws like `clientFor`.
+   * A client with its own session. It cannot connect without a quorum. The caller must close it and
+   * limit the number of such clients. Throws like `clientFor`.
    */
   dedicatedClient(
     { address, auth }: Identity,

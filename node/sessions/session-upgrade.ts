@@ -25,7 +25,8 @@ export interface LocalSessionRules {
 /**
  * Call before a write is sent upstream. Returns null if it can proceed, after sending any required
  * upgrade; otherwise returns the write's result. A closeSession of a local session gets here only
- * if it is resent to a new leader after the session's upgrade was lost, so it repeats the upgrade.
+ * when it is resent to a new leader and the session's upgrade was lost with the old one. In that
+ * case, the upgrade is sent again first.
  */
 export function admitLocalWrite(
   rules: LocalSessionRules,

@@ -25,7 +25,7 @@ const SESSION_TIMEOUT_MS_DEFAULT = 4_000;
 /** Generous, because test machines are often overloaded. */
 const WAIT_MS = 60_000;
 const POLL_MS = 25;
-/** An unknown key only causes a warning in the server log, which a test would not show. */
+/** `start` fails on this log warning, because a test would otherwise not reveal a mistyped key. */
 const UNKNOWN_KEY_WARNING = /\S+ is not a Picket or ZooKeeper key.*/;
 const RULES: Rules = {
   servers: integer(1, 7),

@@ -21,7 +21,7 @@ export const BASE_OPTIONS = {
   ecdhCurve: 'X25519:prime256v1:secp384r1:secp521r1',
   // A resumed session skips the certificate check, so session tickets are disabled.
   secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
-  // Without it, a listener that asks for certificates cannot accept a pre-shared key.
+  // A listener that asks for certificates needs this option to accept a pre-shared key.
   sessionIdContext: 'picket',
 } as const satisfies SecureContextOptions;
 
@@ -39,7 +39,7 @@ export function contextOptions(config: TlsConfig): SecureContextOptions | string
   const suites = (config.cipherSuites?.map(toOpenSslName) ?? defaultSuites()).filter(
     (name) => available.has(name.toLowerCase()) && config.protocols.includes(versionOf(name)),
   );
-  // For a version without any listed suite, Node.js would use its own defaults.
+  // Allow only the TLS versions with a listed suite: Node.js would use its defaults for the others.
   const versions = suites.map(versionOf).sort();
   const [minVersion] = versions;
   if (minVersion === undefined) {
@@ -55,7 +55,7 @@ export function contextOptions(config: TlsConfig): SecureContextOptions | string
   };
 }
 
-/** Node.js accepts Java's names of TLS 1.2 suites, but then fails every handshake. */
+/** Translates Java's TLS 1.2 suite names. Node.js accepts them, but then fails every handshake. */
 function toOpenSslName(name: string): string {
   const [, exchange, cipher] = /^TLS_(\w+)_WITH_(\w+)$/.exec(name) ?? [];
   if (exchange === undefined || cipher === undefined) return name;

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { listDirectory, readText } from '../kernel-files.ts';
 import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
-/** Some drivers only ever report `unknown`. */
+/** The state `unknown` counts as a link, because some drivers never report any other state. */
 const HAS_LINK = / (?:up|unknown)$/;
 
 export async function findLink(root: string): Promise<SourceLookup> {

@@ -84,7 +84,7 @@ async function checkStore(
 ): Promise<TlsMaterial | undefined> {
   const store = tls[kind];
   if (store === undefined) return undefined;
-  // Invalid settings have been reported with their lines.
+  // Omit `problems`: invalid settings have already been reported, with their line numbers.
   const singleStore = {
     ...tls,
     keyStore: undefined,
@@ -100,7 +100,7 @@ async function checkStore(
     return result.current;
   }
   const [, key = locationKey(store), reason = result] = /^([\w.]+):? (.*)$/.exec(result) ?? [];
-  // The check may run as a user other than the server's.
+  // EACCES is only a warning, because this check may run as a different user than the server.
   const isFatal =
     tls === config.tls.quorum && config.quorumSecurity.sslQuorum && !reason.includes('(EACCES)');
   if (isFatal) settings.problemWithTarget(key, reason);

@@ -23,7 +23,7 @@ type AccessCheck = readonly [file: string, mode: number];
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 const FULL_ACCESS = R_OK | W_OK | X_OK;
-/** Keeps the child's command line short. */
+/** The most files checked per directory, to keep the child process's command line short. */
 const FILES_MAX = 200;
 const AS_USER = `const [{ uid, gid, groups }, needs] = JSON.parse(process.argv[1]);
 process.setgroups(groups);

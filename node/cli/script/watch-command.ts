@@ -25,7 +25,8 @@ export async function runWatch(
   command: readonly string[],
   options: WatchOptions,
 ): Promise<number> {
-  // Install signal handlers only for a command: they cannot run while a write to stdout blocks.
+  // Install signal handlers only when running a command. When printing, a blocked write to stdout
+  // would keep the handlers from running, and Ctrl-C would have no effect.
   let signals: Signals | undefined;
   const exitCode = await withSession('watch', path, options, async (client) => {
     if (command.length > 0) signals = new Signals();

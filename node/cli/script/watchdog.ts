@@ -1,10 +1,11 @@
 /**
- * A process that kills a command when the wrapper dies or stops extending a deadline. It is a shell
- * script, because a second Node.js process would take a noticeable part of a board's memory. It has
- * its own session, so that signals to the process group of the wrapper or the command miss it.
+ * A process that kills the user's command when the wrapper (`picket lock` or `picket elect`) dies
+ * or stops extending a deadline. It is a shell script, because a second Node.js process would take
+ * a noticeable part of a board's memory. It has its own process session, so that it does not get
+ * the signals sent to the process group of the wrapper or the command.
  *
- * The pid that it kills cannot be reused while the command is an unreaped child of the wrapper, or
- * while its group has a member. The wrapper dismisses the watchdog as soon as neither is true.
+ * The watchdog must never kill a reused pid. The command's pid cannot be reused until the wrapper
+ * has reaped it and its process group is empty. At that point, the wrapper dismisses the watchdog.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';

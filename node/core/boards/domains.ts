@@ -18,7 +18,7 @@ export interface CriticalDomain {
 }
 
 export interface DomainFindings {
-  /** Critical domains: losing any one leaves no quorum. The name is part of the JSON output. */
+  /** Critical domains: losing any one leaves no quorum. `lethal` is a key in the JSON output. */
   readonly lethal: readonly CriticalDomain[];
   /** Domains that contain every voter, such as the only site. Reported, but not as an error. */
   readonly shared: readonly string[];

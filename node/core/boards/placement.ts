@@ -7,11 +7,11 @@ import type { QuorumVerifier } from '../zab/quorum-verifier.ts';
 
 export interface Move {
   readonly sid: number;
-  /** The name of a domain, or 1, 2 and so on for a domain that must be added. */
+  /** The name of an existing domain, or the number (from 1) of a domain that must be added. */
   readonly to: string | number;
 }
 
-/** Far more than an ensemble with equal weights needs. */
+/** The search budget. An ensemble with equal weights needs far fewer steps. */
 const STEPS_MAX = 5000;
 /** With fewer domains, the loss of one of them is always fatal. */
 const DOMAINS_MIN = 3;

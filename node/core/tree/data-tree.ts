@@ -120,7 +120,7 @@ export class DataTree {
   *ephemeralNodesOf(session: SessionId): IterableIterator<Znode> {
     const rows = this.owned.ephemeralsOf(session);
     for (const row of rows) {
-      // Closing the session frees its rows without emptying this set.
+      // Stop if the session has closed: its rows are then freed, but they remain in `rows`.
       if (this.owned.ephemeralsOf(session) !== rows) return;
       yield this.nodeAt(row);
     }
@@ -167,7 +167,7 @@ export class DataTree {
     node.version = -1;
   }
 
-  /** For `Quotas`: each server tracks usage locally, so this is not a transaction. */
+  /** For `Quotas`: sets a stats znode. Usage is tracked locally, so this is not a transaction. */
   replaceStats(node: Znode, data: Uint8Array): void {
     this.beforeChange(node);
     this.replaceData(node, data);
@@ -309,7 +309,7 @@ export class DataTree {
     const parent = this.mustGet(parentOf(txn.path));
     // ZooKeeper 3.3 logs do not record the parent's cversion.
     const cversion = txn.parentCversion === -1 ? (parent.cversion + 1) | 0 : txn.parentCversion;
-    // Follows ZooKeeper's rule even after the 32-bit counter wraps, so that digests match.
+    // Like ZooKeeper, skip the update if the 32-bit cversion has wrapped, so that digests match.
     if (cversion > parent.cversion) this.childrenChanged(parent, header.zxid, cversion);
     const { path } = txn;
     const node = this.insert(newRecord(header, txn, owner), parent);
@@ -440,8 +440,8 @@ export class DataTree {
 
 /**
  * Returns the result of a failed multi, or null if it contains no error. A failed multi changes
- * nothing. A ZooKeeper leader keeps the operations before the failed one in the transaction (their
- * error is then 0); a Picket leader replaces each with an ErrorTxn.
+ * nothing. A ZooKeeper leader leaves the operations that precede the failed one in the transaction,
+ * and their result is error code 0. A Picket leader replaces each of them with an ErrorTxn.
  */
 function applyFailedMulti(multi: MultiTxn): TxnResult | null {
   if (!multi.txns.some((txn) => txn.type === OpCode.error)) return null;

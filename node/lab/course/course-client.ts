@@ -24,7 +24,7 @@ export class CourseClient {
     this.boards = boards;
   }
 
-  /** Null if there was no response, so a write may or may not have applied. Rejects on errors. */
+  /** Null without a response: a write may or may not have applied. Rejects on an error response. */
   async attempt<T>(type: TimedRequest['type'], call: Call<T>): Promise<T | null> {
     try {
       if (this.session === undefined || this.session.state === 'CLOSED') {

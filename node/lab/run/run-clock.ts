@@ -1,6 +1,6 @@
 /**
  * The clock and timers of a run. The clock detects stalls of the lab process on an overloaded or
- * suspended machine, and stalled time never counts against the boards.
+ * suspended machine. Timeouts exclude stalled time, so that a stall is not blamed on the boards.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 

@@ -11,7 +11,7 @@ export interface Scenario {
   /** The introduction that the terminal and the report show. */
   readonly lesson: string;
   readonly text: string;
-  /** Has no boards if the workload is a model: see `Workload.isModel`. */
+  /** Has no boards if the workload is a simulation without servers: see `Workload.isModel`. */
   readonly layout: Layout;
   readonly clients: number;
   readonly workload: Workload;
@@ -56,7 +56,7 @@ export interface FaultStep {
   readonly type: 'fault';
   readonly sentence: string;
   readonly target: Target;
-  /** The other side of a cut; empty for other faults. */
+  /** The other side of a network cut; empty for other faults. */
   readonly other: Target;
   readonly createFault: (sids: readonly number[], others: readonly number[]) => Fault;
   /** Without a duration, the fault lasts until all faults are repaired. */

@@ -1,7 +1,7 @@
 /**
  * Sends systemd notifications: readiness, status, stopping and watchdog heartbeats. Node.js cannot
  * send datagrams to a Unix socket, so a small shell runs `systemd-notify` for each line. The shell
- * is spawned at startup, while the process is still small, and exits with it.
+ * is spawned at startup, while this process is small and cheap to fork, and exits when it does.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import process from 'node:process';
@@ -22,7 +22,7 @@ const CLOSE_TIMEOUT_MS = 2000;
 const BACKLOG_BYTES_MAX = 64 * 1024;
 /** Heartbeats per watchdog interval. */
 const HEARTBEATS_PER_INTERVAL = 3;
-/** systemd drops a message of more than 4096 bytes. */
+/** In characters. Keeps the UTF-8 message under 4096 bytes, because systemd drops a longer one. */
 const STATUS_LENGTH_MAX = 900;
 
 type Shell = ChildProcessByStdio<Writable, null, null>;

@@ -52,7 +52,7 @@ export async function readPkcs12(
     checkEntryCount(bags.push(...new Der(plain).children));
   }
   const keyBags = bags.filter((bag) => [KEY_BAG, ENCRYPTED_KEY_BAG].includes(bag.at(0).oid));
-  // In a trust store that has a key, Java does not trust the issuers of that key's certificate.
+  // If a trust store has a key, skip the issuers of that key's certificate, as Java does.
   const certificates = bags
     .filter((bag) => bag.at(0).oid === CERTIFICATE_BAG)
     .filter((bag) => wantsKeys || keyBags.length === 0 || isTrustedEntry(bag))

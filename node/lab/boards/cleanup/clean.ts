@@ -33,14 +33,14 @@ export async function cleanUp(): Promise<CleanupReport> {
   return report;
 }
 
-/** Prints to stderr which relays were switched on and what the user still has to do. */
+/** Cleans up one run. Prints the relays that were switched on, and any manual steps, to stderr. */
 export async function clearOwnRun(dir: string): Promise<void> {
   const { done, unresolved } = await clearRun(dir);
   for (const line of [...done, ...unresolved]) process.stderr.write(`picket lab: ${line}\n`);
 }
 
 async function clearRun(dir: string): Promise<CleanupReport> {
-  // Kill processes first: a pending power command could switch off a restored real board.
+  // Kill processes first, or a pending power command could switch a restored board off again.
   const survivingPids = await killProcesses(path.basename(dir));
   const unresolved = survivingPids.map(
     (pid) => `process ${pid} did not exit; run picket lab clean again later`,

@@ -15,7 +15,7 @@ import { prepareOtherVersion, usesOtherVersion } from './other-version.ts';
 import { checkLayout } from './zoo-cfg.ts';
 
 export async function openLocal(requestedOptions: BoardsOptions): Promise<LocalBoards> {
-  // Unpacking takes seconds, and most scenarios do not need the other version.
+  // Ignore `--other` (a second Picket version) unless it is needed: unpacking it takes seconds.
   const options = usesOtherVersion(requestedOptions.layout)
     ? requestedOptions
     : { ...requestedOptions, other: undefined };
