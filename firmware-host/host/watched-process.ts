@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import process from 'node:process';
 
-/** The field index in /proc/PID/stat, counted from the state. */
+/** The index of `starttime` in /proc/PID/stat, where the state field has index 0. */
 const START_TIME_FIELD = 19;
 /** States of a dead process, including a zombie. */
 const DEAD_STATES: ReadonlySet<string> = new Set(['Z', 'X', 'x', '']);
@@ -10,7 +10,7 @@ const STAT_BYTES_MAX = 1024;
 
 export class WatchedProcess {
   readonly pid: number;
-  /** Unique among all processes since the board booted. */
+  /** The pid and start time, which are unique among all processes since the board booted. */
   readonly name: string;
   private readonly fd: number;
   private readonly bytes = Buffer.alloc(STAT_BYTES_MAX);

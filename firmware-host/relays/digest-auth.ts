@@ -1,7 +1,7 @@
 /** HTTP Digest authentication (RFC 7616). Shelly devices request it with SHA-256. */
 import { createHash, randomBytes } from 'node:crypto';
 
-/** Reuses a nonce until it is rejected, because Shelly firmware 2.0 returns 429 after 32 nonces. */
+/** Reuses a nonce until it is rejected: Shelly firmware 2.0 returns 429 after issuing 32 nonces. */
 export class DigestAuth {
   private fields: ReadonlyMap<string, string> | null = null;
   private nonceCount = 0;

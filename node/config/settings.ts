@@ -148,7 +148,7 @@ export class Settings {
 
   /**
    * For keys that ZooKeeper reads with Boolean.parseBoolean: only `true` (case-insensitive) is
-   * true. As an exception, `yes` is true for a key whose default is true.
+   * true. As an exception, Picket also reads `yes` as true if the default is true.
    */
   flag(key: string, fallback: boolean): boolean {
     const text = this.text(key)?.toLowerCase();

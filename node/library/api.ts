@@ -76,7 +76,7 @@ export interface TlsOptions {
   readonly ciphers?: string | undefined;
 }
 
-/** Something that runs until it is closed. Works with `await using`. */
+/** A resource that stays active until it is closed. Works with `await using`. */
 export interface Closeable extends AsyncDisposable {
   close(): Promise<void>;
 }
@@ -112,7 +112,7 @@ export interface ConnectOptions extends CallOptions {
   readonly acl?: Acl | undefined;
   /** Also use a server that has lost its quorum, for reads. */
   readonly allowReadOnly?: boolean | undefined;
-  /** Also use the members of a reconfigured ensemble, from /zookeeper/config. Default: true. */
+  /** Also connect to the members in /zookeeper/config after a reconfiguration. Default: true. */
   readonly learnServers?: boolean | undefined;
   /** Must not exceed the servers' `jute.maxbuffer`. Default: 1,048,575, as on a server. */
   readonly requestBytesMax?: number | undefined;
@@ -171,14 +171,14 @@ export interface Created {
 
 /** Writes that take effect together or not at all. */
 export interface Transaction {
-  /** Fails the transaction with LockLost unless the ensemble still has the lock's znode. */
+  /** Fails the transaction with LockLost if the lock's znode no longer exists. */
   guard(lock: Pick<Lock, 'path'>): this;
   /** Fails the transaction unless the znode exists, with this version if one is given. */
   check(path: string, options?: Pick<VersionOptions, 'version'>): this;
   create(path: string, data?: Data, options?: ZnodeKind): this;
   set(path: string, data: Data, options?: Pick<VersionOptions, 'version'>): this;
   delete(path: string, options?: Pick<VersionOptions, 'version'>): this;
-  /** One result for each step. Every `set` has a `stat`. */
+  /** One result for each operation. The result of a `set` always has a `stat`. */
   commit(options?: CallOptions): Promise<{ path: string; stat: Stat | null }[]>;
 }
 
@@ -247,7 +247,7 @@ export interface Lock extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** Checks the clock on each access, so it is accurate even after the event loop was blocked. */
   readonly isHeld: boolean;
-  /** The time until `signal` aborts unless the ensemble confirms the session again. */
+  /** The time until `signal` aborts if the ensemble does not confirm the session again first. */
   readonly remainingMs: number;
   /** Without a connection, the deletion continues in the background. */
   release(): Promise<void>;
@@ -370,8 +370,8 @@ export interface Reconfiguration {
 /** A connection to an ensemble. It reconnects, and opens a new session after expiry. */
 export interface Client extends Status, Closeable {
   /**
-   * Aborts the locks' signals first, and waits for their callbacks for up to a sixth of the session
-   * timeout.
+   * Before closing the session, aborts the signal of each held lock and waits up to a sixth of the
+   * session timeout for the locks' callbacks to settle.
    */
   close(): Promise<void>;
   /** The session timeout that the server has granted. */

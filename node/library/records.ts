@@ -93,7 +93,7 @@ export function toWireAcl(acl: Acl): AclList {
     const { scheme, id, perms } = entry;
     check(`acl[${index}].id`, id, STRING);
     if (scheme === 'digest' && !hasHash(id)) {
-      // The id is not quoted, because it probably contains a password.
+      // Omit the id from the message, because it probably contains a password.
       throw badArguments(
         `acl[${index}].id must be a user, ":" and a Base64 hash, not a password or the mask "x"; ` +
           'log in and use scheme "auth" with an empty id',

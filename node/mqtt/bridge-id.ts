@@ -1,8 +1,9 @@
 /**
- * The bridge id: a random id in the cursor's `ensemble` field that names the owner of the MQTT
- * topic. It is unrelated to the ensemble id in core/zab/identity.ts. It is stored as the data of
- * `/zookeeper`, so even Apache ZooKeeper replicates, exports and imports it, and it does not depend
- * on members or addresses. That znode always exists, so listings and counts are unaffected.
+ * The bridge id: a random id that identifies which ensemble owns an MQTT topic. It is published in
+ * the cursor's `ensemble` field, but is unrelated to the ensemble id in core/zab/identity.ts. It is
+ * stored as the data of `/zookeeper`, so even Apache ZooKeeper replicates it, it survives export
+ * and import, and it does not depend on members or addresses. That znode always exists, so listings
+ * and counts are unaffected.
  */
 import { createHash, randomBytes } from 'node:crypto';
 

@@ -1,7 +1,8 @@
 /**
  * Limits the bytes that a leader has proposed and a quorum has not yet acknowledged. Each proposal
- * is sent to all followers, so without a window a burst of large writes would overflow and close
- * every link, and the leader would lose its quorum. Excess requests queue here in order.
+ * is sent to all followers, so without a window a burst of large writes would overflow every
+ * learner's link and close it, and the leader would lose its quorum. Excess requests queue here in
+ * order.
  */
 
 import { PendingQueue } from '../core/pending-queue.ts';
@@ -58,7 +59,7 @@ export class ProposalWindow {
     return this.queue.length;
   }
 
-  /** The queue exceeds its limit, so a learner must be disconnected. */
+  /** The queue exceeds its limit, so the learner with the largest backlog must be disconnected. */
   get isOverfull(): boolean {
     return this.queuedBytes > this.limits.unproposedBytesMax;
   }

@@ -1,6 +1,6 @@
 /**
  * Prepares and encodes a transaction within the size limit that every follower accepts. An
- * oversized transaction is withdrawn and replaced by an error transaction.
+ * oversized transaction is rolled back and replaced by an error transaction.
  */
 import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';

@@ -1,6 +1,7 @@
 /**
  * Builds the startup state while the journal is being read: the tree with all transactions known to
- * be committed, and the most recent of them for the history window.
+ * be committed, and the most recent of them for the history window, from which a leader sends
+ * DIFFs.
  */
 import { performance } from 'node:perf_hooks';
 import { DataTree } from '../core/tree/data-tree.ts';

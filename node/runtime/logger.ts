@@ -43,7 +43,8 @@ export function createLogger(options: LoggerOptions = {}): Log {
   const level = options.level ?? parseLogLevel(PICKET_LOG_LEVEL);
   const isPretty = options.isPretty ?? isPrettyByDefault(options.destination !== undefined);
   const isJournal = options.destination === undefined && isStderrJournal();
-  // JSON does not escape C1 controls or bidirectional overrides, and viewers interpret them.
+  // Sanitize JSON lines too: JSON does not escape C1 controls or bidirectional overrides, which log
+  // viewers interpret.
   const baseFormat = isPretty ? createPrettyFormat(isJournal) : printableLines;
   const format = isJournal ? withPriority(baseFormat) : baseFormat;
   const sink = options.destination ?? getStderrOutput(format);
@@ -86,7 +87,7 @@ function isPrettyByDefault(hasDestination: boolean): boolean {
   return !hasDestination && process.stderr.isTTY === true;
 }
 
-/** The notice of dropped lines is written at every log level. */
+/** The warning about dropped lines is written regardless of the log level. */
 function getStderrOutput(format: Format): LogOutput {
   stderr ??= openStderr((dropped, code) => {
     const cause = code === 'EAGAIN' ? 'its reader did not keep up' : code;

@@ -1,4 +1,4 @@
-/** Builds the protection of the election and quorum ports, and loads only the code it needs. */
+/** Sets up TLS and SASL for the election and quorum ports, loading their code only if enabled. */
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { ClusterKey } from '../core/boards/key-forms.ts';
 import type { Timers } from '../core/clock.ts';

@@ -1,7 +1,7 @@
 /**
  * Infers how the previous run of a server ended, from what it left behind. A server cannot record a
  * power cut or a kill, and writes nothing when it halts. It removes its lock file only in a clean
- * shutdown, and that file contains the kernel's boot id.
+ * shutdown, and the kernel's boot id in that file distinguishes a reboot from a crash.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -18,9 +18,9 @@ export type PreviousRun =
       /** `reboot`: the board has booted since. */
       readonly end: 'crash' | 'reboot';
       readonly startMs: number;
-      /** The last time at which it was known to be running: its last journal write, or its halt. */
+      /** When the server was last known to be running: its last journal write, or its halt. */
       readonly aliveMs: number;
-      /** The latest time at which it can have ended. */
+      /** The latest possible time of its exit. */
       readonly endMs: number;
       readonly haltReason?: string;
     };
@@ -39,7 +39,7 @@ export function readPreviousRun(dirs: DataDirs, fault: Fault | null): PreviousRu
     const segments = fs.existsSync(journal) ? fs.readdirSync(journal) : [];
     const aliveMs = Math.max(startMs, ...segments.map((name) => modifiedMs(journal, name)));
     const bootMs = Math.round(Date.now() - 1000 * os.uptime());
-    // A power cut can leave the file empty, because it is never flushed.
+    // The file is never flushed, so a power cut can leave it empty. That counts as a reboot.
     const owner = parseLockOwner(fs.readFileSync(lockFile, 'utf8'));
     if (owner?.bootId !== currentProcessOwner().bootId)
       return { end: 'reboot', startMs, aliveMs, endMs: bootMs };
@@ -52,18 +52,19 @@ export function readPreviousRun(dirs: DataDirs, fault: Fault | null): PreviousRu
   }
 }
 
-/** Returns the stop event and the start event of the previous run, unless `earlier` has them. */
+/** Returns the previous run's start and stop events, omitting those already in `earlier`. */
 export function inferStop(
   sid: number,
   run: PreviousRun | null,
   earlier: readonly PeerEvent[],
 ): PeerEvent[] {
   if (run === null) return [];
-  // A server that waits to rejoin also records `stopped`, so only its last event can mark its exit.
+  // A server also records `stopped` while it waits to rejoin, so `stopped` marks an exit only if it
+  // is the server's last event.
   const last = earlier.findLast((it) => it.sid === sid);
   const hasEnded = last === undefined || last.type === 'stopped';
   const lastMs = earlier.at(-1)?.timeMs ?? 0;
-  // A board without a real-time clock may boot with a date before its last events.
+  // Keep the events in order: a board without a real-time clock may boot with an earlier date.
   const timeMs = Math.max(run.endMs, lastMs);
   const stop = { timeMs, kind: 'fault', count: 1, type: 'stopped', sid } as const;
   if (run.end === 'shutdown') return hasEnded ? [] : [{ ...stop, text: 'This server stopped' }];

@@ -91,14 +91,15 @@ export async function serve(
   manager: ServiceManager | null = null,
 ): Promise<number> {
   const faults = config.faults.isTrial ? undefined : new RunDirectoryFaultStore(config.dataDir);
-  // Check before anything is written to the disk.
+  // Check for a recorded disk failure before anything is written to the disk.
   const fault = faults?.read() ?? null;
   refuseFailedDisk(fault);
   const past = { faults, previousRun: readPreviousRun(config, fault) };
   const lock = lockDataDirs(config, log);
   const shutdown = new Shutdown(manager);
   process.once('exit', () => {
-    // Release only at exit, since writes may be pending. After a fault, nothing is written at all.
+    // Release the lock only at exit, since writes may be pending until then. After a fault, leave
+    // the lock file, because even deleting it would write to the disk.
     if (shutdown.isFault) return;
     try {
       lock.releaseAtExit();
@@ -288,7 +289,7 @@ async function serveLocked(
     // Each port may wait seconds for a name server, which must not delay a shutdown.
     await Promise.race([openPorts(), shutdown.done]);
   } catch (error) {
-    // One port may be open while another failed; it must not keep the process alive.
+    // Close the ports that did open, or they would keep the process alive.
     clientTls?.close();
     await http.close();
     await stopOrExit(exitCodeOf(error), runtime, bridge, metrics);
@@ -395,7 +396,7 @@ async function openAuditLog(): Promise<AuditLog> {
   // Use a separate logger, so that audit lines ignore PICKET_LOG_LEVEL and stay out of the web UI's
   // event list.
   const audit = new AuditLog(createLogger({ level: 'info' }), systemClock);
-  // Run before the logger's own listener, which writes its backlog.
+  // Run before the logger's exit listener flushes its backlog, so that the last lines are included.
   process.prependOnceListener('exit', () => audit.onExit());
   return audit;
 }

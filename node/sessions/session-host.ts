@@ -38,7 +38,7 @@ export interface SessionHost extends AuthenticationOptions {
   /** Tracks queued and in-flight requests, and applies backpressure. */
   readonly admission: Admission;
   readonly readLimits: ReadLimits;
-  /** Null while this server is not serving. */
+  /** The channel to the leader. Null while this server is not serving. */
   readonly upstream: Upstream | null;
   /** Only reads are served. */
   readonly isReadOnly: boolean;
@@ -49,7 +49,7 @@ export interface SessionHost extends AuthenticationOptions {
   /** Converts a monotonic time to milliseconds since 1970. */
   wallMsAt(nowMs: number): number;
   touch(session: HostedSession): void;
-  /** Returns null if the write may be sent upstream, or else the error result to reply with. */
+  /** Returns null if the write may be sent to the leader, or else the error to reply with. */
   admitWrite(session: HostedSession, opCode: number, body: Buffer): TxnResult | null;
   /** Registers a pending sync. Syncs complete in the order of these calls. */
   awaitSync(session: HostedSession, bytes: number): void;

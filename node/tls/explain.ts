@@ -1,6 +1,6 @@
 /**
  * Explains a failed handshake in one line: whose certificate it is, what is wrong, and the remedy.
- * The caller puts the other side's address in front, so "its" refers to that side.
+ * The caller puts the other side's address in front, so "it" and "its" refer to that side.
  */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -17,7 +17,7 @@ const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_GET_ISSUER|UNABLE_TO_VERIFY_LEAF|CERT_(
 const OUR_CERTIFICATE_REJECTED = /ALERT_(BAD_CERT|UNSUPPORTED_CERT|CERTIFICATE_|UNKNOWN_CA)/;
 
 export interface HandshakeFacts {
-  /** Undefined for a handshake that uses no stores. */
+  /** Undefined for a handshake that uses no configured key store or trust store. */
   readonly credentials?: TlsCredentials | undefined;
   /**
    * For use without `credentials`: our certificate chain, and the names of the settings for the key
@@ -36,7 +36,7 @@ export interface HandshakeFacts {
 /** The other side's certificate and its issuers, verified or not. Empty if it presented none. */
 export function peerChain(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
-  // Unlike getPeerX509Certificate, this call leaves the certificate available to later calls.
+  // Avoid getPeerX509Certificate, which removes certificates that later calls need.
   let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
   while (next?.raw !== undefined && chain.length < CHAIN_LENGTH_MAX) {
     chain.push(new X509Certificate(next.raw));

@@ -1,7 +1,7 @@
 /**
- * Reads and matches the names in a certificate. An x509 id is compared as exact text, so it must be
- * what Java prints (RFC 2253). Node.js's `subject` differs in order, keywords and escapes, and
- * loses string types.
+ * Reads and matches the names in a certificate. The id in an `x509` ACL is compared as exact text,
+ * so names must be formatted as in Java (RFC 2253). Node.js's `subject` differs in order, keywords
+ * and escapes, and loses string types.
  */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -41,14 +41,14 @@ export function formatName(der: Buffer): string {
 
 /** The DNS subject alternative names, without wildcards and names with unusual characters. */
 export function dnsNamesOf({ subjectAltName = '' }: X509Certificate): string[] {
-  // Node.js escapes any comma inside a name.
+  // Splitting is safe, because Node.js escapes any comma inside a name.
   return subjectAltName.split(', ').flatMap((entry) => /^DNS:([\w.-]+)$/.exec(entry)?.[1] ?? []);
 }
 
 /** Whether a certificate is valid for a host name or address. It never queries DNS. */
 export function matchesHost(certificate: X509Certificate, host: string): boolean {
   const address = host.replace(/%.*/, '');
-  // To OpenSSL, a leading dot means any host in that domain.
+  // Reject a leading dot, which OpenSSL would match against any host in that domain.
   if (host.startsWith('.')) return false;
   if (isIP(address) === 0) return certificate.checkHost(host.replace(/\.$/, '')) !== undefined;
   if (certificate.checkIP(address) !== undefined) return true;

@@ -81,7 +81,7 @@ export class AgentPort {
     return this.listener.start();
   }
 
-  /** Call when this server's host may have changed. */
+  /** Call when this server's host name or address may have changed. */
   moveTo(host: string): void {
     this.listener.moveTo(host, this.options.listenPort);
   }
@@ -138,7 +138,7 @@ export class AgentPort {
       if (!socket.destroyed) socket.write(signResponse(message, sequence++, mac, key));
     };
     await respondWithHeartbeats(timers, send, () => this.executeOrResume(command, socket, send));
-    // Close from this side: a sender that has lost power would occupy its slot forever.
+    // Close from this side, or a sender that has lost power would hold a command slot forever.
     socket.destroySoon();
   }
 

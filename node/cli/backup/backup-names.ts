@@ -1,6 +1,6 @@
 /**
  * The names of the backups in a directory, and which of them have expired. A board may have no
- * reliable clock, so a sequence number orders them. The time in a name is only for the reader.
+ * reliable clock, so backups are ordered by a sequence number. The time in a name is informational.
  */
 import type { BackupSummary } from '../../apache/backup-file.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
@@ -15,7 +15,7 @@ export interface NamedBackup {
   readonly zxid: Zxid;
 }
 
-/** Newest first. Files with other names are not ours to count or delete. */
+/** Newest first. Other files are ignored, so they are never counted or deleted. */
 export function listBackups(names: readonly string[]): NamedBackup[] {
   const backups = names.flatMap((name) => {
     const [, sequence, id = '', zxid] = NAME.exec(name) ?? [];
@@ -23,7 +23,7 @@ export function listBackups(names: readonly string[]): NamedBackup[] {
     const ensembleId = id === 'unknown' ? null : id;
     return [{ name, sequence: Number(sequence), ensembleId, zxid: Number(zxid) }];
   });
-  // Boards that share a directory may pick the same number.
+  // Boards that share a directory may pick the same number, so break ties by name.
   return backups.sort((a, b) => b.sequence - a.sequence || (a.name < b.name ? 1 : -1));
 }
 

@@ -13,8 +13,8 @@ import type { Destination } from './destination.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /**
- * How often to recheck the free space, which other programs use too, and to flush. One large flush
- * at the end could stall the journal.
+ * How often to flush and to recheck the free space. One large flush at the end could stall the
+ * server's journal, and other programs may fill the disk meanwhile.
  */
 const CHECK_INTERVAL_BYTES = 4 * 1024 * 1024;
 
@@ -65,7 +65,7 @@ export class UnfinishedFile implements BackupSink {
     fs.fsyncSync(this.fd);
   }
 
-  /** Durably gives the flushed file its name, and returns its path. */
+  /** Durably renames the file to `name` and returns its path. Call `flush` first. */
   publish(name: string): string {
     const target = path.join(this.destination.directory, name);
     if (fs.existsSync(target)) throw new TargetExistsError(target);
@@ -91,7 +91,7 @@ export class UnfinishedFile implements BackupSink {
   };
 }
 
-/** Deletes what a power cut or SIGKILL left of this machine's earlier backups. */
+/** Deletes this machine's unfinished backups that a power cut or SIGKILL left behind. */
 function removeLeftovers(directory: string, prefix: string): void {
   for (const name of fs.readdirSync(directory)) {
     const pid = name.startsWith(prefix) ? name.slice(prefix.length) : '';

@@ -7,14 +7,14 @@ export class SettingsError extends Error {
   override readonly name = 'SettingsError';
 }
 
-/** The Java client needs these keys for TLS or SASL, so they are not reported as unused. */
+/** Only the Java client needs these keys, for TLS or SASL. They are not reported as unused. */
 const JAVA_ONLY = ['clientCnxnSocket', 'fips-mode'];
 /** Detects a key store: PEM, or PKCS12, whose DER encoding starts with `0` and a non-ASCII byte. */
 const STORE = /^-----BEGIN |(?<![\s\S])0[\u0080-\uffff]/m;
 
 export class ClientProperties {
   readonly #values = new Map<string, string>();
-  /** The file's keys that have not been read yet, mapped to their names for warnings. */
+  /** The file's keys that have not been read yet, each with the label that a warning prints. */
   readonly #unused = new Map<string, string>();
 
   /** As in Java, the file overrides the flags. Throws SettingsError. */
@@ -52,7 +52,7 @@ export class ClientProperties {
     return this.#values.get(shortKey(key)) || undefined;
   }
 
-  /** Java reads a typo as false, which would silently turn TLS off. Throws SettingsError. */
+  /** Throws SettingsError on a typo, which Java would read as false, silently turning TLS off. */
   boolean(key: string, fallback: boolean): boolean {
     const text = this.text(key)?.toLowerCase() ?? String(fallback);
     if (text !== 'true' && text !== 'false')

@@ -134,11 +134,11 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
   });
 }
 
-/** With --power, the lab runs on a board, whose certificate and login are the default. */
+/** --power names the local board's zoo.cfg, which supplies the default certificate and login. */
 async function resolveAccess(options: LabRunOptions): Promise<RealOptions['access']> {
   const warn = (message: string): void => printLines(process.stderr, message);
   const { power: config, addresses } = options;
-  // Invalid addresses are reported with the list of boards.
+  // Ignore invalid addresses here; they are reported later, when the list of boards is parsed.
   const server = addresses !== undefined && isConnectString(addresses) ? addresses : undefined;
   const context = { warn, opensSession: true };
   const { dial, isSecure } = await resolveTarget({ ...options, config, server }, context);

@@ -74,7 +74,7 @@ function findMembers(
   return { name, text: `${memberLines(last).join('\n')}\n` };
 }
 
-/** Refuses a target with logs: ZooKeeper would apply them to the exported tree. */
+/** Refuses a target with transaction logs: ZooKeeper would apply them to the exported tree. */
 function refuseOldLog(dataLogDir: string): void {
   const directory = path.join(dataLogDir, VERSION_DIRECTORY);
   const names = fs.existsSync(directory) ? fs.readdirSync(directory) : [];

@@ -82,12 +82,15 @@ function refuseExisting(paths: readonly string[]): void {
   if (existing !== undefined) throw new TargetExistsError(existing);
 }
 
-/** Whether an interrupted command left this file. A starting server removes the marker. */
+/**
+ * Whether an interrupted command left this file. A starting server removes the marker, so files
+ * that a server has used never count as leftovers.
+ */
 function isLeftover(file: string): boolean {
   const markerFile = path.join(stagingDirectoryOf(path.dirname(file)), MARKER_NAME);
   if (!fs.existsSync(markerFile)) return false;
   const lastPath = fs.readFileSync(markerFile, 'utf8');
-  // If power loss tore the marker, nothing had been published yet.
+  // An incomplete marker means that the power failed before anything was published.
   return path.isAbsolute(lastPath) && !fs.existsSync(lastPath);
 }
 
@@ -97,7 +100,7 @@ function writeMarker(directory: string, lastPath: string): void {
   });
 }
 
-/** Waits two event-loop iterations, so that a signal received while blocked is handled. */
+/** Waits two event-loop iterations, to handle any signal that arrived during synchronous work. */
 async function handlePendingSignals(): Promise<void> {
   for (let tick = 0; tick < 2; tick += 1) await new Promise((resolve) => setImmediate(resolve));
 }

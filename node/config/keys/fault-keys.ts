@@ -21,7 +21,7 @@ export function readFaults(settings: Settings): FaultRules {
     const limit = readLimit(settings, signal);
     if (limit !== undefined) limits.set(signal, limit);
   }
-  // An invalid value is reported by `readDirectories`.
+  // Parse without validating, because `readDirectories` already reports an invalid value.
   const isTrial = /^(?:true|yes)$/i.test(settings.text('picket.trial') ?? '');
   return { isTrial, maxActions, limits };
 }

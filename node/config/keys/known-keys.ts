@@ -92,7 +92,7 @@ const HTTPS = `
 
 const STORES = TLS_KEY_SUFFIXES.map((key) => `ssl.${key} ssl.quorum.${key}`).join(' ');
 
-/** Some of these keys work; the others prevent startup or have a specific warning. */
+/** Access control keys. Those that Picket cannot honor prevent startup or get their own warning. */
 const ACCESS = `
   skipACL DigestAuthenticationProvider.superDigest DigestAuthenticationProvider.digestAlg
   DigestAuthenticationProvider.enabled authProvider. sslQuorum quorum.auth.learnerRequireSasl

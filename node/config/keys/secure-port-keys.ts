@@ -1,5 +1,5 @@
 /**
- * The keys that offer TLS to clients. A mistake in them never prevents startup: the secure port
+ * The keys that enable TLS for clients. A mistake in them never prevents startup: the secure port
  * stays closed, and the server still votes and serves its plain clients.
  */
 import { isIP } from 'node:net';
@@ -64,7 +64,7 @@ function readPort(settings: Settings, otherPorts: ReadonlyArray<number | undefin
   return 0;
 }
 
-/** Null if it is invalid. */
+/** Null if the address is invalid. */
 function readAddress(settings: Settings): string | undefined | null {
   const host = normalizePunctuation(settings.text(ADDRESS_KEY) ?? '').replace(/^\[(.*)\]$/, '$1');
   const isValid = host === '' || isIP(host) !== 0 || (isHost(host) && !host.includes(':'));

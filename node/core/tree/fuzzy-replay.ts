@@ -51,7 +51,8 @@ export class FuzzyReplay {
         break;
       }
       case OpCode.closeSession:
-        // The snapshot may hold a newer znode with children at an ephemeral's path: drop them.
+        // The snapshot may hold a newer znode with children at an ephemeral's path. Drop the
+        // children, so that the znode can be deleted.
         for (const path of txn.paths ?? []) this.dropChildren(path);
         break;
       case OpCode.setData:

@@ -16,7 +16,8 @@ interface HaltContext {
 }
 
 /**
- * Rejections before halting. A leader that just lost its quorum may reject a member once or twice.
+ * Rejections needed to halt. One or two prove nothing: they may come from a leader that has just
+ * lost its quorum.
  */
 const REJECTIONS_MIN = 3;
 
@@ -28,9 +29,9 @@ export function lastBeforeLoss(history: History, committed: Zxid): Zxid | null {
   if (counterOf(committed) === 0) return null;
   const floor = history.floor(committed);
   if (floor !== null) return floor === committed ? null : floor;
-  // `committed` is older than the history window. It was lost if a later epoch started from a lower
-  // zxid. Skip epochs without any transaction, because a later leader may have committed
-  // transactions that were missing from such an epoch's initial history.
+  // `committed` is older than the history window. It was lost if the initial history of a later
+  // epoch ends before it. Skip epochs that have no transaction in `history`: a later leader may
+  // have committed transactions that were missing from such an epoch's initial history.
   const { ancestors } = history;
   const divergentEpoch = ancestors.find(({ epoch, base }, index) => {
     const next = ancestors[index + 1];
@@ -64,7 +65,10 @@ export class AheadOfLeader {
     this.ctx = ctx;
   }
 
-  /** Halts if one leader rejects this peer for longer than syncLimit: that leader has a quorum. */
+  /**
+   * Halts if one leader keeps rejecting this peer for longer than syncLimit. A leader that lasts so
+   * long has a quorum, so the ensemble has continued without this peer's writes.
+   */
   recordRejection(epoch: number, after: Zxid): void {
     const { nowMs, syncLimitMs } = this.ctx;
     if (this.rejections?.epoch !== epoch) this.rejections = { epoch, sinceMs: nowMs, count: 0 };

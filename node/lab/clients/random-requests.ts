@@ -24,7 +24,10 @@ export interface RandomRequestsOptions {
   readonly keepsSessions?: boolean;
 }
 
-/** Avoids version errors: if xids are reused, a failed write cannot be matched to its request. */
+/**
+ * Avoids BadVersion errors for a client that reuses xids, because the checkers could not match such
+ * a failed write to its request.
+ */
 function dropVersionCheck(request: Request): Request {
   return 'version' in request ? { ...request, version: -1 } : request;
 }
@@ -99,7 +102,8 @@ export class RandomRequests {
       case 2:
         return this.create(path, CreateMode.ephemeral);
       case 3:
-        // Limit these znodes: they are never deleted, and the history keeps every child list.
+        // Limit these znodes: they are never deleted, and the recorded history keeps every
+        // getChildren reply.
         this.sequentialCount += 1;
         if (this.sequentialCount > SEQUENTIAL_MAX) return this.setData(path, -1);
         return this.create(`${this.queue}/n-`, CreateMode.persistentSequential);

@@ -85,7 +85,7 @@ export const DIGESTS: Workload = {
   },
 };
 
-/** Waits until all corrupted boards have halted, or they have outvoted a correct board. */
+/** Waits until all corrupted boards have halted, or a correct board was outvoted and has halted. */
 async function awaitVerdict(context: WorkloadContext, corrupted: readonly number[]): Promise<void> {
   await context.until(context.waitTimeoutMs, () => {
     const halts = findDivergenceHalts(context).map(({ board }) => board);

@@ -55,7 +55,7 @@ export class BoardStates {
     const leaders = [...this.statuses].filter(
       ([sid, { state }]) => state === 'leading' && this.isServing(sid, sinceMs),
     );
-    // Sort by epoch first: an old leader that resumes after a freeze has the latest timestamp.
+    // Sort by epoch first: by time alone, a deposed leader that resumes after a freeze would win.
     const epoch = ({ zxid = 0 }: BoardStatus): number => epochOf(zxid);
     leaders.sort(([, a], [, b]) => epoch(b) - epoch(a) || b.event.atMs - a.event.atMs);
     return leaders[0]?.[0];
@@ -82,7 +82,7 @@ export class BoardStates {
     }
   }
 
-  /** Stops recording state changes, so that the lab can kill the servers. */
+  /** Stops recording state changes, so that the final kill of the servers is not recorded. */
   freeze(): void {
     this.isFrozen = true;
   }
@@ -119,7 +119,8 @@ export class BoardStates {
     this.setState(sid, role ?? 'looking', nowMs);
     const status = this.statuses.get(sid);
     if (status === undefined || role === undefined || this.isFrozen) return;
-    // Until its first commit, a new leader reports a zxid from the previous epoch.
+    // Until its first commit, a new leader reports a zxid from the previous epoch, so record its
+    // epoch only once the zxid has advanced.
     const hasCommitted =
       status.zxid !== undefined && zxid > status.zxid && epochOf(zxid) === epochOf(status.zxid);
     if (role === 'leading' && hasCommitted) status.event.epoch = epochOf(zxid);

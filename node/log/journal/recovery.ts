@@ -5,7 +5,7 @@
  * Readable data is not necessarily durable: after a failed flush or a killed process it may exist
  * only in the page cache. Recovery therefore copies the possibly unflushed end of the last segment
  * into a new segment and flushes the file and directory before it returns. Every startup writes
- * such a segment and reads it back from the device, so a server cannot start on a card that drops
+ * such a segment and reads it back from the device, so a server cannot start on a disk that drops
  * writes.
  */
 
@@ -53,7 +53,8 @@ export function recoverJournal(
     removeTemporaryFiles(disk, snapshotDirectory);
     const result = readJournal(options, sink);
     const recovered = result === null ? beginJournal(options) : continueJournal(options, result);
-    // Write the start marker last, because it proves that a journal existed.
+    // Write the start marker (see high-water-mark.ts) last: it asserts that the journal exists, so
+    // it must not be durable before the journal is.
     makeDirectory(disk, snapshotDirectory);
     writeStartMarker(disk, snapshotDirectory, recovered.journal.end.seq);
     return recovered;

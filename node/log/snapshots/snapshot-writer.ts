@@ -3,10 +3,10 @@
  * `snapshot-reader.ts` reads it.
  *
  * The steps are: write a temporary file, flush, read back and compare, rename, flush the directory.
- * A snapshot takes effect when the caller appends a `snapshot` record to the journal. It must not
- * do so before `done`, or a purge could delete good snapshots and keep a bad one.
+ * A snapshot takes effect when the caller appends a `snapshot` record to the journal. The caller
+ * must wait for `done` first, or a purge could delete good snapshots and keep a bad one.
  *
- * The tree is written in slices, so that it does not block the event loop.
+ * The tree is written in slices, so that writing does not block the event loop.
  */
 import path from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -29,7 +29,7 @@ const SLICE_NODES = 500;
 const SLICE_BYTES = 64 * 1024;
 /** A larger slice holds one large value. Deflating it would be slow and often save nothing. */
 const DEFLATED_BYTES_MAX = 2 * SLICE_BYTES;
-/** Znodes fetched from the walk per step. Small, because each may hold a megabyte. */
+/** Znodes fetched from the source at a time. Small, because each may hold a megabyte. */
 const WALK_STEP = 20;
 /** Flush interval. One large flush at the end would delay the journal's flushes. */
 const FLUSH_BYTES = 4 * 1024 * 1024;
@@ -167,7 +167,7 @@ class SnapshotWriter {
     const journalField = journal && { journal: { ...journal, seq: cborInteger(journal.seq) } };
     const zxid = cborInteger(this.source.zxid);
     yield { kind: 'header', version: SNAPSHOT_VERSION, sid, zxid, ...journalField };
-    // Copy the sessions before the first write completes, while they still match the zxid.
+    // Copy the sessions before the first write completes, while they are still those at `zxid`.
     const sessions = Array.from(this.source.sessions(), ([id, timeoutMs]) => [
       id.hi,
       id.lo,

@@ -31,16 +31,16 @@ import {
 
 /** Keeps two hot boards from passing leadership back and forth. */
 const TRANSFER_INTERVAL_MS = 600_000;
-/** Boards that share a fault all report it within this time. */
+/** Delays a leadership transfer until any other boards with the same fault have reported it. */
 const SHARED_FAULT_WINDOW_MS = 3000;
 const UNSAFE_REASON = 'the others could not tolerate another failure';
 const SNAPSHOT_HOLD_REASON = 'the board is hot or its voltage is low';
 
 export interface BoardSource {
   poll(): Promise<BoardState>;
-  /** True if the server may start without waiting for `poll`: no reading can be critical. */
+  /** The readings are fresh and none is critical, so the server may start without a `poll`. */
   readonly isClear: boolean;
-  /** Treats the signal that halted the server as bad until its readings are good for a while. */
+  /** Treats the signal that halted the server as bad until it has been good for a while. */
   resume(signal: SignalName, reason: string): void;
 }
 
@@ -209,8 +209,9 @@ export class BoardMonitor {
   }
 
   /**
-   * Requires that the last reading is bad, because a finding persists after its signal recovers.
-   * Otherwise a server that rejoined early to restore the quorum would halt again.
+   * Whether to halt without the leader's permission. The last reading must be bad, because a
+   * finding persists after its signal recovers; otherwise a server that rejoined early to restore
+   * the quorum would halt again.
    */
   private haltsImmediately({ asksFirst, isBadNow }: Finding): boolean {
     return isBadNow && (!asksFirst || this.options.config.isObserver) && this.backoff === null;
@@ -259,8 +260,8 @@ export class BoardMonitor {
 }
 
 /**
- * Only an ongoing fault requires a halt. A finding with `asksFirst` counts as ongoing until it
- * clears, even while the readings are good, because undervoltage is intermittent.
+ * Only an ongoing fault requires a halt. A finding that needs the leader's permission counts as
+ * ongoing until it clears, even while the readings are good, because undervoltage is intermittent.
  */
 function requiresHalt({ action, asksFirst, endsInMs }: Finding): boolean {
   return action === 'halt' && (asksFirst || endsInMs === undefined);

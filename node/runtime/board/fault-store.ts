@@ -2,7 +2,7 @@
  * Records why the server halted, for its next start: a service manager restarts it immediately,
  * while the board may still be hot or about to lose power. The record is kept in a RAM file system
  * (`/run`), never on disk, because a write during a power failure can destroy flash and a failing
- * disk cannot be trusted with it. A reboot clears the record.
+ * disk could lose the record. A reboot clears it.
  */
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
@@ -17,7 +17,10 @@ export type FaultCause = SignalName | 'power' | 'card';
 export interface Fault {
   readonly cause: FaultCause;
   readonly reason: string;
-  /** A critical reading caused the halt. It can block a rejoin for up to READING_EXPIRES_MS. */
+  /**
+   * A critical reading (`BoardState.critical`) caused the halt. That reading can block a rejoin for
+   * up to READING_EXPIRES_MS.
+   */
   readonly isCritical?: boolean;
   /** When the server halted, in seconds since boot. */
   readonly atSeconds: number;
@@ -106,7 +109,7 @@ export class RamFile {
       try {
         fs.rmSync(file, { force: true });
       } catch {
-        // This user cannot have written to that directory.
+        // Without permission there, this user cannot have created the file either.
       }
     }
   }
@@ -156,7 +159,7 @@ function listRecordFiles(directory: string): string[] {
 function readRecord(file: string): Fault | null {
   try {
     const fault = parseFault(fs.readFileSync(file, 'utf8'));
-    // A container may keep its /run across a reboot.
+    // A container may keep its /run across a reboot: a time in the future is from an earlier boot.
     return fault !== null && fault.atSeconds <= os.uptime() ? fault : null;
   } catch {
     return null;

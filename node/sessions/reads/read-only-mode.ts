@@ -49,7 +49,7 @@ export class ReadOnlyMode {
     const { log, isTreeCommitted, begin } = this.options;
     this.cancel = null;
     if (!isTreeCommitted()) {
-      // The last leader failed before it confirmed that its snapshot was committed.
+      // The last leader failed before confirming that the snapshot it sent was committed.
       this.state = 'unavailable';
       log.warn(
         'cannot enter read-only mode: the last snapshot from a leader may hold uncommitted data',

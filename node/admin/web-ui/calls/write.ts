@@ -30,7 +30,8 @@ export async function setAcl(call: ApiCall): Promise<void> {
   const { acl: entries } = await call.body('acl');
   const acl = parseAcl(entries, 'acl', call.ui.runtime.config.digestAlgorithm);
   checkRequestSize(call, { path, acl });
-  // The leader may accept more schemes than this server.
+  // Allow all optional schemes: the leader may accept one that is disabled on this server, and
+  // rejecting it here would skip the lockout check.
   const stored = fixupAcl(acl, caller.ids, undefined, OPTIONAL_SCHEMES);
   if (typeof stored !== 'number') checkNoLockout(call, stored);
   checkSameZnode(call);

@@ -1,4 +1,4 @@
-/** One sorted page of children. Storage is in creation order, so this scans every name. */
+/** One sorted page of children. The tree stores them in creation order, so this scans them all. */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { childPath } from '../../../core/tree/path.ts';
 import type { NameSink } from '../../../core/tree/table/znode-table.ts';

@@ -1,7 +1,8 @@
 /**
  * Filters the change history by ACL. To see a change, the caller needs READ on the changed znode
  * and on its ancestors within the requested subtree. This applies to every ACL that those znodes
- * have had, from just before the change until now. An instance is valid until the next transaction.
+ * have had, from just before the change until now. A `ChangeHistory` is valid only until the next
+ * transaction.
  */
 import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
@@ -21,7 +22,8 @@ interface AclBoundary {
 
 /**
  * Limits ancestor lookups, so that very deep paths neither block the event loop nor recurse more
- * than about 1000 calls. Changes beyond this budget count as hidden.
+ * than about 1000 calls. Once this many path characters have been looked up, changes that need
+ * another lookup are hidden.
  */
 const LOOKUP_CHARS_MAX = 1_000_000;
 

@@ -1,8 +1,9 @@
 /**
  * The 16-byte password that a client presents to resume its session on another server. ZooKeeper
  * derives it from the session id with java.util.Random, so every server in an ensemble must do
- * exactly the same. `SUPER_SECRET` is publicly known, so the password only prevents accidents. The
- * password of a keyed session is derived from the cluster key instead (node/sessions/passwords.ts).
+ * exactly the same. `SUPER_SECRET` is publicly known, so the password only prevents accidents. With
+ * cluster TLS, passwords can be derived from the cluster key instead; see the keyed sessions in
+ * node/sessions/passwords.ts.
  */
 import type { SessionId } from '../../session-id.ts';
 

@@ -1,7 +1,7 @@
 /**
- * HalfSipHash-1-3 of a name, chained to its parent's hash. Clients choose the names, so a
+ * HalfSipHash-1-3 of a znode's name and its parent's hash. Clients choose the names, so a
  * predictable hash would let them put all their znodes into one bucket (hash flooding). Each
- * process has its own key, which affects only performance.
+ * process has its own key; servers need not agree on it, because it affects only performance.
  */
 export interface HashKey {
   readonly low: number;

@@ -16,7 +16,7 @@ import { getJsonList, getJsonText, getJsonValue, tryParseJson } from './json.ts'
 import type { ListedBoard } from './listed-boards.ts';
 
 const RESPONSE_TIMEOUT_MS = 5000;
-/** Allows time for an election that is in progress. */
+/** How long to wait for a board to serve, in case an election is in progress. */
 const SERVING_TIMEOUT_MS = 10_000;
 const POLL_MS = 200;
 const NAMES_SHOWN = 5;

@@ -73,7 +73,8 @@ export class ManualSwitcher implements Switcher {
       if (reachable.length === 0 && wrongBoards.length === 0)
         return computeSwitchTimes(boards, targetProbes, enterMs);
       if (reachable.length === 0) {
-        // The scenario's guarantees do not cover this fault, and clients have already seen it.
+        // Abort: an extra board is down, which the scenario's guarantees do not cover. A retry
+        // would not help, because clients have already seen the outage.
         const remedy = 'restore it if it was the wrong board, and run the scenario again';
         throw new BoardsError(`no response from ${namesOf(wrongBoards)} either: ${remedy}`);
       }
@@ -102,7 +103,7 @@ export class ManualSwitcher implements Switcher {
     return await this.promptRestore(kind, boards, down);
   }
 
-  /** The cleanup process (guardian.ts) prints these if the run stops with boards still down. */
+  /** The cleanup process (guardian.ts) prints the reminders if the run stops with boards down. */
   private writeReminders(kind: Outage, boards: readonly Board[]): void {
     for (const board of boards) {
       const text = `${PROMPTS[kind].restore(namesOf([board]))}, if you have not done so yet.`;

@@ -83,7 +83,7 @@ export class CertificateTls implements TlsMethod {
         if (matchesHost(certificate, host)) return null;
         return `it claims to be server ${sid}, but ${explainHostMismatch(certificate, host)}`;
       }
-      // The peer is a server without a `server.N` line, or a probe, which has no server id.
+      // The peer has no `server.N` line, or is a probe (see `encodeProbe`), which has no server id.
       if (isAllowedUnlisted) return null;
       return `it has no server line, and ${explainHostMismatch(certificate, address)}`;
     };

@@ -1,6 +1,7 @@
 /**
  * SASL DIGEST-MD5 between servers, as in ZooKeeper. On the election port, it follows the initial
- * message, even if that message only requests a callback. On the quorum port, it comes first.
+ * message, even if that message only asks the peer to connect back. On the quorum port, it comes
+ * first.
  *
  *   dialer     inProgress, empty token             inProgress, response
  *   listener                inProgress, challenge               success, rspauth (or error)
@@ -91,7 +92,8 @@ export class QuorumSasl {
       if (port === 'election') {
         const message = await socket.parse(readInitialMessage);
         preamble = socket.take(message.bytesUsed);
-        // Only Picket sends probes, and it sends its first token in the same write.
+        // No need to wait: only Picket sends probes (see `encodeProbe`), and it sends its first
+        // SASL token in the same write.
         if (isProbe(message)) waitMs = 0;
       }
       if ((await this.peekByte(socket, waitMs)) === AUTH_MAGIC[0])
