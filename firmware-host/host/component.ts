@@ -24,7 +24,7 @@ export interface LocalServer {
 }
 
 export interface HostContext {
-  /** `Wiring` updates its `servers` and `power` in place while the host agent runs. */
+  /** wiring.ts updates `config.servers` and `config.power` in place while the host agent runs. */
   readonly config: PeerConfig;
   readonly clock: Clock;
   readonly log: Log;

@@ -42,7 +42,7 @@ export class HangDetector {
   poll(nowMs: number, state: string): string | null {
     const wasStalled = nowMs - this.polledAtMs > STALL_MS;
     this.polledAtMs = nowMs;
-    // After a stall, distrust the previous poll: the server may have been paused with this agent.
+    // After a stall, ignore the previous poll: the server and this agent may both have paused.
     const wasStoppedAtLastPoll = this.wasStopped && !wasStalled;
     this.wasStopped = state === STOPPED;
     if (this.wasStopped && wasStoppedAtLastPoll) return 'its process is stopped';

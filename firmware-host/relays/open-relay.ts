@@ -15,7 +15,7 @@ import { createTasmotaOutput } from './tasmota.ts';
 
 export interface RelayContext {
   readonly timers: Timers;
-  /** A started link, or null if this process has none. Only one process can hold it at a time. */
+  /** The open serial link to the supervisor, or null. Only one process can hold it at a time. */
   readonly supervisor: SupervisorLink | null;
 }
 

@@ -47,7 +47,7 @@ export function parseBoardModel(text: string | null): BoardModel {
   return { ...model(name === '' ? 'unknown board' : name), isKnown: false };
 }
 
-/** The first path is a link to the second, but it is missing in some containers. */
+/** The first path is a link to the second. Both are tried: some containers lack the link. */
 const MODEL_FILES = ['proc/device-tree/model', 'sys/firmware/devicetree/base/model'];
 
 /** `root` contains `proc` and `sys`. */

@@ -1,4 +1,4 @@
-/** Options for the client and for create. */
+/** Options for the `ZooKeeperClient` constructor and for its `create` method. */
 import type { AclList } from '../core/tree/acl/acl.ts';
 import type { UserPassword } from './login.ts';
 import type { ServerList } from './server-list.ts';
@@ -26,7 +26,7 @@ export interface ZooKeeperClientOptions {
   readonly onCallbackError?: (error: unknown) => void;
   /**
    * Expire the session after 4/3 of its timeout without contact, as the Java client does. By
-   * default only a server declares it expired, so that it survives an outage of the whole ensemble.
+   * default only a server can expire it, so a session survives an outage of the whole ensemble.
    */
   readonly expiresWithoutContact?: boolean;
   /** Rejects larger requests with BadArguments. A server would close the connection instead. */
@@ -37,9 +37,9 @@ export interface ZooKeeperClientOptions {
   readonly tls?: TlsSource | undefined;
   /** Log in with SASL DIGEST-MD5 on each connection, before any other request. */
   readonly sasl?: UserPassword | undefined;
-  /** Opens a connection to a server, instead of `tls` and `sasl`: see `createDial`. */
+  /** Opens a connection to a server. If set, `tls` and `sasl` are ignored: see `createDial`. */
   readonly dial?: Dial | undefined;
-  /** If set, the client stores the members of a reconfigured ensemble here and uses them too. */
+  /** If set, the client records a reconfigured ensemble's members here and also tries them. */
   readonly serverList?: ServerList | undefined;
   /** The order in which servers are tried. Default: random. */
   readonly shuffle?: <T>(hosts: readonly T[]) => readonly T[];

@@ -23,7 +23,7 @@ export interface BridgeReport {
   readonly requests?: RequestsReport;
 }
 
-/** Messages on `set/…` and `request/…` since the server started. */
+/** Counts of messages on the topics `set/…` and `request/…` since the server started. */
 export interface RequestCounts {
   received: number;
   refused: number;

@@ -40,7 +40,7 @@ export class SessionId {
 /** "No session": the owner of a non-ephemeral znode, and the id that a new client sends. */
 export const NO_SESSION = new SessionId(0, 0);
 
-/** A map keyed by session id. Iterates in insertion order of the upper half, then the lower. */
+/** A map keyed by session id. Iteration groups ids by upper half, each in insertion order. */
 export class SessionMap<T> {
   private readonly byHi = new Map<number, Map<number, { id: SessionId; value: T }>>();
   private count = 0;

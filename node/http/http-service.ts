@@ -1,4 +1,4 @@
-/** The HTTP server of one port. It rejects forged requests and maps site errors to responses. */
+/** The HTTP server of one port. It rejects forged requests and maps errors to responses. */
 import http from 'node:http';
 import type net from 'node:net';
 import { ZooKeeperError } from '../client/client-error.ts';
@@ -62,14 +62,14 @@ export class HttpService {
       (request, response) => this.onRequest(request, response),
     );
     this.server.timeout = limits.idleTimeoutMs;
-    // Node starts its timeout checks on this event, and this server never calls `listen`.
+    // Node starts its timeout checks on this event. Emit it here, as `listen` is never called.
     this.server.emit('listening');
   }
 
   accept(socket: net.Socket, keepAlive: boolean, tls: TlsPeer | null): void {
     const open = new Set<Exchange>();
     this.connections.set(socket, { keepAlive, tls, exchanges: open });
-    // Finish all exchanges: Node does not close a pipelined response that is queued behind another.
+    // Finish all exchanges here: Node emits no `close` for a pipelined response that is queued.
     socket.on('close', () => {
       for (const exchange of open) exchange.finish();
     });

@@ -1,6 +1,7 @@
 /**
- * ISystem0 is the registry itself. Each server registers its registry endpoint there like any other
- * service, which also creates any missing part of /ISoS/ISystem0/CES0/Service0.
+ * Registers this server's registry endpoint like any other service instance. In the ISoS model, the
+ * registry itself is the service /ISoS/ISystem0/CES0/Service0; missing parts of that path are
+ * created.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ZooKeeperError } from '../client/client-error.ts';

@@ -58,8 +58,8 @@ export function parseRegistration({ endpoint, ...data }: JsonObject): Registrati
 }
 
 /**
- * `lease` is the id of the session that will own the znode. Curator sees a payload only if its
- * class is `payloadClass`, the class that this service's readers can load.
+ * `lease` is the id of the session that will own the znode. `payloadClass` is the Java class that
+ * this service's readers can load. A payload of any other class is hidden from Curator in `isos`.
  */
 export function encodeInstance(
   path: string,

@@ -39,8 +39,8 @@ export function encodeInitialMessage(sid: number, address: string): Buffer {
 
 /**
  * Asks a server for its incarnation id, which is chosen at random on each start. ZooKeeper and
- * earlier Picket versions treat the sender as an observer without an id or address, so they keep
- * their existing connections.
+ * earlier Picket versions treat the sender as an observer without an id or address, so the probe
+ * does not replace any of their existing election connections.
  */
 export function encodeProbe(): Buffer {
   const message = encodeInitialMessage(0, '0.0.0.0:0');

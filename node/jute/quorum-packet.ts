@@ -4,8 +4,8 @@
  *   int type · long zxid · buffer data · vector<Id> authinfo
  *
  * PING and REVALIDATE have a different meaning in each direction, so there is one decoder per
- * sender. Picket peers may append extension fields to FOLLOWERINFO, LEADERINFO and ACKEPOCH, which
- * Apache ZooKeeper ignores.
+ * sender. Picket peers may append extension fields to FOLLOWERINFO, OBSERVERINFO and LEADERINFO.
+ * Apache ZooKeeper ignores these fields.
  *
  * The data of Picket's digest and successor packets is one CBOR map; unknown keys are ignored.
  * These packets are sent only to peers that have announced support.
@@ -123,7 +123,7 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
   }
 }
 
-/** No sessions means empty data, not null: a ZooKeeper leader reads it without a null check. */
+/** Without sessions, the data is empty rather than null: a ZooKeeper leader has no null check. */
 function encodePing(writer: JuteWriter, zxid: Zxid, sessions: readonly SessionTouch[]): JuteWriter {
   writeHeader(writer, PacketType.ping, zxid).int(12 * sessions.length);
   for (const touch of sessions) writer.session(touch.session).int(touch.timeoutMs);
@@ -198,7 +198,10 @@ export function decodeFromLearner(bytes: Buffer, start = 0, end = bytes.length):
   }
 }
 
-/** Decodes one packet from a leader. A snap message has no image yet: the stream adds it. */
+/**
+ * Decodes one packet from a leader. A snap message has a null `image`, because the snapshot follows
+ * the packet in the stream and is read separately.
+ */
 export function decodeFromLeader(bytes: Buffer, start = 0, end = bytes.length): ZabMessage {
   const { type, zxid, data } = readPacket(new JuteReader(bytes, start, end));
   switch (type) {

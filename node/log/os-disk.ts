@@ -14,7 +14,7 @@ const FLAGS: Readonly<Record<OpenMode, string | number>> = {
   durable: O_RDWR | O_DSYNC,
   read: 'r',
 };
-/** Windows cannot flush a directory, so we rely on the NTFS journal for file names. */
+/** Windows cannot flush a directory, so the NTFS journal must make file names durable. */
 const CAN_FLUSH_DIRECTORIES = process.platform !== 'win32';
 const WASM_PAGE_BYTES = 65_536;
 /** The smallest chunk that node:zlib accepts. */
@@ -162,7 +162,7 @@ function openDirect(file: string): number {
   }
 }
 
-/** Direct I/O needs page-aligned memory, which Node's buffers do not guarantee. */
+/** Direct I/O needs page-aligned memory. WebAssembly memory is aligned; a Buffer may not be. */
 function allocateAligned(bytes: number): Uint8Array {
   const { buffer } = new WebAssembly.Memory({ initial: Math.ceil(bytes / WASM_PAGE_BYTES) });
   return new Uint8Array(buffer, 0, bytes);

@@ -171,7 +171,7 @@ export class Store {
     });
   }
 
-  /** Appends a record that does not come from the core. `done` runs once it is durable. */
+  /** Appends a record that does not come from the Zab core. `done` runs once it is durable. */
   log(record: JournalRecord, committed: Zxid, done: () => void): void {
     this.appends.flush();
     this.journal.append([record], committed, done);
@@ -186,7 +186,7 @@ export class Store {
     this.throttle.release(reason);
   }
 
-  /** Whether space is running out, which only a snapshot can fix by freeing segments. */
+  /** Whether disk space is low. Only a snapshot frees space, as it lets old segments be purged. */
   get isLowOnSpace(): boolean {
     const { disk, dataDir, dataLogDir, journal } = this.options;
     const freeBytes = Math.min(disk.freeBytesSync(dataDir), disk.freeBytesSync(dataLogDir));

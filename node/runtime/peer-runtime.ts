@@ -4,8 +4,8 @@
  * against the network, the journal and the tree. The core's role determines whether ClientService
  * serves clients and whether a LeaderService proposes.
  *
- * It must never make protocol decisions, and must not send or write anything after a halt. After a
- * halt, the process exits with the matching code.
+ * The runtime must never make protocol decisions. After a halt, it must not send or write anything,
+ * and the process exits with the code for the cause of the halt.
  */
 
 import path from 'node:path';
@@ -429,7 +429,7 @@ export class PeerRuntime {
     const delayMs = Math.max(0, Math.ceil(deadlineMs - this.options.clock.monotonicMs()));
     this.cancelTick = this.options.clock.after(delayMs, () => {
       this.tickAtMs = Number.POSITIVE_INFINITY;
-      // Usually the deadline has moved, as it does with each heartbeat from the leader.
+      // Usually the deadline has since been postponed, for example by a heartbeat from the leader.
       if (this.zab.deadlineMs > this.options.clock.monotonicMs()) return this.scheduleTick();
       // Read any packets that arrived during a process pause before checking timeouts.
       this.options.clock.afterIteration(() => this.step({ type: 'tick' }));
@@ -454,8 +454,8 @@ export class PeerRuntime {
       case 'storeVoters':
         return this.votersFile.store(formatVotersFile(output.lists), output.token);
       case 'storeId':
-        // New connections resend the last vote. Discard votes that lack the ensemble id, because a
-        // server of another ensemble would count them.
+        // Each new connection resends the last vote. Discard the votes sent before the ensemble id
+        // was settled, because a server of another ensemble would count them.
         if (output.ensemble.isSettled) this.net?.election.forgetSentVotes();
         return this.ensembleFile.store(
           formatEnsembleFile(output.ensemble, this.journalId),
@@ -616,7 +616,7 @@ export class PeerRuntime {
     this.halt(HALT_EXIT_CODES[cause], `${text}${advice}`);
   }
 
-  /** Sends this server's final messages. */
+  /** Tells the peers that this server is about to halt. */
   private notifyPeers(reason: string): void {
     if (this.isHalted) return;
     this.net?.sendDyingGasp(reason);

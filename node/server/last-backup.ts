@@ -45,8 +45,8 @@ export class LastBackup {
 
   /** Unix time; 0 if backups are expected but there is none; undefined if they are not set up. */
   get seconds(): number | undefined {
-    // An operator can delete the file to silence the alerts for a board that is no longer backed
-    // up.
+    // Check that the file still exists: an operator can delete it to silence the alerts for a board
+    // that is no longer backed up.
     if (this.storedSeconds > 0 && fs.existsSync(this.path)) return this.storedSeconds;
     return this.timerLink !== undefined && fs.existsSync(this.timerLink) ? 0 : undefined;
   }

@@ -17,7 +17,7 @@ export interface AuthenticationOptions {
 
 export const SUPER_ID: Id = { scheme: 'super', id: '' };
 
-/** `ids` plus those that the packet proves; null if authentication fails or there are too many. */
+/** Adds the ids that `request` authenticates; null on failure or if the id limits are exceeded. */
 export function addAuthenticatedIds(
   ids: Ids,
   request: AuthRequest,
@@ -27,7 +27,7 @@ export function addAuthenticatedIds(
   return authenticatedIds === null ? null : addIds(ids, authenticatedIds);
 }
 
-/** Null if there would be too many. */
+/** Null if the combined ids would exceed a connection's count or size limit. */
 export function addIds(ids: Ids, authenticatedIds: Ids): Ids | null {
   const isNew = (it: Id) => !ids.some(({ scheme, id }) => scheme === it.scheme && id === it.id);
   const combined = [...ids, ...authenticatedIds.filter(isNew)];

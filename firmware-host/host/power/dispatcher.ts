@@ -22,7 +22,7 @@ import { shutDown } from './shut-down.ts';
 import { formatDuration, pause, type SwitchContext } from './switch-context.ts';
 import { checkWiring, restartHint, switchOff } from './switch-off.ts';
 
-/** Added to a cycle's off time for the fallback timer, which restores power if this agent dies. */
+/** If this agent dies during a cycle, a fallback timer restores power this long after it is due. */
 const CYCLE_MARGIN_MS = 60_000;
 
 export class PowerDispatcher {
@@ -135,7 +135,7 @@ export class PowerDispatcher {
     }
   }
 
-  /** Cancels the earlier command and waits for it. Returns null if `job` still has work to do. */
+  /** Cancels and awaits `previous`. Returns an outcome for `job`, or null if `job` must run. */
   private async preempt(
     previous: PowerJob,
     result: Promise<PowerOutcome>,
@@ -204,7 +204,7 @@ export class PowerDispatcher {
   private async status(requester: PowerRequester): Promise<PowerOutcome> {
     const { agents, relays } = this.power;
     const targets = requester === 'host' ? [] : agents.sids;
-    // Query in parallel: an unresponsive device delays every host agent.
+    // Query in parallel, or the timeouts would add up: one hung relay delays every host agent.
     const reports = await Promise.all([
       ...relays.sids.map(async (sid) => [await this.readState(sid)]),
       ...targets.map(async (sid) => (await agents.query(sid, 'status'))?.boards ?? []),

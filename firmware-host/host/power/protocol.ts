@@ -27,12 +27,12 @@ export interface PowerCommand {
   readonly forMs: number;
   /** `--now`: cuts the power without a shutdown. */
   readonly isNow: boolean;
-  /** `--anyway`: the confirmation number that overrides an earlier refusal. */
+  /** `--anyway`: the confirmation number from an earlier `needed` outcome, which it overrides. */
   readonly anyway: number | null;
   /**
-   * Identifies a command between host agents. The sender can resume it on a new connection by
-   * sending `busy` with the same id. Version 0.2.0 ignores the field and answers `busy` with an
-   * empty text.
+   * Identifies a command between host agents. After a lost connection, the sender can reattach to
+   * the command by sending `busy` with the same id. Version 0.2.0 ignores the field and answers
+   * `busy` with an empty text.
    */
   readonly id?: number;
 }

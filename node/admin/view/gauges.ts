@@ -52,7 +52,7 @@ function* boardGauges({ boards: view }: ServerView): Generator<[name: string, va
   if (own !== undefined) yield ['has_leader', view.leaderSid === null ? 0 : 1];
   const health = own?.health ?? null;
   if (health !== null) yield ['board_health', HEALTH[health]];
-  // A date instead of the time left, so that an alert does not depend on this board's clock.
+  // A timestamp, not the time left, so that an alert does not depend on this board's clock.
   const expiresAtMs = own?.certificates?.[0]?.expiresAtMs;
   if (expiresAtMs !== undefined) yield ['certificate_expiry_timestamp_seconds', expiresAtMs / 1000];
   if (view.leaderSid !== view.askedSid || view.mayFail === null) return;

@@ -1,6 +1,6 @@
 /**
  * `picket backup DESTINATION`: streams a running server's tree into one file. The file gets its
- * name only after it has been read back and verified, and only then are old backups deleted.
+ * final name only after it has been read back and verified. Old backups are deleted after that.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -41,8 +41,8 @@ interface Backup {
 }
 
 /**
- * The pause doubles up to the maximum, so that a server whose tree changes too fast for a backup
- * does not have to walk it continuously.
+ * Exponential backoff between attempts. Each attempt makes the server walk its whole tree, which it
+ * should not do continuously if the tree changes too fast for a backup to succeed.
  */
 const RETRY_MS = { first: 250, max: 30_000 };
 
@@ -77,8 +77,8 @@ function warn(message: string): void {
 }
 
 /**
- * Also returns the directories of this board's server, if any, so that even a download from another
- * server cannot fill its disk.
+ * Also returns the local server's data directories, if any, so that the caller can keep the backup
+ * from filling their disk. This applies to a download from another server too.
  */
 async function openSource(
   options: BackupOptions,

@@ -33,7 +33,7 @@ export async function openHttpSource(
     const host = hostOf(url);
     if (login && tls === undefined && host !== 'localhost' && !isLoopback(host))
       warn(`the login and the backup are not encrypted; use https://${url.host}`);
-    // Node.js sends headers as Latin-1.
+    // Node.js sends headers as Latin-1, so pass it the UTF-8 bytes as Latin-1 characters.
     const authorization = login
       ? Buffer.from(`digest ${login.user}:${login.password}`).toString('latin1')
       : tls?.cert === undefined
@@ -47,7 +47,7 @@ export async function openHttpSource(
 }
 
 function parseUrl(text: string): URL {
-  // Checked first, because the other message would include the password.
+  // Check this first: the error below quotes the URL, which would reveal the password.
   if (text.includes('@'))
     throw new ToolError(ExitCode.invalidInvocation, '--url takes no login', 'Use --login-file');
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) {

@@ -31,8 +31,9 @@ export interface CertsReport {
   readonly directory: string;
   readonly changed: boolean;
   readonly certificates: readonly CertificateReport[];
+  /** The names of the boards and clients that were passed to `--withdraw`. */
   readonly withdrawn: readonly string[];
-  /** The kinds for which a replaced CA is still trusted. */
+  /** The roles (board, client) whose CA was replaced while the old CA is still trusted. */
   readonly oldCas: readonly Role[];
   readonly zooCfg: readonly string[];
 }

@@ -11,7 +11,7 @@ export interface ClientStores {
   readonly isBoard: boolean;
 }
 
-/** Resolves to the reason if the stores are unusable. Later connections use renewed stores. */
+/** Resolves to an error message if the stores are unusable. Changed stores are reloaded later. */
 export async function loadClientTls(stores: ClientStores): Promise<TlsSource | string> {
   const needs = { needsKeyStore: stores.isBoard, needsTrustStore: false };
   const credentials = await loadCredentials(stores.config, needs);
@@ -31,7 +31,7 @@ function toOptions(
   { config, storeNames, isBoard }: ClientStores,
 ): TlsOptions {
   const { options, chain, authorities } = material;
-  // A server's trust store is for its clients, so it may lack the server's own issuers.
+  // Also trust the server's own chain: its trust store verifies clients and may lack its issuers.
   const trusted = isBoard ? [...authorities, ...chain] : authorities;
   return {
     ...options,

@@ -63,9 +63,9 @@ export interface Finding {
   readonly severity: Severity;
   readonly code: FindingCode;
   readonly text: string;
-  /** Absent if the text includes it. */
+  /** Absent if `text` already includes the remedy. */
   readonly remedy?: string;
-  /** The key, if the finding is about a line of zoo.cfg. Its text may then quote that line. */
+  /** The key of the zoo.cfg line that the finding is about, if any. `text` may quote that line. */
   readonly key?: string;
 }
 
@@ -80,7 +80,7 @@ export function finding(
   return { severity, code, text, ...(remedy === undefined ? {} : { remedy }) };
 }
 
-/** Sorts by severity and then by cause, and drops findings whose text an earlier one includes. */
+/** Sorts by severity, then by cause. Drops a finding if an earlier one ends with its text. */
 export function rankFindings(findings: Findings): Finding[] {
   const rank = ({ severity, code }: Finding): number =>
     SEVERITIES.indexOf(severity) * FINDING_CODES.length + FINDING_CODES.indexOf(code);

@@ -146,13 +146,14 @@ export function* portFindings(
   });
   const ports = listLocalPorts(checked);
   const adminPort = config.http.admin?.port ?? 0;
-  // Of several servers on one machine, only the first gets the default port.
+  // Also check the default admin port, unless a Picket server holds it: if several servers share a
+  // machine, it is normal that only the first one gets that port.
   const isUnlisted = adminPort !== 0 && !ports.some(({ port }) => port === adminPort);
   if (isUnlisted && findServerOn(adminPort, listeners) === undefined) {
     const keys = { portKey: 'admin.serverPort', hostKey: '', host: '' };
     ports.push({ purpose: 'admin', port: adminPort, ...keys, isOptional: true });
   }
-  // In a container, even root may not see which sockets another user's process has.
+  // In a container, even root may not see the server's sockets. Its ports would then look taken.
   const seesOwnPorts = process !== undefined && listeners.some(({ pid }) => pid === process.pid);
   for (const { purpose, port, portKey, isOptional } of ports) {
     const holders = listeners.filter((it) => it.port === port).map(({ pid }) => pid);
@@ -183,7 +184,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
     if (role === 'waiting' || (health === 'degraded' && role !== 'offline')) {
       const text = `server ${sid} is ${role === 'waiting' ? 'not voting' : 'degraded'}: ${reason}`;
       const remedy = `fix the fault; picket board${isSelf ? '' : ' there'} shows the readings`;
-      // `peer-board` ranks below the more direct evidence of local sensors and the flush test.
+      // Use `peer-board` even for this server, so that local sensor and disk tests rank higher.
       yield finding('error', 'peer-board', text, remedy);
     }
     for (const { key, subject, expiresAtMs } of certificates) {

@@ -1,4 +1,4 @@
-/** Queries a server and a broker to find out whether the server's ensemble owns its topic. */
+/** Queries a server and a broker to find out whether the server's ensemble owns the MQTT topic. */
 import { formatHostPort } from '../../client/connect-string.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
@@ -33,7 +33,7 @@ export async function openCursor(mqtt: MqttConfig): Promise<CursorClient> {
   try {
     return await CursorClient.open(mqtt, password?.text);
   } catch (error) {
-    // The broker may know the password only in its undecoded form: see config/secret-file.ts.
+    // The broker may accept only the raw, untrimmed password: see `Secret.verbatim`.
     if (password?.verbatim === undefined) throw error;
     return await CursorClient.open(mqtt, password.verbatim);
   }

@@ -39,7 +39,7 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
       .option('--foreground', 'keep the terminal; the watchdog then misses child processes', false)
       .option(...NO_LEARN_SERVERS_OPTION)
       .exitOverride((error) => {
-        // The usual code for invalid arguments could be mistaken for the command's own.
+        // The usual exit code for invalid arguments could be mistaken for the wrapped command's.
         if (error.exitCode !== 0) error.exitCode = ExitCode.wrapperFailed;
         throw error;
       })

@@ -53,12 +53,12 @@ export async function connectTo(
   learnServers = false,
 ): Promise<Client> {
   const connectOptions = {
-    // `dial` logs in too, but the library must know the user to inherit ACLs.
+    // `dial` already logs in, but the library needs the user name to inherit a digest ACL.
     login: logins.digest,
     tls: isSecure,
     learnServers,
     timeoutMs,
-    // The client divides the session timeout among the servers, so all are tried in time.
+    // Each server gets a share of the session timeout, so all are tried within `timeoutMs`.
     sessionTimeoutMs: timeoutMs,
     signal,
     onError: ({ message }: Error) => notify(name, message),

@@ -6,13 +6,13 @@ export const JAAS_FILE_KEY = 'picket.sasl.jaasFile';
 
 export interface SaslConfig {
   readonly jaasFile: string | undefined;
-  /** The users that clients log in as. */
+  /** The section with the users that clients log in as. */
   readonly serverSection: string;
-  /** The login of a client, including the commands that read this file. */
+  /** The section with a client's login. `picket` commands that read this file use it too. */
   readonly clientSection: string;
-  /** The users that other servers log in as. */
+  /** The section with the users that other servers log in as. */
   readonly quorumServerSection: string;
-  /** This server's login to other servers. */
+  /** The section with this server's login to other servers. */
   readonly quorumLearnerSection: string;
 }
 

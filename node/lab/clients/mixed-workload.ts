@@ -1,6 +1,7 @@
 /**
- * The workload of most scenarios. Recording clients contend for a few znodes with random requests.
- * They also append entries to a ledger, which reveals lost writes even if no journal is readable.
+ * The workload of most scenarios. Clients contend for a few znodes with random requests and record
+ * the results. They also append to a ledger (sequential znodes under one parent), which reveals
+ * lost writes even if no journal is readable.
  */
 import { createRequest } from '../../client/create-request.ts';
 import { dialTcp } from '../../client/transport.ts';
@@ -66,7 +67,7 @@ class MixedClients implements RunningWorkload {
 
   async finish(): Promise<WorkloadResult> {
     const { context, clients, history } = this;
-    // Keep writing until all clients have reconnected, so that changes occur while they are away.
+    // Keep writing until all clients have reconnected, so that disconnected clients miss changes.
     const allReconnected = await this.requestFromAll({ type: OpCode.sync, path: LAB_ZNODE });
     this.requests.stop();
     this.isWriting = false;
@@ -106,7 +107,7 @@ class MixedClients implements RunningWorkload {
       const client = this.clients[entry % this.clients.length];
       if (client !== undefined && client.pending < PENDING_MAX)
         client.request(createRequest(OpCode.create2, `${LEDGER}/n`, `${entry}`, { flags }));
-      // Leave an unresponsive server now: the session could expire before the client's next ping.
+      // Switch servers now: the session could expire if the client waited for its next ping.
       if (client?.isServerUnresponsive) client.move();
       await this.context.sleep(LEDGER_INTERVAL_MS);
     }

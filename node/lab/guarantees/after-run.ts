@@ -1,4 +1,4 @@
-/** Guarantees that are checked after the last repair, from the boards' trees, journals and logs. */
+/** Guarantees checked once all faults are repaired, from the boards' trees, journals and logs. */
 import type { DataAndStat } from '../../client/zookeeper-client.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';

@@ -2,7 +2,7 @@
  * A segment's metadata, stored in two records.
  *
  * The header has the first block to itself and is flushed before the file is renamed, so an invalid
- * header is always damage. It records the owner's sid and the segment's layout.
+ * header means corruption, never a torn write. It records the owner's sid and the segment's layout.
  *
  * The `begin` record is written in the first batch, after that batch's `mark` record. It links to
  * the previous segment and stores the journal state at that point, so that earlier segments can be
@@ -11,9 +11,9 @@
  *
  * Format version 1, which can still be read, kept all metadata in the header and let files grow.
  * Version 3 has the layout of version 2, and may also store the membership. The version was raised
- * because release 0.2.0 would mistake a membership record for a torn write and drop it; instead, it
- * refuses to open the segment. To keep downgrades possible, a journal moves to version 3 only just
- * before its first membership record.
+ * so that release 0.2.0 refuses to open such a segment; otherwise it would mistake a membership
+ * record for a torn write and drop it. To keep downgrades possible, a journal moves to version 3
+ * only just before its first membership record.
  */
 import {
   CborError,
@@ -177,7 +177,7 @@ function readState(map: CborMap): FoldState {
     snapshots: readList(map.get('snapshots'), 'snapshots').map((zxid) =>
       readCborZxid(zxid, 'snapshot'),
     ),
-    // Servers whose journals predate this field have always had a vote.
+    // A journal that predates this field belongs to a server that may vote: see amnesia.ts.
     hasVote: map.has('hasVote') ? readBoolean(map.get('hasVote'), 'hasVote') : true,
     ...readOptionalMembers(map),
   };

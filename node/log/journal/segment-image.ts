@@ -31,7 +31,7 @@ export interface FirstBatch extends SegmentBegin {
   readonly bodies: readonly RecordBody[];
 }
 
-/** The initial bytes of a new segment, and the chain state after them. */
+/** The initial bytes of a new segment, and the state of the CRC chain after them. */
 export interface SegmentImage {
   readonly seq: number;
   readonly bytes: Buffer;
@@ -71,7 +71,7 @@ export function buildSegment(
   return { seq, bytes: Buffer.concat([header.bytes, encoded.bytes]), chain: encoded.chain };
 }
 
-/** Builds the block that records that a next segment exists, so that its loss can be detected. */
+/** Builds the block that marks a segment as sealed, so that a missing next segment is detected. */
 export function buildSealedBlock(
   key: RecordKey,
   { blockBytes }: BlockLayout,
@@ -83,7 +83,7 @@ export function buildSealedBlock(
   return bytes;
 }
 
-/** Offset of the sealed block: the last block, or the one after `end` if the file grew. */
+/** Offset of the sealed block: the file's last block, or the one after `end` if that is later. */
 export function sealedBlockOffset(
   end: number,
   segmentBytes: number,

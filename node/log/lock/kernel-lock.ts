@@ -37,7 +37,7 @@ const SHARED_FILE_SYSTEMS: ReadonlyMap<bigint, string> = new Map([
   [0x786f4256n, 'a VirtualBox shared folder'],
   [0x00c36400n, 'Ceph'],
 ]);
-/** On 32-bit boards the type is sign-extended. */
+/** The statfs type is truncated to this width, because 32-bit boards sign-extend it. */
 const TYPE_BITS = 32;
 
 /** The type of shared file system that `directory` is on, or null for a local one. */

@@ -14,7 +14,7 @@ import { fits } from './request-queue.ts';
 
 export interface ReplyAddress {
   readonly topic: string;
-  /** The sender chose the topic, so it waits for a reply even to a plain set. */
+  /** The sender named a response topic, so it expects a reply even to a message on `set/…`. */
   readonly isRequested: boolean;
   readonly correlationData: Uint8Array | undefined;
 }
@@ -24,13 +24,13 @@ interface Reply {
   readonly header: Header;
   readonly payload: string;
   readonly bytes: number;
-  /** Only a read's result may be replaced by an error: a write has taken effect. */
+  /** True for a read's result. An error must not replace the reply to a write that succeeded. */
   readonly isReplaceable: boolean;
   isResent: boolean;
 }
 
 const INVALID_TOPIC = new RegExp(`[${INVALID_TOPIC_CHARS}\\p{Surrogate}]`, 'u');
-/** A disconnect is never blamed on a smaller reply. */
+/** A reply smaller than this is never suspected of causing a broker disconnect. */
 const SUSPECT_BYTES_MIN = 1024;
 /** A size that made the broker disconnect is tried again after this long. */
 const RETRY_SIZE_AFTER_MS = 10 * 60_000;
@@ -98,8 +98,9 @@ export class Replies {
   }
 
   /**
-   * Queues unacknowledged replies once more. An MQTT 3.1.1 broker disconnects without a reason if a
-   * message is too large, so the largest is the suspect. Returns whether there is one.
+   * Requeues unacknowledged replies. An MQTT 3.1.1 broker disconnects without a reason if a message
+   * is too large, so the largest reply is suspected, and replies of that size are not sent for a
+   * while. Returns whether a reply is suspected.
    */
   onLinkDown(): boolean {
     const unacknowledged = [...this.inFlight];
@@ -107,7 +108,8 @@ export class Replies {
     const bytes = Math.max(0, ...unacknowledged.map((reply) => reply.bytes));
     const hasSuspect = bytes >= SUSPECT_BYTES_MIN;
     if (hasSuspect) this.refused = { bytes, untilMs: this.timers.nowMs() + RETRY_SIZE_AFTER_MS };
-    // Every disconnect with a suspect lowers the limit, so these resends come to an end too.
+    // Resend a reply only once, unless there is a suspect. That cannot loop forever, because each
+    // suspect lowers the size limit.
     const isKept = (reply: Reply): boolean => hasSuspect || !reply.isResent;
     this.queue = [...unacknowledged.filter(isKept), ...this.queue];
     for (const reply of unacknowledged) {

@@ -46,7 +46,7 @@ export class WriteBudget {
   private readonly timers: Timers;
   private readonly perMinute: number;
   private readonly total: TokenBucket;
-  /** For plain sets, least recently written first. */
+  /** Per-path buckets for plain sets (messages on `set/…`), least recently written first. */
   private readonly paths = new Map<string, TokenBucket>();
 
   constructor(timers: Timers, perMinute: number) {

@@ -201,7 +201,7 @@ export class ClientConnection {
     return this.recordSent(bytes) ? bytes : 0;
   }
 
-  /** Closes this connection because the port's total backlog is too large and it holds the most. */
+  /** Closes this connection, which has the largest backlog, when the port's total is too large. */
   evict(): void {
     const bytes = this.outboundBytes;
     const reason = `slow client: ${bytes} bytes are unread, and the total backlog is too large`;
@@ -248,7 +248,7 @@ export class ClientConnection {
     this.cancelDeadline();
     this.cancelDeadline = this.options.timers.after(LINGER_MS, () => this.socket.destroy());
     this.socket.end();
-    // Unread bytes would make the kernel reset the connection before the last reply has arrived.
+    // Drain the input: unread bytes make the kernel reset the connection, losing the last reply.
     this.socket.resume();
   }
 
@@ -264,8 +264,8 @@ export class ClientConnection {
   }
 
   /**
-   * ZooKeeper's C client reads one frame and then polls its socket, so it would not notice a second
-   * frame in the same TLS record until more data arrives.
+   * Puts each frame in its own TLS record. ZooKeeper's C client reads one frame and then polls its
+   * socket, so it would not notice a second frame in the same record until more data arrives.
    */
   private writeEachFrame(frames: Buffer): void {
     for (let start = 0; start < frames.length; ) {

@@ -52,9 +52,9 @@ type ConnectionDetails = Pick<
 export interface ClientPortOptions extends Endpoint {
   /** The address of secureClientPort. `enableTls` opens it. */
   readonly secure?: Endpoint | undefined;
-  /** Whether the plain port also accepts TLS, after `enableTls`. */
+  /** Port unification: whether the plain port also accepts TLS once `enableTls` is called. */
   readonly isUnified?: boolean;
-  /** -1 for the platform's default. */
+  /** The TCP listen backlog; -1 for the platform's default. */
   readonly backlog?: number;
   /** Maximum connections per address; 0 for no limit. */
   readonly maxClientCnxns: number;
@@ -224,7 +224,8 @@ export class ClientPort {
       if (result.kind === 'refused') return this.dropHandshake(address, remote, result);
       if (result.kind === 'plain') this.countPlain(address);
       const isTls = result.kind === 'tls';
-      // With `_writev`, Node merges queued writes into one TLS record.
+      // Disable `_writev`, which merges queued writes into one TLS record. Each frame needs its own
+      // record: see `ClientConnection.writeEachFrame`.
       if (isTls) Object.assign(result.socket, { _writev: null });
       const certificateSubject = isTls ? result.subject : undefined;
       const details = { socket: result.socket, remote, isOnSecurePort, isTls, certificateSubject };

@@ -1,7 +1,7 @@
 /**
- * Runs inside the network namespace of the virtual boards and keeps it alive. The lab passes it
- * sockets that listen on the machine's loopback address, and it relays their connections to the
- * boards. This lets clients connect although there is no route between the two networks.
+ * A process that runs in the network namespace of the virtual boards and keeps the namespace alive.
+ * The lab passes it sockets that listen on the machine's loopback address, and the gateway relays
+ * their connections to the boards. Clients need this because no route leads into the namespace.
  */
 import net from 'node:net';
 import process from 'node:process';

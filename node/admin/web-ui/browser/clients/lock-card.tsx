@@ -15,7 +15,7 @@ const KINDS = {
   election: 'Election',
 } as const;
 
-/** Renders nothing unless `path` is a lock. `refetchKey` must change with its children. */
+/** Renders nothing unless `path` is a lock. `refetchKey` must change when its children do. */
 export function ZnodeLock(props: { readonly path: string; readonly refetchKey: string }) {
   const { path, refetchKey } = props;
   const result = usePoll<{ lock: Lock | null }>(
