@@ -410,14 +410,14 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.metrics.counters.response_bytes += bytes;
   }
 
-  recordAuthFailure(remote: string, scheme: string, reason?: string, user?: string): void {
+  recordAuthFailure(remote: string, sentScheme: string, reason?: string, user?: string): void {
     this.authFailures += 1;
     const address = parseRemoteAddress(remote);
+    // Never log an unknown scheme: it is a password if the arguments of addauth were swapped.
+    const isKnown = KNOWN_SCHEMES.includes(sentScheme);
+    const scheme = isKnown ? sentScheme : 'unknown';
     this.audit?.onLoginFailed(address, scheme, user);
-    // Omit an unknown scheme from the reason: it is a password if addauth arguments were swapped.
-    const refused = KNOWN_SCHEMES.includes(scheme)
-      ? `the ${scheme} login failed`
-      : 'unknown scheme';
+    const refused = isKnown ? `the ${scheme} login failed` : 'unknown scheme';
     const attempt = {
       cause: 'clientLogin',
       address,

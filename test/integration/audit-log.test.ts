@@ -92,7 +92,7 @@ test('writes through the web UI and the registry name their caller', async () =>
 
 test('failed logins are logged, and the web UI shows no audit line', async () => {
   const client = await connectClient(ensemble, [1]);
-  await assert.rejects(client.addAuth('unknown', 'ana:guess'));
+  await assert.rejects(client.addAuth('ana:guess', 'digest'));
   client.detach();
   assert.equal((await registry.with(withLogin('ana:guess')).get('/ISoS')).status, 401);
   await awaitAuditLine(ensemble, ({ scheme }) => scheme === 'digest');
