@@ -101,7 +101,7 @@ export class PrometheusPort {
     if (typeof https === 'string') throw new Error(https);
     if (this.isClosed) return https.close();
     const server = http.createServer((request, response) => this.handle(request, response));
-    // Node starts its timeout checks on this event.
+    // `server` never listens itself, but Node starts its timeout checks only on this event.
     server.emit('listening');
     const service = {
       accept: (socket: Socket) => void server.emit('connection', socket),

@@ -1,7 +1,7 @@
 /**
- * Reloads zoo.cfg when it changes, so that `picket.domain.N` and `picket.power.N` can follow a
- * reconfiguration without a restart. It polls, because editors and Ansible replace the file, and
- * Kubernetes replaces a symlink in its path.
+ * Reloads zoo.cfg when it changes, so that `picket.domain.N` and `picket.power.N` can be updated
+ * after a reconfiguration without a restart. It polls, because `fs.watch` can miss a change when an
+ * editor or Ansible replaces the file, or when Kubernetes replaces a symlink in its path.
  */
 import fs from 'node:fs';
 import type { Cancel, Timers } from '../core/clock.ts';
@@ -19,12 +19,13 @@ export function watchConfigFile(
   onChange: (config: PeerConfig) => void,
 ): Cancel {
   let seen = stampOf(file);
-  // The file may have changed since this process loaded it.
+  // If the file has changed since this process started, the loaded version may already be stale.
   let isRead = seen.changedAtMs < performance.timeOrigin;
   const poll = (): void => {
     cancel = timers.after(POLL_MS, poll, 'coarse');
     const stamp = stampOf(file);
-    // Wait until the file stops changing: a partial write could truncate a relay number.
+    // Wait until the file stops changing. A partly written `picket.power.N` could have a truncated
+    // relay number, and so name the wrong relay.
     const isSettled = stamp.text === seen.text;
     seen = stamp;
     if (isSettled && !isRead) reload(file, log, onChange);
@@ -52,7 +53,7 @@ function stampOf(file: string): { readonly text: string; readonly changedAtMs: n
     const { ino, size, ctimeMs } = fs.statSync(file);
     return { text: `${ino} ${size} ${ctimeMs}`, changedAtMs: ctimeMs };
   } catch {
-    // Reading the file reports the reason.
+    // `reload` logs the error when it tries to read the file.
     return { text: '', changedAtMs: Number.POSITIVE_INFINITY };
   }
 }

@@ -53,8 +53,8 @@ export function memberLines(members: Membership): string[] {
 
 /**
  * Returns an error message if zoo.cfg would make the server ignore the membership `stored` in its
- * journal, or null if it may start. A file without server lines never conflicts, because such a
- * server may be running on a copy of the data.
+ * journal, or null if it may start. A file without server lines never conflicts, so that a
+ * standalone server can run on a copy of an ensemble's data.
  */
 export function findMembershipConflict(
   file: PeerConfig,

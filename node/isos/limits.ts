@@ -7,7 +7,7 @@ export const REGISTRY_LIMITS = {
   nestingMax: 32,
   /** Znodes below /ISoS. */
   entriesMax: 100_000,
-  /** Limited because a learner's ping lists its renewed sessions and must fit in 1 MiB. */
+  /** A learner's ping to the leader lists renewed sessions, and must fit in 1 MiB. */
   sessionsMax: 50_000,
   /** Total size of names and data in one lookup. */
   responseBytesMax: 16 * 1024 * 1024,

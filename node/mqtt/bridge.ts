@@ -122,11 +122,14 @@ export class MqttBridge {
   private hasStopped = false;
   private leadership: Leadership | undefined;
   private publisher: Publisher | undefined;
-  /** The previous leadership's publisher, whose packets may arrive after the new leader's. */
+  /**
+   * The publisher from this server's last epoch as leader. It still receives messages, because its
+   * late packets may overwrite the new leader's: see `Publisher.notifySuccessor`.
+   */
   private previousPublisher: Publisher | undefined;
   private publishedTo: Zxid = 0;
   private resyncs = 0;
-  /** Whether the base topic was ours or foreign when the client id and last will were chosen. */
+  /** The base topic's ownership at the time when the client id and last will were chosen. */
   private connectionOwnership: Ownership = 'own';
 
   /** Throws an Error that names the configuration key and the remedy. */
@@ -331,14 +334,17 @@ export class MqttBridge {
     if (hasKnownCause) this.link.reconnect();
   }
 
-  /** The broker may have rejected the client id or restarted: reset the id and `refusedPackets`. */
+  /**
+   * Resets the client id, which the broker may have rejected. Also forgets the refused packets,
+   * because the broker may be restarting with other limits.
+   */
   private onUnreachable(reason: string): void {
     this.health.onFailure(reason);
     this.chooseClientId();
     this.refusedPackets.reset();
   }
 
-  /** Republishes what the broker's ACL refused before it was changed. */
+  /** Called when the broker's ACL allows a topic that it refused before. Republishes the state. */
   private onAuthorized(): void {
     this.statusTopics.publishState();
     this.statusTopics.republish();

@@ -31,7 +31,7 @@ export class RefusalLog {
     this.log = log;
   }
 
-  /** A refused message is reported for a while, a refused subscription as long as it is missing. */
+  /** Why a subscription is still missing, or a message was refused within `REPEAT_MS`; or ''. */
   get problem(): string {
     const sinceMs = this.timers.nowMs() - REPEAT_MS;
     const [subscription] = this.refused.subscription.values();
@@ -53,7 +53,7 @@ export class RefusalLog {
     this.log.warn(`MQTT bridge: ${reason}`, { topic, ...(detail === undefined ? {} : { detail }) });
   }
 
-  /** Returns true if the broker's ACL used to forbid this topic, and so must have changed. */
+  /** Returns true if this topic was forbidden before, which means the broker's ACL changed. */
   onAccepted(kind: 'message' | 'subscription', topic: string): boolean {
     const topics = this.refused[kind];
     if (topics.size === 0) return false;

@@ -1,7 +1,7 @@
 /**
- * Batches the core's appends from one event-loop iteration into one journal append with one flush.
- * A follower that joins an epoch thus persists the first proposals together with the epoch. For
- * consecutive transactions, the core gets a single durability notification.
+ * Batches the Zab core's appends from one event-loop iteration into one journal append with one
+ * flush. A follower that joins an epoch thus persists the first proposals together with the epoch.
+ * For consecutive transactions, the core gets a single durability notification.
  */
 import type { JournalRecord } from '../core/zab/journal-record.ts';
 import type { Output } from '../core/zab/outputs.ts';

@@ -1,6 +1,6 @@
 /**
  * The `ensemble` file in dataDir stores this server's ensemble id (core/zab/identity.ts). It is not
- * a journal record, because earlier versions treat an unknown record as a torn tail.
+ * a journal record, because earlier versions would discard an unknown record as a torn tail.
  *
  * The ensemble id is valid for only one journal. Each journal has a random journal id, stored as an
  * empty marker file `ID.id` in its directory, and the `ensemble` file repeats that id. Removing,
@@ -85,7 +85,8 @@ export function readEnsembleId(
     log.info(`ignoring ${file}, which belongs to another journal`);
     return null;
   }
-  // A process that was killed may have renamed the file without flushing the directory.
+  // The previous process may have been killed between renaming the file and flushing the directory.
+  // Flush now, so that a power failure cannot lose an id that this process has already used.
   disk.syncDirectorySync(dataDir);
   return { id, isSettled: state === 'settled', epoch: Number(epoch) };
 }

@@ -120,7 +120,8 @@ export class FaultHistory {
     try {
       const history = readHistoryFile(dataDir);
       if (history === null) return [];
-      // The write rate limit also applies across restarts. The clock may have been set back since.
+      // The write rate limit also applies across restarts. The file's age is negative if the clock
+      // was set back after the last write.
       const ageMs = clock.wallMs() - fs.statSync(this.file).mtimeMs;
       this.nextWriteMs = clock.monotonicMs() + WRITE_INTERVAL_MS - Math.max(0, ageMs);
       if (history.isDamaged) log.warn(`${this.file} is damaged; keeping its readable events`);

@@ -58,7 +58,7 @@ export class ClientLogin {
 
   onSaslToken(xid: number, token: Uint8Array): void {
     const { saslUsers, logins } = this.host;
-    // Without SASL, ZooKeeper also replies with no token, and the client continues anonymously.
+    // If SASL is off, reply with no token, as ZooKeeper does. The client continues anonymously.
     if (saslUsers === null) return this.replySasl(xid, ErrorCode.ok, null);
     this.saslExchange ??= saslUsers.startExchange();
     const step = this.saslExchange(token);
@@ -84,7 +84,8 @@ export class ClientLogin {
   private update(ids: Ids | null): boolean {
     if (ids === null) return false;
     this.ids = ids;
-    // HTTP services check their callers first. The server's own work needs no login.
+    // An in-process connection needs no login. It belongs either to an HTTP service, which has
+    // already checked its caller, or to the server itself.
     this.isAdmitted = this.connection.isInProcess || meetsRequiredSchemes(ids, this.host.logins);
     return true;
   }

@@ -16,7 +16,7 @@ export interface ElectionPauseOptions {
   readonly onTimeout: () => void;
 }
 
-/** Clients are held for this share of their session timeout. They give up at two thirds. */
+/** A client is held for this share of its session timeout. At two thirds, it would time out. */
 const TIMEOUT_FRACTION = 1 / 2;
 
 export class ElectionPause {
@@ -72,7 +72,7 @@ export class ElectionPause {
     });
   }
 
-  /** Runs `action` at the next `onSyncDone`. */
+  /** Runs `action` when the next `sync` with the leader completes: see `onSyncDone`. */
   awaitSync(action: () => void): void {
     this.onSynced = action;
   }

@@ -1,6 +1,6 @@
 /**
  * `picket restore BACKUP`: verifies and shows a backup, then makes it the data of this board's
- * stopped server. The previous data is set aside.
+ * stopped server. The previous data is kept, as with `picket set-aside`.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -46,7 +46,8 @@ export function runRestore(source: string, options: RestoreOptions): Promise<num
     if (fs.statSync(source).isDirectory()) {
       await showLastBackups(source, progress);
       if (options.dryRun) return ExitCode.ok;
-      // The newest backup may be of an ensemble that came up empty, so the operator must choose.
+      // The operator must choose, because the newest backup may have been taken after the ensemble
+      // lost its data and started with an empty tree.
       throw invalid(`${source} is a directory`, 'Name one backup, the same on every board');
     }
     await show(source, progress);

@@ -32,7 +32,7 @@ export interface BoardInspection {
   /** A server cannot write to that disk. */
   readonly isReadOnly: boolean;
   readonly signals: Readonly<Partial<Record<SignalName, Reading>>>;
-  /** The signals that are bad now, and the actions if they stay bad. */
+  /** The signals that indicate a fault now, each with the action to take if the fault persists. */
   readonly findings: readonly BoardFinding[];
   /** The faults for which this board's servers have halted since boot. */
   readonly lastFaults: readonly Fault[];
@@ -41,7 +41,7 @@ export interface BoardInspection {
 }
 
 export interface BoardFinding extends Omit<Finding, 'sinceMs' | 'endsInMs'> {
-  /** Whether a server acts on this signal even without a host agent to read it. */
+  /** Whether the server reads this signal itself. If not, only a host agent can report it. */
   readonly isActedOn: boolean;
 }
 

@@ -1,6 +1,7 @@
 /**
  * The security summary of `picket check`: what a configuration exposes to other machines and users.
- * An exposure may be intentional, so it is not a finding, and the playbooks do not print it.
+ * An exposure may be intentional, so it is not reported as an error or a warning, and the Ansible
+ * playbooks do not print it.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -136,7 +137,7 @@ function* bridge({ mqtt }: PeerConfig): Exposures {
     const remedy = 'use mqtts: or wss: in picket.mqtt.url';
     yield ['mqtt-plain', 'the connection to the MQTT broker is not encrypted', remedy];
   }
-  // If the broker accepts the bridge without a login, it accepts any client.
+  // A broker that accepts the bridge without a login also accepts any other client.
   if (mqtt.writes !== undefined && !mqtt.passwordFile && mqtt.tls?.keyStore === undefined) {
     const problem = 'anyone who can reach the MQTT broker can write to picket.mqtt.writable';
     const remedy = 'require a login at the broker, and set picket.mqtt.passwordFile';

@@ -40,7 +40,7 @@ const SHOWN_KEY = anyOf(`tickTime (init|sync|globalOutstanding)Limit (min|max)Se
   picket.(cluster.tls|page|trial|host.port|isos.port|mqtt.values|mqtt.homeAssistant)`);
 const PLAIN_WORDS = anyOf(`[0-9]{1,12} true false yes no off accept prefer require local read write
   none want need observe observer participant degrade halt`);
-/** The names of other metrics may contain a top-level znode. */
+/** Other metrics are omitted, because their names may contain the name of a top-level znode. */
 const SHOWN_METRIC = anyOf(`zk_(avg|min|max)_(latency|fsynctime|election_time|jvm_pause_time_ms)
   zk_(znode|watch|ephemerals|open_file_descriptor|looking)_count zk_packets_(received|sent)
   zk_(num_alive_connections|outstanding_requests|approximate_data_size|global_sessions|uptime)
@@ -114,13 +114,14 @@ function writeError(file: string, code: string): SettingsError {
 
 function redactFinding(it: Finding, redact: (text: string) => string): Finding {
   const { severity, code, key, text } = it;
-  // These quote lines of zoo.cfg, or rules with the addresses of clients.
+  // Hide the details of findings about zoo.cfg, which quote its lines, and of firewall findings,
+  // which quote rules with the addresses of clients.
   if (key === WHOLE_FILE_KEY) return { severity, code, text: `zoo.cfg: ${HIDDEN}` };
   if (key !== undefined) return { severity, code, text: `${showKey(key)}: ${HIDDEN}` };
   return { severity, code, text: code === 'firewall' ? (text.split(': ')[0] ?? '') : redact(text) };
 }
 
-/** An unknown key may be a password on a line of its own. */
+/** Hides an unknown key, because it may really be a password on a line of its own. */
 function showKey(written: string): string {
   const key = canonicalKey(written);
   const name = findKnownKey(key)?.name;

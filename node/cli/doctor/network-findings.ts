@@ -1,4 +1,4 @@
-/** Explains the names, ids and ports that the survey found. */
+/** Diagnoses problems with host names, server ids and ports from the results of survey.ts. */
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
@@ -35,7 +35,8 @@ export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey)
     const { sid, host, addresses } = member;
     const subject = `${host}, the host of server ${sid},`;
     if (sid === ownSid) {
-      // A server copes with Debian's 127.0.1.1 for its own name, but not with explicit loopback.
+      // The server's own name may resolve to loopback, as with Debian's 127.0.1.1: the server
+      // handles that. Only a loopback host that is written in the server line is an error.
       if (!(isMultiHost && isLoopbackHost(host))) continue;
       const text = `server.${sid} has the loopback host ${host}, which other boards cannot reach`;
       yield finding('error', 'name', text, "use this board's name or address in that line");
@@ -78,9 +79,9 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
     const view = sid === local.sid ? undefined : viewOf(contact);
     if (contact === undefined || view === undefined || view.askedSid === sid) continue;
     if (isStandalone(view)) continue;
-    // The responder has an unexpected id. If its host for that id differs from ours, or both ids
-    // resolve to one address, the fault is in the server lines or names, and other checks report
-    // it.
+    // The responder has an unexpected id (`askedSid`). If its zoo.cfg and the local one name
+    // different hosts for that id, or if the hosts of both ids resolve to one address, the fault
+    // is in the server lines or the names, and other checks report it.
     const hostThere = view.boards.find((board) => board.sid === view.askedSid)?.host;
     const claimed = members.find((it) => it.sid === view.askedSid);
     if (hostThere !== claimed?.host || claimed?.addresses[0] === addresses[0]) continue;
@@ -170,7 +171,7 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
   const server = `server ${sid} (${host})`;
   const board = boardOf(survey, sid);
   const role = board?.role ?? null;
-  // A server that has stopped is listed as looking for some seconds, so that role proves nothing.
+  // The role `looking` does not count: a stopped server is still listed with it for some seconds.
   const isAlive = isSelf || hasResponded(contact) || (role !== null && SERVING_ROLES.has(role));
   const lastReport = board?.reason ? `; its last report: ${board.reason}` : '';
   const closed = (['election', 'quorum'] as const).filter((name) => ports[name] !== 'open');
@@ -209,7 +210,7 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
   } else {
     const waitsFor = survey.views.get(sid)?.waitsFor;
     const symptom = isRefused ? 'connections are refused' : 'connections time out';
-    // A server that waits for its own address opens neither port.
+    // Both ports are also closed while a server waits for its IP address, so add what it reports.
     const report = isRefused && closed.length > 1 && waitsFor ? `; it reports: ${waitsFor}` : '';
     const verb = closed.length > 1 ? 'are' : 'is';
     const text = `the ${named} of ${server} ${verb} blocked: ${symptom}${report}`;

@@ -36,8 +36,8 @@ export interface ChangeOptions extends ConnectionOptions {
 }
 
 /**
- * A version that matches neither a configuration (as a zxid, it is in epoch 0) nor the config
- * znode.
+ * A version that always fails with BadVersion. No configuration has it, because as a zxid it is in
+ * epoch 0, and neither does the config znode.
  */
 const UNUSED_VERSION = 2 ** 31 - 1;
 const START_REMEDY =
@@ -88,8 +88,9 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
 
 /**
  * Checks up front that reconfiguration is enabled and permitted, so that a denial does not come
- * after the wait for the new server. `reconfig` checks the version before the ACL, so a `set` on
- * the config znode tests the ACL. Both requests use a wrong version and change nothing.
+ * after the wait for the new server. Both requests use a wrong version, so they change nothing.
+ * `reconfig` fails on that version before it checks the ACL, so the ACL is tested separately, with
+ * a `set` on the config znode.
  */
 async function checkPermission(client: Client): Promise<void> {
   const version = UNUSED_VERSION;
@@ -108,8 +109,8 @@ async function checkPermission(client: Client): Promise<void> {
 }
 
 /**
- * A running member that gets a new line is removed and then added again. Checks beforehand that it
- * is reachable at the new address.
+ * To change the `server.N` line of a running member, the command removes the member and adds it
+ * again. This checks before the removal that the member is reachable at its new address.
  */
 async function checkReachable(ensemble: EnsembleAccess, server: ServerSpec): Promise<void> {
   const { mode, endpoint } = await ensemble.query(server);
@@ -193,13 +194,15 @@ function explainLag(server: ServerSpec, report: Report, leader: Report): string 
     if (mode === undefined) return `runs, but does not serve (${waitsFor ?? 'it has no leader'})`;
     if (ensembleId !== (leader.boards?.ensembleId ?? ensembleId))
       return 'belongs to another ensemble';
-    // An observer gets its vote with the next write, which the promotion itself provides.
+    // A server with a new disk has no vote until the next write (see core/zab/amnesia.ts). An
+    // observer need not wait for one, because its promotion is a write.
     if (!hasVote && mode === 'follower') return 'has no vote yet; it gets one with the next write';
   }
   if (mode === undefined) return `does not serve at ${address}`;
   if (mode !== 'follower' && (mode !== 'observer' || server.role !== 'observer'))
     return `is not a follower: its mode is ${mode}`;
-  // A leader reports the start of its epoch until the first write.
+  // Until the first write of an epoch, the leader reports a zxid with counter 0. No transaction has
+  // that zxid, so a follower that is up to date may still report a lower one.
   const isBehind = leader.mode !== 'leader' || (counterOf(leader.zxid) > 0 && zxid < leader.zxid);
   return isBehind ? IS_BEHIND : null;
 }

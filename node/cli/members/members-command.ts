@@ -1,7 +1,8 @@
 /**
  * `picket members FILE`: shows the configured and the last known voters. `--forget` clears the last
  * known voters, for when they are permanently lost. See core/zab/membership-memory.ts for why
- * servers store them. After a dynamic reconfiguration, both act on the list in the journal instead.
+ * servers store them. After a dynamic reconfiguration, the command shows or clears the member list
+ * in the journal instead.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -89,7 +90,7 @@ function forgetVoters(config: PeerConfig): string[] {
   }
 }
 
-/** Returns null if the file is invalid. It is deleted anyway. */
+/** Returns null if the voters file is invalid, so that `--forget` can still delete it. */
 function tryReadStoredVoters(config: PeerConfig): readonly VoterList[] | null {
   try {
     return readStoredVoters(config);

@@ -64,7 +64,7 @@ async function completePath(source: CompletionSource, word: LastWord): Promise<s
   return filterByPrefix(paths, raw).sort();
 }
 
-/** Appends a space to a unique match. Paths do not use this, because they may continue. */
+/** Appends a space to a unique match. Not used for paths, where the user may type a child next. */
 function completeWord(words: readonly string[], prefix: string): string[] {
   const matches = filterByPrefix(words, prefix);
   return matches.length === 1 ? matches.map((word) => `${word} `) : matches;

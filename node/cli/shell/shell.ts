@@ -296,7 +296,7 @@ export class Shell {
   private async reportFailure(server: string, failure: Error): Promise<void> {
     const [address] = parseConnectString(server).hosts;
     if (this.isSilent || address === undefined || this.pendingProbes.has(server)) return;
-    // If TLS has failed with every server, a single command prints that and ends.
+    // In single-command mode, the command itself reports that TLS has failed with every server.
     if (this.client.failure instanceof TlsError && this.options.command.length > 0) return;
     this.pendingProbes.add(server);
     const endpoint = { ...address, dial: this.options.dial };

@@ -1,5 +1,5 @@
 /**
- * Transactions that the current role has appended to the journal and that are not durable yet,
+ * Transactions that a leader or learner has appended to the journal and that are not durable yet,
  * oldest first. Uses plain numbers instead of objects, because this is on the path of every write.
  */
 import type { Zxid } from '../zxid.ts';

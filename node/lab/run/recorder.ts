@@ -7,7 +7,7 @@ type ClientState = Extract<EventBody, { type: 'client' }>['state'];
 interface Client {
   board: number | null;
   answered: number;
-  /** When the client started waiting: at the disconnect, or at its oldest request in flight. */
+  /** The time of the disconnect, or of the oldest request then in flight. Null if connected. */
   disconnectedMs: number | null;
   /** Requests in flight, oldest first. */
   readonly inFlight: Set<Omit<TimedRequest, 'tookMs' | 'outcome'>>;

@@ -82,7 +82,8 @@ export function readJournal(
   sink: CommittedSink | null = null,
 ): JournalReadResult | null {
   const { disk, directory, snapshotDirectory, sid } = location;
-  // Read these before the segments, because a running server may write another snapshot.
+  // Read the marks before the segments. Otherwise, a snapshot that a running server writes in
+  // between could point past the segments that were read, and make the journal look outdated.
   const highWaterMarks = readHighWaterMarks(disk, snapshotDirectory);
   const { seqs, unusedSeqs, isLastFlushed } = findJournal(disk, directory, sid);
   const lastSeq = seqs.at(-1);
@@ -189,9 +190,10 @@ function findCurrentSnapshots(last: OpenedSegment, { records }: ScannedSegment):
 }
 
 /**
- * Copies the last batch, which may exist only in the page cache. If that batch is the first in its
- * segment, its begin record, which seals the previous segment, may be unflushed too. The begin
- * record is then copied as well, and the new segment replaces this one.
+ * Builds the first batch of the next segment as a copy of the last batch of `segment`, which may
+ * exist only in the page cache. If `segment` has no other batch, its begin record, which seals the
+ * previous segment, may be unflushed too. That record is then copied as well, and the next segment
+ * replaces `segment`.
  */
 function buildFirstBatch(
   segment: OpenedSegment,

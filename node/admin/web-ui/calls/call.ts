@@ -102,7 +102,7 @@ export class ApiCall {
     throw new HttpError(403, `Permission denied for ${path}; log in as a user with read access.`);
   }
 
-  /** Aborts if the caller disconnects. `size` is the estimated number of work units. */
+  /** Aborts if the caller disconnects. `size` estimates the work, in the units of scan.ts. */
   scan<T>(size: number, createScan: (tree: DataTree) => Scan<T>): Promise<T> {
     const { tree, exchange, ui } = this;
     const check = (): void => {

@@ -43,7 +43,8 @@ export function changeMembership(
   const voters = sidsWithRole(next.servers, 'participant').length;
   if (voters < votersMin) {
     const hint = votersMin > 1 ? ', or one with standaloneEnabled=false' : '';
-    // ZooKeeper's parser fails on these lists before it counts their voters.
+    // ZooKeeper returns MarshallingError for a full list that has no voters, or that has observers
+    // and too few voters, because its parser fails before the voters are counted.
     const isMarshallingError =
       newMembers !== null && (votersMin === 1 || next.servers.length > voters);
     return new MembershipProblem(

@@ -6,11 +6,12 @@ export const SETUP_ENV = 'PICKET_LAB_BOARD';
 
 export interface PreloadSetup {
   readonly dataDir: string;
+  /** The directory with the board's fake sensor files. */
   readonly sensors: string;
-  /** The path of a marker file that exists while the card is slow. */
+  /** The path of a marker file that exists while the board's disk is slowed down. */
   readonly slowMark: string;
   readonly condition: BoardCondition;
-  /** See `Hardware.hiddenRelays`. */
+  /** Maps other servers' ports to the lab's socket proxies: see `Hardware.hiddenRelays`. */
   readonly relays: Readonly<Record<number, number>>;
   /** Null if votes are not captured. */
   readonly election: ElectionPorts | null;

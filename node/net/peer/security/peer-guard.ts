@@ -104,7 +104,8 @@ export class PeerGuard implements PeerSecurity {
 
   private async dial(socket: GuardedSocket, target: DialTarget): Promise<void> {
     const { dialWith, sasl } = this.options.policy;
-    // On the election port, SASL follows the initial message, which the port writes on `connect`.
+    // On the election port, the initial message precedes SASL. The port writes that message on
+    // `connect`, so the event must be emitted before the login.
     const connectsEarly = sasl?.logsIn === true && target.port === 'election';
     this.refusals.watch(socket, target.sid);
     try {
@@ -148,7 +149,7 @@ export class PeerGuard implements PeerSecurity {
       if (failure !== null) this.warn('accepted', socket, `${failure}, but it is not required`);
     } catch (error) {
       if (error instanceof InvariantError) throw error;
-      // Any other error is a lost connection.
+      // An error other than a Refusal means that the connection was lost.
       if (!(error instanceof Refusal)) return socket.fail();
       this.warn('refused', socket, error.message);
       return error.notice === undefined ? socket.fail() : socket.refuse(error.notice);
@@ -161,7 +162,8 @@ export class PeerGuard implements PeerSecurity {
 
   /**
    * Connects to this server's own port once. The first handshake of a process is several times
-   * slower than later ones, and a new leader may not have accepted any connection before.
+   * slower than later ones. Without a warm-up, a new leader that has never accepted a connection
+   * would pay that cost during the failover.
    */
   private async warmUp(network: Network, server: net.Server): Promise<void> {
     const { policy, sid, timers, timeoutMs, log } = this.options;

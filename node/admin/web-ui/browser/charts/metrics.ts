@@ -75,7 +75,7 @@ export function summarize(
 }
 
 export interface Comparison {
-  /** Ten, or fewer while the history is shorter. */
+  /** How long ago `before` was measured: ten minutes, or less if the history is shorter. */
   readonly minutes: number;
   /** `before` and `now` are one-minute averages, because single samples are noisy. */
   readonly before: number | null;

@@ -27,7 +27,8 @@ const WHOLE_STEPS = [1, 10, 100, 1000, 10_000].flatMap((it) => [it, 2 * it, 5 * 
 
 export function createPlot(element: HTMLElement, options: PlotOptions): Plot {
   const { isStacked, startsAtZero, isCount, formatTime, onCursor } = options;
-  // The first line is drawn last, so that a server without values adds no edge to a stack.
+  // Draw the lines in reverse order. In a stack, the line of a server without values coincides with
+  // the line below it, and must not cover that line.
   const colors = [...options.colors].reverse();
   const style = getComputedStyle(element);
   // A function, so that a redraw picks up the current color scheme.
@@ -82,7 +83,8 @@ export function createPlot(element: HTMLElement, options: PlotOptions): Plot {
     [[], ...colors.map(() => [])],
     element,
   );
-  // uPlot's own cursor events also fire on new data, which would reset a keyboard selection.
+  // Use pointer events, because uPlot's cursor events also fire on new data, which would reset a
+  // sample that was selected with the keyboard.
   plot.over.onpointermove = ({ offsetX }) => onCursor(plot.data[0][plot.posToIdx(offsetX)] ?? null);
   plot.over.onpointerleave = () => onCursor(null);
   const observer = new ResizeObserver(() => plot.setSize(size()));

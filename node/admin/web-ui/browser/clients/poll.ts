@@ -1,4 +1,4 @@
-/** Keeps a response current. Locks and sessions have no single subtree that could be streamed. */
+/** Polls an API route. Locks and sessions need this: they have no single subtree to stream. */
 import { useEffect, useState } from 'preact/hooks';
 import type { Query } from '../api.ts';
 import { type FetchResult, useFetch } from '../parts/fetch.tsx';

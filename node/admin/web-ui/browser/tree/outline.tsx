@@ -17,7 +17,7 @@ import { useChildPages } from './child-pages.ts';
 import { isFollowing } from './follow.tsx';
 import { handleTreeKey, parentRowOf } from './outline-keys.ts';
 
-/** Each level needs a request, and a path can have thousands. */
+/** Levels to expand toward the selected znode. Each needs a request; there may be thousands. */
 const REVEALED_LEVELS_MAX = 32;
 /** The watched paths go in the live stream's URL, which proxies limit to 8 KB in total. */
 const WATCHED_CHARS_MAX = 4000;
@@ -31,7 +31,8 @@ export function Outline({ selected }: { readonly selected: string }): VNode {
   const [hasFocus, setFocus] = useState(false);
   useLayoutEffect(() => {
     const names = selected.split('/').slice(0, REVEALED_LEVELS_MAX);
-    // Drop previously selected leaves: the live stream reports on a limited number of branches.
+    // Selecting a znode expands it, even a leaf. Remove those leaves again, because the live stream
+    // can watch only a limited number of expanded znodes.
     expanded.value = expanded.value.filter((path) => {
       const live = liveBranches.value[path];
       return typeof live !== 'object' || live.descendants > 0;
@@ -67,7 +68,7 @@ interface BranchProps {
   readonly selected: string;
 }
 
-/** `stat` is undefined for a znode that is not from a listing. */
+/** `stat` is undefined for the root, and for a znode that is not on its parent's current page. */
 function Item({ stat, ...props }: BranchProps & { readonly stat?: Row['stat'] }): VNode {
   const { path, level, selected } = props;
   const link = useRef<HTMLAnchorElement>(null);
