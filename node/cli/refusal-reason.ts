@@ -16,7 +16,7 @@ export async function queryRefusalReason(
   failure: Error,
   signal = new AbortController().signal,
 ): Promise<string> {
-  // A failed handshake or login is already explained.
+  // The error of a failed handshake or login already states the reason.
   if (failure instanceof ZooKeeperError) return failure.message;
   // The connection was never accepted, so there is no server to query.
   if ('syscall' in failure && failure.syscall !== 'read' && failure.syscall !== 'write') {

@@ -2,9 +2,9 @@
  * The servers that a client may use: those of its connect string, which are never dropped, and the
  * members of a reconfigured ensemble. The list outlives the client's sessions.
  *
- * The order matters, because a lock's lease lasts for only about one connection attempt to an
- * unresponsive address. The members are tried first only after one of them has proved reachable:
- * behind NAT or port forwarding, the client cannot reach their addresses.
+ * The order matters, because one connection attempt to an unresponsive address can use up a lock's
+ * lease (lease.ts). The members are tried first only after one of them has proved reachable: behind
+ * NAT or port forwarding, the client cannot reach their addresses.
  */
 import { isReconfiguration } from '../core/zab/membership/configuration.ts';
 import { isHost, parseServerLine, type ServerSpec } from '../core/zab/membership/server-line.ts';
@@ -49,7 +49,7 @@ export class ServerList {
     this.usesPlainPorts ||= servers.some((it) => it.clientPort === source.port);
     const addresses = servers.flatMap((server) => this.addressOf(server, source) ?? []);
     this.areMembersReachable ||= addresses.some((address) => isSame(address, source));
-    // Until the first reconfiguration, the znode only reflects one server's zoo.cfg.
+    // Ignore the list until the first reconfiguration: it only reflects one server's zoo.cfg.
     this.members = isReconfiguration(parseConfigVersion(configText)) ? addresses : [];
   }
 

@@ -20,7 +20,7 @@ export interface MemoryInfo {
 export function availableMemory(info: MemoryInfo = readMemoryInfo()): number {
   const addressSpace = ARCHITECTURES_32_BIT.has(info.arch) ? ADDRESS_SPACE_BYTES : 0;
   const limits = [info.constrainedBytes, addressSpace, ...cgroupLimits(info.root)];
-  // This also drops NaN, which is what "max" parses to.
+  // Drop the values that mean no limit: 0, and NaN, which a cgroup's "max" parses to.
   return Math.min(info.totalBytes, ...limits.filter((bytes) => bytes > 0));
 }
 

@@ -78,7 +78,7 @@ export class HttpPort {
     this.perAddress.set(address, count + 1);
     socket.on('error', () => undefined);
     socket.on('close', () => this.removeSocket(socket, address));
-    // Only a quarter of `connectionsMax` may use keep-alive, so idle ones cannot fill the port.
+    // Limit keep-alive to a quarter of `connectionsMax`, so idle connections cannot fill the port.
     const keepAlive = this.sockets.size <= connectionsMax / 4;
     this.service ??= this.load();
     void this.service.then((service) => {

@@ -1,4 +1,4 @@
-/** Creates znodes and their ancestors, and resolves a create whose reply was lost. */
+/** Creates znodes and their ancestors, and finds the outcome of a create whose reply was lost. */
 import { formatHostPort } from '../client/connect-string.ts';
 import { isSequentialMode } from '../client/create-request.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
@@ -25,7 +25,7 @@ export interface NewZnode {
   readonly ttlMs?: number | undefined;
   /** If set, missing ancestors are created in this mode. */
   readonly parentFlags?: number | undefined;
-  /** Makes a sequential name unique, in the way that Curator does. */
+  /** Adds a UUID to a sequential name, as Curator does, to find the znode after a lost reply. */
   readonly isProtected?: boolean;
   /** Refuses to create a znode that nobody could delete. */
   readonly mustBeDeletable?: boolean;
@@ -189,7 +189,8 @@ function findOwn(
   deadline: Deadline,
 ): Promise<CreatedInSession | null> {
   const find = async (client: ZooKeeperClient): Promise<CreatedInSession | null> => {
-    // A `sync` is not enough: a ZooKeeper leader answers it while the create is still a proposal.
+    // Wait until the create is applied or can no longer be. A `sync` is not enough: a ZooKeeper
+    // leader answers it while the create is still a proposal.
     await session.lease.probe();
     if (!isProtected) {
       const stat = await client.exists(path);

@@ -1,6 +1,6 @@
 /**
- * MQTT payloads. Each is one JSON object, readable with `mosquitto_sub -v`, except for plain
- * values. Text data (UTF-8 without control characters) is sent as text, and other data as base64
+ * MQTT payloads. Each is one JSON object, readable with `mosquitto_sub -v`, except on the `value/`
+ * topics. Text data (UTF-8 without control characters) is sent as text, and other data as base64
  * with `"encoding":"base64"`. An envelope is never empty, because an empty retained payload deletes
  * the retained message. Zxids and session ids are hex strings, as ZooKeeper prints them, because
  * they can exceed the precision of a JSON number. Times are Unix milliseconds.
@@ -29,7 +29,7 @@ export interface Cursor {
   readonly chain?: ChainLink | undefined;
   /** The fingerprint of the leader's `PathFilter`. */
   readonly filter?: string | undefined;
-  /** The subtrees that the broker may retain without their parents. */
+  /** Subtrees whose topics the broker may retain without their parents'; see orphan-sweep.ts. */
   readonly subtrees?: readonly string[] | undefined;
   /** The broker may retain `value/` topics: they are enabled, or have not all been cleared yet. */
   readonly hasValues?: boolean | undefined;
@@ -45,6 +45,7 @@ export interface PeerState {
   readonly reason?: string | undefined;
   /** Absent while offline, and in versions before 0.3.0. */
   readonly health?: string | undefined;
+  /** Home Assistant discovery is enabled on this server. */
   readonly homeAssistant?: true | undefined;
   /** Asks the other servers to republish their states. Never retained. */
   readonly probe?: true | undefined;
@@ -63,7 +64,7 @@ interface DataFields {
   readonly dataLength?: number;
 }
 
-/** Limited, because any client can write a cursor and each subtree may need a subscription. */
+/** A limit is needed: any client can write a cursor, and each subtree may need a subscription. */
 const SUBTREES_MAX = 256;
 
 /** For private data the length is omitted too, because it could reveal a password's length. */
@@ -85,7 +86,7 @@ export function encodeState(node: ZnodeState, dataBytesMax: number): string {
   });
 }
 
-/** A znode's plain value. Where it has none, the empty payload clears the topic. */
+/** The `value/` payload. Empty for private, null or oversized data, which clears the topic. */
 export function encodeValue(
   { data, isPrivate }: ZnodeState,
   dataBytesMax: number,
@@ -173,12 +174,12 @@ export function encodeCursor(cursor: Cursor): string {
   });
 }
 
-/** The cursor that assigns a topic to `ensemble`. No leader has epoch 0. */
+/** The cursor that assigns a topic to `ensemble`. It is marked by epoch 0, which no leader has. */
 export function takeOverCursor(ensemble: string): Cursor {
   return { zxid: 0, epoch: 0, sid: 0, isResyncing: true, ensemble };
 }
 
-/** Whether a command, rather than a leader, wrote the cursor: see `takeOverCursor`. */
+/** Whether a CLI command, rather than a leader, wrote the cursor: see `takeOverCursor`. */
 export function isTakeOver({ epoch }: Cursor): boolean {
   return epoch === 0;
 }

@@ -1,5 +1,5 @@
 /**
- * Keeps a connection to the broker, with MQTT 5 if the broker has it. Each attempt uses a new
+ * Maintains a connection to the broker, using MQTT 5 if it is supported. Each attempt uses a new
  * MQTT.js client, because the library's own reconnection replays unacknowledged packets forever,
  * does not retry after a refused CONNACK, and has no backoff. Nothing is queued while the link is
  * down: the publisher restarts from the broker's retained state.
@@ -34,7 +34,7 @@ import { RefusalLog } from './refusal-log.ts';
 
 /** Delay before a requested reconnect. */
 const RECONNECT_MS = 20;
-/** Distinct reasons logged per outage. */
+/** Each failure reason is logged once per outage. This many reasons are remembered. */
 const REASONS_MAX = 16;
 const NO_RETAIN =
   'the broker does not retain messages, so new subscribers get no state and every new ' +
@@ -210,7 +210,7 @@ export class MqttLink implements BrokerLink {
     const giveUp = (): void => {
       if (!connection.isUp) connection.drop('no response to an MQTT 5 login', true);
     };
-    // Read the socket first: the CONNACK may have arrived during a process pause.
+    // `setImmediate` lets the socket be read first, in case the CONNACK arrived during a pause.
     this.retryTimer = setTimeout(() => setImmediate(giveUp), limits.versionWaitMs);
   }
 

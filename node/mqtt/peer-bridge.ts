@@ -70,7 +70,7 @@ export function assignBridgeId(leader: LeaderService | null): void {
   leader?.setDataIfEmpty(BRIDGE_ID_PATH, newBridgeIdData());
 }
 
-/** Blocks the event loop, so it visits only selected znodes and builds no paths. */
+/** Blocks the event loop, so for speed it visits only selected znodes and builds no paths. */
 function lastChangeZxid(tree: DataTree, { included, hidden }: PathFilter): Zxid {
   const hiddenRows = new Set(hidden.map((path) => tree.get(path)?.row));
   const parents: Znode[] = [];
@@ -82,7 +82,7 @@ function lastChangeZxid(tree: DataTree, { included, hidden }: PathFilter): Zxid 
   };
   for (const root of included) {
     visit(tree.get(root), true);
-    // Only an ancestor records that the subtree was deleted.
+    // If the subtree was deleted, only the pzxid of an ancestor records that change.
     for (let path = root; path !== '/'; path = parentOf(path))
       visit(tree.get(parentOf(path)), false);
   }

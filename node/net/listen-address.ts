@@ -15,8 +15,8 @@ export type ListenAddress =
 
 /**
  * Finds the address to listen on, and never rejects. An empty `host` means all addresses.
- * `peerHosts` are the hosts of the servers that must reach the port. Among equally good addresses,
- * `current` is preferred.
+ * `peerHosts` are the hosts of the servers that must reach the port. The address in use, `current`,
+ * is kept if `host` still resolves to it and it is as good as any other.
  */
 export async function findListenAddress(
   host: string,
@@ -42,7 +42,7 @@ export async function findListenAddress(
     const kept = local.find((it) => it === current && net.isIP(it) === net.isIP(preferred));
     return { isAvailable: true, address: kept ?? preferred };
   }
-  // Debian's /etc/hosts maps the machine's own name to 127.0.1.1.
+  // The name resolves to loopback. This is common on Debian, which maps its hostname to 127.0.1.1.
   const problem = `${host} leads to ${preferred} here (see /etc/hosts), which others cannot reach`;
   if (peerHosts.length === 0) return { isAvailable: true, address: preferred, warning: problem };
   if (await areAllLocal(peerHosts, names)) return { isAvailable: true, address: preferred };

@@ -8,7 +8,7 @@ import net from 'node:net';
 
 export const HOST = '127.0.0.1';
 const PORT_FIRST = 61_000;
-/** The reservation, and three ports for each of seven servers. */
+/** One port that reserves the block, and three for each of seven servers. */
 const BLOCK_SIZE = 22;
 const BLOCKS = 200;
 

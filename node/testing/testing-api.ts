@@ -2,7 +2,7 @@
 import type { Client, Closeable, ConnectOptions } from '../library/api.ts';
 
 export interface EnsembleOptions {
-  /** From 1 to 7. Default: 3. Their ids start at 1. */
+  /** The number of servers, from 1 to 7. Default: 3. Server ids start at 1. */
   readonly servers?: number | undefined;
   /** Additional lines for every server's zoo.cfg. */
   readonly config?: readonly string[] | undefined;
@@ -15,17 +15,17 @@ export interface TestClientOptions extends ConnectOptions {
   readonly chroot?: string | undefined;
 }
 
-/** `close` closes the clients of `connect`, kills the servers and deletes their files. */
+/** `close` closes the clients created by `connect`, kills the servers and deletes their files. */
 export interface TestEnsemble extends Closeable {
-  /** For other clients and processes, which `cut` and `expire` do not support. */
+  /** For clients not created by `connect`. `cut` and `expire` do not work on such clients. */
   readonly connectString: string;
   /** Connects a client through a proxy of its own. */
   connect(options?: TestClientOptions): Promise<Client>;
   /** Silently stops the client's traffic in both directions, like a pulled cable. */
   cut(client: Client): void;
-  /** Ends a cut. Resolves when the client reaches a server again. */
+  /** Undoes `cut`. Resolves when the client reaches a server again. */
   restore(client: Client): Promise<void>;
-  /** Cuts the client off until its session has expired. Resolves when it has a new one. */
+  /** Cuts the client off until its session has expired. Resolves when it has a new session. */
   expire(client: Client): Promise<void>;
   /** Waits until there is a leader, and resolves to its id. */
   leader(): Promise<number>;

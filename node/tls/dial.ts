@@ -23,7 +23,7 @@ export function dialTls(credentials: TlsCredentials, target: DialTarget): TLSSoc
   const socket = tls.connect({ ...dialOptions(credentials, host), ...target });
   let chain: X509Certificate[] = [];
   let isVerified = false;
-  // Node.js discards the certificate before it reports that it is invalid.
+  // Save the chain for the error message: Node.js discards it before reporting it as invalid.
   socket.prependOnceListener('secure', () => {
     chain = peerChain(socket);
   });
@@ -43,7 +43,7 @@ export function dialTls(credentials: TlsCredentials, target: DialTarget): TLSSoc
 export function dialOptions(credentials: TlsCredentials, host: string): ConnectionOptions {
   return {
     secureContext: credentials.current.context,
-    // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn it off.
+    // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
     rejectUnauthorized: true,
     ...(isIP(host) === 0 ? { servername: host } : {}),
     checkServerIdentity: (_name, { raw }) => {

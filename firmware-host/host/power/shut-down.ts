@@ -18,7 +18,7 @@ export async function shutDown({ config, log, server }: HostContext): Promise<Po
     const text = `With picket.trial=true, board ${sid} has no shutdown command: ${remedy}.`;
     return outcome('failed', text);
   }
-  // A leader transfers leadership before it exits.
+  // Stop the server first, so that a leader can transfer leadership.
   await server.stop();
   const command = host.poweroff.join(' ');
   log.warn(`the server has stopped; shutting down the board: ${command}`);

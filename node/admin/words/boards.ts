@@ -27,7 +27,7 @@ export interface BoardsView extends EnsembleView {
   readonly hasVote: boolean;
   /** Why this server is not serving; absent if it is. */
   readonly waitsFor?: string;
-  /** Why its TLS or SASL handshakes with other servers fail; absent if none do. */
+  /** Why this server's TLS or SASL handshakes with other servers fail; absent if none do. */
   readonly refusals?: readonly string[];
   /** The leader or learners that use a different cluster key; absent if none. */
   readonly otherKeySids?: readonly number[];
@@ -55,7 +55,7 @@ export interface JournalView {
   readonly epoch: number;
   /** The last logged transaction, committed or not. */
   readonly zxid: Zxid;
-  /** Its tree differed from the quorum's, and has not been replaced yet. */
+  /** This server's tree differed from the quorum's, and has not been replaced yet. */
   readonly isDiverged: boolean;
 }
 
@@ -80,7 +80,7 @@ export interface VotersView {
   readonly own: VoterList;
   /** Servers that reported a different list. */
   readonly others: readonly { readonly sid: number; readonly voters: VoterList }[];
-  /** Earlier voter lists. This server also needs a majority of each before it serves. */
+  /** Earlier voter lists. Serving also needs a majority of each; see membership-memory.ts. */
   readonly remembered: readonly VoterList[];
 }
 

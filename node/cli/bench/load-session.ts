@@ -26,7 +26,7 @@ const ERR_OFFSET = 12;
 
 export interface LoadSessionEvents {
   ready(): void;
-  /** `count` consecutive requests with this tag completed. `error` is null on success. */
+  /** `count` consecutive requests sent with `tag` completed. `error` is null on success. */
   replies(count: number, tag: number, error: string | null): void;
   /** A watch fired. The path ends at offset `end`. `bytes` is valid only during the call. */
   event(bytes: Buffer, end: number): void;

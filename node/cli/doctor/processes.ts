@@ -17,7 +17,7 @@ export interface ProcessInfo {
   readonly uid: number;
   readonly gid: number;
   readonly groups: readonly number[];
-  /** The zoo.cfg of a Picket server, as that process names it. */
+  /** The zoo.cfg of a Picket server, taken from its command line. */
   readonly configFile: string | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The authority that signed the MQTT broker's certificate, and our certificate for the broker. */
+/** The TLS settings for MQTT: the broker's CA, and this server's client certificate. */
 import type { Settings } from '../settings.ts';
 import { MQTT_TLS_KEYS } from './known-keys.ts';
 import { readTls, type TlsConfig } from './tls-keys.ts';

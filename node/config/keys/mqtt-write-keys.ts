@@ -7,7 +7,7 @@ import type { Settings } from '../settings.ts';
 
 export const WRITABLE_KEY = 'picket.mqtt.writable';
 const RATE_KEY = 'picket.mqtt.writesPerMinute';
-/** With one 4 KiB block each, the default writes at most 708 MB to the journal per day. */
+/** At one 4 KiB block per write, the default rate adds at most 708 MB to the journal per day. */
 const RATE = { fallback: 120, min: 1, max: 1_000_000 };
 
 export function readMqttWrites(
@@ -28,7 +28,7 @@ export function readMqttWrites(
   return {};
 }
 
-/** Reports other keys that change what requests can do. */
+/** Reports other zoo.cfg keys that restrict MQTT writes or leave them unprotected. */
 export function checkMqttWrites(settings: Settings, config: PeerConfig): void {
   const writes = config.mqtt?.writes;
   if (writes === undefined) return;

@@ -15,7 +15,7 @@ export function readPeerSecurity(
   isReplicated: boolean,
 ): Pick<PeerConfig, 'clusterTls' | 'quorumSecurity'> {
   const clusterTls = readClusterTls(settings);
-  /** A strict key enforces protection, so a misspelled value is an error instead of false. */
+  /** `isStrict` is for keys that enforce protection: a misspelled value is an error, not false. */
   const isOn = (key: string, isStrict: boolean, overriddenBy?: string): boolean => {
     if (!(isStrict ? settings.boolean(key, false) : settings.flag(key, false))) return false;
     const noEffectReason = isReplicated ? overriddenBy : 'on a standalone server';
@@ -58,7 +58,7 @@ function readClusterTls(settings: Settings): ClusterTlsStage {
   return stage ?? 'off';
 }
 
-/** As in ZooKeeper, each of the three keys needs the one before. */
+/** As in ZooKeeper, serverRequireSasl needs learnerRequireSasl, which needs enableSasl. */
 function readSaslStage(
   settings: Settings,
   isEnabled: boolean,

@@ -75,7 +75,10 @@ export class RecordingClient {
   private password = new Uint8Array(PASSWORD_BYTES);
   private isEstablished = false;
   private lastZxid: Zxid = 0;
-  /** Events do not advance this zxid, because more events of that transaction may be pending. */
+  /**
+   * The zxid for SetWatches. A watch event does not advance it, because more events of the same
+   * transaction may be pending.
+   */
   private lastResponseZxid: Zxid = 0;
   private readonly watches = new ClientWatches();
   private readonly identity: ClientIdentity;

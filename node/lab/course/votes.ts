@@ -14,7 +14,7 @@ export interface ElectionRecord {
   readonly leader: number;
 }
 
-/** A server with a higher zxid may lose the election if its vote arrives late. */
+/** Checks only the winner's supporters, because a better vote may lose if it arrives late. */
 export function checkWinner(election: ElectionRecord): Finding {
   const { leader } = election;
   const votes = votesOf(election);

@@ -26,7 +26,7 @@ export interface FoldState {
   /** ZooKeeper's `acceptedEpoch`. */
   readonly promisedEpoch: number;
   readonly currentEpoch: number;
-  /** The epochs that this server joined, oldest first, back to the older of the two snapshots. */
+  /** The epochs that this server joined, oldest first, back to the older of `snapshots`. */
   readonly epochs: readonly EpochBase[];
   /** The highest zxid known to be committed. Nothing up to it is ever truncated. */
   readonly committed: Zxid;
@@ -41,7 +41,7 @@ export interface FoldState {
   readonly start: Zxid;
   /** The newest snapshots of this history, oldest first; at most SNAPSHOTS_KEPT. */
   readonly snapshots: readonly Zxid[];
-  /** Whether the server may vote. False in a new journal, which may replace a lost one. */
+  /** The server may vote. False in a new journal, which may replace a lost one (amnesia.ts). */
   readonly hasVote: boolean;
   /** Absent until the first reconfiguration. */
   readonly members?: StoredMembership;

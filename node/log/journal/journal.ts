@@ -339,7 +339,7 @@ export class Journal {
   }
 }
 
-/** Runs after the segments are purged, so that the remaining ones always have a base snapshot. */
+/** Runs after the segments are purged, so that no segment is left without its base snapshot. */
 function purgeSnapshots(disk: Disk, directory: string, oldest: Zxid, done: Done): void {
   const names = disk.listSync(directory).filter((name) => {
     const zxid = snapshotZxid(name);

@@ -1,7 +1,7 @@
 /**
  * Turns a write request into the operations of a multi. It checks the local tree first, in
- * ZooKeeper's order, because the leader would journal a refusal on every server. The leader checks
- * again, so a concurrent change cannot get past these checks.
+ * ZooKeeper's order, because a write that the leader rejects is still journaled on every server.
+ * The leader checks again, so a concurrent change cannot get past these checks.
  */
 import { createRequest } from '../../client/create-request.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
@@ -82,7 +82,7 @@ function planCreate(request: Request, tree: DataTree, access: Access): WritePlan
 function planSet({ path, data, version }: Request, node: Znode, access: Access): WritePlan {
   access.checkPermission(node, 'write');
   checkVersion(node, version);
-  // Hidden data is always written: skipping the write would confirm a guess of it.
+  // Always write if the data is unpublished, or `changed: false` would confirm a client's guess.
   const changed = !access.isPublished(node) || !isSame(node.dataView, data);
   return {
     ops: changed ? [{ type: OpCode.setData, path, data, version }] : [],

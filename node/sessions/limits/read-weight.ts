@@ -1,7 +1,7 @@
 /**
- * The weight of a read that is queued behind a write. Such reads cannot be deferred once the write
- * completes, because the session's next write may be applied at any moment and they must not see
- * it. All their replies are therefore built in one event-loop iteration, so the queue must be
+ * The weight (cost) of a read that is queued behind a write. Such reads cannot be deferred once the
+ * write completes, because the session's next write may be applied at any moment and they must not
+ * see it. All their replies are therefore built in one event-loop iteration, so the queue must be
  * bounded by cost.
  */
 import { LIMITS } from '../../core/limits.ts';
@@ -10,9 +10,9 @@ import type { ReadRequest } from '../../core/request/requests.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { normalizeReadPath } from '../../core/tree/path.ts';
 
-/** A read weighs one request, plus one for every `BYTES_PER_WEIGHT` bytes of its reply. */
+/** A read counts as one request, plus one for every `BYTES_PER_WEIGHT` bytes of its reply. */
 const BYTES_PER_WEIGHT = 512;
-/** Heavy enough to pause reading from the client until the list is sent. */
+/** Assumed size of a long child list: enough to throttle the client until the list is sent. */
 const LONG_LIST_BYTES = BYTES_PER_WEIGHT * (LIMITS.connectionPendingMax + 1);
 /** The length prefix of each child name. */
 const LENGTH_BYTES = 4;

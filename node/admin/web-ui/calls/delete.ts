@@ -1,6 +1,6 @@
 /**
- * Recursive delete, and its immediate undo. The subtree must be unchanged since it was counted, and
- * fully deletable.
+ * Recursive delete, and its immediate undo. The subtree must be unchanged since `countSubtree`
+ * previewed it, and the caller must be allowed to delete all of it.
  */
 import { OpCode } from '../../../core/request/op-code.ts';
 import type { CreateRequest, DeleteRequest } from '../../../core/request/requests.ts';
@@ -54,7 +54,7 @@ interface Plan {
   /** The deletes, with children before their parents. */
   readonly ops: readonly DeleteRequest[];
   readonly preview: Omit<SubtreeCount, 'count'>;
-  /** Complete only if it was asked for and the subtree is restorable. */
+  /** The data for `restoreSubtree`. Complete only with `shouldCopy` and `isRestorable`. */
   readonly copy: DeletedSubtree;
 }
 

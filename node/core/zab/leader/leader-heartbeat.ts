@@ -35,7 +35,7 @@ export class LeaderHeartbeat {
     return this.ctx.nowMs >= this.nextMs;
   }
 
-  /** Gives followers time to connect after a leadership transfer, when this peer already leads. */
+  /** Starts a grace period: after a transfer, this peer leads before its followers connect. */
   awaitFollowers(): void {
     this.graceEndMs = this.ctx.nowMs + this.ctx.config.heartbeatLimitMs;
   }

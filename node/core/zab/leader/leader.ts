@@ -119,7 +119,7 @@ export class Leader {
   takeOver(epoch: number): void {
     this.epoch = epoch;
     this.isPromiseDurable = true;
-    // Serve clients immediately: their first writes are flushed together with the epoch record.
+    // Serve before the epoch record is durable; it is flushed with the clients' first writes.
     this.establish();
     startEpoch(this.ctx, epoch, () => this.epochDurable());
     this.heartbeat.awaitFollowers();
@@ -297,8 +297,8 @@ export class Leader {
     handler.setInfo(info, this.ctx);
     handler.isAhead = this.isAhead(info);
     if (handler.hasEarlyHeartbeats) this.heartbeat.learnerConnected(handler);
-    // With reconfiguration, check observers too: a former voter may have promised an epoch that no
-    // current voter knows about.
+    // With reconfiguration, check the epochs of observers too: a former voter may have promised an
+    // epoch that no current voter knows about.
     const mustJoin = !handler.isObserver || this.reconfiguration !== null;
     if (this.epoch === 0) this.tryEpoch();
     else if (mustJoin && info.acceptedEpoch > this.epoch && !handler.isAhead) {
@@ -311,10 +311,10 @@ export class Leader {
   }
 
   /**
-   * Whether the learner's history is ahead of this leader's, so that it must be rejected. A later
-   * acceptedEpoch alone triggers a new election instead. But no later epoch can have started while
-   * this leader kept its quorum, so a later currentEpoch means that the history is foreign. The
-   * learner is then rejected, because it would win a new election.
+   * Whether the learner's history is ahead of this leader's, so that it must be rejected. If only
+   * its acceptedEpoch is later, a new election is held instead. A later currentEpoch means that the
+   * history is foreign, because no later epoch can have started while this leader kept its quorum.
+   * A new election must then be avoided, because that learner would win it.
    */
   private isAhead({ sid, acceptedEpoch, history, ensemble }: LearnerInfoMessage): boolean {
     if (this.epoch === 0 || acceptedEpoch <= this.epoch) return false;
@@ -362,12 +362,12 @@ export class Leader {
     if (handler.phase !== 'informed') return this.drop(handler, 'unexpected ACKEPOCH');
     handler.epochAcked(ack);
     if (this.phase !== 'discovery') return this.admit([handler]);
-    // An observer may have joined an epoch that no quorum joined. Every quorum includes a voter
-    // that has all committed transactions, so only voters are compared and counted.
+    // Compare and count only voters: an observer may have joined an epoch that no quorum joined,
+    // and every quorum already includes a voter that has all committed transactions.
     const isCounted = !handler.isObserver || handler.wasVoter;
     if (!isCounted || ack.currentEpoch === -1 || ack.lastZxid === -1) return;
     if (isMoreRecent(ack, this.initial)) {
-      // Keep leading: this learner could not replace this peer as leader.
+      // Keep leading: an observer or a server without the ensemble id could not take over.
       if (handler.isObserver || this.isOutsider(handler.ensemble)) return;
       this.abandonReason = `server ${handler.sid} has a more recent history`;
       return;
@@ -395,7 +395,7 @@ export class Leader {
   private admit(handlers: readonly LearnerHandler[]): void {
     const admitted = handlers.filter((handler) => !this.refuseLostWrites(handler));
     for (const handler of admitted) {
-      // On the first start the learner gets its vote as it joins (see amnesia.ts).
+      // On the ensemble's first start, an empty learner may vote at once (see amnesia.ts).
       if (this.ctx.history.last === 0 && handler.hasPromised) handler.hasVote = true;
       this.ids.promisedBy(handler);
     }
@@ -412,14 +412,17 @@ export class Leader {
     return true;
   }
 
-  /** Skipped in a leadership transfer: followers have sent their ensemble ids to the successor. */
+  /**
+   * Agrees on the ensemble id. Skipped in a leadership transfer, because the followers have already
+   * reported their ids to the successor.
+   */
   private agreeOnId(): void {
     if (this.phase !== 'discovery' && this.transfer === null) this.ids.advance(this.epoch);
   }
 
   /**
    * Sends what the learner lacks and starts forwarding to it in a single step, so no proposal can
-   * fall between the two. NEWLEADER follows the difference in the same FIFO.
+   * fall between the two. NEWLEADER follows the DIFF, TRUNC or SNAP on the same link.
    */
   private synchronize(handler: LearnerHandler): void {
     const { history } = this.ctx;

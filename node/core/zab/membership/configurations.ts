@@ -11,10 +11,10 @@
  *
  * This is sufficient. Once R is committed, a quorum of each configuration holds it. A candidate
  * without R needs a quorum of the old configuration, or of the new one if another peer told it
- * about the commit. Either way, discovery shows it a more recent history. A candidate with R needs
- * a quorum of the new configuration, which overlaps the quorum of every commit after R, including
- * that of the next reconfiguration. If R is never committed, nothing was committed without the old
- * configuration.
+ * about the commit. Either way, it finds a more recent history in discovery and gives up. A
+ * candidate with R needs a quorum of the new configuration, which overlaps the quorum of every
+ * commit after R, including that of the next reconfiguration. If R is never committed, nothing was
+ * committed without the old configuration.
  *
  * A peer must therefore never hold R without knowing it, not even inside a snapshot. Each change is
  * stored at the start of the next append, ahead of the records that caused it.
@@ -102,7 +102,7 @@ export class Configurations {
     return this.pending !== null && this.pending === this.unlogged;
   }
 
-  /** The version that clients see, which is the same on ZooKeeper servers. */
+  /** The version that clients see. It matches the one that ZooKeeper servers report. */
   get visibleVersion(): number {
     return Math.max(this.committed.configVersion, this.isReconfigured ? 0 : this.raisedVersion);
   }
@@ -127,8 +127,8 @@ export class Configurations {
   }
 
   /**
-   * Whether the server connects as an observer. An unlisted server connects as a follower without a
-   * vote. So does an observer that a pending or reported configuration makes a voter.
+   * Whether the server connects as an observer. An unlisted server connects as a non-voting
+   * follower. So does an observer that a pending or reported configuration makes a voter.
    */
   isObserver(sid: number): boolean {
     const isFutureVoter = [this.pending, this.reported].some((it) =>
@@ -195,8 +195,8 @@ export class Configurations {
   }
 
   /**
-   * Makes `configuration` the pending one. It must continue the history, and that history must
-   * contain any configuration that is already pending.
+   * Makes `configuration` the pending one. It must be the newest one in the history, and any
+   * configuration that is already pending must precede it there.
    */
   propose(configuration: Configuration): void {
     if (configuration.configVersion <= this.latest.configVersion) return;

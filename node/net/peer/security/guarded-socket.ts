@@ -1,6 +1,7 @@
 /**
- * A connection between servers that the ports cannot use until its handshakes are complete. Before
- * `open`, only the handshake code reads and writes; afterwards, calls and events pass through.
+ * A connection between servers. The election or quorum port cannot use it until its TLS and SASL
+ * handshakes are complete. Before `open`, only the handshake code reads and writes; afterwards,
+ * calls and events pass through.
  */
 import { EventEmitter } from 'node:events';
 import type net from 'node:net';
@@ -216,7 +217,7 @@ export class GuardedSocket extends EventEmitter implements Socket {
   private onConnected(): void {
     const { localAddress, remoteAddress, remotePort } = this.inner;
     Object.assign(this, { localAddress, remoteAddress, remotePort, isHandshaking: true });
-    // Nagle's algorithm would delay the last message of a handshake by a delayed ACK.
+    // Nagle's algorithm would hold the last handshake message until the peer's delayed ACK.
     this.inner.setNoDelay(true);
     this.wake();
   }
