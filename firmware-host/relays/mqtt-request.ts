@@ -114,7 +114,7 @@ function awaitResponse<Reply>(
       if (parsed !== undefined) resolve(parsed);
     });
   });
-  // The promise may reject while the request is still being sent.
+  // Avoid an unhandled rejection if the promise rejects while the request is still being sent.
   response.catch(() => undefined);
   return response;
 }

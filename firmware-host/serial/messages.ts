@@ -31,7 +31,7 @@ export interface BoardPower {
 
 export interface SupervisorStatus {
   readonly kind: 'status';
-  /** The sender and sequence number of the request; both are 0 in an unsolicited status. */
+  /** The `from` and `seq` of the request that this answers; both are 0 in a periodic status. */
   readonly to: number;
   readonly seq: number;
   readonly boot: number;

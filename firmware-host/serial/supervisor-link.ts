@@ -27,12 +27,12 @@ import { addMs } from './supervisor-clock.ts';
 const BAUD_RATE = 115_200;
 const HELLO_INTERVAL_MS = 500;
 const TIMEOUT_MS = 1500;
-/** Six unanswered hellos mean that sending is broken. Fewer may just be collisions on the line. */
+/** Six hello intervals without a response mean that sending is broken. Fewer may be collisions. */
 const UNANSWERED_MS = 3000;
 /** A timer that fires this late means that this process was stalled, not the supervisor. */
 const STALL_MS = 100;
 const RESPONSE_TIMEOUT_MS = 100;
-/** A slower response to a hello is too imprecise to initialize the supervisor clock estimate. */
+/** If the response to a hello takes longer, it cannot initialize the supervisor clock estimate. */
 const FRESH_MS = 400;
 const RETRIES_MAX = 5;
 /** Range of the random backoff that keeps two host agents from colliding again. */
@@ -41,7 +41,7 @@ const BACKOFF_RANGE_MS = [20, 120] as const;
 const COMMAND_TTL_MS = 2000;
 /** The longest off time that the supervisor accepts. */
 const OFF_MS_MAX = 24 * 3600 * 1000;
-/** Keeps a command within that limit even if the estimate of the supervisor's clock is ahead. */
+/** Keeps a command within OFF_MS_MAX even if the estimate of the supervisor's clock is ahead. */
 const CLOCK_MARGIN_MS = 1000;
 
 const REFUSAL_REASONS = new Map([
@@ -69,7 +69,7 @@ export interface SupervisorLinkOptions {
   readonly log: Log;
   /** Replaces the system's serial ports. */
   readonly ports?: PortSource;
-  /** Called in the same event-loop iteration that read the first proof of a power loss. */
+  /** Called synchronously for the first message that proves that the board has lost power. */
   onPowerLoss(board: number): void;
   /** Called for each status, and once with null when the supervisor times out. */
   onState?(state: SupervisorState | null): void;

@@ -3,7 +3,7 @@
  * could drive a terminal, split a log line or reverse the text direction, so they are escaped.
  */
 
-/** Excludes joiners and right-to-left marks, which names and emoji need. */
+/** Excludes zero-width joiners and right-to-left marks, which emoji and some scripts need. */
 const CONTROL_CHARS = /[\p{Cc}\p{Zl}\p{Zp}\u202a-\u202e\u2066-\u2069]/gu;
 const NAMED_ESCAPES: Readonly<Record<string, string>> = {
   '\t': '\\t',

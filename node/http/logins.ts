@@ -2,7 +2,8 @@
  * Maps HTTP credentials to client port identities. The client port accepts any `user:password` as a
  * new identity. Here a login is valid only for the super user, a user named in an ACL or a SASL
  * user, so a mistyped password is rejected. All ports of a server share one rate limit for failed
- * logins. `enforce.auth.*` is applied here, because HTTP services also read the tree directly.
+ * logins. `enforce.auth.*` is applied here, because HTTP services also read the tree directly,
+ * bypassing the checks of the client port.
  */
 import { createHash } from 'node:crypto';
 import type { LoginConfig } from '../config/keys/login-keys.ts';
@@ -59,7 +60,7 @@ interface FailedLogins {
 
 /** The address used for a proxied caller. Only an ACL for all addresses matches it. */
 const UNKNOWN_ADDRESS = '0.0.0.0';
-/** Every failed login gets this message, so that it cannot confirm the super user's password. */
+/** One message for all failures, so that a refusal cannot confirm the super user's password. */
 const LOGIN_FAILED =
   'Wrong user or password. The user must appear in an ACL or be a SASL user, and the super user ' +
   'can log in only from localhost or over HTTPS.';
@@ -106,7 +107,8 @@ export class Logins {
     if (config.digestAlgorithm === null && !saslUsers) {
       throw new HttpError(401, 'Login is disabled: DigestAuthenticationProvider.enabled is off.');
     }
-    // Count direct local logins apart from those via a local proxy, which has the same address.
+    // A local proxy has the loopback address too. Count direct local logins separately, so that
+    // failures through the proxy do not lock them out.
     const origin = source.isLoopback ? 'loopback' : source.remote;
     this.checkRateLimit(origin, source, login);
     const proofs = [...this.verifyDigest(login), ...this.verifySasl(login)];
@@ -168,7 +170,7 @@ function userOf(login: string): string {
   return login.slice(0, login.indexOf(':'));
 }
 
-/** The SASL user named `super` matches every `sasl` entry. */
+/** The SASL user named `super` is privileged too, because it matches every `sasl` ACL entry. */
 function isPrivilegedId({ scheme, id }: Id): boolean {
   return scheme === 'super' || (scheme === 'sasl' && id === 'super');
 }

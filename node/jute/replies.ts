@@ -129,7 +129,7 @@ export function writeIntReply(writer: JuteWriter, xid: number, zxid: Zxid, value
   finishFrame(writer, start);
 }
 
-/** Unlike other replies, it has a body even on an error. Authentication replies have no zxid. */
+/** A SASL reply has a body even on an error. Its zxid is 0, as in all authentication replies. */
 export function writeSaslReply(
   writer: JuteWriter,
   xid: number,
@@ -238,7 +238,7 @@ export function writeTxnReply(
   }
 }
 
-/** MultiHeader (type, done, err) and record. An error code appears in both. */
+/** Writes a MultiHeader (type, done, err) and a record. An error code is written in both. */
 function writeMultiResult(writer: JuteWriter, result: TxnResult): void {
   if (result.err !== 0 || result.type === OpCode.error) {
     writer.int(OpCode.error).boolean(false).int(result.err).int(result.err);

@@ -323,7 +323,7 @@ function readMultiRead(reader: JuteReader): Request {
   return { type: OpCode.multiRead, ops: readOps(reader, MULTI_READ_OPS, 'multiRead') };
 }
 
-/** A MultiHeader (type, done, err) before each operation and one with `done` after the last. */
+/** A MultiHeader (type, done, err) precedes each operation. One with `done` set ends the list. */
 function readOps<T>(
   reader: JuteReader,
   decoders: ReadonlyMap<number, Decode<T>>,

@@ -33,7 +33,7 @@ export interface Workload {
   readonly portKeys?: readonly string[];
   /** Returns null if these boards are suitable; otherwise a description of the required boards. */
   checkBoards?(boards: readonly Pick<Board, 'sid' | 'isObserver'>[]): string | null;
-  /** Called once the boards are serving. Resolves when its clients run; then the steps start. */
+  /** Called once the boards are serving. The steps start when the returned promise resolves. */
   start(context: WorkloadContext): Promise<RunningWorkload>;
 }
 
@@ -42,7 +42,7 @@ export interface RunningWorkload {
   step?(sentence: string): Promise<void>;
   /**
    * Called when all faults are repaired and the boards are serving again. Stops the clients and
-   * checks the guarantees. The run changes `held` to `not tried` if a step was not executed.
+   * checks the guarantees. If a step was not executed, a `held` verdict becomes `not tried`.
    */
   finish(): Promise<WorkloadResult>;
 }

@@ -34,7 +34,7 @@ export class Lease {
     return this.remainingMs > this.client.sessionTimeoutMs / 4;
   }
 
-  /** Renews the lease until the returned function is called. Calls `onDoubt` if it runs out. */
+  /** Renews the lease until the returned function is called. Calls `onExpired` if it runs out. */
   hold(onDoubt: () => void): () => void {
     this.holders.add(onDoubt);
     this.maintain();
@@ -62,7 +62,7 @@ export class Lease {
     this.probing ??= this.sendProbe().then(
       () => this.onProbeSettled(true),
       (error) => {
-        // Other errors would repeat immediately, so they wait for the timer.
+        // Retry at once only after a connection loss. Other errors would recur: wait for the timer.
         this.onProbeSettled(hasCode(error, ErrorCode.connectionLoss));
         throw error;
       },
@@ -92,9 +92,9 @@ export class Lease {
   private async sendProbe(): Promise<void> {
     const syncedAtMs = performance.now();
     if (await this.client.syncWithQuorum()) return this.confirm(syncedAtMs);
-    // A handshake renews the session at once.
+    // After a pause, a write does not prove that the session is renewed, but a reconnect renews it.
     if (this.followsPause(performance.now())) this.client.reconnect();
-    // A multi needs a quorum even if it changes nothing, and even if its check fails.
+    // Fall back to a multi, which needs a quorum even if it changes nothing or its check fails.
     const writtenAtMs = performance.now();
     try {
       await this.client.multi([{ type: OpCode.check, path: '/', version: -1 }]);
@@ -112,7 +112,7 @@ export class Lease {
     const intervalMs = this.client.sessionTimeoutMs / PROBES_PER_TIMEOUT;
     const nowMs = performance.now();
     const ageMs = nowMs - this.confirmedAtMs;
-    // The connection would notice a dead server only after the lease has run out.
+    // Leave a silent server early: the client's own timeout fires only after the lease has run out.
     const isServerSilent = ageMs >= 2 * intervalMs && nowMs - this.repliedAtMs >= intervalMs;
     if (this.probing !== undefined && isServerSilent) {
       this.repliedAtMs = nowMs;

@@ -106,14 +106,14 @@ function requireUsableFiles(journalDirectory: string, snapshotDirectory: string)
   for (const directory of [journalDirectory, snapshotDirectory]) {
     if (fs.existsSync(directory)) requireAccess(directory);
   }
-  // An inaccessible file may be recycled much later and would then stop a running server.
+  // Journal segments are recycled, so an inaccessible one could halt the server much later.
   const names = new OsDisk().listSync(journalDirectory).filter((name) => !SYSTEM_ENTRY.test(name));
   const deniedNames = findDeniedFiles(journalDirectory, names);
   if (deniedNames.length > 0) throw new FilesDeniedError(journalDirectory, deniedNames);
   checkJournalNotLost(journalDirectory, snapshotDirectory);
 }
 
-/** Creates a directory durably, or power loss could erase it and the acknowledged writes in it. */
+/** Creates a directory durably, so that a power loss cannot erase it with acknowledged writes. */
 export function makeDirectory(disk: Disk, directory: string): void {
   try {
     disk.makeDirectorySync(directory);
@@ -133,7 +133,8 @@ function requireAccess(directory: string): void {
 /**
  * Throws JournalMissingError if a snapshot or a `.start` file (see high-water-mark.ts) exists
  * without a journal. Both are written only after the journal, so the journal has been lost, and
- * with it the server's acknowledgments and accepted epoch. An interrupted import has its own error.
+ * with it the server's acknowledgments and accepted epoch. If the journal is missing
+ * because an import was interrupted, throws ImportUnfinishedError.
  */
 export function checkJournalNotLost(journalDirectory: string, snapshotDirectory: string): void {
   if (containsJournal(journalDirectory)) return;

@@ -17,7 +17,7 @@ export class PeerMetrics {
   private readonly metrics: MetricsRegistry;
   private readonly wallTime: WallTime;
   private readonly commits: CommitMeter;
-  /** By link: whether the running synchronization is a SNAP. It ends with the ACK of NEWLEADER. */
+  /** Synchronizations in progress, by link; true for a SNAP. The ACK of NEWLEADER ends each. */
   private readonly syncs = new Map<number, boolean>();
   private readonly acks = new AckTimes();
   /** On the leader: the sid of the learner on each link. */
@@ -87,8 +87,8 @@ export class PeerMetrics {
   }
 
   /**
-   * A transaction was applied `delayMs` after the leader's timestamp. `isLocal` is true if it came
-   * from a local client, which has now received its reply.
+   * A transaction was applied `delayMs` after the leader's timestamp. `isLocal` is true if the
+   * request came from a client of this server, which has now been sent its reply.
    */
   onApplied(delayMs: number, isLeader: boolean, isLocal: boolean): void {
     // Clock skew between boards can make the delay negative.
@@ -193,7 +193,7 @@ function recordSince(txn: Uint8Array, wallMs: number, summary: Summary): void {
 
 const RING_SIZE = 4096;
 
-/** Recent proposal times, in ring buffers to avoid allocation. An ACK carries only a zxid. */
+/** Maps an ACK's zxid to the time of its proposal. Uses ring buffers to avoid allocation. */
 class AckTimes {
   private readonly zxids = new Float64Array(RING_SIZE);
   private readonly timesMs = new Float64Array(RING_SIZE);

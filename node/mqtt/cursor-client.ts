@@ -1,4 +1,7 @@
-/** A short-lived broker connection that CLI commands use to read or change the topic's owner. */
+/**
+ * A short-lived broker connection with which CLI commands read or replace the cursor. The cursor
+ * names the ensemble that owns the base topic.
+ */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MqttConfig } from '../config/peer-config.ts';

@@ -1,8 +1,8 @@
 /**
  * Lists the retained messages under a filter by subscribing to it. Mosquitto 2.0.16 and newer drop
  * every packet, including acks, while 1,000 are queued for a client. So the listing does not rely
- * on the SUBACK: it repeats a harmless UNSUBSCRIBE until one is acknowledged, which shows that the
- * queue has drained. Nothing should be published before then.
+ * on the SUBACK: it repeats a probe, a harmless UNSUBSCRIBE, until one is acknowledged, which shows
+ * that the queue has drained. Nothing should be published before then, or its ack may be dropped.
  *
  * Other brokers, such as aedes, keep sending retained messages after that ack, so the listing ends
  * only after a quiet period. A stalled broker or network is quiet too, so the broker must
@@ -27,7 +27,7 @@ export interface ListingOptions {
 }
 
 export class RetainedListing {
-  /** False while the broker may still drop outgoing packets. */
+  /** False while the broker may still drop packets for this client. */
   isDrained = false;
   private readonly options: ListingOptions;
   private isStopped = false;
@@ -42,7 +42,8 @@ export class RetainedListing {
 
   start(): void {
     const { outbox, timers, filter } = this.options;
-    // Delay the probe, or a broker may acknowledge it just before rejecting the subscription.
+    // Delay the probe. Otherwise its ack could arrive just before the broker rejects the
+    // subscription, and the listing would look complete.
     this.cancel = timers.after(PROBE_MS, () => this.probe(PROBE_MS));
     outbox.subscribe(filter, 0, () => this.probe(PROBE_MS));
   }

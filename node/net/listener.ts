@@ -1,7 +1,7 @@
 /**
- * Keeps one port listening. A board may boot before its network is up, so a missing address or name
- * is retried in the background. Names are re-resolved periodically, and the port rebinds if the
- * name resolves to a different local address. Open connections are not affected.
+ * Keeps one port listening. A board may boot before its network is up, so if the address is missing
+ * or the host name does not resolve, binding is retried in the background. A name is re-resolved
+ * periodically, and the port rebinds if its local address changes. Open connections are unaffected.
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';

@@ -2,7 +2,7 @@
  * Detects when this server's tree diverges from the ensemble's. Picket learners send their tree
  * digest to a Picket leader after synchronization, at every 128th zxid, and after a second without
  * writes. The leader compares them (see DigestQuorum). Each server also scrubs its own znodes for
- * changes made without a transaction. A diverged server marks its data and halts.
+ * changes made without a transaction. A diverged server marks its data (quarantine.ts) and halts.
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';

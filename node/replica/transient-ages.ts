@@ -1,8 +1,8 @@
 /**
- * Tracks the ages by which containers and TTL znodes expire. Every server does this, because any
- * may become the leader. The ages are saved in the snapshot directory. To limit flash wear, the
- * file is written rarely, and only if such znodes exist. If the process is killed, the ages revert
- * to the last save, so those znodes expire correspondingly later.
+ * Tracks the ages of transient znodes (containers and TTL znodes), which determine their expiry.
+ * Every server does this, because any may become the leader. The ages are saved in the snapshot
+ * directory. To limit flash wear, the file is written rarely, and only if such znodes exist. If the
+ * process is killed, the ages revert to the last save, so the znodes expire correspondingly later.
  */
 
 import path from 'node:path';

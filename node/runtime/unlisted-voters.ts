@@ -28,7 +28,7 @@ export class UnlistedVoters {
   /** True if the sender is an unlisted voter, in which case the notification has been handled. */
   rejectIfUnlisted(from: number, notification: Notification, ownId: EnsembleId | null): boolean {
     const { state, config: text, ensemble } = notification;
-    // A negative sender is an observer without a sid.
+    // A negative `from` denotes an observer without a sid.
     if (from < 0 || this.config.servers.some(({ sid }) => sid === from)) return false;
     const ownLine = text.split('\n').find((line) => line.startsWith(`server.${from}=`));
     if (/:observer(;|$)/.test(ownLine ?? '')) return false;
@@ -51,7 +51,7 @@ export class UnlistedVoters {
   }
 
   private sendServerList(to: number): void {
-    // An observer's notification is not counted in elections and gets no response.
+    // Send it in the observing state, so that the receiver neither counts it as a vote nor replies.
     this.port.send(to, {
       ...NO_VOTE,
       state: PeerState.observing,

@@ -15,12 +15,12 @@ export interface SlicedJob {
   run(units: number): boolean;
 }
 
-/** The cost of each kind of work. One unit is writing a child's name: 0.15 µs on a desktop. */
+/** The cost of each kind of work. One unit, 0.15 µs on a desktop, encodes one child name. */
 export const WorkUnits = {
   name: 1,
   /** Building a path from its names. */
   path: 4,
-  /** Looking up a znode and writing its contents. */
+  /** Looking up a znode and encoding its contents. */
   znode: 10,
   watch: 12,
 } as const;

@@ -1,6 +1,6 @@
 /**
- * Confirmation numbers for overriding a refused `off`. The user must repeat the command with the
- * number from the refusal, so a script that merely retries cannot override it.
+ * Confirmation numbers for overriding a refused `picket power off`. The user must repeat the
+ * command with the number from the refusal, so a script that merely retries is refused again.
  */
 import { randomInt } from 'node:crypto';
 import type { Timers } from '../../../node/core/clock.ts';

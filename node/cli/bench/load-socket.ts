@@ -26,7 +26,7 @@ export interface LoadSocketEvents {
 
 export class LoadSocket {
   private readonly socket: Transport;
-  /** The same socket, if it is plain TCP. Undefined if the endpoint has a `dial` function. */
+  /** The same socket, if it is plain TCP. Undefined if the endpoint has `dial`, as for TLS. */
   private readonly rawSocket: net.Socket | undefined;
   private readonly closed: Promise<void>;
   private readonly timer: NodeJS.Timeout;

@@ -24,7 +24,7 @@ const LENGTH_BYTES = 4;
 const ZERO = 0x30;
 const NINE = 0x39;
 const NUMBER_DIGITS = 10;
-/** Data repeats at this distance, which is too far apart for snapshot compression to exploit. */
+/** Create requests cycle through this much random data, too much for snapshots to compress. */
 const POOL_BYTES = 256 * 1024;
 
 /** Encodes one frame, choosing the znode and the data. */

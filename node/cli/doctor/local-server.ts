@@ -16,9 +16,9 @@ export interface LocalServer {
   readonly sid: number | null;
   /** Some process holds the lock on dataDir. */
   readonly isRunning: boolean;
-  /** That process, if it is visible. */
+  /** The process that holds the lock, if it is visible from here. */
   readonly process: ProcessInfo | undefined;
-  /** Undefined unless the `picket` unit runs this file. */
+  /** Undefined unless the systemd unit `picket` is set up to run this zoo.cfg. */
   readonly unit: Unit | undefined;
   /** Undefined on a system without user ids. */
   readonly user: ServerUser | undefined;
@@ -29,7 +29,7 @@ export interface LocalServer {
 export type Unit = ReadonlyMap<string, string>;
 
 export interface ServerUser extends Pick<ProcessInfo, 'uid' | 'gid' | 'groups'> {
-  /** The number, if the user has no name. */
+  /** The user name, or the uid if the user has none. */
   readonly name: string;
   /** The user was not given by --user, a running process or the systemd unit. */
   readonly isGuessed: boolean;

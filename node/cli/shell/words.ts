@@ -1,6 +1,6 @@
 /** Splits a line of the shell into words, with zkCli's rules for quotes. */
 
-/** A word and its opening quote, which may still be unclosed at the end of the line. */
+/** A word and its opening quote, if any. `isUnclosed` means that the closing quote is missing. */
 export interface ShellWord {
   readonly text: string;
   readonly quote: string;

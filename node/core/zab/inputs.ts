@@ -10,7 +10,7 @@ import type { ZabMessage } from './messages.ts';
 export type Input =
   /** Recovery is complete: start an election. */
   | { readonly type: 'start' }
-  /** Only probe whether the others have a leader. `start` follows later. */
+  /** Find out whether the other peers have a leader, without voting. `start` follows later. */
   | { readonly type: 'probe' }
   /** Time has passed; sent when `deadlineMs` is reached. */
   | { readonly type: 'tick' }

@@ -23,7 +23,7 @@ export type Output =
   /** Dial the quorum port of `sid`; answered by `linkUp` or `dialFailed` with `attempt`. */
   | { readonly type: 'dial'; readonly sid: number; readonly attempt: number }
   | { readonly type: 'send'; readonly link: number; readonly message: ZabMessage }
-  /** Send SNAP with the tree exactly as of the `apply` outputs so far. */
+  /** Send SNAP with a tree that reflects all `apply` outputs so far, and no later ones. */
   | { readonly type: 'sendSnapshot'; readonly link: number }
   | { readonly type: 'close'; readonly link: number; readonly reason: string }
   /** Answered by `durable`. Store `committed`, the last known commit, with the records. */
@@ -78,7 +78,7 @@ export type Output =
   | { readonly type: 'answerPing'; readonly link: number; readonly zxid: Zxid }
   /** Leader: another peer is about to take over; further proposals are dropped. */
   | { readonly type: 'stopProposing' }
-  /** Leader: a quorum has confirmed this `sync`, and all proposals before it are applied. */
+  /** Leader: a quorum has confirmed the `sync` input, and all proposals before it are applied. */
   | { readonly type: 'syncDone'; readonly token: number }
   | {
       readonly type: 'log';

@@ -38,7 +38,7 @@ export interface Board {
   /** `board 2`, or the host name from the inventory. */
   readonly name: string;
   readonly isObserver: boolean;
-  /** For clients and four-letter words. Faults on the board also affect it. */
+  /** The endpoint for clients and four-letter words. It is subject to the board's faults. */
   readonly client: Endpoint;
   /** The address for each key in `Layout.portKeys`. */
   readonly ports: ReadonlyMap<string, NetAddress>;
@@ -77,11 +77,11 @@ export type FaultSupport =
   | { readonly level: 'partial' | 'none'; readonly reason: string };
 
 export interface InjectionHandle extends FaultTiming {
-  /** Repairs the fault; idempotent. Waits for a real board to respond, but not to serve. */
+  /** Repairs the fault; idempotent. Waits until a real board responds, not until it serves. */
   undo(): Promise<FaultTiming>;
 }
 
-/** `atMs - requestedMs` is the delay of the relay or the operator. */
+/** `atMs - requestedMs` is the time that the relay or the operator took to switch the board. */
 export interface FaultTiming {
   readonly requestedMs: number;
   /** When the fault took effect on the first board, or the repair on the last board. */

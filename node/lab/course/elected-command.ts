@@ -31,7 +31,7 @@ const POLL_MS = 50;
 /** How long a fault stays active after the command should have stopped, to detect late writes. */
 const OBSERVE_MS = 1000;
 const VOTERS_MIN = 3;
-/** The hardest command to stop: it ignores SIGTERM, and a child process does the work. */
+/** Deliberately hard to stop: the command ignores SIGTERM, and a child process does the work. */
 const COMMAND = `trap '' TERM
 while echo "$1 $PICKET_LOCK_TOKEN" >> "$2"; do sleep 0.05; done &
 wait`;

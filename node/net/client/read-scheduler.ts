@@ -21,7 +21,7 @@ export class ReadScheduler {
 
   /** Checked before each frame: true if the frame must be deferred. */
   get mustDefer(): boolean {
-    // A new connection must not overtake the queued ones.
+    // Newly received frames must not overtake the connections that are already deferred.
     if (this.deferred.length > 0 && !this.isDraining) return true;
     const nowMs = this.timers.nowMs();
     if (this.iterationStartMs !== null) return nowMs - this.iterationStartMs > ITERATION_BUDGET_MS;

@@ -20,7 +20,7 @@ export interface WaitMonitorOptions extends Pick<PeerRuntimeOptions, 'clock' | '
   /** Why connections to other servers fail in their TLS or SASL handshake. */
   readonly refusals?: () => readonly string[];
   readonly redial: () => void;
-  /** `reason` may have changed. */
+  /** Called after each poll, because `WaitMonitor.reason` may have changed. */
   readonly onPolled: () => void;
 }
 
@@ -50,7 +50,7 @@ export class WaitMonitor {
   get reason(): string | null {
     const { config, clock, peer, blockedBy, refusals } = this.options;
     if (this.sinceMs === null) return null;
-    // A TCP connection survives an unplugged cable for minutes; only a recent vote proves liveness.
+    // TCP takes minutes to detect an unplugged cable, so only a recent vote proves a peer is up.
     const voteTimeoutMs =
       config.maxNotificationIntervalMs + config.initLimitTicks * config.tickTimeMs;
     const cutoffMs = Math.max(this.sinceMs - POLL_MS, clock.nowMs() - voteTimeoutMs);

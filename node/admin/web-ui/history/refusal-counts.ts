@@ -1,6 +1,6 @@
 /**
  * Aggregates refused logins and connections. Anyone on the network can cause them, so each cause
- * has its own bounded list of sources, and a flood of one displaces nothing else.
+ * has its own bounded list of sources, and a flood with one cause cannot evict those of another.
  */
 import type { RefusalCause, RefusedAttempt } from '../../../core/log-sink.ts';
 import type { RefusalGroup, RefusalSource } from '../api-types.ts';
@@ -42,7 +42,7 @@ export class RefusalCounts {
     if (sources.size > WEB_UI_LIMITS.refusalSourcesMax) sources.delete(oldest);
   }
 
-  /** Sources have names and addresses, so they are only for a caller who has logged in. */
+  /** Sources reveal user names and addresses, so include them only for a logged-in caller. */
   newestFirst(hasSources: boolean): RefusalGroup[] {
     const groups = Array.from(this.groups, ([cause, { sources, ...totals }]) => {
       return { cause, ...totals, ...(hasSources && { sources: [...sources.values()].reverse() }) };

@@ -3,7 +3,7 @@
  * clock, then a counter. Two starts at the same clock reading would generate the same ids. Both
  * uptime and wall-clock time can repeat: every boot can take equally long, and a board without a
  * battery-backed clock always boots with the same date. The caller therefore adds the last zxid to
- * the wall-clock time.
+ * the wall-clock time, because the zxid keeps growing across restarts.
  *
  * A keyed session is one whose password depends on the cluster key. Its id has a marker in the 20
  * bits below the sid, then a 36-bit counter. Every server can thus recognize it without any stored
@@ -32,8 +32,8 @@ export function isKeyedSession(id: SessionId): boolean {
 
 /**
  * `first`, the initial counter, must be random so that ids do not repeat after a restart. A
- * password depends only on the id and the key, so the previous holder of an id could take over a
- * new session with the same id.
+ * password depends only on the id and the cluster key, so if an id were reused, its previous holder
+ * would know the password and could take over the new session.
  */
 export class KeyedSessionIdGenerator {
   private readonly prefix: number;

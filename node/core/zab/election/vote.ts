@@ -36,7 +36,7 @@ export interface Notification extends Vote {
 /** The vote of a non-participant (an observer): Long.MIN_VALUE in every field. */
 export const NO_VOTE: Vote = { leader: -(2 ** 63), zxid: -(2 ** 63), peerEpoch: -(2 ** 63) };
 
-/** The zxid sent by a peer that may not vote (see amnesia.ts). Other peers ignore such votes. */
+/** The zxid sent by a peer that lost its data (see amnesia.ts). Other peers ignore its votes. */
 export const AMNESIAC_ZXID = -1;
 
 /** FLE's total order: (peerEpoch, zxid, leader), lexicographic. True when `a` comes after `b`. */
@@ -46,7 +46,7 @@ export function isGreaterVote(a: Vote, b: Vote): boolean {
   return a.leader > b.leader;
 }
 
-/** A peer's history in two numbers, as discovery compares them. */
+/** The two values by which Zab's discovery phase compares the histories of peers. */
 export interface HistorySummary {
   readonly currentEpoch: number;
   readonly lastZxid: Zxid;
@@ -54,8 +54,8 @@ export interface HistorySummary {
 
 /**
  * Whether a learner's history has something that the leader's lacks, in which case the leader must
- * give up. In an epoch that both have joined, `(e, 0)` only marks the start of the epoch. It is not
- * more recent, even if it is larger than the zxid of the leader's last transaction.
+ * step down. If both have the same currentEpoch, a learner's zxid `(e, 0)` only marks the start of
+ * the epoch, not a transaction. It is not more recent, even if it exceeds the leader's last zxid.
  */
 export function isMoreRecent(learner: HistorySummary, leader: HistorySummary): boolean {
   if (learner.currentEpoch !== leader.currentEpoch) {

@@ -1,5 +1,5 @@
 /**
- * Leadership transfer, leader side (the learner side is in succession.ts).
+ * Leadership transfer, leader side (the learner side is in learner/succession.ts).
  *
  * If enough followers support the transfer packets, no election is needed. The leader names a
  * successor and a new epoch, and each follower promises that epoch (stores it as acceptedEpoch)
@@ -12,12 +12,12 @@
  * safe only in a transfer, where the old leader confirms that the successor has all of those
  * proposals.
  *
- * A reconfiguration may overlap a transfer, because the promises are counted at the end, when
- * everything is committed. A leader that a reconfiguration has removed keeps leading, without
- * counting itself, until it has transferred leadership to one of the new voters.
+ * A reconfiguration may overlap a transfer: the promises are counted once everything is committed,
+ * and thus against the new voters. A leader that a reconfiguration has removed keeps leading,
+ * without counting itself in quorums, until it has transferred leadership to one of the new voters.
  *
- * If too few followers support the packets, the leader steps down as soon as one follower holds
- * everything. An election follows, in which the old leader votes but is not a candidate.
+ * If too few followers support the packets, the leader steps down as soon as one follower has
+ * every proposal. An election follows, in which the old leader votes but is not a candidate.
  */
 import { counterOf, EPOCH_MAX, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
@@ -45,7 +45,7 @@ export class LeadershipTransfer {
   private hasPromised = false;
   /** Followers that were sent SUCCESSOR. Any that join later find the successor by an election. */
   private readonly asked: ReadonlySet<LearnerHandler>;
-  /** Followers that have promised. A reconnect voids a promise, since data may have been lost. */
+  /** Followers that have promised. One that reconnects no longer counts: it may have lost data. */
   private readonly promised = new Set<LearnerHandler>();
   hasStoppedProposing = false;
   private dueMs: number;
@@ -67,7 +67,7 @@ export class LeadershipTransfer {
     if (this.nominee === null) return;
     const { sid, epoch } = this.nominee;
     ctx.promise(epoch, () => {
-      // By now the successor knows that it was named, and accepts this peer's link.
+      // Dial only after the flush: by then the successor has seen SUCCESSOR and accepts the link.
       ctx.successorLink = new SuccessorLink(ctx, sid, () => {
         this.hasPromised = true;
         onReady();

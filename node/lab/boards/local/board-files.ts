@@ -7,9 +7,9 @@ export interface BoardFiles {
   readonly log: string;
   /** The cluster key, which all boards share. */
   readonly key: string;
-  /** The super user's login, if there are spares. */
+  /** The super user's login, needed to reconfigure. It exists only if the layout has spares. */
   readonly login: string;
-  /** A virtual board's `image` is mounted on `card`. */
+  /** A virtual board's disk image. It is mounted on `card`, the directory that is its SD card. */
   readonly image: string;
   readonly card: string;
   readonly dataDir: string;

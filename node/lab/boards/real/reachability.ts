@@ -25,7 +25,8 @@ export async function pollReachability(
     // Require two failed probes: a live server also drops connections when it loses its leader.
     const isConclusive = isUp || current?.isUp === false;
     if (current?.isUp !== isUp) {
-      // Backdate the failure by one probe interval, so that it never appears after its effects.
+      // The board may have failed right after the previous probe. Use that earlier time, so that
+      // the report never shows the failure after its effects.
       const offlineSinceMs = current === undefined ? requestedMs : requestedMs - PROBE_INTERVAL_MS;
       current = { board, isUp, sinceMs: isUp ? performance.now() : offlineSinceMs };
     }

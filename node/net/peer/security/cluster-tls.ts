@@ -5,7 +5,7 @@
  *   KEY_ID     HKDF-SHA256(key, "picket cluster key id"), 8 bytes in hex
  *   PSK        HKDF-SHA256(key, "picket cluster tls PORT LISTENER_SID"), 32 bytes
  *
- * Each port of each server has its own PSK, so a connection that is diverted to another one fails.
+ * Each port of each server has its own PSK, so a connection diverted to another port fails.
  */
 import { hkdfSync } from 'node:crypto';
 import tls from 'node:tls';
@@ -44,8 +44,8 @@ export class ClusterTls implements TlsMethod {
       sessionIdContext: '',
       minVersion: 'TLSv1.3',
       ciphers: suites.join(':'),
-      // Trust no CA, or a listener could authenticate with a public CA's certificate instead of the
-      // key.
+      // Trust no CA. Otherwise, the dialed server could authenticate with a certificate from a
+      // public CA instead of the cluster key.
       ca: [],
     });
     // The context has no certificate, so no handshake can succeed without a key.
@@ -111,7 +111,7 @@ function derivePsk(key: ClusterKey, port: PeerPortName, sid: number): Buffer {
   return Buffer.from(hkdfSync('sha256', key, '', `picket cluster tls ${port} ${sid}`, 32));
 }
 
-/** Node reports an alert in the code or in the message, depending on its version. */
+/** Node reports a TLS alert in the error's code or message, depending on its version. */
 function explainFailedDial(error: unknown): Refusal {
   const text = `${errorCode(error)} ${errorMessage(error)}`;
   if (/unknown.psk.identity/i.test(text))

@@ -1,6 +1,6 @@
 /**
  * Limits the incoming connections that have not completed their handshakes. A new connection is
- * never refused: it evicts another one, so idle connections cannot lock a server out.
+ * never refused: it evicts another one, so idle connections cannot lock out a real peer.
  */
 import type { Cancel, Timers } from '../../../core/clock.ts';
 import type { Socket } from '../../network.ts';

@@ -6,7 +6,7 @@ import type { InstanceDetails } from '../../../../isos/api-types.ts';
 import { SessionLink } from '../parts/session-link.tsx';
 import { Ago } from '../parts/time.tsx';
 
-/** The instance's znode shows all of the metadata. */
+/** Limits on the metadata shown here. The tree view of the instance's znode shows all of it. */
 const FIELDS_MAX = 12;
 const FIELD_CHARS_MAX = 80;
 

@@ -1,6 +1,6 @@
-/** The keys of the expandable tree, as in the WAI-ARIA tree view pattern. */
+/** Keyboard navigation for the expandable tree, as in the WAI-ARIA tree view pattern. */
 
-/** Letters typed within this time form one name to jump to. */
+/** Type-ahead: letters typed less than this time apart form one prefix of the row to jump to. */
 const TYPING_MS = 700;
 let typed = { text: '', atMs: 0 };
 
