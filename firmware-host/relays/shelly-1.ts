@@ -1,4 +1,7 @@
-/** Driver for generation 1 Shelly devices, over HTTP. `timer` makes the relay switch back later. */
+/**
+ * Driver for generation 1 Shelly devices, over HTTP. The `timer` URL parameter makes the relay
+ * switch back after that many seconds.
+ */
 import { withDeviceLock } from '../serial/device-queue.ts';
 import { fieldOf } from './device-response.ts';
 import { requestOverHttp } from './http-request.ts';

@@ -1,4 +1,7 @@
-/** Serializes each device's commands. Rejects stale ones, whose senders have given up. */
+/**
+ * Serializes each device's commands. A command that waited too long in the queue is rejected,
+ * because its sender has given up.
+ */
 import type { Timers } from '../../node/core/clock.ts';
 import { RelayError } from './relay-error.ts';
 

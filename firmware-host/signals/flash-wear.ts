@@ -1,14 +1,14 @@
 /**
- * Estimates a disk's remaining life at the current write rate. Manufacturers rate cards in
- * terabytes written. The estimate is a best case, because the card amplifies writes internally,
- * especially small ones.
+ * Estimates a disk's remaining life at the current write rate. Manufacturers rate SD cards in
+ * terabytes written. The estimate is a best case, because it ignores the card's internal write
+ * amplification, which is highest for small writes.
  */
 import type { FlashDevice } from './flash-device.ts';
 
 export interface FlashConfig {
   /** The manufacturer's endurance rating. If undefined, one is assumed for cards. */
   readonly ratedTerabytes: number | undefined;
-  /** 0 disables the budget. The default makes a card last BUDGET_YEARS. */
+  /** The daily write budget; 0 disables it. The default makes a card last BUDGET_YEARS. */
   readonly dailyBudgetMb: number | undefined;
 }
 

@@ -1,9 +1,9 @@
 /**
- * Checks that the log contains everything the server stored. Nothing marks a log file as the last
- * one, but the snapshots and the epoch files show how far the server got. A log that ends earlier
- * can still be complete: when a leader stops, for example, the other servers start a new epoch
- * without logging a write. Such a log is accepted if the file timestamps show that no file is
- * missing. Otherwise the operator must pass --log-is-complete.
+ * Checks that an imported ZooKeeper log contains everything the server stored. Nothing marks a log
+ * file as the last one, but the snapshots and the epoch files show how far the server got. A log
+ * that ends earlier can still be complete: when a leader stops, for example, the other servers
+ * start a new epoch without logging a write. Such a log is accepted if the file timestamps show
+ * that no file is missing. Otherwise the operator must pass --log-is-complete.
  */
 import fs from 'node:fs';
 import path from 'node:path';

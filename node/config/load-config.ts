@@ -69,7 +69,7 @@ export interface LoadOptions extends Partial<Machine> {
 export interface LoadedConfig {
   readonly config: PeerConfig;
   readonly warnings: readonly string[];
-  /** One line that lists the unneeded keys, if the file has any. */
+  /** One line that lists the ZooKeeper keys that do not apply to Picket, if the file has any. */
   readonly note: string | undefined;
 }
 
@@ -77,7 +77,7 @@ export interface LoadedConfig {
 export interface ConfigReadResult extends Omit<LoadedConfig, 'warnings'> {
   readonly ownSid: OwnSid;
   readonly findings: Findings;
-  /** For adding further findings at the line of their key. */
+  /** Lets the caller report further problems and warnings with the line number of their key. */
   readonly settings: Settings;
 }
 
@@ -124,7 +124,8 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   };
   const { groups, weights, configVersion, isReplicated } = membership;
   const multiAddressEnabled = settings.flag('multiAddress.enabled', false);
-  // Servers and clients without that setting fail on a line with several addresses.
+  // Keep only the first address of each line, unless both settings are on: ZooKeeper servers and
+  // clients without multiAddress.enabled fail on a line with several addresses.
   const servers =
     reconfigEnabled && multiAddressEnabled
       ? membership.servers
@@ -205,7 +206,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   return { config, ownSid, findings, settings, note: reportUnusedKeys(settings) };
 }
 
-/** Whether this server's `server.N` line, which is unknown, might set a client port or role. */
+/** Whether this server's unidentified `server.N` line might set a client port or a role. */
 function mayHoldOwnSettings({ servers, isComplete, isReplicated }: ParsedMembership): boolean {
   const hasOwnSettings = (it: ServerSpec): boolean =>
     it.clientPort !== undefined || it.role === 'observer';

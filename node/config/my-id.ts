@@ -37,7 +37,7 @@ export function readOwnSid(
   const file = path.join(dataDir, 'myid');
   const stored = readMyId(file, machine.readText);
   if (!isReplicated) {
-    // A valid myid is still used, because the journal is tagged with it.
+    // A standalone server needs no myid, but uses a valid one, because the journal records the sid.
     if (typeof stored === 'number') return stored;
     if (stored !== undefined) {
       settings.warn(

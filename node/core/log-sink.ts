@@ -32,8 +32,9 @@ export interface RefusedAttempt {
 }
 
 /**
- * Counts a refusal for the web UI. Write any message about it to the returned log. The web UI does
- * not show that log's warnings, because only logged-in users may see the remote address.
+ * Counts a refusal for the web UI, and returns the log to use for any message about it. That log's
+ * warnings do not appear in the web UI, because they contain the remote address, which only
+ * logged-in users may see.
  */
 export function countRefusal(log: Log, attempt: RefusedAttempt): Log {
   return log.countRefusal?.(attempt) ?? log;

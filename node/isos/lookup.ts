@@ -102,7 +102,7 @@ export class RegistryLookup {
     return states;
   }
 
-  /** Releases the bytes reserved against the port's memory limit. */
+  /** Releases the response bytes reserved against the HTTP port's memory limit. */
   release(): void {
     this.exchange.release(this.bytes);
     this.bytes = 0;

@@ -49,7 +49,7 @@ export class RegistryWriter {
     this.inProcessClients = inProcessClients;
   }
 
-  /** Creates or updates a system, CES or service. Without `data`, existing data is kept. */
+  /** Creates or updates a system, CES (service group) or service. Omit `data` to keep it as is. */
   async declare(caller: Caller, path: string, data: JsonObject | undefined): Promise<Outcome> {
     const node = this.tree.get(path);
     const text = JSON.stringify(data ?? {});
@@ -90,7 +90,7 @@ export class RegistryWriter {
     return true;
   }
 
-  /** `isNeeded` is checked again after queuing, because the caller may have disconnected. */
+  /** `isNeeded` is checked after the wait in the queue, in case the caller has disconnected. */
   async register(caller: Caller, lease: Lease, isNeeded: () => boolean): Promise<Outcome> {
     if (this.renew(caller, lease)) return 'unchanged';
     return await this.openSemaphore.run(async () => {
@@ -128,7 +128,7 @@ export class RegistryWriter {
     const client = this.inProcessClients.dedicatedClient(caller, lease.ttlMs);
     try {
       await client.connect();
-      // Check again: an identical request, such as the caller's retry elsewhere, may have finished.
+      // Check again: an identical request, such as a retry on another server, may have finished.
       if (this.renew(caller, lease)) return 'unchanged';
       const session = String(SessionId.fromBigInt(client.sessionId));
       const text = encodeInstance(path, lease, session, this.payloadClassFor(lease));

@@ -1,4 +1,7 @@
-/** A malformed record: too short, a bad length or trailing bytes. Closes only its connection. */
+/**
+ * A malformed record: too short, a bad length or trailing bytes. Only the connection that sent it
+ * is closed.
+ */
 export class JuteError extends Error {
   constructor(message: string) {
     super(message);
@@ -13,7 +16,7 @@ export class WriterFullError extends Error {
   }
 }
 
-/** An op code from a newer client, which gets ErrorCode.unimplemented and is then disconnected. */
+/** An op code from a newer client. The client gets ErrorCode.unimplemented and is disconnected. */
 export class UnknownOpCodeError extends JuteError {
   readonly opCode: number;
 

@@ -55,7 +55,7 @@ export interface Message {
 
 export class BrokerConnection {
   isUp = false;
-  /** What the broker announced in its CONNACK. Empty with MQTT 3.1.1. */
+  /** The limits and features in the broker's CONNACK. Empty with MQTT 3.1.1. */
   announced: NonNullable<IConnackPacket['properties']> = {};
   private readonly client: MqttClient;
   private readonly limits: BridgeLimits;
@@ -64,7 +64,7 @@ export class BrokerConnection {
   private isCorked = false;
   private inFlightCount = 0;
   private inFlightBytes = 0;
-  /** Messages beyond the broker's receive maximum. */
+  /** Messages held back because the broker's Receive Maximum is reached. */
   private readonly waiting: Message[] = [];
   /** Callbacks of QoS 0 messages for which `confirmLater` has not sent its UNSUBSCRIBE yet. */
   private readonly unconfirmed: (() => void)[] = [];
@@ -90,7 +90,7 @@ export class BrokerConnection {
       reconnectPeriod: 0,
       resubscribe: false,
       queueQoSZero: false,
-      // The cache is 65,536 buffers, one for each 16-bit number.
+      // Saves memory: the library's cache holds 65,536 buffers, one for each 16-bit number.
       writeCache: false,
     });
     this.client = client;
@@ -224,7 +224,8 @@ export class BrokerConnection {
         else if (puback?.cmd === 'puback') {
           const code = puback.reasonCode ?? ReasonCode.unspecified;
           if (isFinalRefusal(code)) settle(refusalOf(code, puback));
-          // The message may succeed later, and only a new connection can resend it in order.
+          // The refusal is temporary. Reconnect, because only a new connection can resend the
+          // message in order.
           else this.endWithCode('the broker refused a message', code, puback);
         }
       });
@@ -247,7 +248,10 @@ export class BrokerConnection {
     });
   }
 
-  /** QoS 0 has no PUBACK. The response to a later packet shows that the broker has the message. */
+  /**
+   * QoS 0 has no PUBACK, so a dummy UNSUBSCRIBE follows the message. Its UNSUBACK shows that the
+   * broker has received everything before it.
+   */
   private confirmLater(onConfirmed: () => void): void {
     if (this.unconfirmed.push(onConfirmed) > 1) return;
     queueMicrotask(() => {

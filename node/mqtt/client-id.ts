@@ -1,7 +1,8 @@
 /**
- * A server's MQTT client id. It is built from the topic and sid, which broker ACLs may rely on. A
- * broker closes a connection when another client uses the same id, and MQTT 3.1.1 gives no reason.
- * So if the broker repeatedly accepts and then closes connections, the id gets a random suffix.
+ * A server's MQTT client id. It is built from the base topic and the sid, and broker ACLs may rely
+ * on that form. A broker closes a connection when another client uses the same id, and MQTT 3.1.1
+ * gives no reason. So if the broker repeatedly accepts and then closes connections, a conflict is
+ * assumed and the id gets a random suffix.
  */
 import { randomBytes } from 'node:crypto';
 import type { Timers } from '../core/clock.ts';

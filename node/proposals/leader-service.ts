@@ -171,7 +171,7 @@ export class LeaderService implements Upstream {
 
   /** Sets the data of an empty znode. This is an internal write that bypasses ACLs. */
   setDataIfEmpty(path: string, data: Uint8Array): void {
-    // The caller may be inside `PeerRuntime.step`, where the next zxid is not known.
+    // Deferred, because the next zxid is not known while the caller is inside `PeerRuntime.step`.
     this.options.clock.afterIteration(() => {
       const node = this.options.replica.tree.get(path);
       if (node === undefined || (node.data?.length ?? 0) > 0) return;
@@ -232,7 +232,10 @@ export class LeaderService implements Upstream {
     }
   }
 
-  /** Everything before the sync has been applied locally; the reply queues behind the commits. */
+  /**
+   * Call when all transactions before the sync have been applied locally. The reply is sent after
+   * their commits.
+   */
   syncDone(token: number): void {
     const respond = this.syncs.get(token);
     this.syncs.delete(token);
@@ -304,7 +307,10 @@ export class LeaderService implements Upstream {
     this.proposeRequest(session, cxid, request, ids, verdictOverride ?? verdict);
   }
 
-  /** Proposes `request`, or an error transaction if it is an error code. Null once stopped. */
+  /**
+   * Proposes `request`, or an error transaction if `request` is an error code. Returns the zxid, or
+   * null if nothing was proposed.
+   */
   private proposeRequest(
     session: SessionId,
     cxid: number,
@@ -353,8 +359,9 @@ export class LeaderService implements Upstream {
    * Revalidates a session that a client is resuming on server `sid`. A rejected client assumes that
    * the session and its ephemerals are gone, so a rejection waits until that is certain:
    *
-   * - for the commit of a proposed closeSession, which the next leader could discard;
-   * - for a sync if the session is unknown, because a later leader may have created it.
+   * - If the session is closing, it waits for the commit, because the next leader could discard an
+   *   uncommitted closeSession.
+   * - If the session is unknown, it waits for a sync, because a newer leader may have created it.
    */
   private revalidateFor(
     origin: RequestOrigin,
@@ -416,7 +423,8 @@ export class LeaderService implements Upstream {
 
   private expire(scheduledAtMs: number): void {
     if (this.isStopped) return;
-    // Extend sessions after a process pause: learners report activity only in reply to a ping.
+    // Extend sessions after a process pause. Learners report session activity only in reply to a
+    // ping, and this leader sent no pings during the pause.
     const pausedMs = this.nowMs() - scheduledAtMs;
     if (pausedMs > this.options.tickTimeMs) this.tracker.postpone(pausedMs);
     const expired = this.tracker.takeExpired(this.nowMs());

@@ -51,8 +51,8 @@ export class LearnerService implements Upstream {
 
   /**
    * Sends a write that is certain to fail, so that the leader proposes a no-op transaction. A
-   * server regains its vote only when a new transaction is committed (see amnesia.ts), and without
-   * this one it could wait forever if no client writes.
+   * server that lost its data may vote again only after a new transaction is committed (see
+   * amnesia.ts). Without the no-op, it would wait forever if no client writes.
    */
   requestNoOpTxn(): void {
     const body = new JuteWriter();

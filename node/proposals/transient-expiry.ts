@@ -13,7 +13,7 @@ export interface ContainerRules extends TransientRules {
 
 const MINUTE_MS = 60_000;
 
-/** Maximum znodes examined per scan, which blocks clients while it runs. */
+/** Limits the znodes examined per scan, because a scan blocks clients while it runs. */
 const SCANNED_MAX = 10_000;
 
 export class TransientExpiry {

@@ -1,8 +1,9 @@
 /**
- * Turns `picket.cluster.tls`, `sslQuorum`, `portUnification` and `quorum.auth.*` into one policy.
+ * Builds the security policy for connections between servers from `picket.cluster.tls`,
+ * `sslQuorum`, `portUnification` and `quorum.auth.*`.
  *
  * Outgoing connections use the cluster key if `picket.cluster.tls` is `prefer` or `require`.
- * Otherwise they use certificates if `sslQuorum` is set, and else no TLS.
+ * Otherwise they use certificates if `sslQuorum` is set, and plain TCP if it is not.
  *
  * Incoming connections may use:
  * - the cluster key, unless `picket.cluster.tls` is `off`;

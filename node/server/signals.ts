@@ -7,7 +7,7 @@ import process from 'node:process';
 import { isatty } from 'node:tty';
 import type { Log } from '../core/log-sink.ts';
 
-/** Handles the signals that must not terminate the process. Call it first. */
+/** Handles the signals that must not terminate the process. Call it first thing at startup. */
 export function handleNonFatalSignals(log: Log): void {
   surviveClosedTerminal();
   if (!isOnTerminal()) process.on('SIGHUP', () => log.info('SIGHUP ignored'));
@@ -46,7 +46,7 @@ export function surviveClosedTerminal(): void {
   });
 }
 
-/** A process that logs to a terminal exits when the terminal closes. `nohup` redirects stderr. */
+/** Decides whether SIGHUP stops the process. False under `nohup`, which redirects stderr. */
 function isOnTerminal(): boolean {
   return process.stderr.isTTY === true;
 }

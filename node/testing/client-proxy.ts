@@ -1,4 +1,7 @@
-/** Forwards one client's connections to the servers, and can cut them silently. */
+/**
+ * Forwards one client's connections to the servers. A cut simulates a network partition: traffic
+ * stops, but established connections stay open.
+ */
 import net from 'node:net';
 import { HOST, listen } from './ports.ts';
 

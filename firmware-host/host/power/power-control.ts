@@ -32,7 +32,7 @@ export class PowerControl implements HostComponent {
   private readonly relays: RelayBank;
   private readonly scheduler: RestoreScheduler;
   private readonly commandPort: CommandPort;
-  /** Null without a key: commands from other host agents are then not accepted. */
+  /** Null without a cluster key: commands from other host agents are then not accepted. */
   private readonly agentPort: AgentPort | null;
 
   constructor(context: HostContext, options: PowerControlOptions) {

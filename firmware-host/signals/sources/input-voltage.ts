@@ -1,4 +1,7 @@
-/** A Raspberry Pi 5's input voltage. It is measured after a protection circuit: 4.9 V is normal. */
+/**
+ * Reads a Raspberry Pi 5's input voltage. It is measured behind a protection circuit, so 4.9 V is
+ * normal for a 5 V supply.
+ */
 import type { BoardModel } from '../board-model.ts';
 import { known, type SourceLookup, unsupported } from './source.ts';
 import { createVcgencmd, NO_RESPONSE, type RunProgram, VCGENCMD_INTERVAL_MS } from './vcgencmd.ts';

@@ -41,7 +41,10 @@ export async function checkTarget(config: PeerConfig): Promise<string[]> {
   return config.mode === 'standalone' ? [] : await checkOtherServers(config);
 }
 
-/** Sets the old data aside and writes the tree. The owner of dataDir owns the new files. */
+/**
+ * Sets the old data aside and writes the tree. If run as root, gives the new files to the owner of
+ * dataDir.
+ */
 export async function replaceData(
   config: PeerConfig,
   restored: RestoredTree,
@@ -78,7 +81,7 @@ function inspect(config: PeerConfig): 'complete' | 'interrupted' {
     return 'complete';
   } catch (error) {
     if (error instanceof ImportUnfinishedError) return 'interrupted';
-    // The restore supersedes that recovery.
+    // An unfinished `picket recover` does not matter, because the restore replaces its data.
     if (error instanceof RecoveryUnfinishedError) return 'complete';
     throw error;
   }
@@ -97,7 +100,7 @@ async function checkOtherServers(config: PeerConfig): Promise<string[]> {
   const servers = [...new Map(listed.map((it) => [it.sid, it])).values()];
   const ensemble = createEnsembleProbe({ ...config, servers });
   const results = await Promise.all(servers.map(({ sid }) => ensemble.probe(sid)));
-  // A server line need not name the client port, but always names the election port.
+  // Also probe the election ports, because a server line need not name the client port.
   const ports = await Promise.all(
     servers.map((it) => probePort({ host: it.host, port: it.electionPort })),
   );

@@ -51,7 +51,7 @@ export function issueCertificate(
   const extensions: x509.Extension[] = [
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-    // A board also connects to other boards.
+    // A board needs clientAuth too, because it connects to other boards as a TLS client.
     new x509.ExtendedKeyUsageExtension(role === 'board' ? [serverAuth, clientAuth] : [clientAuth]),
   ];
   const names = hosts.map((value) => ({ type: net.isIP(value) ? 'ip' : 'dns', value }) as const);

@@ -17,8 +17,8 @@ export interface Flags {
 
 /**
  * `letters` lists the command's flags; a letter followed by `:` takes a value. `names` lists the
- * multi-letter flags, which all take a value. A typographic dash also starts a flag, except in
- * operand `dataIndex`, which is user data. Throws CliError.
+ * multi-letter flags, which all take a value. A typographic dash also starts a flag, except in the
+ * operand at `dataIndex`, which is user data. Throws CliError.
  */
 export function parseFlags(
   letters: string,

@@ -132,7 +132,7 @@ function readRequiredSchemes(
   const key = requiresSasl ? REQUIRE_SASL_KEY : ENFORCE_KEY;
   const schemes = requiresSasl ? ['sasl'] : splitList(settings.text(SCHEMES_KEY) ?? '');
   if (schemes.includes('ip')) {
-    // Every connection has an ip id.
+    // Every connection has an `ip` identity, so every client meets the requirement.
     settings.warn(key, 'rejects no client, because the schemes include ip');
     return [];
   }

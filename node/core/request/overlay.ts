@@ -91,7 +91,7 @@ export class Overlay {
 
   /**
    * Records that transaction `zxid` deletes all ephemerals that `session` will own by then, and
-   * returns their paths. There can be a hundred thousand, so they share one change.
+   * returns their paths. A session can own a hundred thousand, so they share one `Change`.
    */
   deleteEphemerals(zxid: Zxid, session: SessionId): readonly string[] {
     const pending = [...(this.ephemerals.get(session) ?? [])];

@@ -15,12 +15,12 @@
  * majorities of N share a member, so that leader sees every transaction committed under N.
  *
  * ZooKeeper servers and earlier Picket versions neither remember nor report lists: they count
- * toward majorities but provide no protection. A new board remembers nothing either, but it has no
- * vote (amnesia.ts).
+ * toward majorities but provide no protection. A new board remembers nothing either, but a server
+ * without data may not vote (see amnesia.ts).
  *
- * After a dynamic reconfiguration, zoo.cfg no longer decides who votes, and the reconfiguration has
- * had a majority of both lists. Remembered lists are then ignored: their servers may be gone for
- * good.
+ * After a dynamic reconfiguration, zoo.cfg no longer decides who votes, and remembered lists are
+ * ignored, because their servers may be gone for good. This is safe, because the reconfiguration
+ * itself needed a majority of both the old and the new list.
  */
 import type { QuorumVerifier } from './quorum-verifier.ts';
 import {
@@ -109,8 +109,8 @@ export class MembershipMemory {
 
   /**
    * The quorum rule for joining a leader that the others have elected. It counts the former voters
-   * as supporters, because an observer that has a leader does not respond to votes. The leader
-   * still applies THE RULE.
+   * as supporters, because an observer that has a leader does not respond to votes. This is safe,
+   * because the leader still applies THE RULE (see the top of this file).
    */
   get joinVerifier(): QuorumVerifier {
     const { verifier, formerVoters } = this;
@@ -218,7 +218,10 @@ export class MembershipMemory {
     this.onStored = null;
   }
 
-  /** Records the list that `from` sent. Returns it if it is new and differs from this peer's. */
+  /**
+   * Records the voter list that `from` sent. Returns the list if it differs from both that peer's
+   * previous list and this peer's own.
+   */
   recordConfig(from: number, configText: string): VoterList | null {
     const list = voterListFromConfig(configText);
     if (list === null) return null;

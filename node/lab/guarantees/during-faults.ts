@@ -10,7 +10,10 @@ import type { Scenario } from '../scenario/scenario.ts';
 import { Guarantee, parsePauseLimit } from './catalog.ts';
 import { brokenFinding, heldFinding, untestedFinding } from './findings.ts';
 
-/** How far before a session expiry to look for lab stalls, which can delay the client's pings. */
+/**
+ * How far before a session expiry to look for stalls of the lab process. A stall delays the
+ * client's pings, so the expiry is then not the ensemble's fault.
+ */
 const STALL_LOOKBACK_MS = 15_000;
 /** The time to the first write is reported only if the fault was confirmed this quickly. */
 const CONFIRMATION_MS_MAX = 20;
@@ -113,7 +116,7 @@ function checkMinority({ faults, scenario, recorder }: RunObservations): Finding
   for (const injected of faults) {
     const voters = injected.voters ?? votersOf(scenario);
     const groups = injected.fault.kind === 'partition' ? injected.fault.groups : [];
-    // A voter on neither side still reaches both.
+    // Skip the fault unless it partitions all voters: one on neither side still reaches both.
     if (!voters.every((sid) => groups.flat().includes(sid))) continue;
     for (const group of groups) {
       if (2 * voters.filter((sid) => group.includes(sid)).length > voters.length) continue;

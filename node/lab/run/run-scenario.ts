@@ -34,7 +34,7 @@ import { awaitAllBoards, type RunState } from './run-state.ts';
 import { StepExecutor } from './step-executor.ts';
 import { createWorkloadContext } from './workload-context.ts';
 
-/** All requests are kept in memory until the final checks. */
+/** Limits memory use, because all requests are kept until the final checks. */
 const REQUESTS_MAX = 400_000;
 
 export interface RunOptions extends Pick<RunMetadata, 'version' | 'seed' | 'command'> {
@@ -99,7 +99,7 @@ class Run {
     return record;
   }
 
-  /** Resolves to the reason if this kind of board does not support the scenario's layout. */
+  /** Opens the boards. If they cannot provide the scenario's layout, resolves to the reason. */
   private async open(): Promise<string | undefined> {
     const { scenario, boards } = this.options;
     if (scenario.workload.isModel) return undefined;
@@ -230,7 +230,7 @@ class Run {
     await boards.start();
     for (const board of boards.all) void states.poll(board);
     let missing: number[] | undefined;
-    // With faults that are active from the start, some boards may never serve.
+    // Do not wait if faults are active from the start, because some boards may never serve.
     if (faults.length > 0) missing = [];
     else
       void awaitAllBoards(run).then((sids) => {

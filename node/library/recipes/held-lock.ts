@@ -1,4 +1,7 @@
-/** A granted lock: watches its lease, its session and its znode, and aborts when any is lost. */
+/**
+ * A granted lock. Its `signal` is aborted on the loss of the session, the znode or the lease (the
+ * time for which the session is certain to stay alive; see lease.ts).
+ */
 import type { Lock } from '../api.ts';
 import type { Connection } from '../connection.ts';
 import { type CreatedInSession, deleteOwn } from '../create.ts';
@@ -32,7 +35,8 @@ export class HeldLock implements Lock {
     this.#connection = connection;
     this.#znode = znode;
     this.path = znode.path;
-    // Unlike the sequence number, the czxid keeps growing when the parent is deleted and recreated.
+    // The fencing token is the czxid. Unlike the sequence number, it keeps growing when the parent
+    // is deleted and recreated.
     this.token = znode.stat.czxid;
     this.signal = this.controller.signal;
     this.cleanups.push(
@@ -104,7 +108,8 @@ export class HeldLock implements Lock {
   release(): Promise<void> {
     if (this.releasing === undefined) {
       const { session } = this.#znode;
-      // After a loss the ensemble is probably unreachable, and the caller needs to know promptly.
+      // Do not wait for the delete if the lock is lost: the ensemble is probably unreachable, and
+      // the caller needs to learn of the loss promptly.
       const waitMs = this.isHeld ? session.client.sessionTimeoutMs / 2 : 0;
       this.lose('released');
       this.releasing = awaitBriefly(deleteOwn(this.#connection, this.#znode), waitMs);

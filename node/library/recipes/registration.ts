@@ -1,7 +1,8 @@
 /**
  * Keeps an ephemeral znode in place across sessions. Registering replaces any other session's znode
  * at the path, which is usually left over from before a restart. After that, a registration
- * replaces only znodes that it created, so that two running processes with one id do not fight.
+ * replaces only znodes that it created. Otherwise two running processes with the same id would keep
+ * replacing each other's znode.
  */
 import { createRequest } from '../../client/create-request.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
@@ -40,7 +41,7 @@ export class EphemeralRegistration<T> implements Registration<T> {
   private readonly closed = new AbortController();
   private data: Uint8Array;
   private storedData: Uint8Array | undefined;
-  /** The steps run one at a time. */
+  /** The tail of the queue in which claims, updates and the removal run one at a time. */
   private lastStep: Promise<unknown> = Promise.resolve();
   private unsubscribe: (() => void) | undefined;
   private retryTimer: NodeJS.Timeout | undefined;
@@ -67,7 +68,8 @@ export class EphemeralRegistration<T> implements Registration<T> {
     const entry = { closed: registration.closed.signal, lastStep: () => registration.lastStep };
     registrations.set(connection, byPath.set(path, entry));
     try {
-      // A closed registration may still be waiting for a connection to delete its znode.
+      // Wait for the previous registration of this path, which may not have deleted its znode yet
+      // because it has no connection.
       if (previous !== undefined)
         await until(deadline, registration.enqueue(previous.lastStep), path);
       await registration.enqueue(() => registration.claim(deadline, true));
@@ -157,7 +159,7 @@ export class EphemeralRegistration<T> implements Registration<T> {
     });
   }
 
-  /** Ensures that this session owns the znode with the current data. False if another does. */
+  /** Makes this session own the znode, with the current data. False if another client owns it. */
   private async claim(deadline: Deadline, isFirst: boolean): Promise<boolean> {
     for (;;) {
       try {
@@ -217,7 +219,7 @@ export class EphemeralRegistration<T> implements Registration<T> {
     const { path } = this;
     const connection = this.#connection;
     const removeOwn = async (client: ZooKeeperClient, session: Session): Promise<void> => {
-      // An unanswered create may still take effect.
+      // An unanswered create may still take effect. After the probe, its outcome is final.
       if (this.storedData === undefined) await session.lease.probe();
       const stat = await client.exists(path);
       if (stat === null || !this.owners.has(stat.ephemeralOwner.toString())) return;

@@ -89,8 +89,8 @@ export class CodecNode<T> implements TypedNode<T> {
           : this.write(data, old.stat.version, deadline));
         return { value, stat };
       } catch (error) {
-        // A lost reply is not retried: the first attempt would look like another client's write,
-        // and the change would be applied twice.
+        // Do not retry after a lost reply. If the write succeeded, it would look like another
+        // client's write, and the change would be applied twice.
         if (!isError(error, 'BadVersion', 'NoNode', 'NodeExists')) throw error;
       }
     }
@@ -99,7 +99,7 @@ export class CodecNode<T> implements TypedNode<T> {
   watch(options: ValueWatchOptions = {}): Stream<Entry<T> | null> {
     checkOptions(options, { ...STREAM_RULES, onError: FUNCTION });
     const { signal, onError } = options;
-    // Compare zxids, because a recreated znode can have the old version.
+    // Detect changes by zxid, not by version, because a recreated znode can have the old version.
     let lastZxid: number | null | undefined;
     return this.#watches.follow(this.path, 'children', signal, async (stream) => {
       const znode = await this.read(NO_DEADLINE);
@@ -115,7 +115,10 @@ export class CodecNode<T> implements TypedNode<T> {
     });
   }
 
-  /** An empty znode, such as one that was created as a parent, may have no value yet. */
+  /**
+   * Treats an empty znode that the codec cannot decode as having no value. Such a znode may have
+   * been created as a parent.
+   */
   private oldValue(znode: Znode | null): T | undefined {
     try {
       return this.toEntry(znode)?.value;

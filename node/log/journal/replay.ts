@@ -1,7 +1,7 @@
 /**
  * Replays segments to rebuild the journal's state (see fold.ts). Committed transactions above the
- * base snapshot go to the sink, if there is one. Only the rest are kept in memory, because a
- * journal may hold a million transactions.
+ * base snapshot are streamed to a `CommittedSink`, if there is one. Only the rest are kept in
+ * memory, because a journal may hold a million transactions.
  */
 import type { Zxid } from '../../core/zxid.ts';
 import { formatZxid } from '../../core/zxid.ts';
@@ -94,7 +94,7 @@ export class Replay {
     this.updateLogSize(segment, scan);
   }
 
-  /** A segment's initial state must equal the state after the previous segments. */
+  /** Throws unless `state`, a segment's initial state, is the state after the previous segments. */
   expectState(path: string, state: FoldState): void {
     if (JSON.stringify(state) === JSON.stringify(this.fold.state)) return;
     throw new JournalDamagedError(path, 0, 'a header that matches the previous segments');

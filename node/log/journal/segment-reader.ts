@@ -4,8 +4,8 @@
  * Batch n is written only after batch n-1 has been flushed. So power loss can tear only the last
  * batch, whose sectors may reach the disk in any order. A hole (a missing or invalid record) is
  * therefore a torn tail if and only if no valid record of a later batch follows it. Any other hole
- * is damage, because its contents were acknowledged. Neither zeros nor stale bytes mark the end of
- * the journal. Stale records were checksummed with a different seed, so they count as empty space.
+ * is damage, because its contents were acknowledged. The scan therefore continues past zeros and
+ * stale bytes. Stale records were checksummed with a different seed, so they count as empty space.
  */
 
 import { CborError } from '../../formats/cbor.ts';
@@ -39,7 +39,7 @@ export interface OpenedSegment {
 }
 
 export interface ScannedSegment {
-  /** All records after the header, in order, including marks and the begin record. */
+  /** All records after the header, in order, including marks and the begin record (record.ts). */
   readonly records: readonly PlacedRecord[];
   /** Offset after the last record. */
   readonly end: number;
@@ -65,7 +65,8 @@ export interface Seal {
 export function openSegment(path: string, content: Uint8Array): OpenedSegment {
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
   const record = readSegmentRecord(bytes, 0, HEADER_KEY);
-  // A segment is renamed only after its header is flushed, so a crash cannot explain a bad header.
+  // A segment gets its final name only after its header is flushed, so a bad header is damage, not
+  // the result of a crash.
   if (record === null || record.type !== RecordType.header || record.batch !== 0) {
     throw new JournalDamagedError(path, 0, 'a segment header');
   }

@@ -1,10 +1,10 @@
 /**
- * Receipts make a write with an id take effect once. A receipt is a TTL znode named after the id
- * and created in the same multi as the write, so a second attempt fails, whichever leader makes it.
- * It holds a hash of the request, and the result for the reply to a repeat.
+ * Receipts make a write with an id take effect only once. A receipt is a TTL znode named after the
+ * id and created in the same multi as the write, so a second attempt fails, even under another
+ * leader. It holds a hash of the request, and the result to return if the request is repeated.
  *
- * Receipts are below `/zookeeper`, which no version of the bridge publishes and no request can
- * reach. Every server replicates them as ordinary znodes.
+ * Receipts are below `/zookeeper`, which no version of the bridge publishes and no MQTT request can
+ * access. Every server replicates them as ordinary znodes.
  */
 import { createHash } from 'node:crypto';
 import { createRequest } from '../../client/create-request.ts';
@@ -50,7 +50,10 @@ interface Content {
 export class Receipts {
   private readonly tree: () => DataTree;
   private readonly timers: Timers;
-  /** Receipts of sets that changed nothing, oldest first. Kept in memory to avoid any write. */
+  /**
+   * Receipts of `set` requests that changed nothing, oldest first. They are kept only in memory, so
+   * that such a request causes no write.
+   */
   private readonly unwritten = new Map<string, Content & { readonly expiresAtMs: number }>();
 
   constructor(tree: () => DataTree, timers: Timers) {
@@ -79,7 +82,8 @@ export class Receipts {
       const message = `${receiptsMax} ids are in use; try again when older ones have expired`;
       throw new RequestError(ErrorCode.throttledOp, message);
     }
-    // The hash would let a reader guess short data, such as a door code.
+    // Hide the receipt of private data: its hash would let a reader guess a short value, such as a
+    // door code.
     const readers = isPublic ? READ_ACL_UNSAFE : [];
     const receipt = createRequest(OpCode.create, receiptPath(request), encode(request, predicted), {
       acl: [...readers, { perms: Perms.write, id: SENDER }],
@@ -95,8 +99,9 @@ export class Receipts {
   }
 
   /**
-   * The leader assigns a sequential name or a new version only while it prepares the multi. If the
-   * receipt's prediction was wrong, this operation must follow before the reply is sent.
+   * The operation that stores the actual result in a receipt. A receipt starts with a prediction,
+   * because the leader assigns a sequential name or a new version only while it prepares the multi.
+   * If the prediction was wrong, submit this operation before sending the reply.
    */
   correction(request: Request, actual: WriteResult): MultiOp {
     const data = encode(request, actual);
@@ -138,7 +143,7 @@ export class Receipts {
   }
 }
 
-/** A hash, so that a listing does not reveal ids. */
+/** The name is a hash of the id, so that listing the receipts does not reveal ids. */
 function receiptPath({ id }: Request): string {
   return `${RECEIPTS_PATH}/${createHash('sha256').update(String(id)).digest('hex').slice(0, 32)}`;
 }
@@ -153,7 +158,7 @@ function encode(request: Request, result: WriteResult): Uint8Array {
   return Buffer.from(JSON.stringify({ request: hashOf(request), ...result }));
 }
 
-/** Content that is not a receipt matches no request. */
+/** Data that is not a valid receipt decodes to a hash that matches no request. */
 function decodeContent(data: Uint8Array | null): Content {
   let value: unknown;
   try {

@@ -45,7 +45,7 @@ export interface AdmissionOptions {
 }
 
 export class Admission {
-  /** Changes with the number of voters. */
+  /** This server's limit, which changes with the number of voters (see `outstandingShare`). */
   outstandingMax: number;
   private readonly options: AdmissionOptions;
   private readonly logLimiter: LogLimiter;
@@ -118,8 +118,9 @@ export class Admission {
   }
 
   /**
-   * A reconnected client may restart its xids at 1. If a write with the same xid from its previous
-   * connection is in flight, a new leader's history does not show which of the two it contains.
+   * Whether a pending write has the same xid as one still in flight from the client's previous
+   * connection. That happens if a client restarts its xids at 1 when it reconnects. A new leader's
+   * history then does not show which of the two writes it contains.
    */
   hasAmbiguousXid(session: Pick<AdmittedSession, 'id' | 'pendingWrites'>): boolean {
     for (const { cxid } of session.pendingWrites()) {
@@ -263,7 +264,7 @@ export class Admission {
   }
 }
 
-/** One server's share of globalOutstandingLimit, which the leader and its followers divide. */
+/** One server's share of globalOutstandingLimit: the limit divided by the number of followers. */
 export function outstandingShare(limit: number, participants: number): number {
   return participants > 2 ? Math.max(1, Math.floor(limit / (participants - 1))) : limit;
 }

@@ -34,7 +34,7 @@ export class ReadLimits {
   /** `bytes` is null if an error was sent instead of the reply. */
   logLargeReply({ remote }: ClientConnection, request: ReadRequest, bytes: number | null): void {
     const subject = describeRequest(request);
-    // A rejection is logged even if a size warning for the same read was just logged.
+    // Rate-limit rejections separately, so that a size warning for the same read cannot hide one.
     const hidden = this.logLimiter.admit(`${subject} ${bytes === null}`);
     if (hidden === null) return;
     const { frameBytesMax, limits } = this.options;

@@ -12,7 +12,7 @@ export interface SlicedReadJobOptions {
   readonly reader: Reader;
   readonly xid: number;
   readonly request: ReadRequest;
-  /** In work units. */
+  /** The estimated cost of the read, in `WorkUnits`. */
   readonly size: number;
   readonly names: ChildListCache;
   readonly bytesMax: number;
@@ -54,7 +54,7 @@ export class SlicedReadJob implements SlicedJob {
     this.read ??= beginSlicedRead(reader, request, names, bytesMax);
     const { read } = this;
     if (read === null) {
-      // The read fails; `serveRead` builds the error reply.
+      // The read would fail, so `serveRead` builds the error reply without slicing.
       options.onDone(reader.replica.tree.lastZxid, (replyReader) => {
         const writer = new JuteWriter();
         serveRead(replyReader, xid, request, writer);

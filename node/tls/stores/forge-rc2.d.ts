@@ -1,4 +1,4 @@
-/** Types for the two files of node-forge that RC2 needs. Its main file would add 200 KB. */
+/** Types for the two files of node-forge that RC2 needs. The whole package would add 200 KB. */
 declare module 'node-forge/lib/rc2.js' {
   import { rc2 } from 'node-forge';
   export = rc2;

@@ -68,7 +68,10 @@ function exportedAcl({ access }: ApiCall, acl: AclList): AclList {
   );
 }
 
-/** Without the `plan` parameter, this is a dry run. */
+/**
+ * Without the `plan` parameter, this is a dry run. It returns a hash of the affected znodes as
+ * `plan`, and the real import writes only if that hash still matches.
+ */
 export async function importSubtree(call: ApiCall): Promise<ImportPlan> {
   const { znodes } = await call.body('znodes', 'skipped');
   if (!Array.isArray(znodes) || znodes.length > subtreeZnodesMax) {

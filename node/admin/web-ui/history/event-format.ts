@@ -1,7 +1,7 @@
 /**
- * The text form of the fault history, in its file and in the response to `hist`: a header, then one
- * event per line, oldest first. Each line is a JSON object, so corruption affects only the damaged
- * lines.
+ * The text form of the fault history, in its file and in the response to the four-letter word
+ * `hist`: a header, then one event per line, oldest first. Each line is a JSON object, so
+ * corruption affects only the damaged lines.
  */
 import type { EventType, PeerEvent } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';

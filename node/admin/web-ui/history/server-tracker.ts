@@ -17,7 +17,7 @@ export interface StateChange {
   readonly previous: ServerState | undefined;
   readonly reason: string;
   readonly timeMs: number;
-  /** Only the leader reports it as offline, so it may just be slow to join that leader. */
+  /** Only the leader reports the server as offline, so it may just be slow to join that leader. */
   readonly isLeaderReportOnly: boolean;
 }
 
@@ -25,7 +25,10 @@ interface TrackedServer {
   board: BoardView;
   /** Undefined until the server has been seen. */
   state: ServerState | undefined;
-  /** The ids of its last two incarnations. The leader's view can lag behind the server's votes. */
+  /**
+   * Its last two incarnation ids. The leader may report the older one after a vote has shown the
+   * newer one, and that must not count as another restart.
+   */
   incarnations: readonly string[];
   /** Set from the loss of its election connection until its next vote. */
   lostLink: { readonly atMs: number; readonly cancel: Cancel; isConfirmed: boolean } | null;
@@ -62,8 +65,8 @@ export class ServerTracker {
         lostLink: null,
       };
       this.servers.set(board.sid, server);
-      // While the server was serving, it had no reason to reopen its election connection. So its
-      // grace period starts now.
+      // A serving server has no reason to reopen a lost election connection. Restart its grace
+      // period now that it has stopped serving.
       if (server.lostLink?.isConfirmed && isServing(server.board) && !isServing(board))
         this.awaitReconnect(server);
       server.board = board;
@@ -115,7 +118,8 @@ export class ServerTracker {
     } else if (role === 'offline') {
       if (state !== undefined)
         this.set(server, 'offline', { isLeaderReportOnly: lostLink === null });
-      // It failed before this server joined, or else was never seen and is probably starting.
+      // This tracker has never seen the server. With `sinceMs`, it failed before tracking began.
+      // Without, it is probably still starting, so report nothing.
       else if (sinceMs !== null) this.set(server, 'offline', { timeMs: sinceMs });
     } else if (health !== null || ((state ?? 'offline') === 'offline' && isServing(board))) {
       // ZooKeeper servers do not report their health, so they count as healthy once they serve.

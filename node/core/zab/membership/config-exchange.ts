@@ -1,7 +1,7 @@
 /**
  * Propagates configurations through the election port. A peer that missed a reconfiguration may not
  * find the leader among the members that it knows. It therefore adopts the committed configuration
- * of any trusted peer. Even a server that has left the ensemble sends it the newer configuration.
+ * of any trusted peer. Even servers that have left the ensemble send it the newer configuration.
  */
 import type { ZabContext } from '../context.ts';
 import { type ElectionConfig, NOTIFICATION_VERSION } from '../election/election.ts';
@@ -35,12 +35,14 @@ export class ConfigExchange {
       ...config,
       verifier,
       nonVoters: known.filter((sid) => sid !== config.sid && !verifier.isParticipant(sid)),
-      // A peer may wrongly believe that it is a voter. It then gets no notifications and must poll.
+      // Cap the resend interval. A peer that was removed without knowing it gets no notifications,
+      // so it learns the new configuration only from responses to its own.
       notificationMaxMs: Math.min(
         config.notificationMaxMs,
         RESEND_FACTOR * config.notificationMinMs,
       ),
-      // A leader may have been elected without the pending reconfiguration, and will truncate it.
+      // The others may have elected a leader that lacks the pending reconfiguration and will
+      // truncate it. A quorum of the committed configuration is therefore enough to join a leader.
       ...(pending === null ? {} : { joinVerifier: committed.verifier }),
     };
   }
@@ -53,11 +55,11 @@ export class ConfigExchange {
   }
 
   /**
-   * The response of a follower that is not listed as a voter to a LOOKING ZooKeeper server, or null
-   * if none is due. That server may have a pending reconfiguration that needs this peer's vote, but
-   * it does not report one. This peer therefore echoes the server's own vote. The server counts the
-   * echo if this peer is one of its voters, and otherwise responds to it, so echoes are
-   * rate-limited.
+   * The response to a LOOKING ZooKeeper server while this peer is not listed as a voter, or null if
+   * none is due. That server may have a pending reconfiguration that needs this peer's vote, but
+   * ZooKeeper does not report pending configurations. This peer therefore echoes the server's own
+   * vote. The server counts the echo if this peer is one of its voters. Otherwise it responds to
+   * the echo, so echoes are rate-limited to prevent a message loop.
    */
   echoFor(from: number, notification: Notification): Notification | null {
     const { nowMs, config, mayVote } = this.ctx;
@@ -76,7 +78,7 @@ export class ConfigExchange {
   /**
    * A notification that sends the committed configuration to an outdated peer, or null if none is
    * due. It is not a vote, so a Picket server does not respond. A ZooKeeper server may respond, so
-   * these notifications are rate-limited.
+   * these notifications are rate-limited to prevent a message loop.
    */
   noticeFor(from: number, { state, config }: Notification): Notification | null {
     const { nowMs } = this.ctx;

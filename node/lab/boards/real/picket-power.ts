@@ -8,7 +8,10 @@ import { waitForExit } from '../wait-for-exit.ts';
 import { getJsonText, getJsonValue, tryParseJson } from './json.ts';
 
 const RETRY_MS = 1000;
-/** A relay can fail transiently, for example on a noisy line. Its board must not stay off. */
+/**
+ * Retries of `on`: a relay can fail transiently, for example on a noisy line, and its board must
+ * not stay off.
+ */
 const ON_RETRIES = 5;
 /** A host agent switches one board at a time and stays busy until that board has started. */
 const BUSY_MS_MAX = POWER_TIMEOUTS.startMsMax + POWER_TIMEOUTS.detectionMsMax;
