@@ -28,7 +28,7 @@ export interface ManagedServerOptions {
   /** Receives the ensemble configuration in each status message, if reconfiguration is enabled. */
   readonly onMembers?: (text: string) => void;
   readonly onExit: (process: WatchedProcess) => void;
-  /** The server is being stopped and must not be restarted. */
+  /** Called when the server is being stopped on purpose and must not be restarted. */
   readonly onStop: () => void;
   /** Allows restarts again. Returns false if this host agent does not start the server. */
   readonly onRestart: () => boolean;
@@ -38,7 +38,7 @@ const PING_INTERVAL_MS = 1000;
 /** After a kill, poll rapidly for the exit, but only for a limited time. */
 const EXIT_POLL_MS = 1;
 const EXIT_WAIT_MS_MAX = 1000;
-/** The server's own shutdown timeout is ten seconds. */
+/** The time from SIGTERM to SIGKILL. It exceeds the server's own shutdown timeout of 10 s. */
 const STOP_MS_MAX = 15_000;
 
 export class ManagedServer implements LocalServer {

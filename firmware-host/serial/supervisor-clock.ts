@@ -21,7 +21,7 @@ export class SupervisorClock {
     this.referenceLocalMs = localMs;
   }
 
-  /** Estimates the supervisor's time. Only clock drift can make the estimate too high. */
+  /** Estimates the supervisor's time. Apart from clock drift, the result is a lower bound. */
   estimateAt(localMs: number): number {
     return addMs(this.referenceTimestamp, Math.floor(localMs - this.referenceLocalMs));
   }

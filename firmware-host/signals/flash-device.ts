@@ -48,7 +48,7 @@ export function readFlashDevice(
       usedPercent: parseUsedPercent(readText(path.join(disk, 'device/life_time'))),
     };
   } catch {
-    // The card was removed.
+    // The device has been removed since it was found.
     return null;
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Turns client calls into requests: prepends the chroot, settles promises, and registers a watch
  * while the reply is being read, so that an event directly after the reply finds its watcher. The
- * registry stores server paths; watchers receive client paths.
+ * watch registry stores server paths (with the chroot); watchers receive client paths (without it).
  */
 
 import { ErrorCode } from '../core/request/error-code.ts';
@@ -140,7 +140,8 @@ export class ClientCalls {
     if (!this.watches.has(group, serverPath, watcher)) {
       throw new ZooKeeperError(ErrorCode.noWatcher, path);
     }
-    // Watchers share one server watch, so removing one watcher only checks that this watch exists.
+    // All watchers of a path share one watch on the server, and others may still need it. So to
+    // remove a single watcher, only check that the server's watch exists.
     const type = watcher === undefined ? OpCode.removeWatches : OpCode.checkWatches;
     const request = { type, path: serverPath, watcherType: WatcherType[group] } as const;
     const remove = (): void => this.removeWatchers(path, serverPath, group, watcher);
@@ -154,7 +155,7 @@ export class ClientCalls {
     }
     if (watcher === undefined) return;
     if (this.watches.has(group, serverPath) || this.pendingWatches.has(serverPath)) return;
-    // That was the last watcher. A failure means that the server's watch is already gone.
+    // No watcher is left, so remove the server's watch. A failure means that it is already gone.
     const removal = { ...request, type: OpCode.removeWatches };
     await this.call(removal, path, decodeEmptyReply).catch(() => undefined);
   }
@@ -223,7 +224,7 @@ export class ClientCalls {
   }
 }
 
-/** Validated on the client too: with a chroot, a path without a leading slash would escape it. */
+/** The client validates paths too, because one without a leading slash would escape the chroot. */
 export function checkPath(path: string, flags: number): ZooKeeperError | undefined {
   const problem = pathProblem(path, isSequentialMode(flags));
   if (problem === undefined) return undefined;

@@ -146,8 +146,8 @@ export class MetricsRegistry {
   }
 
   /**
-   * The first segment of a path; null for the root. Returns the previous string if it matches,
-   * because its hash is already computed for the map lookup.
+   * The first segment of a path; null for the root. Reuses the previous call's string if it is
+   * equal: V8 has cached that string's hash, which speeds up the map lookup.
    */
   private namespaceOf(path: string): string | null {
     if (path.length < 2) return null;
@@ -172,14 +172,14 @@ function zeroCounters() {
     /** Learners synchronized by SNAP, and by DIFF or TRUNC. */
     snap_count: 0,
     diff_count: 0,
-    /** Plain requests to an admin port that also offers HTTPS. */
+    /** Plain HTTP requests to an admin port that also offers HTTPS. */
     insecure_admin_count: 0,
-    /** Backups that the server aborted, and those over HTTP that it refused with status 429. */
+    /** Backups that the server aborted, and HTTP backup requests refused with status 429. */
     snapshot_error_count: 0,
     snapshot_rate_limited_count: 0,
     /** Digest mismatches that this server found as leader. */
     digest_mismatches_count: 0,
-    /** `ensemble` auth packets with a listed name, with another name, and those not checked. */
+    /** Auth packets of the `ensemble` scheme: name accepted, name rejected, and check skipped. */
     ensemble_auth_success: 0,
     ensemble_auth_fail: 0,
     ensemble_auth_skip: 0,

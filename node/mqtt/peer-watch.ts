@@ -1,7 +1,7 @@
 /**
  * Watches the other servers' `peer/` topics, and corrects stale retained messages. Every server
- * does this, because there may be no leader, or one without a bridge. A running server overwrites a
- * wrong correction of its own topics. Last wills are not enough, for three reasons:
+ * does this, because there may be no leader, or the leader may have no MQTT bridge. If a correction
+ * is wrong, the affected server is running and overwrites it. Last wills are not enough, because:
  *
  * - A connection has only one will, so the board topic stays healthy (`sound`) after a crash.
  * - A broker publishes no will for a server that dies while the broker is down.
@@ -28,11 +28,12 @@ export interface PeerWatchOptions {
 const PEERS_MAX = 1024;
 
 interface Peer {
-  /** Kept across connections, because the broker may lose it while the server is down. */
+  /** Kept across broker connections: the broker may lose the message while that server is down. */
   state?: PeerState | undefined;
   /**
-   * What this connection has seen of `state`. Only `live` proves that the broker holds a will.
-   * `probed` is a retained or unseen state whose server has been asked to republish it.
+   * How `state` arrived on the current broker connection. Only a `live` message proves that the
+   * server is connected, so that the broker will publish its last will. `probed` means that the
+   * state was retained or missing, and the server has been asked to republish it.
    */
   evidence: 'none' | 'retained' | 'probed' | 'live';
   /** The `state` of the board topic. */
@@ -125,18 +126,20 @@ export class PeerWatch {
     if (member === undefined) return this.mayRemove(view) ? ['clear', offlineGraceMs] : undefined;
     if (state === undefined) return undefined;
     if (isServing(member.role) || sid === view.leaderSid) {
-      // A server that exited and came back without a bridge, for example as Apache ZooKeeper.
+      // The server reported its exit but is serving again. If it stays silent for longer than a
+      // reconnect takes, it has no bridge now (it may run Apache ZooKeeper), so clear its topics.
       return state.reason === undefined ? undefined : ['clear', 2 * backoffMaxMs];
     }
     if (evidence === 'none') return ['markOffline', offlineGraceMs];
     if (peer.board !== 'sound' && peer.board !== 'degraded') return undefined;
-    // If the leader also sees the server as offline, let it publish first (see board-topics.ts).
+    // If the leader also sees the server as offline, the leader publishes first (board-topics.ts).
     return ['markBoardOffline', member.role === 'offline' ? 2 * offlineGraceMs : offlineGraceMs];
   }
 
   /**
    * Whether this server may clear a non-member's topics. Member lists differ during a
-   * reconfiguration, so other servers do this only if the leader has no bridge that can.
+   * reconfiguration, so this is left to the leader, unless the leader has no bridge or one too old
+   * to do it. In both cases the leader publishes no `health`.
    */
   private mayRemove({ leaderSid }: EnsembleView): boolean {
     if (leaderSid === null) return false;

@@ -1,6 +1,7 @@
 /**
  * The topics that describe servers rather than znodes: this server's state, the boards, and Home
- * Assistant discovery. The state also carries the health, so that the last will replaces both.
+ * Assistant discovery. The state message also carries the board's health, because a connection has
+ * only one last will, which must replace both.
  */
 import type { EnsembleView, Health } from '../core/boards/board-report.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
@@ -34,7 +35,7 @@ export interface StatusTopicsOptions {
 }
 
 export class StatusTopics {
-  /** A server that is not a member clears its topics, and then publishes none of these. */
+  /** False if a reconfiguration left this server out. It then clears its topics and is silent. */
   isMember = true;
   private canPublish = false;
   private readonly options: StatusTopicsOptions;
@@ -86,7 +87,7 @@ export class StatusTopics {
     this.canPublish = true;
     if (!this.isMember) return this.withdraw();
     this.phase = 'resumed';
-    // Watch this topic, because the last will of an earlier connection can still overwrite it.
+    // Subscribe, to restore the state if the last will of an earlier connection overwrites it.
     this.options.outbox.subscribe(this.stateTopic, 1);
     this.publishState();
     this.boards.resume();
@@ -156,7 +157,7 @@ export class StatusTopics {
     return { state: this.role, sid, health: this.health, homeAssistant };
   }
 
-  /** Uses the state topic, which every broker ACL for the bridge allows. */
+  /** Sends the probe on this server's state topic, which the broker's ACL must allow anyway. */
   private probe(): void {
     const payload = JSON.stringify({ ...this.state, probe: true });
     this.options.outbox.publish(this.stateTopic, payload, false);
@@ -215,5 +216,5 @@ export class StatusTopics {
   }
 }
 
-/** An ACL may allow a server only its own topics. */
+/** Tolerates a refused subscription: the broker's ACL may limit a server to its own topics. */
 const OPTIONAL = { isOptional: true };

@@ -21,9 +21,9 @@ type ExpiredItem =
   /** A znode and its mzxid at the time it expired. */
   | { readonly path: string; readonly mzxid: Zxid };
 
-/** The batch size, in deleted znodes. */
+/** The maximum work per batch, measured in deleted znodes. */
 const BATCH_WEIGHT = 1024;
-/** The fixed cost of a transaction, in deleted znodes. */
+/** The fixed overhead of a transaction, as an equivalent number of deleted znodes. */
 const TXN_WEIGHT = 4;
 
 export class ExpiryPacer {
@@ -50,7 +50,8 @@ export class ExpiryPacer {
   }
 
   /**
-   * True if the next batch is due. Do not call `propose` until the core's current step has ended.
+   * Returns true if the next batch is due. This runs while the Zab core's output is being handled,
+   * so the caller must defer `propose` until that has finished.
    */
   onApplied(zxid: Zxid): boolean {
     this.appliedZxid = zxid;

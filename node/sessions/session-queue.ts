@@ -17,7 +17,7 @@ export class SessionQueue {
   private writeCount = 0;
   /** The size of the largest write so far. Reset when the last pending write completes. */
   private largestWriteBytes = 0;
-  /** The sum of `weight - 1` over the queued reads. */
+  /** The sum of `weight - 1` over the queued reads (see limits/read-weight.ts). */
   private extraWeight = 0;
   private isDisconnected = false;
 
@@ -59,7 +59,7 @@ export class SessionQueue {
     return false;
   }
 
-  /** Writes sent upstream that have no reply yet, oldest first. */
+  /** Writes submitted to the leader that have no reply yet, oldest first. */
   *writes(): IterableIterator<WriteInFlight> {
     for (const item of this.pending.items()) {
       if (item.kind === 'write') yield { cxid: item.xid, bytes: item.body.length };

@@ -1,7 +1,7 @@
 /**
  * Tracks when to restore power to each board that this host agent has switched off. The times are
- * written to disk before the power is cut, so a host agent that was killed restores overdue boards
- * after a restart.
+ * written to disk before the power is cut, so that a host agent that was killed can still switch
+ * the boards on after it restarts.
  */
 
 import fs from 'node:fs';

@@ -1,7 +1,7 @@
 /**
- * The host agent's sensors: board signals, the UPS state and the hardware description, all of which
- * need a subprocess or another service. The server evaluates the readings. The host agent acts by
- * itself only on an imminent power failure, when seconds matter.
+ * The host agent's sensors: firmware readings, the UPS state and the hardware description, all of
+ * which need a subprocess or another service. The server evaluates the readings. The host agent
+ * acts by itself only on an imminent power failure, when seconds matter.
  */
 
 import type { BoardFacts } from '../../../node/core/boards/board-facts.ts';

@@ -5,7 +5,7 @@
 import type { Timers } from '../../../node/core/clock.ts';
 import { known, type SignalSource } from './source.ts';
 
-/** A smaller difference may just be the delay between reading the two clocks. */
+/** The smallest jump reported. Less may just be the delay between reading the two clocks. */
 const STEP_MS = 500;
 const REPORT_DURATION_MS = 60_000;
 

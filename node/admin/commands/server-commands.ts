@@ -87,7 +87,7 @@ function setTraceMask({ control, query }: AdminCommandContext): JsonObject {
 
 function monitor({ view }: AdminCommandContext): JsonObject {
   const numbers = mntrNumbers(view).map(([name, text]) => [name, new RawNumber(text)]);
-  // Observers always sync directly from the leader.
+  // An observer's master is always the leader: observers never sync from a follower.
   const master =
     view.mode === 'observer' ? [['observer_master_id', view.memory.leader?.sid ?? -1]] : [];
   return Object.fromEntries([...mntrStrings(view), ...numbers, ...master]);

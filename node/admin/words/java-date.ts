@@ -1,6 +1,6 @@
 /** Formats local times like Java's Date.toString: `Tue Nov 24 12:18:30 UTC 2026`. */
 
-/** These are tried in order, because each has only some zone abbreviations (`CET` needs en-GB). */
+/** Tried in order, because each locale knows only some zone abbreviations (`CET` needs en-GB). */
 const LOCALES = ['en-US', 'en-GB', 'en-AU', 'en-NZ', 'en-IN', 'en-ZA', 'en-CA'];
 const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
 const MONTHS = [

@@ -85,7 +85,7 @@ export async function updateCertificates(
   }
   const all = [...found];
   addNamedHolders(all, options);
-  // A holder that is both withdrawn and named stays and gets a new key, as after a key theft.
+  // A withdrawn holder that this run also names is kept and gets a new key, e.g. after a theft.
   const holders = all.filter((it) => it.isNamed || !withdrawn.includes(it));
   if (all.length === 0 && authorities.board.known.length === 0) {
     throw new CertsError(`${root} has no certificates; add --board, --client or --config`);
@@ -120,7 +120,7 @@ export async function updateCertificates(
       directory.replace(keyStoreFile(role, name), key + cert + issuer.cert);
       certificate = new X509Certificate(cert);
     }
-    // The user may have added a login to an existing file.
+    // Never overwrite the properties file: the user may have added a login to it.
     if (role === 'client')
       directory.create(propertiesFile(name), clientProperties(directory, name));
     certificates.push(describeHolder(directory, holder, certificate, change));
@@ -173,7 +173,7 @@ function planHolder(
   if (existing === undefined) return plan('created');
   if (listHosts(existing).sort().join() !== holder.hosts.toSorted().join()) return plan('hosts');
   if (days !== currentDays) return plan('lifetime');
-  // A short-lived certificate is always about to expire, but is renewed at most twice a day.
+  // A short-lived certificate always counts as expiring, so renew it at most twice a day.
   const isDue = isExpiring(toMs, nowMs) && nowMs - fromMs > DAY_MS / 2;
   return plan(isDue || renew ? 'renewed' : null);
 }

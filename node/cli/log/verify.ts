@@ -85,7 +85,7 @@ export function verifyData(directories: PicketDirectories): DataReport {
       rejectOrphanSnapshot(disk, journal, snapshots);
       checkJournalNotLost(journal, snapshots);
     }
-    // Check the history too, because a missing snapshot has no entry in `files`.
+    // Also count the snapshots that the replay skipped: a missing one has no entry in `files`.
     else if (contents.history.damagedSnapshots.length > 0) states.add('damaged');
   });
   if (problem !== null) states.add('damaged');
@@ -113,7 +113,7 @@ export async function verifyFile(file: string): Promise<FileReport> {
   return { file, state: 'whole', znodes, sessions };
 }
 
-/** Discards transactions after checking them, because they may need as much memory as the tree. */
+/** Discards verified transactions, because keeping them could take as much memory as the tree. */
 const DISCARDING_SINK: CommittedSink = { begin() {}, apply() {} };
 
 /** The seals: the end of each segment, as recorded in the next one. */

@@ -73,7 +73,7 @@ export async function forgetStoredMembers(config: PeerConfig): Promise<string[]>
         },
         { begin: () => undefined, apply: () => undefined },
       );
-      // Without a higher version, the first server that has the old list would bring it back.
+      // Raise the version, or any server that still has the old member list would restore it.
       const versions = [members?.committed, members?.pending].map((it) =>
         parseConfigVersion(it ?? ''),
       );

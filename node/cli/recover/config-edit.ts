@@ -26,19 +26,21 @@ export interface FileEdit {
 }
 
 /**
- * Returns an edit for each file that changes, ordered so that each leaves a valid configuration.
+ * Returns an edit for each file that changes. Applied in this order, every edit leaves a valid
+ * configuration.
  */
 export function planEdits(config: PeerConfig, members: Membership): FileEdit[] {
   const servers = members.servers.map((server) => {
     const listed = findServer(config, server.sid);
-    // Keep this board's address for the server, because zoo.cfg files may use different ones. After
-    // a reconfiguration, all boards use the same lines.
+    // Keep the address from the local zoo.cfg, because each board may reach the server by another
+    // address. After a reconfiguration, however, all boards use the same server lines.
     const isReconfigured = isReconfiguration(members.configVersion);
     return listed === undefined || isReconfigured ? server : { ...listed, role: server.role };
   });
   const lineOf = (it: ServerSpec): string => `server.${it.sid}=${formatServerLine(it)}`;
   const newLines = servers.map(lineOf).filter((it) => !config.servers.map(lineOf).includes(it));
-  // A single voter must not run standalone, or it could not reject lost servers or add members.
+  // A single voter must not run standalone, or it could neither add members nor reject the lost
+  // servers if they return.
   const disablesStandalone =
     sidsWithRole(servers, 'participant').length === 1 && config.standaloneEnabled;
   const isObsolete = (key: string): boolean => {
@@ -117,7 +119,7 @@ function edit(file: string, isObsolete: (key: string) => boolean, addedLines: st
       lines[index] = `# Before picket recover: ${lines[index]}`;
   }
   if (lines.at(-1) === '') lines.pop();
-  // The blank line ends an entry that has a trailing backslash.
+  // Start with a blank line, in case the file's last line ends with a continuation backslash.
   const added = addedLines.length > 0 ? ['', '# Added by picket recover', ...addedLines] : [];
   return {
     file,

@@ -74,8 +74,8 @@ async function probeBoard(sid: number, addresses: Addresses): Promise<BoardProbe
 }
 
 /**
- * Uses the board's own certificate. No zoo.cfg lists the secure ports of other servers, so they
- * come from the local server, and default to its port.
+ * Returns a lookup of each server's TLS address, dialed with this board's certificate. No zoo.cfg
+ * lists the secure ports of other servers, so the local server is asked. They default to its port.
  */
 function secureAddresses(config: PeerConfig): () => Promise<Addresses> {
   const context = { board: boardAccessOf(config), opensSession: false, warn: () => undefined };
@@ -85,7 +85,7 @@ function secureAddresses(config: PeerConfig): () => Promise<Addresses> {
     try {
       own ??= (await resolveTarget({}, context)).hosts[0];
     } catch (error) {
-      // The server cannot use these stores either, and logs why.
+      // Ignore unusable key and trust stores: the server uses the same ones, and logs the problem.
       if (!(error instanceof SettingsError)) throw error;
     }
     const local = own;

@@ -22,7 +22,7 @@ import { withOwnCommand } from '../invocation.ts';
 import { Progress } from './progress.ts';
 import { runTool } from './tool-errors.ts';
 
-/** The playbooks use the same name. */
+/** The Ansible playbooks use the same prefix. */
 const PREFIX = 'set-aside.';
 
 export function runSetAside(file: string): Promise<number> {
@@ -59,8 +59,9 @@ export function setAside({ dataDir, dataLogDir }: PeerConfig): MovedData {
   const dataPath = (name: string): string => path.resolve(dataDir, name);
   const journal = path.resolve(dataLogDir, 'journal');
   const snapshots = dataPath('snapshots');
-  // Refuse if the journal is missing: it may be on an unmounted disk. After a remount, the old
-  // journal would have no ensemble id, so it could be mistaken for data of the current ensemble.
+  // Refuse if the journal is missing: it may be on an unmounted disk. It would reappear after a
+  // remount, but its ensemble id file would have been moved away, so the old journal could be
+  // mistaken for data of the current ensemble.
   if (containsData(snapshots) && !containsData(journal) && !wasSetAside(journal)) {
     throw new JournalMissingError(journal, snapshots);
   }
@@ -117,7 +118,10 @@ export function isLinkOrMount(source: string): boolean {
   return stat.isDirectory() && (isMountPoint || fs.lstatSync(source).isSymbolicLink());
 }
 
-/** Oldest first, so that an interrupted move leaves a journal that the server refuses to load. */
+/**
+ * Oldest first. An interrupted move then leaves a journal without its beginning, which the server
+ * refuses to load, instead of one that silently lacks the latest writes.
+ */
 export function listDataFiles(directory: string): string[] {
   const names = new OsDisk().listSync(directory).filter((name) => !name.startsWith('picket.'));
   return names.map((name) => path.join(directory, name));

@@ -77,7 +77,7 @@ export async function warnAboutForeignTopic(
   try {
     if (owner === (await fetchEnsembleId({ host: '127.0.0.1', port: server.clientPort }))) return;
   } catch (error) {
-    // Skip the warning if an ACL hides the bridge id. The servers still log any conflict.
+    // Skip the warning if an ACL hides this ensemble's id. The servers still log any conflict.
     if (error instanceof ZooKeeperError) return;
     throw error;
   }

@@ -22,7 +22,7 @@ export class Password {
 }
 
 export interface StoreConfig {
-  /** The common start of the store's keys, such as `ssl.keyStore`. */
+  /** The common prefix of the store's configuration keys, such as `ssl.keyStore`. */
   readonly key: string;
   readonly location: string;
   readonly password: Password | undefined;
@@ -137,7 +137,7 @@ export function readTls(source: TlsSource, prefix: string): TlsConfig {
   };
 }
 
-/** The key that names the store's file. */
+/** The configuration key that names the store's file. */
 export function locationKey({ key }: StoreConfig): string {
   return key === 'picket.mqtt.trustStore' ? 'picket.mqtt.caFile' : `${key}.location`;
 }

@@ -9,8 +9,8 @@ export interface ClusterKey extends Uint8Array {
   readonly verbatim?: Uint8Array;
   /**
    * During a key rotation: a key that is also accepted. It is never used to dial with TLS or to
-   * issue a password. Version 0.2.0 knows only one key, so dying gasps and rejected power commands
-   * are sent again with this key.
+   * issue a session password. A server of version 0.2.0 accepts only one key, which may be this
+   * one, so dying gasps and rejected power commands are sent again with this key.
    */
   readonly second?: ClusterKey;
 }

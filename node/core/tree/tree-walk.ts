@@ -18,7 +18,7 @@ export interface WalkedSession {
   readonly timeoutMs: number;
 }
 
-/** Limits the memory of a slice of large znodes. */
+/** Limits the size of a slice (the result of one `next` call) when znodes are large. */
 const SLICE_BYTES = 1024 * 1024;
 
 export class TreeWalk {

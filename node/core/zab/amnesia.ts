@@ -107,9 +107,10 @@ export function hasLostData(ctx: ZabContext, acknowledged: Zxid): boolean {
  * Gives up this peer's vote because it lost data that it had acknowledged to `leader`. Returns the
  * reason for leaving that leader.
  *
- * Exception: this peer has the file `initialize`, and the leader has no quorum without this peer
- * (`isNeeded`). The ensemble could then never make progress, so the peer keeps its vote and waits
- * for the leader to restart, which clears the leader's record of what the peer acknowledged.
+ * Exception: this peer has ZooKeeper's bootstrap marker (the file `initialize`), and the leader has
+ * no quorum without this peer (`isNeeded`). Giving up the vote would then block the ensemble
+ * forever, so the peer keeps it and waits for the leader to restart. The restart clears the
+ * leader's record of what the peer acknowledged.
  */
 export function handleDataLoss(
   ctx: ZabContext,

@@ -4,7 +4,8 @@
  * ensemble's data.
  *
  * The id is provisional until a quorum has stored it, and settled from then on. A provisional id is
- * replaced by the leader's. Only a settled id excludes other servers, and it never changes.
+ * replaced by the leader's. A settled id never changes, and only a settled id causes a server to
+ * reject the servers of another ensemble.
  * leader/id-agreement.ts explains why all members settle on the same id.
  */
 
@@ -34,7 +35,7 @@ export function areForeign(
 export class EnsembleIdentity {
   private readonly store: (ensemble: EnsembleId) => number;
   private value: EnsembleId | null;
-  /** The last write that is not durable yet. */
+  /** The completion token of the latest write; null once that write is durable. */
   private pendingToken: number | null = null;
   private callbacks: (() => void)[] = [];
 

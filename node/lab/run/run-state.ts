@@ -1,4 +1,4 @@
-/** The state of a lab run that has servers, shared by the steps and the guarantee checks. */
+/** The state that a lab run's steps and guarantee checks share. Model workloads have none. */
 import type { BoardEvent, Boards } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -40,7 +40,7 @@ export interface InjectedFault {
   toMs: number;
 }
 
-/** Waits until a new poll shows every board serving. Resolves to the boards that are not. */
+/** Waits until a new poll shows every board serving. On timeout, returns those that are not. */
 export async function awaitAllBoards(run: RunState): Promise<number[]> {
   const { clock, boards, states, waitTimeoutMs } = run;
   const sinceMs = clock.nowMs();

@@ -198,7 +198,8 @@ function readGuarantees(
     ...(keys.has('must hold') ? held : expandGuarantees(DEFAULT_GUARANTEES, workload)),
     ...broken,
   ]);
-  // Add the power-cut guarantee. Its verdict is `not tried` if the boards are plain processes.
+  // If durability must hold and a step cuts power, also check that writes survive the power cut.
+  // That verdict is `not tried` if the boards are plain processes, which cannot lose power.
   const { durability } = ClientGuarantee;
   if (hasPowerCut && all.has(durability) && !broken.includes(durability))
     all.add(Guarantee.powerCut);

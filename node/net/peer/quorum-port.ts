@@ -167,7 +167,7 @@ export class QuorumPort {
 
   /**
    * Closes a link: nothing more is delivered, and `onDown` is not called. `reason` is logged only
-   * if the learner has not identified itself, because then only this port knows its address.
+   * if the learner has not identified itself, because the caller then has no sid or address to log.
    */
   close(link: number, reason?: string): void {
     if (reason !== undefined && this.unidentified.has(link)) this.warnUnidentified(link, reason);
@@ -285,7 +285,7 @@ export class QuorumPort {
     );
   }
 
-  /** Logs why a link failed; the core only learns that it is down. */
+  /** Logs why a link failed, with the remote address, which the Zab core does not know. */
   private logFailure(link: number, reason: string): void {
     const remote = this.remotes.get(link);
     if (remote === undefined) return;

@@ -117,7 +117,8 @@ function serveExists(
 ): void {
   const { replica, watcher } = reader;
   const zxid = replica.tree.lastZxid;
-  // As in ZooKeeper, reject NUL in the path only here: no other read can watch a missing znode.
+  // As in ZooKeeper, only `exists` rejects NUL in a path, since it would set a watch on that path.
+  // The other reads just find no znode.
   if (request.path.includes('\0')) {
     return writeHeaderReply(writer, xid, zxid, ErrorCode.badArguments);
   }

@@ -33,7 +33,7 @@ export interface ZnodeRecord {
   /** The stored value: the number of children ever created. */
   readonly cversion: number;
   readonly aversion: number;
-  /** A session or a marker, see `owner.ts`. */
+  /** A session id, or a value that marks a container or TTL znode: see ../owner.ts. */
   readonly ephemeralOwner: SessionId;
 }
 

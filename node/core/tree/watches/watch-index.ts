@@ -150,7 +150,7 @@ export class WatchIndex<W> {
     return watching === watcher ? WatchMode.standard : 0;
   }
 
-  /** Returns the shared path string, which the caller should store instead of its copy. */
+  /** Returns the path string for the caller to keep: the table's copy, if any, to save memory. */
   private setModes(path: string, watcher: W, modes: number): string {
     const watching = this.byPath.get(path);
     if (watching instanceof Watchers) {

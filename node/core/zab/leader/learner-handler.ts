@@ -33,20 +33,23 @@ export class LearnerHandler {
   /** The learner counts in no quorum: it is an observer, or is not listed as a voter. */
   isObserver = false;
   private claimsObserver = false;
-  /** It gets PROPOSAL and COMMIT instead of INFORM, so a reconfiguration can make it a voter. */
+  /** The learner gets PROPOSAL and COMMIT, not INFORM, as any current or future voter must. */
   getsProposals = false;
   /** The learner is a Picket server that is too old for reconfiguration, or has it disabled. */
   lacksReconfig = false;
-  /** An observer that is a voter in a remembered voter list, and so helps to establish an epoch. */
+  /**
+   * The learner is an observer now, but a voter in a remembered voter list (membership-memory.ts),
+   * so it counts toward establishing an epoch.
+   */
   wasVoter = false;
   /** The learner's incarnation id, if it sent one. */
   boot: string | null = null;
-  /** False while the learner has no vote: see amnesia.ts. */
+  /** False while the learner's disk is new or has lost data: see amnesia.ts. */
   hasVote = true;
   phase: LearnerPhase = 'connected';
   acceptedEpoch = 0;
   lastZxid: Zxid = 0;
-  /** Its ACKEPOCH promised this epoch, instead of reporting epoch -1. */
+  /** Its ACKEPOCH is a new promise. A learner that had already accepted the epoch reports -1. */
   hasPromised = false;
   ackedZxid: Zxid = 0;
   isUpToDate = false;
@@ -72,10 +75,10 @@ export class LearnerHandler {
   configVersion = 0;
   /** The learner's history is ahead of this leader's, so it cannot join. */
   isAhead = false;
-  /** The learner now follows the successor, and closes this link itself. */
+  /** The learner now follows the next leader, and closes this link itself. */
   hasMovedToSuccessor = false;
   nextPingMs = 0;
-  /** The last round in which a sync made the leader ping this learner: see pending-syncs.ts. */
+  /** The round of the last ping sent to this learner for a sync request: see pending-syncs.ts. */
   pingedRound: Zxid = 0;
   pingedAtMs = 0;
   /** The last ping round that the learner answered while `isCounted` was true. */
@@ -150,7 +153,7 @@ export class LearnerHandler {
     return this.phase === 'syncing' || this.phase === 'synced';
   }
 
-  /** Call on the ACK of NEWLEADER. Proposal ACKs come only after it, so their timeout restarts. */
+  /** Call on the ACK of NEWLEADER. No proposal ACK can precede it, so restart the ACK timeout. */
   synchronized(nowMs: number): void {
     this.phase = 'synced';
     if (this.waitingSinceMs !== Number.POSITIVE_INFINITY) this.waitingSinceMs = nowMs;

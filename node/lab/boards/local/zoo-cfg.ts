@@ -56,7 +56,7 @@ export function findInvalidSettings(settings: Settings): Map<string, string> {
     ...requiredKeys,
     [CLUSTER_KEY.key]: '/k',
   });
-  // The only files are the cluster key and myid.
+  // Fake the only two files that are read: the cluster key and myid.
   const readText = (file: string): string =>
     file === '/k' ? 'k'.repeat(CLUSTER_KEY.bytesMin) : '1';
   const { problems } = readConfig(text, { file: '', readText, hostNames: [] }).findings;

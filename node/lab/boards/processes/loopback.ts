@@ -8,7 +8,7 @@ import { BoardsError } from '../boards.ts';
 
 export const LOOPBACK = '127.0.0.1';
 
-/** These ports are below the ephemeral port range. */
+/** Below the ephemeral range, so that no outgoing connection takes the port of a stopped server. */
 const RESERVED_PORTS = { first: 10_000, end: 12_000 };
 const TRIES_MAX = 100;
 
@@ -24,7 +24,7 @@ export async function listen(port = 0): Promise<Listener> {
   return { server, port: typeof address === 'object' && address !== null ? address.port : port };
 }
 
-/** Listens on the same TCP and UDP port, as an election port does. */
+/** Listens on one port number with both TCP and UDP, as an election port does. */
 export function listenWithDatagrams(): Promise<Listener & { readonly udp: dgram.Socket }> {
   return retryUntilPortFree(async () => {
     const listener = await listen();

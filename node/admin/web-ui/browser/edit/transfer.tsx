@@ -74,7 +74,7 @@ export function ImportSubtree({ path }: { readonly path: string }): VNode {
 }
 
 async function readJsonFile(file: File): Promise<unknown> {
-  // Allow for indentation, which is not sent. The server enforces the exact limit.
+  // The factor allows for indentation, which is not uploaded. The server enforces the exact limit.
   if (file.size > 4 * WEB_UI_LIMITS.subtreeBytesMax) {
     throw new Error(`A file of ${sizeText(file.size)} is too large: import it in parts`);
   }

@@ -11,10 +11,10 @@ import { subscribe } from '../stream.ts';
 import { Lifetime, Metadata } from './instance-details.tsx';
 import { type Branch, type Entry, RegistryTree } from './registry-tree.ts';
 
-/** An idle stream sends a heartbeat every 15 seconds. */
+/** Allows for one missed heartbeat: an idle stream sends one every 15 seconds. */
 const IDLE_TIMEOUT_MS = 35_000;
 
-/** The label of each level, and the badge for an entry without children. */
+/** Each level's label, and its badge for an entry without children. A CES is a service group. */
 const LEVELS = [
   { kind: 'System', emptyLabel: 'incomplete: no CES', tone: 'warn' },
   { kind: 'CES', emptyLabel: 'incomplete: no service', tone: 'warn' },

@@ -77,7 +77,7 @@ function highlight(
   );
 }
 
-/** A search matches only the last name of a path. */
+/** A search matches only the last segment of a path. */
 function highlightName(label: string, match: string): ComponentChildren {
   const short = shortenName(label);
   const hidesMatch = findText(label, match) >= 0 && findText(short, match) < 0;
