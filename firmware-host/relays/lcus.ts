@@ -15,7 +15,7 @@ export function createLcusOutput(port: string, relay: number, timers: Timers): R
   return {
     name: `relay ${relay} of the LCUS at ${port}`,
     hasTimer: false,
-    // Opening the port is the only evidence that the relay is plugged into this board.
+    // The state cannot be read. Open the port anyway, so that an unplugged relay causes an error.
     read: () => withSerialDevice(device, async () => null),
     set: async (isOn) => {
       const operation = isOn ? 1 : 0;

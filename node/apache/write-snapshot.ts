@@ -18,8 +18,8 @@ const CHUNK_BYTES = 1024 * 1024;
 const FILE_VERSION = 2;
 
 /**
- * Synchronously creates and flushes the file, which must not exist. `exportEpoch` marks it as the
- * complete state of a server at that epoch, with no log.
+ * Synchronously creates and flushes the file, which must not exist. `exportEpoch` marks the file as
+ * the complete state of a server at that epoch, which needs no transaction log.
  */
 export function writeApacheSnapshot(
   file: string,
@@ -45,7 +45,7 @@ export interface ApacheSnapshotOptions {
   readonly exportEpoch: number | null;
   /** Whether to append the zxid. ZooKeeper 3.9 needs it to restore a stream without a file name. */
   readonly hasLastZxid: boolean;
-  /** See `ensembleMark`. */
+  /** A dummy ACL that carries the ensemble id; see `ensembleMark` in snapshot-marks.ts. */
   readonly mark?: AclList;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Adds a login to a `Dial`. The server's connect response is held back until the login has
- * succeeded, so the caller cannot send a request or restore a watch before the login.
+ * Wraps a `Dial` so that each connection logs in. The server's connect response is held back until
+ * the login has succeeded, so the caller cannot send a request or restore a watch before that.
  */
 import { EventEmitter } from 'node:events';
 import { ErrorCode } from '../core/request/error-code.ts';
@@ -64,7 +64,8 @@ class LoginTransport extends EventEmitter implements Transport {
 
   write(bytes: Uint8Array): void {
     if (this.#state === 'new') {
-      // A four-letter word starts with a letter, a connect request with its length.
+      // Log in only after a connect request, which starts with a zero byte (of its length prefix).
+      // A four-letter word needs no login.
       this.#state = bytes[0] === 0 ? 'loggingIn' : 'open';
       if (this.#state === 'loggingIn') this.#logIn().catch((error) => this.#close(error));
     }

@@ -1,7 +1,7 @@
 /**
  * The configuration of one server, with all defaults resolved. Names and defaults follow ZooKeeper,
- * with the unit as a suffix. It contains the paths of secret files, and no printable password.
- * (`superDigest` is a hash, and must not be logged either.)
+ * with the unit as a suffix. Printing the configuration reveals no password, only the paths of
+ * secret files. It does reveal the hash in `superDigest`, which must not be logged.
  */
 
 import type { FaultRules } from '../../firmware-host/signals/fault-rules.ts';
@@ -40,9 +40,9 @@ export interface MqttConfig {
   readonly include?: readonly string[];
   /** The subtrees not to publish, even if they are included. */
   readonly exclude?: readonly string[];
-  /** `picket.mqtt.values`: also retain the plain data of each znode. */
+  /** `picket.mqtt.values`: also publish each znode's raw data as a retained message. */
   readonly publishesValues?: true;
-  /** The size of the buffer of recent changes, if it is set. */
+  /** Size of the buffer of recent changes that can be republished; undefined for the default. */
   readonly replayBytesMax?: number;
   /** Home Assistant's discovery prefix; undefined unless `picket.mqtt.homeAssistant` is true. */
   readonly homeAssistantPrefix?: string;
@@ -75,7 +75,7 @@ export interface JournalConfig {
   readonly flushIntervalMs: number;
 }
 
-/** Failure detection between Picket servers. ZooKeeper servers get ZooKeeper's timeouts. */
+/** Failure detection between Picket servers. Links to ZooKeeper use ZooKeeper's timeouts. */
 export interface HeartbeatConfig {
   /** 0 disables heartbeats. */
   readonly intervalMs: number;
@@ -119,7 +119,10 @@ export interface HostConfig {
   readonly poweroff: readonly string[];
 }
 
-/** ZooKeeper's TLS and SASL between servers. A key that has no effect is recorded as off. */
+/**
+ * ZooKeeper's TLS and SASL between servers. A setting is off here if it has no effect, as on a
+ * standalone server.
+ */
 export interface QuorumSecurity {
   readonly sslQuorum: boolean;
   readonly portUnification: boolean;
@@ -139,7 +142,7 @@ export interface PeerConfig extends Membership {
   readonly domains: Domains;
   /** Whether clients may change the members. If so, the members in the journal override zoo.cfg. */
   readonly reconfigEnabled: boolean;
-  /** Whether a reconfiguration keeps and accepts lines with several addresses. */
+  /** Whether a reconfiguration keeps and accepts `server.N` lines with several addresses. */
   readonly multiAddressEnabled: boolean;
   /** If false, an ensemble may have a single voter. */
   readonly standaloneEnabled: boolean;
@@ -248,6 +251,7 @@ export interface PeerConfig extends Membership {
   readonly flash: FlashConfig;
   readonly faults: FaultRules;
   readonly supplies: SupplyConfig;
+  /** The path of the serial port that the supervisor is connected to. */
   readonly supervisorPort: string | undefined;
   /** Each server's power switch, by sid. */
   readonly power: ReadonlyMap<number, PowerSwitchConfig>;

@@ -1,7 +1,7 @@
 /**
  * Parses the java.util.Properties syntax of zoo.cfg: comments (# and !), separators (=, : or
  * whitespace), backslash escapes and line continuations. Each entry keeps its line number for error
- * messages, and its raw value so that a dropped backslash can be detected.
+ * messages, and its raw value, to detect backslashes that unescaping removed.
  */
 
 export interface Property {

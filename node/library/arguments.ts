@@ -6,7 +6,7 @@ import { PicketError } from './errors.ts';
 export type Rule = readonly [expected: string, isValid: (value: unknown) => boolean];
 export type Rules = Readonly<Record<string, Rule>>;
 
-/** The longest delay of a timer, and the largest version. */
+/** The maximum for a timer delay and for a znode version. */
 const INT32_MAX = 0x7fffffff;
 
 export const BOOLEAN: Rule = ['true or false', (value) => typeof value === 'boolean'];
@@ -99,7 +99,7 @@ export function checkOptions(options: object | undefined, rules: Rules): void {
 export function checkPath(path: string, isSequential = false): void {
   check('path', path, STRING);
   const problem = pathProblem(path, isSequential);
-  // The path is already part of the message, in escaped form.
+  // Strip the raw path from `problem`: PicketError adds it to the message in escaped form.
   if (problem !== undefined) throw badArguments(problem.replace(/^.* caused by /s, ''), path);
 }
 

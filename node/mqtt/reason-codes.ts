@@ -2,7 +2,7 @@
 import type { ConnectionLoss } from './broker-link.ts';
 
 export const ReasonCode = {
-  /** The lowest code of a failure. Lower ones in a CONNACK are return codes of MQTT 3.1.1. */
+  /** The lowest MQTT 5 failure code. Lower codes in a CONNACK are MQTT 3.1.1 return codes. */
   unspecified: 0x80,
   malformedPacket: 0x81,
   protocolError: 0x82,
@@ -51,7 +51,7 @@ export function mayBeCausedByPacket(loss: ConnectionLoss | undefined): boolean {
   return !UNRELATED_TO_PACKETS.includes(loss?.reasonCode);
 }
 
-/** Whether another client may have connected with the same id. Not every broker says so. */
+/** Whether another client may have taken over the client id. Some brokers send no reason code. */
 export function mayBeClientIdConflict(loss: ConnectionLoss | undefined): boolean {
   const { reasonCode = ReasonCode.sessionTakenOver, isTimeout = false } = loss ?? {};
   return reasonCode === ReasonCode.sessionTakenOver && !isTimeout;

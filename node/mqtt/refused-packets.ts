@@ -2,8 +2,8 @@
  * Learns which packets make the broker disconnect (too large, not authorized). Every packet in
  * flight at a disconnect becomes a suspect and is resent with nothing else in flight. After
  * `STRIKES_MAX` more disconnects (strikes) it counts as refused. If the same message succeeds
- * without its data, the cause was a size limit, which then applies to all topics. Otherwise the
- * topic is skipped.
+ * without the znode's data, the cause was a size limit, which then applies to all topics. Otherwise
+ * the topic is skipped.
  */
 import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -21,7 +21,7 @@ export interface PacketInfo {
   /** The topic of a PUBLISH, or a label for another packet type. */
   readonly topic: string;
   readonly bytes: number;
-  /** Whether omitting the data makes the message shorter. */
+  /** Whether omitting the znode's data makes the message shorter. */
   readonly canShrink: () => boolean;
 }
 
@@ -88,7 +88,7 @@ export class RefusedPackets {
     const key = keyOf(attempt);
     const strikes = (this.strikes.get(key) ?? 0) + 1;
     const canShrink = attempt.canShrink();
-    // Once the broker is known to have a size limit, one strike is enough for an untried size.
+    // If the broker has a size limit, one strike is enough for a packet above all accepted sizes.
     if (strikes < STRIKES_MAX && !(canShrink && this.hasUntriedSize(attempt))) {
       setBounded(this.strikes, key, strikes, SUSPECTS_MAX);
       return;

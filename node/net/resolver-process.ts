@@ -35,7 +35,7 @@ type Lookup = (host: string, options: LookupOptions) => Promise<LookupResult>;
 type Callback = (error: Error | null, found?: string | LookupAddress[], family?: number) => void;
 type Reply = { id: number } & ({ found: LookupResult } | { error: { message: string } });
 
-/** Replaces Node's two lookup functions, because libraries and `fetch` call them too. */
+/** Patches `dns.lookup` and `dns.promises.lookup`, so that libraries and `fetch` are covered. */
 export function moveLookupsToChild(idleMs = IDLE_MS): void {
   const inProcessLookup: Lookup = dns.promises.lookup;
   const callbackLookup = dns.lookup;
@@ -57,7 +57,7 @@ export function moveLookupsToChild(idleMs = IDLE_MS): void {
   });
 }
 
-/** These names need no name server, so a board that uses only them never starts the child. */
+/** Names in /etc/hosts resolve without a name server, so they do not need the child process. */
 async function isInHostsFile(host: string): Promise<boolean> {
   const text = await promisify(fs.readFile)('/etc/hosts', 'latin1').catch(() => '');
   return text.replace(/#.*/g, '').split(/\s+/).includes(host);
@@ -78,7 +78,7 @@ class Resolver {
 
   async lookup(host: string, options: LookupOptions): Promise<LookupResult> {
     const reply = await this.request(host, options).catch(() => null);
-    // If the child failed, look up here: a slow exit is better than not finding the peers.
+    // If the child failed, look up in this process: a slow exit is better than unreachable peers.
     if (reply === null) return await this.fallback(host, options);
     if ('found' in reply) return reply.found;
     throw Object.assign(new Error(reply.error.message), reply.error);

@@ -13,7 +13,7 @@ const PATHS_PER_BATCH = 1000;
 export function sessionsView(runtime: PeerRuntime): SessionsView {
   const { clients, config, leaderService, replica } = runtime;
   const { localSessions } = clients;
-  // In-process clients use local sessions even when the setting is off; list those if any exist.
+  // In-process clients have local sessions even if `localSessions` is off; list any that exist.
   const isAlwaysShown = config.localSessions !== 'off' || clients.isReadOnly;
   const hasLocal = localSessions !== null && (isAlwaysShown || localSessions.size > 0);
   return {
@@ -32,7 +32,7 @@ export function* listEphemerals({ replica }: PeerRuntime): Generator<SessionPath
   }
 }
 
-/** The tree may change while the generator is suspended. */
+/** Uses a point-in-time walk, because the tree may change while the generator is suspended. */
 function* listEphemeralPaths(tree: DataTree, id: SessionId): Generator<string> {
   const paths: string[] = [];
   const sink = { string: (path: string) => paths.push(path), latin1: () => undefined };

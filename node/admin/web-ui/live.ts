@@ -81,7 +81,8 @@ export class LiveStreams {
     const fingerprint = fingerprintBoards(boards, samples.serial);
     const history = new ChangeHistory(tree, changes, sinceSerial);
     const latest = latestOfEachPath(history.changes);
-    // A new subscriber starts from the oldest retained change, so evictions are not a gap for it.
+    // There is a gap if changes were evicted from the history since the last tick. The first
+    // message to a new subscriber reads all retained changes, so it never reports one.
     const isTick = subscribers === this.subscribers;
     const hasGap = isTick && history.changes.length < changes.end - sinceSerial;
     for (const subscriber of subscribers) {
@@ -107,7 +108,7 @@ export class LiveStreams {
   }
 }
 
-/** Readings such as temperature go out with each sample, role and health changes at once. */
+/** Omits readings such as temperature, so that they are sent only with each new sample. */
 function fingerprintBoards(view: BoardsResponse, sampleSerial: number): string {
   const { leaderSid, mayFail, tree, boards } = view;
   const states = boards.map(({ sid, role, health, reason, isSpare, stats }) => {

@@ -8,7 +8,7 @@
  */
 
 export interface LoadClient {
-  /** Queues `count` requests for the next flush. `dueMs`, their due time, is passed to `done`. */
+  /** Queues `count` requests for the next flush. Their scheduled time `dueMs` goes to `done`. */
   send(count: number, dueMs: number): void;
   /** Sends the queued requests in one write. */
   flush(): void;

@@ -139,7 +139,8 @@ export function listLocalPorts({ config, settings, ownSid }: ConfigReadResult): 
       ...keys,
     });
   }
-  // Port 8080 is often in use, which matters only if the AdminServer is configured explicitly.
+  // The AdminServer's default port, 8080, is often in use. Check it only if it is configured, or
+  // if the registry has the same port.
   const admin = { portKey: 'admin.serverPort', hostKey: 'admin.serverAddress' };
   const isConfigured = [...Object.values(admin), 'picket.page'].some((key) => settings.get(key));
   if (http.admin !== undefined && (isConfigured || http.admin.port === http.isosPort)) {

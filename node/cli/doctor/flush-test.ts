@@ -28,7 +28,7 @@ const SLOW_REMEDY =
 export async function testFlushes(config: PeerConfig): Promise<FlushResult> {
   const directory = [journalDirectoryOf(config), config.dataLogDir].find((it) => statOf(it));
   if (directory === undefined) return { skipped: 'the data directory does not exist' };
-  // A server that starts meanwhile ignores names with a leading dot.
+  // The leading dot makes a server that starts during the test ignore this file.
   const file = path.join(directory, `.doctor-${process.pid}`);
   return await Promise.race([
     measure(file).catch((error: unknown) => ({ error: errorCode(error) })),
@@ -67,7 +67,7 @@ async function measure(file: string): Promise<FlushResult> {
       await handle.datasync();
       return Math.round(10 * (performance.now() - startMs)) / 10;
     };
-    // The first flush also allocates the block, which the journal does in advance.
+    // Do not count the first flush: it also allocates the block, whereas the journal preallocates.
     await flush(0);
     const endMs = performance.now() + BUDGET_MS;
     const times: number[] = [];

@@ -58,7 +58,7 @@ export function removePlan(dataDir: string): void {
   disk.syncDirectorySync(dataDir);
 }
 
-/** Copies the source's data to a new `set-aside.N`, which appears only when it is complete. */
+/** Backs up this server's data to a new `set-aside.N` directory, which is created atomically. */
 export function copyData(config: PeerConfig): string {
   const { dataDir } = config;
   const inFolder = (directory: string, folder: string): { file: string; name: string }[] =>
@@ -100,7 +100,7 @@ export function copyData(config: PeerConfig): string {
   return target;
 }
 
-/** Returns the directories to which it has moved the old data. */
+/** Applies the plan. Returns the directories to which the old data was moved, if any. */
 export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promise<string[]> {
   const { dataDir, sid } = config;
   const { isSource, ensembleId: id, epoch, origin, members: text } = plan;
@@ -120,8 +120,8 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
       },
       { begin: () => undefined, apply: () => undefined },
     );
-    // Write the new ensemble id first: an older release, which ignores the plan file, must not vote
-    // under the old id.
+    // Write the new ensemble id before the journal records. An older release ignores the plan file
+    // and could start after an interruption; it must not vote under the old id.
     const journalId =
       knownJournalId ?? writeJournalId(disk, config, randomBytes(16).toString('hex'));
     const ensemble = formatEnsembleFile({ id, isSettled: true, epoch }, journalId, origin);

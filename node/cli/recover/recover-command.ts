@@ -115,11 +115,11 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
     const remedy = 'Run this command with sudo, or first make the planned edit yourself';
     return refuse(`${readOnly.file} cannot be replaced. ${remedy}.`);
   }
-  // The missing boards were already confirmed on the source. Ignore --off on the other survivors,
-  // so that a script can pass the same flags everywhere.
+  // The operator confirms only on the source (the first survivor) that the missing boards are off.
+  // Ignore --off on the other survivors, so that a script can pass the same flags everywhere.
   const problem = await confirm(missing, plan.isSource ? flags : { yes: flags.yes });
   if (problem !== null) return refuse(problem);
-  // A board may have returned while the operator was reading.
+  // Query again: a missing board may have come back while the prompt was waiting.
   const latest = await survey();
   if (!isDeepStrictEqual(decide(latest, newId), decision))
     return refuse('the state of the servers has changed. Run this command again.');

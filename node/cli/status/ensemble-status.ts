@@ -17,7 +17,7 @@ import { type BridgeStatus, collectBridges } from '../mqtt/bridge-status.ts';
 import { queryServer, type StatusResponse } from './query-server.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
-  /** Time since its health last changed. */
+  /** Time since the board's health last changed. */
   readonly forMs: number | null;
   /** Remaining rejoin backoff, if the server reported it. Null until its board recovers. */
   readonly rejoinsInMs?: number | null;
@@ -72,7 +72,7 @@ const MODES: ReadonlyMap<string, BoardRole> = new Map<string, BoardRole>([
   ['read-only', 'looking'],
 ]);
 
-/** `first` is the response of `server`. */
+/** `first` is the `brds` response of `server`, the server that was queried first. */
 export async function queryEnsembleStatus(
   first: BrdsResponse,
   server: Endpoint,
@@ -105,7 +105,7 @@ export async function queryEnsembleStatus(
     domains: view.domains,
     voters: mergeVoters(first.voters, views),
     ...collectBridges(responses, leaderSid),
-    // A board without a real-time clock can only be behind, so trust the later of the two times.
+    // Without a real-time clock, a board's time can lag but not lead, so use the later time.
     ...findExpiring(boards, Math.max(view.timeMs, Date.now())),
     ...(waitsFor === undefined ? {} : { waitsFor }),
     ...(otherKeySids === undefined ? {} : { otherKeySids }),
@@ -172,7 +172,7 @@ async function queryIndividually(first: BrdsResponse, server: Endpoint): Promise
   ]);
   const isUnknown = ({ sid, role, health }: BoardView): boolean => {
     if (sid === askedSid) return false;
-    // The leader knows why a waiting server stopped, but not that server's current health.
+    // For a server that waits to rejoin, the leader knows why it halted, but not its health now.
     if (role === 'waiting') return true;
     // Each server reports only its own connection to the broker.
     if (first.mqtt !== undefined && role !== 'offline') return true;
@@ -204,7 +204,8 @@ function buildBoardStatus(
   if (response === undefined) return reported;
   if (response.kind === 'srvr')
     return { ...reported, role: parseRole(response.lines) ?? reported.role };
-  // Trust the leader's view if only the server's client port is unreachable.
+  // The query failed. Keep the leader's view if the leader reports the server as serving or
+  // waiting, because then only its client port may be unreachable.
   const isServing = view.leaderSid !== null && SERVING_ROLES.has(reported.role);
   return isServing || (view.leaderSid !== null && reported.role === 'waiting')
     ? reported

@@ -1,6 +1,7 @@
 /**
- * HTTPS for the admin, registry and metrics ports, and the stores that each uses. Unusable settings
- * never prevent startup, because earlier versions ignored these keys.
+ * HTTPS for the admin, registry and metrics ports, and the key and trust stores that each uses.
+ * Unusable settings only cause warnings: earlier versions ignored these keys, and a zoo.cfg that
+ * worked with them must still start.
  */
 import type { Settings } from '../settings.ts';
 import { METRICS_TLS_KEYS } from './known-keys.ts';
@@ -13,7 +14,7 @@ export interface HttpsConfig {
   readonly tls: TlsConfig;
   /** A second trust store. If it is set, only certificates that it trusts get an x509 identity. */
   readonly clientTrust?: TlsConfig;
-  /** Port unification. */
+  /** Port unification: the port also accepts plain HTTP. */
   readonly allowsPlain: boolean;
 }
 

@@ -11,7 +11,7 @@ const PORT_MAX = 65_535;
 /** The highest GPIO line on a Raspberry Pi header. */
 const LINE_MAX = 27;
 
-/** The name is inserted into a line-based request, so it must not contain a line break. */
+/** `NAME[@HOST[:PORT]]`. The name is sent in a line-based protocol, so it has no line breaks. */
 const UPS = /^([\w.-]{1,64})(?:@([\w.-]+|\[[\da-f:.]+\])(?::(\d{1,5}))?)?$/i;
 const LINE = /^gpio(\d{1,2})(?:,(high|low))?$/i;
 

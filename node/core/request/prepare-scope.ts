@@ -76,7 +76,7 @@ export interface PrepareOptions {
 export class PrepareScope {
   readonly overlay: Overlay;
   readonly options: PrepareOptions;
-  /** The zxid of the last reconfiguration prepared. Zab may not have received it yet. */
+  /** The zxid of the last reconfiguration prepared. Zab may not list it as `pending` yet. */
   reconfigZxid: Zxid = 0;
   private readonly tree: DataTree;
   private current: PrepareContext | null = null;
@@ -100,7 +100,7 @@ export class PrepareScope {
     return this.current;
   }
 
-  /** Maximum size of the path list in a closeSession. A longer list is omitted. */
+  /** Size limit of a closeSession's path list. Above it, each server finds the paths itself. */
   get closeSessionBytesMax(): number {
     return this.sizes.closeSessionBytesMax;
   }

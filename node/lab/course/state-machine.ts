@@ -54,7 +54,7 @@ export const STATE_MACHINE: Workload = {
     return {
       async finish() {
         await loops.stop();
-        // A fresh replica detects the loss of events that the others have already read.
+        // The replicas never reread an event, so only a new one notices if the log has lost it.
         replicas.push(createReplica('new replica'));
         const laggingReplicas: string[] = [];
         const catchUps = replicas.map(async ({ name, client, steps }) => {

@@ -1,4 +1,7 @@
-/** The `vector` workload: runs both vector services and checks whether their sums stay constant. */
+/**
+ * The `vector` workload: clients move amounts between the cells of a vector, with and without
+ * coordination (vector-service.ts). It checks whether the sum of the cells stays constant.
+ */
 import type { Prng } from '../../core/prng.ts';
 import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';

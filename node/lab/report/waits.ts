@@ -28,8 +28,8 @@ export function spanOf({ atMs, tookMs }: TimedRequest): Span {
 
 /**
  * The spans in which a client waited for a response or a connection, in chronological order.
- * Overlapping requests merge into one wait until one of them gets a response. If two waits overlap,
- * the shorter one is trimmed.
+ * Consecutive unanswered requests and disconnections form one wait, up to the next response. If two
+ * waits overlap, the shorter one is trimmed.
  */
 export function clientWaits(record: RunRecord, name: string): Span[] {
   const slow = record.requests

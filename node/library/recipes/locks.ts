@@ -28,7 +28,7 @@ export const MARKERS = {
 
 export const CONTENDER_RULES: Rules = { ...ACL_RULES, ifAvailable: BOOLEAN, id: STRING };
 
-/** Also matches kazoo's names, so that no holder is overlooked. */
+/** Matches Curator's and kazoo's names, so that a lock held through either one is respected. */
 const CONTENDER = /(?:lock-|latch-|__(?:READ|WRIT|lock|rlock)__)\d{10}$/;
 const READER = /__(?:READ|rlock)__\d{10}$/;
 const LEASE = /\d{10}$/;
@@ -64,7 +64,8 @@ export async function acquireLock(
 /**
  * The layout of Curator's InterProcessSemaphoreV2. Each contender creates a znode below `leases`,
  * and the first `permits` of these hold the permits. Curator ignores the order and compares the
- * total, including waiters, with `permits`. A mutex therefore admits only one waiter at a time.
+ * total, including waiters, with `permits`, so further waiters could block a Curator client while a
+ * permit is free. A mutex therefore admits only one waiter at a time.
  */
 export async function acquirePermit(
   watches: Watches,

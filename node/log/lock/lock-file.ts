@@ -6,7 +6,7 @@
  *
  * Some file systems grant the lock to two boards at the same time, and some systems lack the
  * `flock` command. In both cases the owner also writes a periodic heartbeat to the file. The lock
- * file of version 0.1.0 is written and honored too.
+ * file of version 0.1.0 (old-lock.ts) is written and honored too.
  */
 
 import fs from 'node:fs';
@@ -49,9 +49,9 @@ export interface DirectoryLock {
   /** Safe to call more than once. */
   release(): void;
   /**
-   * Like `release`, but leaves the file open. Call it when the process exits. The kernel unlocks
-   * the file only after the process, including any writes in progress on other threads, has
-   * terminated.
+   * Like `release`, but leaves the file open. Call it when the process exits. The kernel then
+   * holds the lock until the process has terminated, so no other process can take the directory
+   * while writes are still in progress on other threads.
    */
   releaseAtExit(): void;
 }
@@ -100,8 +100,9 @@ export function lockDirectory(directory: string, options?: LockOptions): Directo
 }
 
 /**
- * The pid of the process that has locked a directory, or null if it is not visible from here.
- * Undefined if there is none or the check fails. May block for some seconds to watch a heartbeat.
+ * The pid of the process that has locked a directory, or null if that process is not visible from
+ * here. Undefined if the directory is not locked or the check fails. May block for some seconds
+ * while it waits for a heartbeat.
  */
 export function lockOwner(directory: string): number | null | undefined {
   try {
@@ -222,7 +223,7 @@ function isAlive(directory: string, beatMs: number): boolean {
   const hasExited =
     lookup === 'gone' || (lookup === 'of another boot' && !detectSharedFileSystem(directory));
   if (hasExited && isInRootPidNamespace()) return false;
-  // The owner may have released the lock while we were watching.
+  // A change is a heartbeat, unless the file is now empty: then the owner has released the lock.
   return waitForFileChange(file, beatMs) && fs.readFileSync(file, 'utf8') !== '';
 }
 

@@ -1,6 +1,6 @@
 /**
- * Entry point for writing over MQTT, loaded only with `picket.mqtt.writable`. It holds what
- * outlives a leadership or a connection: the identity, the budgets and the counters.
+ * Entry point for writing over MQTT, loaded only with `picket.mqtt.writable`. It holds the state
+ * that survives leader changes and reconnects: the client identity, rate limits and counters.
  */
 import type { MqttConfig, MqttWritesConfig } from '../../config/peer-config.ts';
 import type { RequestCounts, RequestsReport } from '../../core/bridge-report.ts';
@@ -90,7 +90,7 @@ export class RequestService {
     const isThrottled = error.code === ErrorCode.throttledOp;
     this.counts.refused += 1;
     if (isThrottled) this.counts.throttled += 1;
-    // Log refused plain sets, because their senders rarely read the reply.
+    // Log refused plain sets (raw values, not JSON), because their senders rarely read the reply.
     if ((isPlain || isThrottled) && this.warnings.tryTake()) {
       const fields = { op, path: path?.slice(0, 1024), error: error.name, reason: error.message };
       this.listenerOptions.log.warn('MQTT bridge: refused a request', fields);

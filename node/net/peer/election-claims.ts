@@ -15,7 +15,7 @@ export interface Claimant extends Omit<Claim, 'boot'> {
   readonly rest: Buffer;
   /** The server's address in zoo.cfg. */
   readonly address: NetAddress;
-  /** The sender has the smaller sid: it disconnects after its vote and expects a callback. */
+  /** The sender has the smaller sid: it votes, disconnects and expects us to connect back. */
   readonly wantsCallback: boolean;
   /** The last vote that this server sent to the claimed sid, if any. */
   lastVote(): Buffer | null;
@@ -25,7 +25,7 @@ export interface Claimant extends Omit<Claim, 'boot'> {
   onClosed(): void;
 }
 
-/** How long to wait for the claimant's vote before sending ours, which it may be waiting for. */
+/** Send our vote if the claimant has not voted by then, because it may be waiting for ours. */
 const VOTE_DELAY_MS = 100;
 const CLAIMS_MAX = 64;
 

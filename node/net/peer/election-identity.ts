@@ -2,7 +2,7 @@
  * Distinguishes a server from a clone with the same id. The real server is the process that
  * responds at the address in zoo.cfg. An unexpected source address is inconclusive (NAT, multiple
  * interfaces), so a probe connects to the configured address and requests that process's
- * incarnation, to compare with the one in the vote.
+ * incarnation (its random id), to compare with the one in the vote.
  */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
@@ -12,8 +12,8 @@ import type { Network, Socket } from '../network.ts';
 import { formatAddress, type NetAddress } from '../sockets.ts';
 
 /**
- * What the probe found at the configured address: the claimant (`genuine`), another process
- * (`duplicate`), a frozen or older server (`unresponsive`), or nothing (`unreachable`).
+ * What the probe found at the configured address: the sender of the vote (`genuine`), another
+ * process (`duplicate`), a frozen or older server (`unresponsive`), or nothing (`unreachable`).
  */
 export type IdentityVerdict = 'genuine' | 'duplicate' | 'unresponsive' | 'unreachable';
 
@@ -96,7 +96,7 @@ export class ElectionIdentity {
       this.record(claim, verdict);
       done(verdict);
     };
-    // First read any response that arrived while this process was paused.
+    // Time out one event-loop iteration later, to read a response that arrived during a stall.
     const cancelDeadline = timers.after(PROBE_TIMEOUT_MS, () => {
       timers.afterIteration(() => finish(socket.isHandshaking === true ? 'unresponsive' : failure));
     });

@@ -80,7 +80,7 @@ export class SessionReads {
     return true;
   }
 
-  /** Completes the time-sliced read now. Call before a write or sync is sent upstream. */
+  /** Completes the time-sliced read now. Call before a write or sync is sent to the leader. */
   finish(): void {
     const { session, host } = this.options;
     while (this.job !== null && !session.isDisconnected) host.slices.finish(this.job);

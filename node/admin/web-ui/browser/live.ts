@@ -12,7 +12,7 @@ import type {
 import { authorization, currentUser, get, revision } from './api.ts';
 import { subscribe } from './stream.ts';
 
-/** The server sends board state every five seconds. */
+/** The server sends board state every five seconds, so a longer silence means an outage. */
 const IDLE_TIMEOUT_MS = 12_000;
 const CHANGED_PATHS_MAX = 1000;
 
@@ -24,10 +24,10 @@ export const outage = signal<string | null>(null);
 export const eventSerial = signal(0);
 /** The state of the znode passed to `useLive`; null until the server reports it. */
 export const liveZnode = signal<LiveZnode | null>(null);
-/** Paths in that subtree that changed since the view was loaded. */
+/** Paths in that znode's subtree that changed since the view was loaded. */
 export const changedPaths = signal<readonly string[]>([]);
 
-/** The id of the newest change in that subtree, even if the tab was hidden at the time. */
+/** The id of the newest change in that subtree, including changes while the tab was hidden. */
 export const newestChange = signal<string | null>(null);
 
 /** Incremented whenever that subtree may have changed, including on each reconnect. */
@@ -51,12 +51,12 @@ export function useLive(path: string): void {
 export function startLive(): void {
   let viewKey = '';
   subscribe(() => {
-    // Reading `revision` restarts the stream on each view reload, so it reports only newer changes.
+    // Reading `revision` makes each view reload restart the stream, which skips older changes.
     const path = livePath.value;
     const branches = watchedBranches.value;
     const previousKey = viewKey;
     viewKey = JSON.stringify([path, revision.value, authorization.value]);
-    // Expanding a branch also restarts the stream, but must not clear the markers.
+    // Expanding a branch also restarts the stream, but must not clear the changes seen so far.
     if (viewKey !== previousKey) {
       liveZnode.value = null;
       newestChange.value = null;

@@ -9,7 +9,7 @@ import { invariant } from '../../invariant.ts';
 const CHUNK_BYTES = 64 * 1024;
 /** Larger entries would waste too much space at the end of a chunk. */
 const SHARED_BYTES_MAX = 4 * 1024;
-/** Positions count units of 8 bytes: 13 bits within a chunk, 19 bits for the chunk. */
+/** An entry's address (`at`) is a 19-bit chunk index and a 13-bit offset in units of 8 bytes. */
 const UNIT_BITS = 3;
 const POSITION_BITS = 13;
 const POSITION_MASK = (1 << POSITION_BITS) - 1;
@@ -92,7 +92,7 @@ export class ByteStore {
 
   /**
    * Resizes an entry in place, keeping its contents. Returns false if the allocation size would
-   * change, or if a caller may hold a reference to its bytes.
+   * change, or if the entry has a dedicated chunk, whose bytes a caller may hold (`stableTail`).
    */
   resize(at: number, length: number): boolean {
     const { isShared, words } = this.chunkAt(at);

@@ -63,14 +63,14 @@ export class Learner {
   /** The last zxid that the leader reported as committed. */
   private commitZxid: Zxid = 0;
   private isFromTransfer = false;
-  /** Set only after a leadership transfer, when UPTODATE may precede the ACK of NEWLEADER. */
+  /** UPTODATE was received. Set only after a transfer, when it may precede our NEWLEADER ACK. */
   private isUpToDate = false;
   private leaderVoterList: VoterList;
   /** The leader's ensemble id. It is stored only if this peer accepts the leader's history. */
   private offeredId: EnsembleId | null = null;
-  /** The voters that elected the leader are not a quorum without this peer. */
+  /** True if the voters that elected the leader are not a quorum without this peer. */
   private readonly isNeededForQuorum: boolean;
-  /** A DIFF or TRUNC did not apply. The next ACKEPOCH whose epoch is -1 requests a snapshot. */
+  /** A DIFF or TRUNC could not be applied. `ackEpoch` requests a snapshot when it next can. */
   wantsSnapshot: boolean;
   /** A snapshot was requested on the current link. */
   private hasRequestedSnapshot = false;
@@ -265,8 +265,9 @@ export class Learner {
 
   private ackEpoch(currentEpoch: number): void {
     this.phase = 'synchronization';
-    // Request a snapshot by reporting zxid -1, which no history contains. An ACKEPOCH that promises
-    // the epoch must carry the real zxid, so that the leader can detect a more recent history.
+    // Request a snapshot by reporting zxid -1, which no history contains. That is allowed only if
+    // `currentEpoch` is -1: an ACKEPOCH that counts as a promise must carry the real zxid, so that
+    // the leader can detect a more recent history.
     this.hasRequestedSnapshot = this.wantsSnapshot && currentEpoch === -1;
     const lastZxid = this.hasRequestedSnapshot ? -1 : this.ctx.history.last;
     this.ctx.send(this.link, { type: 'ackEpoch', lastZxid, currentEpoch });
@@ -381,7 +382,7 @@ export class Learner {
       this.abandonReason = `COMMIT of ${formatZxid(zxid)}, which was not proposed`;
       return;
     }
-    // After NEWLEADER, the contents of the snapshot are fixed.
+    // Only commits before NEWLEADER go into the snapshot. Later ones are applied at UPTODATE.
     if (this.phase === 'synchronization') this.sync?.commit(zxid);
     this.commitZxid = Math.max(this.commitZxid, zxid);
   }
@@ -521,7 +522,7 @@ export class Learner {
     if (configurations === null) return;
     configurations.startServing(history.confirmed);
     // A Picket leader that was removed transfers leadership. A ZooKeeper leader keeps leading until
-    // its learners disconnect.
+    // its learners disconnect, so disconnect. Only a Picket leader sends `committedConfig`.
     const isRemoved =
       configurations.isReconfigured && !configurations.verifier.isParticipant(this.leader);
     if (isRemoved && this.committedConfig === undefined)

@@ -1,5 +1,5 @@
 /**
- * Owns the directory and the processes of one run. A guardian process starts before anything is
+ * Owns the directory and the processes of one lab run. A guardian process starts before anything is
  * created, and cleans up if this process exits without calling `close`.
  */
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';

@@ -18,7 +18,7 @@ export function namespaceFile(sid: number): string {
   return `/run/netns/b${sid}`;
 }
 
-/** Creates a network and runs `command` on its bridge. The other commands work only inside it. */
+/** Creates the lab network and runs `command` in it. The commands below need that network. */
 export function wrapInNewNetwork(boards: number, command: Command): Command {
   const lines = [
     // `ip netns` stores the names of the boards' namespaces in /run.

@@ -1,6 +1,6 @@
 /**
  * The PSK identity of TLS with the cluster key: `picket-cluster-key/KEY_ID/LISTENER_SID/`. It is
- * not encrypted, so a listener can find it without parsing the ClientHello or loading TLS code.
+ * plain text in the ClientHello, so a listener can search for it without loading any TLS code.
  */
 
 const IDENTITY = /picket-cluster-key\/([0-9a-f]{16})\/(\d{1,16})\//;

@@ -1,4 +1,4 @@
-/** Relative times, by the server's clock: without internet, a board's date can be far off. */
+/** Shows times. Ages use the server's clock, which may be far from the browser's without NTP. */
 import type { VNode } from 'preact';
 import { formatAge } from '../../../../core/boards/board-format.ts';
 import { boards } from '../live.ts';
