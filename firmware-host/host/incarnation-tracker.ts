@@ -18,8 +18,8 @@ export interface IncarnationReport {
 }
 
 /**
- * Maximum age of a power loss when the host agent is notified. The supervisor link discards reports
- * older than one second; the extra half second allows for clock error.
+ * The maximum delay between a power loss and its report to the host agent. The supervisor link
+ * discards reports older than one second; the extra half second allows for clock error.
  */
 const POWER_LOSS_AGE_MS_MAX = 1500;
 
@@ -46,14 +46,17 @@ export class IncarnationTracker {
     if (boot !== undefined) this.local = { process, incarnation: { sid, boot } };
   }
 
-  /** Call only after a definite exit. Null if the incarnation is unknown or already announced. */
+  /**
+   * Call only if the process has certainly exited. Returns the incarnation to send a gasp for, or
+   * null if it is unknown or its gasp was already sent.
+   */
   handleProcessExit(process: string): Incarnation | null {
     return this.local?.process === process ? this.claimAnnouncement(this.local.incarnation) : null;
   }
 
   /**
    * Call when the board of server `sid` is reported to have lost power. Returns the incarnation to
-   * announce, or null if it is unknown or may have started after the power loss.
+   * send a gasp for, or null if it is unknown or may have started after the power loss.
    */
   handlePowerLoss(nowMs: number, sid: number): Incarnation | null {
     // Ignore the report: it must be wrong, because this host agent runs on that board.
@@ -63,7 +66,7 @@ export class IncarnationTracker {
     return this.claimAnnouncement({ sid, boot: latest.boot });
   }
 
-  /** Announces each incarnation once, so that a server can rejoin after a false gasp. */
+  /** Allows one gasp per incarnation: after a false gasp, more would keep a live server out. */
   private claimAnnouncement(incarnation: Incarnation): Incarnation | null {
     if (this.announced.get(incarnation.sid) === incarnation.boot) return null;
     this.announced.set(incarnation.sid, incarnation.boot);

@@ -59,7 +59,7 @@ export async function requestOverHttp(
   }
 }
 
-/** Answers a challenge once. A rejected request was not executed, so it is safe to repeat. */
+/** Retries once after a 401. This is safe, because a rejected request was not executed. */
 async function sendWithAuth(
   device: NetworkDevice,
   request: RelayHttpRequest,
@@ -73,7 +73,8 @@ async function sendWithAuth(
   if (response.status !== 401) return response;
   const basic = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
   const retry = await send(device, request, digest.accept(response.challenge) ? header() : basic);
-  // Forget the challenge: devices lock out clients that keep sending a wrong login.
+  // Forget the challenge, so that the next request starts without credentials. Devices lock out
+  // clients that keep sending a wrong login.
   if (retry.status === 401) digest.accept(undefined);
   return retry;
 }

@@ -33,7 +33,7 @@ export const SIGNALS = [
 export type SignalName = (typeof SIGNALS)[number];
 
 export type Reading =
-  /** The board has no such sensor, or it needs a sensor program, which servers never run. */
+  /** There is no such sensor, or it needs a program such as `vcgencmd`, which servers never run. */
   | { readonly state: 'unsupported'; readonly why: string }
   /** The sensor exists but does not respond. */
   | { readonly state: 'unknown'; readonly why: string }
@@ -60,11 +60,14 @@ export const ALARM_CONFIRM_COUNT = 2;
  */
 export type FaultAction = 'observe' | 'degrade' | 'halt';
 
-/** A confirmed fault: a signal that has been beyond its limit for as long as the policy allows. */
+/** A confirmed fault: a signal that has been beyond its limit for longer than the policy allows. */
 export interface Finding {
   readonly signal: SignalName;
   readonly action: FaultAction;
-  /** For `halt`: the server needs the leader's permission, and is only degraded without it. */
+  /**
+   * For `halt`: the server must first get the leader's permission, and stays degraded until then.
+   * The name is a key in the output of `picket board --json`.
+   */
   readonly asksFirst: boolean;
   /** Snapshots are postponed, because writing one would make the fault worse. */
   readonly holdsSnapshots: boolean;

@@ -5,8 +5,8 @@
  *
  * This file restores the tree as ZooKeeper would: from the newest valid snapshot plus all
  * transactions since it was started, or from the complete log if there is no snapshot. Like a
- * starting server, it replays the entire log, because the files do not record which transactions
- * were committed.
+ * starting server, it replays the log to its end, because the files do not record which
+ * transactions were committed.
  */
 import { printable } from '../core/printable.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -208,7 +208,8 @@ const NON_SHA1_LENGTHS: ReadonlySet<number> = new Set([24, 40, 44, 64, 88]);
 /** Warns about imported ACLs that need the operator's attention. */
 function collectAclWarnings(tree: DataTree): string[] {
   const warnings: string[] = [];
-  // An empty ACL allows everything. An ACL missing from both snapshot and log grants nothing.
+  // An empty ACL allows everything. A znode whose ACL is missing from both the snapshot and the log
+  // was loaded with UNKNOWN_ACL, which grants nothing.
   for (const { path: znode, acl } of tree.all()) {
     if (acl.length === 0) warnings.push(`${znode} has no ACL: anyone can use it`);
     else if (acl.every(({ perms }) => perms === 0)) {

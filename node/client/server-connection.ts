@@ -1,7 +1,7 @@
 /**
- * One connection to one server: handshake, framing and pings. The session matches replies to
- * requests. A connection closes exactly once, with a reason. It times out after two thirds of the
- * session timeout without data, which leaves one third to find another server.
+ * One connection to one server: handshake, framing and pings. Matching replies to requests is left
+ * to the session. A connection closes exactly once, with a reason. It times out after two thirds of
+ * the session timeout without data, which leaves one third to find another server.
  */
 import { LIMITS } from '../core/limits.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -43,7 +43,7 @@ export class ServerConnection {
   readonly server: string;
   /** When data last arrived, by `performance.now()`. */
   receivedAtMs = 0;
-  /** When this process last resumed sending after it had missed a ping. */
+  /** When this process last resumed sending after a pause of more than two ping intervals. */
   resumedAtMs = Number.NEGATIVE_INFINITY;
   private readonly socket: Transport;
   private readonly parser = new FrameParser(REPLY_BYTES_MAX);

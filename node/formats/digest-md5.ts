@@ -96,7 +96,8 @@ export class DigestMd5Server {
     const match = [toRfcBytes, toUtf8Bytes]
       .map((encode) => computeProofs(login, encode, exchange, authzid))
       .find(({ client }) => isSameProof(client, proof));
-    // Use one message for both cases, because the web UI may show server warnings to anyone.
+    // Use one message for both cases. The web UI may show server warnings to anyone, so separate
+    // messages would reveal which users exist.
     if (password === undefined || match === undefined) {
       throw new SaslError('unknown user or wrong password', user);
     }

@@ -26,7 +26,7 @@ export function toJavaUri(endpoint: string): string {
 /** Throws 400 for input that would break a Java reader and cannot be escaped. */
 export function checkJavaReadable(endpoint: string, data: JsonObject): void {
   const [, , user = '', host = ''] = URL_PARTS.exec(endpoint) ?? [];
-  // URL parsers disagree on whether a backslash ends the host.
+  // Reject a backslash in the user part too: URL parsers disagree on whether it ends the host.
   const [character] = /["\\`{}]/.exec(host) ?? /\\/.exec(user) ?? [];
   if (character !== undefined) {
     const remedy = 'use a host name or an IP address';

@@ -217,7 +217,8 @@ function readMulti(reader: JuteReader): Txn {
 
 /**
  * Whether this is an operation that preceded the failure in a multi. On applying the multi,
- * ZooKeeper changes the operation's type to error but keeps its record. Learners may receive that.
+ * ZooKeeper changes the operation's type to error but keeps its record. Learners may receive the
+ * transaction in that form.
  */
 function isVoided(type: number, data: Buffer): boolean {
   // Every record that is allowed in a multi starts with its path.

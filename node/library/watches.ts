@@ -13,7 +13,10 @@ import { LatestStream } from './stream.ts';
 
 export interface Subscriber {
   readonly isRecursive: boolean;
-  /** The first event is `resync`. Servers send no events for changes during a disconnection. */
+  /**
+   * A `resync` event means that changes may have been missed. It is the first event, and it follows
+   * each reconnection, because servers send no events for changes during a disconnection.
+   */
   onEvent(event: WatchEvent): void;
   /** The server refused the watch. It is requested again on the next connection. */
   onError(error: unknown): void;
@@ -66,7 +69,8 @@ export class Watches {
     const isFirstPlain = !subscriber.isRecursive && !watch.isPlain;
     watch.isPlain ||= isFirstPlain;
     watch.isRecursive ||= subscriber.isRecursive;
-    // In ZooKeeper 3.8 a plain watch briefly replaces the recursive one, so all subscribers resync.
+    // In ZooKeeper 3.8, adding a plain watch briefly replaces the recursive one. Events can be lost
+    // meanwhile, so all subscribers get a `resync`.
     if (isFirstPlain) this.add(watch, watch.subscribers, true);
     else this.add(watch, [subscriber], !watch.isRecursive);
     return () => {
@@ -94,7 +98,7 @@ export class Watches {
 
   /**
    * Calls `refresh` once the watch is set, and after each event except those of type `ignored`.
-   * Events during a call cause one more call. If it throws, so does the stream.
+   * Events during a call cause one more call. If `refresh` throws, the stream ends with that error.
    */
   follow<T>(
     path: string,
@@ -161,7 +165,7 @@ function newWatch(root: string): SharedWatch {
       if (subscriber.isRecursive ? type !== 'children' : path === root) {
         subscriber.onEvent({ type, path });
       } else if (!subscriber.isRecursive && type !== 'changed' && parentOf(path) === root) {
-        // A recursive watch reports the child instead of a change of children.
+        // A recursive watch sends no `children` events, so derive one from the child's event.
         subscriber.onEvent({ type: 'children', path: root });
       }
     }

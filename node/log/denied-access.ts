@@ -47,7 +47,7 @@ export function ownershipRemedy(dataDirectories: readonly string[]): string | nu
   const existing = dataDirectories
     .flatMap((it) => [it, path.join(it, 'journal'), path.join(it, 'snapshots')])
     .filter((it) => fs.existsSync(it))
-    // `chown -R` does not follow links.
+    // Resolve symbolic links, because `chown -R` does not follow them.
     .map((it) => fs.realpathSync(it));
   const isInside = (it: string): boolean => existing.some((root) => it.startsWith(root + path.sep));
   const roots = [...new Set(existing)].filter((it) => !isInside(it));

@@ -2,7 +2,7 @@
 import { REPLAY_BYTES_DEFAULT } from '../config/keys/mqtt-base.ts';
 
 export interface BridgeLimits {
-  /** Committed changes buffered for a leader change or a broker outage. */
+  /** The size of the buffer (change-ring.ts) that is replayed after a failover or broker outage. */
   readonly ringCountMax: number;
   readonly ringBytesMax: number;
   /** Larger data is omitted from payloads, which report only its length. */
@@ -12,7 +12,7 @@ export interface BridgeLimits {
   readonly inFlightBytesMax: number;
   /** Under continuous load, the number of changes between cursor updates. */
   readonly cursorEveryChanges: number;
-  /** Under light load, the minimum time between cursor updates, which every server receives. */
+  /** Under light load, the minimum time between cursor updates. Every server receives each one. */
   readonly cursorIntervalMs: number;
   /** How long to wait for the retained cursor before assuming that there is none. */
   readonly cursorWaitMs: number;
@@ -20,7 +20,10 @@ export interface BridgeLimits {
   readonly reclaimWaitMs: number;
   /** A follower reports the bridge as paused if its leader writes no cursor within this time. */
   readonly claimWaitMs: number;
-  /** The sweep (orphan-sweep.ts) ends its listing after this long without a retained message. */
+  /**
+   * The sweep (orphan-sweep.ts) lists the retained messages to find those of deleted znodes. A
+   * listing counts as complete after this long without a retained message.
+   */
   readonly sweepQuietMs: number;
   /** Topics of deleted znodes collected per pass. If there are more, the sweep repeats. */
   readonly sweepOrphansMax: number;
@@ -43,7 +46,7 @@ export interface BridgeLimits {
   readonly stableAfterMs: number;
   /** Timeout for each step of a clean disconnect. */
   readonly closeTimeoutMs: number;
-  /** Delay before reporting another server offline, as all appear offline after an election. */
+  /** Delay before reporting another server offline: right after an election, all seem offline. */
   readonly offlineGraceMs: number;
   /** How often small changes in a board's readings and the ensemble's summary are republished. */
   readonly statusRefreshMs: number;

@@ -1,6 +1,7 @@
 /**
- * Measures how long this server has served, across restarts. Time without power, without a quorum
- * or with the process paused is excluded, because no client could renew a lease then.
+ * Measures how long this server has served, across restarts. Containers and TTL znodes age by this
+ * clock. Time without power, without a quorum or with the process paused is excluded, because no
+ * client could renew a TTL znode then.
  */
 import type { Cancel, Clock } from '../core/clock.ts';
 

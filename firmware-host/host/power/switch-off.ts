@@ -112,7 +112,10 @@ class SwitchOffSteps {
     return outcome('failed', `Canceled: board ${this.command.sid} keeps running.`);
   }
 
-  /** Stores when to restore power. Runs before the shutdown, so a full disk leaves the board on. */
+  /**
+   * Persists the time at which to restore power. This precedes the shutdown, so that if the disk is
+   * full, the command fails while the board is still running.
+   */
   storeRestoreTime(): PowerOutcome | null {
     const { timeouts, scheduler } = this.context;
     const { sid, forMs } = this.command;
@@ -273,7 +276,10 @@ export function restartHint(sid: number): string {
   return `run \`picket power cycle ${sid} --now\``;
 }
 
-/** Fails if the relay reports off while the board responds: `on` might then cut its power. */
+/**
+ * Fails if the relay reports off while the board responds. The relay's contact may be inverted, in
+ * which case switching it on would cut the board's power.
+ */
 export function checkWiring(
   sid: number,
   isOn: boolean | null,

@@ -142,7 +142,8 @@ function setTraceMask({ control }: FourLetterServer, argument: Uint8Array): stri
 }
 
 /**
- * Prints the digest at every 128th zxid, and the current one so that idle trees can be compared.
+ * Prints the tree digest at every 128th zxid. It adds the current digest, so that servers can be
+ * compared even if there are no writes.
  */
 function hash({ view, control }: FourLetterServer): string {
   if (!view().isServing) return NOT_SERVING;

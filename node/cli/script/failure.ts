@@ -1,4 +1,4 @@
-/** Turns the errors of a script command into one line on stderr and an exit code. */
+/** Turns the errors of commands such as `picket get` into one line on stderr and an exit code. */
 import fs from 'node:fs';
 import { printable } from '../../core/printable.ts';
 import { type ErrorCode, isError } from '../../library/index.ts';
@@ -51,7 +51,7 @@ export async function reportingFailure(
   }
 }
 
-/** Ignores write errors: a closed stderr must not end this process while its command runs. */
+/** Ignores write errors: a closed stderr must not end this process while its child is running. */
 export function notify(name: string, message: string): void {
   try {
     fs.writeSync(STDERR, `picket ${name}: ${printable(message)}\n`);
@@ -66,7 +66,8 @@ export function toFailure(error: unknown): Failure {
   if (!isError(error)) throw error;
   const { message, code, detail, outcome } = error;
   const exitCode = outcome === 'unknown' ? ExitCode.outcomeUnknown : EXIT_CODES[code];
-  // Only a denial whose detail ends with "login" needs the option hint. Others include a remedy.
+  // For a denial, append the login options only if the detail ends with "login", as in "check the
+  // login". Other denials already include their own remedy.
   const hasRemedy = EXIT_CODES[code] === ExitCode.denied && !detail.endsWith('login');
   const remedy = hasRemedy ? '' : (REMEDIES[code] ?? '');
   // The remedy goes before the warning about an unknown outcome.

@@ -18,7 +18,8 @@ export function sendSignal(target: number, signal: NodeJS.Signals | 0): boolean 
 export async function awaitEmptyGroup(group: number): Promise<void> {
   let member: string | undefined;
   for (let zombieScans = 0; sendSignal(-group, 0); await delay(POLL_MS)) {
-    // Zombies are members too, and in a container there may be no process that reaps them.
+    // Signal 0 also finds zombies, and in a container there may be no process that reaps them.
+    // To avoid waiting forever, use /proc to check whether any member is still running.
     if (!fs.existsSync('/proc/self/stat') || (member && isRunningIn(group, member))) continue;
     const members = fs.readdirSync('/proc').filter((it) => /^\d+$/.test(it) && stateIn(group, it));
     member = members.find((pid) => isRunningIn(group, pid));

@@ -34,7 +34,7 @@ export interface RemoveOptions extends SetOptions {
 
 /** The default of `jute.maxbuffer`. The library checks the size of the whole request. */
 const INPUT_BYTES_MAX = 0xfffff;
-/** Each batch of reads has its own timeout, so that a large tree can take longer. */
+/** Reads are batched so that the timeout applies to each batch, not to a whole large tree. */
 const BATCH_SIZE = 256;
 
 export function runGet(path: string, options: ZnodeOptions): Promise<number> {
@@ -51,7 +51,7 @@ export function runSet(
   options: SetOptions,
 ): Promise<number> {
   return reportingFailure('set', async () => {
-    // Node.js has already replaced the bytes that it could not decode.
+    // Node.js replaces invalid UTF-8 in arguments with U+FFFD, so the original bytes are lost.
     if (value?.includes('\ufffd')) {
       throw new Failure('the value is not valid UTF-8; pass it on standard input');
     }

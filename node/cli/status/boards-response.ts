@@ -14,7 +14,7 @@ import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import type { IdConflict } from '../../net/peer/election-identity.ts';
 
 const TEXT_MAX = 300;
-/** A reason may list many servers. */
+/** Larger than TEXT_MAX, because a reason may list many servers. */
 const REASON_MAX = 1000;
 const PORT_MAX = 65_535;
 
@@ -35,7 +35,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
     boards: views,
     mayFail: decodeCount(mayFail),
     timeMs: atMs,
-    // If `hasGroups` is missing, it is unsafe to assume a majority quorum.
+    // Default to true (hierarchical quorums), because it is unsafe to assume a majority quorum.
     hasGroups: hasGroups !== false,
     hasVote: hasVote !== false,
     domains: {

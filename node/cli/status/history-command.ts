@@ -1,6 +1,6 @@
 /**
- * `picket status --history`: prints the fault history of each named server. If none is named and
- * the local server is down, it reads that server's file.
+ * `picket status --history`: prints the fault history of each specified server. If none is
+ * specified and the local server is down, it reads the local server's history from disk.
  */
 import process from 'node:process';
 import type { PeerEvent } from '../../admin/web-ui/api-types.ts';

@@ -80,7 +80,7 @@ function readAdmin(settings: Settings, tls: ServerTls): AdminConfig | undefined 
     commandUrl: readCommandUrl(settings),
     idleTimeoutMs: duration('admin.idleTimeout', 30_000),
     isSnapshotEnabled: settings.flag('admin.snapshot.enabled', true),
-    // ZooKeeper documents five minutes but uses 0.3 s, and backup scripts rely on that.
+    // ZooKeeper's documented default is five minutes, but backup scripts rely on the real 0.3 s.
     snapshotIntervalMs: duration('admin.rateLimiterIntervalInMS', 300),
     page,
     https,

@@ -1,7 +1,7 @@
 /**
  * As in ZooKeeper (EphemeralType.java), a znode's `ephemeralOwner` is zero, the session that owns
- * the ephemeral, or a marker for an extended type. A session id must never look like a marker,
- * which is why the largest sid is 254.
+ * the ephemeral, or a marker for an extended type. A session id must never look like a marker.
+ * Its top byte is the sid, and a TTL marker's top byte is 0xff, so the largest sid is 254.
  */
 import { invariant } from '../invariant.ts';
 import { SessionId } from '../session-id.ts';

@@ -25,7 +25,7 @@ const STORE_OTHER = 'store /other through board 2, and go on writing';
 const REJOIN = 'let all boards meet with right lists';
 
 const WRITE_TIMEOUT_MS = 4000;
-/** These writes give board 2's side the longer history. */
+/** Extra writes that give board 2's side the higher zxid, which an election favors. */
 const FURTHER_WRITES = 20;
 
 interface Write {
@@ -122,7 +122,7 @@ function setAside(context: WorkloadContext, sid: number): void {
   context.note(`Board ${sid} has data from another ensemble, which is moved aside`);
 }
 
-/** Finds the boards that lack each write. Retries until they agree, as resyncing takes time. */
+/** Finds the boards that lack each write. Retries until all boards agree: a resync takes time. */
 async function traceWrites(
   context: WorkloadContext,
   writes: readonly Write[],

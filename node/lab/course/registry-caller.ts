@@ -42,7 +42,7 @@ export class RegistryCaller {
     return result && (result.instances ?? []).map(({ id }) => id);
   }
 
-  /** Removes these instances and their parents, which would outlast the run on real boards. */
+  /** Removes these instances and their parents, so that a run leaves nothing on real boards. */
   async remove(names: readonly string[]): Promise<void> {
     for (const path of [...names.map((name) => `${SERVICE}/${name}`), SERVICE, CES, SYSTEM]) {
       await this.call(path, { method: 'DELETE' });

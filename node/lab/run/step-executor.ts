@@ -15,7 +15,7 @@ import { type EnsembleState, findAbsentTarget, resolveTarget } from '../scenario
 import { boardsText, faultText, repairText } from './fault-text.ts';
 import { awaitAllBoards, type InjectedFault, type RunState } from './run-state.ts';
 
-/** If a fault is extended by more than this, the record gets a note with the reason. */
+/** If `awaitGuarantees` delays a repair by more than this, it records a note with the reason. */
 const SILENT_EXTENSION_MS = 2000;
 
 export class StepExecutor {
@@ -25,7 +25,7 @@ export class StepExecutor {
   private readonly isManual: boolean;
   private readonly active = new Map<InjectedFault, InjectionHandle>();
   private lastTargets: readonly number[] = [];
-  /** Undefined until a board is replaced. */
+  /** The current members of the ensemble; undefined until a board is replaced. */
   private members: readonly number[] | undefined;
 
   constructor(run: RunState, isManual: boolean) {
@@ -92,7 +92,7 @@ export class StepExecutor {
       const state = this.captureState(board === undefined ? this.lastTargets : [board]);
       const sids = resolveTarget(action.target, state, prng);
       if (sids === null) return null;
-      // Exclude the first side's boards when resolving "the others" or "a follower".
+      // Exclude the boards in `sids` when resolving `action.other`, such as "a follower".
       const boards = state.boards.map((it) =>
         sids.includes(it.sid) ? { ...it, hasFault: true } : it,
       );
@@ -189,7 +189,10 @@ export class StepExecutor {
     await this.repair([injectedFault]);
   }
 
-  /** Delays the repair, so that a late write or election on a slow machine is not a violation. */
+  /**
+   * Delays a repair until the write or election that the scenario expects during the fault has
+   * happened. Otherwise a slow machine would appear to violate the guarantee.
+   */
   private async awaitGuarantees(faultsToRepair: readonly InjectedFault[]): Promise<void> {
     const { clock, recorder, waitTimeoutMs } = this.run;
     const areGuaranteesMet = (): boolean =>

@@ -1,6 +1,6 @@
 /**
  * A local copy of a subtree. It sets a recursive watch first and loads afterwards, so that no
- * change is missed, and compares the whole subtree again after every reconnection.
+ * change is missed. After every reconnection, it rereads the whole subtree (a "walk").
  */
 import { hasCode } from '../../client/client-error.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
@@ -25,7 +25,7 @@ export class SubtreeCache implements Cache {
   private readonly byParent = new Map<string, Map<string, Znode>>();
   /** Paths to read, and whether to descend into their children. */
   private readonly outdated = new Map<string, boolean>();
-  /** The paths reached by the current walk, which compares the subtree with the ensemble's. */
+  /** The paths that the current walk has queued or read. */
   private readonly walked = new Set<string>();
   private readonly listeners = new Set<(change: CacheChange) => void>();
   private readonly streams = new Set<{ end(): void }>();
@@ -202,7 +202,8 @@ export class SubtreeCache implements Cache {
         const hasChildren = znode !== null && znode.stat.numChildren > 0;
         return [znode, isWalk && hasChildren ? await readChildren(client, path) : []];
       } catch (error) {
-        // An unreadable root is most likely a missing login, which must be reported.
+        // Treat an unreadable znode as absent, except for the root during the initial load: there
+        // the likely cause is a missing login, which must be reported.
         const isExpected = path !== this.root || this.loading === undefined;
         if (isExpected && hasCode(error, ErrorCode.noAuth)) return [null, []];
         throw error;
@@ -230,7 +231,7 @@ export class SubtreeCache implements Cache {
     }
     if (siblings.size === 0) this.byParent.delete(parent);
     else this.byParent.set(parent, siblings);
-    // Compare zxids, because a recreated znode can have the old version.
+    // Compare zxids, not versions: a recreated znode can have the same version as the old one.
     if (previous?.stat.mzxid === current?.stat.mzxid) return;
     for (const listener of this.listeners) listener({ path, previous, current });
   }

@@ -3,11 +3,11 @@
  *
  *     u32 crc | u32 prevCrc | u32 length | u8 type | u24 batch | payload | zeros to 8 bytes
  *
- * `crc` covers the rest of the record through the payload. It starts from the segment's seed, so
- * stale records in a recycled file never validate. `prevCrc` is the previous record's crc and
- * detects misplaced records. `batch` counts the segment's flushes: all records of a batch are
- * written together, and batch n only after batch n-1 is durable. This lets a reader distinguish a
- * torn write from damage.
+ * `crc` covers the rest of the record through the payload. Its initial value is the segment's
+ * random seed, so stale records in a recycled file never validate. `prevCrc` is the previous
+ * record's crc and detects misplaced records. `batch` counts the segment's flushes: all records of
+ * a batch are written together, and batch n only after batch n-1 is durable. Only the last batch
+ * can therefore be torn, which lets a reader distinguish a torn write from damage.
  *
  * `length` and `type | batch` are XORed with the seed. The reader also scans stale bytes, which
  * contain client data. Without the mask, data that looks like a long record at every offset would
@@ -25,16 +25,17 @@ export const RecordType = {
   txn: 3,
   /** An accepted epoch (ZooKeeper's `acceptedEpoch`). */
   promise: 4,
+  /** The current epoch (ZooKeeper's `currentEpoch`). */
   epoch: 5,
   truncate: 6,
   snapshot: 7,
-  /** Whether this server may vote: see `FoldState.hasVote`. */
+  /** Whether this server may vote. It may not after losing its data: see amnesia.ts. */
   vote: 8,
-  /** Only in segments of version 3. */
+  /** The stored membership of a reconfigured ensemble. Only in segments of version 3. */
   members: 9,
-  /** Follows the mark of a segment's first batch and links it to the previous segment. */
+  /** Links a segment to the previous one. It follows the header (`mark`) of the first batch. */
   begin: 16,
-  /** Written to a segment's last block once its successor has a batch (`buildSealedBlock`). */
+  /** Written to a segment's last block once the next segment has a batch (`buildSealedBlock`). */
   sealed: 17,
 } as const;
 export type RecordType = (typeof RecordType)[keyof typeof RecordType];

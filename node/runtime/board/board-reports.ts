@@ -38,7 +38,7 @@ export interface LocalBoardState {
   /** Monotonic; null while the board is healthy. */
   readonly sinceMs: number | null;
   readonly celsius: number | null;
-  /** The board requests permission to halt. */
+  /** The board requests the leader's permission to halt. Named after the wire field. */
   readonly asksToGo: boolean;
 }
 
@@ -100,7 +100,7 @@ interface ReceivedReport {
 interface HaltNotice {
   readonly reason: string;
   readonly atMs: number;
-  /** As leader: the board's link when the notice was recorded. */
+  /** As leader: the id of the connection to that server when the notice was recorded. */
   readonly link: number | undefined;
 }
 
@@ -214,7 +214,8 @@ export class BoardReports {
   handleLeaderMessage(message: BoardsMessage): void {
     this.leaderView = { message, atMs: this.nowMs };
     for (const board of message.news) {
-      // A leader that missed the board's dying gasp reports no health for it.
+      // A leader that missed an offline board's dying gasp reports no health for that board. In
+      // that case, keep this server's own halt notice.
       if (ONLINE_ROLES.has(board.role) || board.health !== null) this.recordHalt(board.sid, board);
       if (board.boot !== null && board.sid !== this.options.config.sid) {
         this.latestIncarnations.set(board.sid, board.boot);
@@ -227,7 +228,7 @@ export class BoardReports {
     this.publishView();
   }
 
-  /** Call before passing the input to the core. */
+  /** Call before passing the input to the Zab state machine (`ZabPeer`). */
   handleInput(input: Input): void {
     if (input.type === 'notification') this.handleNotification(input.from, input.notification);
     else if (input.type === 'failStop') this.handleDyingGasp(input.sid, input.boot, input.reason);
@@ -338,7 +339,7 @@ export class BoardReports {
   private refresh(): void {
     const { zab, toLeader, send } = this.options;
     const isChanged = this.publishView();
-    // Only the leader can notify the learners that a board is missing.
+    // Report a change immediately: learners find out about a missing board only from the leader.
     if (isChanged && zab.leading !== null) this.reportedAtMs = Number.NEGATIVE_INFINITY;
     if (!zab.isServing || this.nowMs - this.reportedAtMs < REPORT_INTERVAL_MS - JITTER_MS) return;
     this.reportedAtMs = this.nowMs;
@@ -401,7 +402,8 @@ export class BoardReports {
     }
     const learners = new Map(this.learners().map((learner) => [learner.sid, learner]));
     for (const { sid, link } of learners.values()) {
-      // A new link clears the halt notice, since older versions may never send a health report.
+      // A new connection means that the server is back, so clear its halt notice. Do not wait for a
+      // health report, because older versions may never send one.
       if (this.haltNotices.get(sid)?.link !== link) this.haltNotices.delete(sid);
     }
     const onlineVoters = this.onlineVoters();

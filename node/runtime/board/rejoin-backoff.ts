@@ -1,11 +1,11 @@
 /**
  * Rejoin backoff. A server that restarts after halting for a board fault waits, without voting,
  * until the board has recovered, so that a flapping power supply does not cause an election storm.
- * It waits only while the others have a leader, and for at most an hour: three boards in a hot room
- * must still be able to form a quorum.
+ * It waits only while the others have a leader, and for at most an hour, so that the boards can
+ * still form a quorum if all have the same fault, as in a hot room.
  *
- * A current critical reading overrides these rules. The server then waits even if no fault is
- * recorded, for example after a reboot.
+ * A current critical reading (`BoardState.critical`) overrides these rules. The server then waits
+ * even if no fault is recorded, for example after a reboot.
  */
 import { type FaultRules, mayHalt } from '../../../firmware-host/signals/fault-rules.ts';
 import {
@@ -65,7 +65,7 @@ export interface RecordedHalt {
   readonly store: FaultStore;
 }
 
-/** The last halt; null if the server has rejoined since, or zoo.cfg now overrides the signal. */
+/** The last halt; null if the server has rejoined since, or zoo.cfg no longer allows that halt. */
 export function pendingHalt(store: FaultStore | undefined, rules: FaultRules): RecordedHalt | null {
   const fault = store?.read() ?? null;
   if (store === undefined || fault === null || fault.returnedAtSeconds !== null) return null;
@@ -84,7 +84,7 @@ export interface RejoinWait {
 }
 
 export interface RejoinBackoffOptions {
-  /** Null if the server did not halt for a board fault and waits only for readings. */
+  /** Null if no board fault halted the server. It then waits only until no reading is critical. */
   readonly halt: RecordedHalt | null;
   readonly timeouts: RejoinTimeouts;
   readonly clock: Clock;

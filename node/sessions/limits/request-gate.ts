@@ -37,7 +37,7 @@ export interface GatedRequest<C> {
 export interface Load {
   readonly requests: number;
   readonly bytes: number;
-  /** No request may start. */
+  /** No request except a SASL login may start, for example during an election. */
   readonly isPaused?: boolean;
 }
 

@@ -30,7 +30,8 @@ export async function readStore(
   const magic = bytes.length < 4 ? 0 : bytes.readUInt32BE(0);
   if (magic === JKS_MAGIC) return readJks(bytes, password, wantsKeys);
   if (magic === JCEKS_MAGIC) throw new FormatError(`is a JCEKS store; ${CONVERT}`);
-  // The second byte distinguishes a long ASN.1 sequence from text that starts with the digit 0.
+  // The tag of an ASN.1 sequence, 0x30, is also the digit 0 in text. The second byte tells them
+  // apart: it is at least 0x80 in a sequence of 128 bytes or more.
   if (bytes[0] !== TAG.sequence || (bytes[1] ?? 0) < 0x80) {
     return await readPem(decodeText(bytes).text, password, wantsKeys);
   }
@@ -70,7 +71,7 @@ async function readPemKey(label: string, body: string, password: string): Promis
     const info = new Der(Buffer.from(body, 'base64'));
     return parsePkcs8(await decrypt(info.at(0), info.at(1).octets, password));
   }
-  // OpenSSL rejects the indentation that a paste into YAML leaves.
+  // Trim each line: a key that was pasted into YAML may be indented, which OpenSSL rejects.
   const lines = body.trim().split('\n');
   const key = [
     `-----BEGIN ${label}-----`,

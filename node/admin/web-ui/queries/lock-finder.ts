@@ -1,6 +1,7 @@
 /**
- * Finds the znodes that may be locks: the parents of ephemerals with a contender's name. It reads
- * only the ephemerals, and ignores ACLs, so that all open pages can share one search.
+ * Finds the znodes that may be locks: the parents of ephemerals that are named like the contenders
+ * of a lock recipe (see lock-layouts.ts). The search reads only the ephemerals. It ignores ACLs, so
+ * that all users of the web UI can share one result.
  */
 import type { SessionId } from '../../../core/session-id.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
@@ -19,7 +20,7 @@ const REUSE_MS_PER_EPHEMERAL = 0.05;
 export interface LockCandidates {
   /** Sorted. */
   readonly paths: readonly string[];
-  /** The estimated work of reading them all. */
+  /** The estimated cost of reading these znodes and their children, in `WorkUnits`. */
   readonly units: number;
   /** The search stopped at a limit. */
   readonly isPartial: boolean;
@@ -50,7 +51,7 @@ export class LockFinder {
   }
 }
 
-/** With `access`, only contenders that the caller may read count, so that no owner is revealed. */
+/** With `access`, skips contenders that the caller may not read, so as not to reveal the owner. */
 export function* findCandidates(
   tree: DataTree,
   sessions: Iterable<readonly [SessionId, unknown]>,

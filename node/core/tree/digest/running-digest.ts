@@ -15,7 +15,7 @@ const TWO_POW_32 = 2 ** 32;
 
 export class RunningDigest {
   private lowHalf = 0;
-  /** Always less than the number of znodes, so it cannot overflow. */
+  /** Cannot overflow: each digest is below 2^32, so this stays below the number of znodes. */
   private highHalf = 0;
 
   get low(): number {

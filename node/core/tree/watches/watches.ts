@@ -106,7 +106,7 @@ export class WatchTable implements TreeListener {
     return this.data.entriesByWatcher();
   }
 
-  /** Adds a data or exists watch. All add methods return false if the budget is exhausted. */
+  /** Adds a data or exists watch. All add methods return false if the `WatchBudget` is used up. */
   addData(path: string, watcher: Watcher): boolean {
     return this.add(this.data, path, watcher, WatchMode.standard);
   }

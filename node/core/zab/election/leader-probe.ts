@@ -1,8 +1,8 @@
 /**
- * The leader probe. A peer that waits for its board to recover uses it to find out whether the
- * others have a leader, without joining them. It sends notifications in election round 0. A peer
- * that has a leader names that leader in its response, and a LOOKING peer does not count votes from
- * an earlier round.
+ * The leader probe. A peer that waits for its board to recover (see rejoin-backoff.ts) uses it to
+ * find out whether the others have a leader, without joining them. The probe sends notifications in
+ * election round 0. A peer that has a leader names that leader in its response. A LOOKING peer does
+ * not count votes from an earlier round, so a probe cannot affect an election.
  */
 import { type ElectionConfig, NOTIFICATION_VERSION } from './election.ts';
 import { type Notification, PeerState, type Vote } from './vote.ts';

@@ -17,7 +17,7 @@ function install(setup: PreloadSetup): void {
   process.on('message', (changed: BoardCondition) => {
     condition = changed;
   });
-  // Exit with the lab, even if its cleanup process (guardian.ts) was killed too.
+  // Exit when the lab process does, even if its cleanup process (guardian.ts) was killed too.
   process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
   process.channel?.unref();
   shiftDate(() => condition.clockAheadMs);

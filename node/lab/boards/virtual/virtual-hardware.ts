@@ -1,6 +1,7 @@
 /**
  * The network and SD cards of virtual boards. They exist only in the namespaces of the gateway
- * process, where all commands run. The kernel frees them when the run's last process exits.
+ * process (programs/gateway.ts), so all commands run in those namespaces. The kernel frees them
+ * when the run's last process exits.
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -97,7 +97,7 @@ function BoardGroups({ view }: { readonly view: BoardsResponse }): VNode {
   );
 }
 
-/** Racks if they separate the boards, otherwise the first kind of failure domain that does. */
+/** The first kind of failure domain in which the boards differ. `rack` is tried first. */
 function groupingKind(all: readonly Board[]): string | undefined {
   const kinds = ['rack', ...all.flatMap(({ domains }) => Object.keys(domains))];
   return kinds.find((kind) => new Set(all.map(({ domains }) => domains[kind])).size > 1);

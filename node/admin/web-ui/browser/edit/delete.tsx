@@ -19,7 +19,7 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
   const submit = async (zxid: string, count: number, ephemeralCount: number): Promise<void> => {
     const query = { path, zxid, keep: 'true' };
     const { token } = await remove<DeleteResponse>('subtree', query).catch((error) => {
-      // Recount and ask for confirmation again.
+      // The subtree may have changed, so recount it and ask for confirmation again.
       setTyped('');
       refresh();
       throw error;
