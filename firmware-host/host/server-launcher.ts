@@ -27,7 +27,7 @@ export interface ServerLauncherOptions {
 
 interface LockHolder {
   readonly name: string;
-  /** An earlier host agent process started it. */
+  /** True if an earlier host agent process started this process. */
   readonly isManaged: boolean;
   /** False for a tool that works on the data, such as `picket import`. */
   readonly isServer: boolean;
@@ -60,7 +60,7 @@ export class ServerLauncher {
   /** The server has exited, and a restart is scheduled. */
   private isRestartScheduled = false;
   private isStopped = false;
-  /** When `stop` was called, a host agent had started the server or was about to restart it. */
+  /** True if, at `stop`, a host agent had started the server or was about to restart it. */
   private mayResume = false;
   private hasLoggedForeignHolder = false;
 

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-/** Larger than any file that a source reads. */
+/** Larger than any file that a signal source (see sources/) reads. */
 const BYTES_MAX = 2048;
 
 export interface Device {
@@ -15,7 +15,7 @@ type ReadListener = (file: string, text: string | null) => void;
 
 let onRead: ReadListener | undefined;
 
-/** Passes every read during `action` to `listener`, to show what the sensors are based on. */
+/** Passes every read during `action` to `listener`, so `picket doctor` can report the raw data. */
 export async function traceReads<T>(listener: ReadListener, action: () => Promise<T>): Promise<T> {
   onRead = listener;
   try {

@@ -4,7 +4,8 @@
  *     Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob="secret"; };
  *
  * Only the sections that are asked for must be usable, so a file can be shared with other software.
- * An error names the line but never quotes it: after a stray quote, any word may be a secret.
+ * An error gives the line number but never the text: after a stray quote, any token may be a
+ * password.
  */
 import type { SaslLogin, SaslUsers } from '../formats/digest-md5.ts';
 import { readTextFile, TextFileError } from './text-file.ts';
@@ -78,7 +79,10 @@ export class JaasFile {
     throw errorAt(this.file, kerberos.line, `the section ${name} ${reason}; ${remedy}`);
   }
 
-  /** Java would substitute a system property. Taken literally, it would be a guessable password. */
+  /**
+   * Rejects a value with `${name}`, which Java would replace with a system property. Taken
+   * literally, the placeholder would be a guessable password.
+   */
   #literal({ text, line }: Token): string {
     const start = text.indexOf('${');
     if (start === -1 || !text.includes('}', start)) return text;

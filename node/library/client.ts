@@ -1,4 +1,4 @@
-/** Implements `Client`: validates arguments and passes each call to the part that serves it. */
+/** Implements `Client`: validates arguments and delegates each call to its implementation. */
 import { ZooKeeperError } from '../client/client-error.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -121,7 +121,7 @@ export class LibraryClient implements api.Client {
     checkOptions(options, CALL_RULES);
     const deadline = this.#connection.deadline(options);
     await this.#connection.login(login, deadline);
-    // Servers send no events for the znodes that the login has made readable.
+    // Servers send no events for znodes that the login has made readable, so resync the watches.
     await until(deadline, this.#watches.resync());
   }
 

@@ -1,7 +1,7 @@
 /** Summary statistics with quantiles of recent values. Recording a value does not allocate. */
 import { LIMITS } from '../core/limits.ts';
 
-/** 16 buckets per octave, so a bucket is at most 6% wide. */
+/** 16 buckets per power of two, so a bucket is at most 6% wide. */
 const BITS = 4;
 const BUCKETS = (32 - BITS) * 2 ** BITS;
 const VALUE_MAX = 2 ** 31 - 1;
@@ -113,7 +113,7 @@ export class SizeStats {
   }
 }
 
-/** The log-linear bucket of an unsigned 32-bit value, with 2^bits buckets per octave. */
+/** The log-linear bucket of an unsigned 32-bit value, with 2^bits buckets per power of two. */
 export function bucketOf(value: number, bits: number): number {
   const shift = Math.max(0, 31 - Math.clz32(value) - bits);
   return (shift << bits) + (value >>> shift);

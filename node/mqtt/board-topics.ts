@@ -89,8 +89,8 @@ export class BoardTopics {
   }
 
   /**
-   * Publishes this server's exit, because it may be the last one running. A failed board is
-   * skipped: it has already published its reason.
+   * Publishes this server's exit, because there may be no leader left to report it. Does nothing
+   * if this board has failed, because the reason for the failure has already been published.
    */
   publishExit(reason: string): void {
     const board = this.ownBoard;

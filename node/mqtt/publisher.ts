@@ -55,7 +55,7 @@ export class Publisher {
   private ackedTo: Zxid = 0;
   /** The chain link (see event-chain.ts) for the first event after `ackedTo`. */
   private ackedChain: ChainLink = { stream: '', previous: endOf(0) };
-  /** What the broker may retain until the current resync has finished. */
+  /** The retained messages that the current resync must check for orphans (orphan-sweep.ts). */
   private resyncScope: SweepScope | undefined;
   private ackedSinceCursor = 0;
   private sentCursorZxid: Zxid = -1;
@@ -65,7 +65,7 @@ export class Publisher {
   /** Publish a cursor with this epoch immediately, so that an older leader stops publishing. */
   private mustClaim = false;
   private hasSentPostResyncCursor = false;
-  /** Packets without a PUBACK. Still updated after `end`. */
+  /** Packets without a PUBACK. Still updated after `end`, because `notifySuccessor` needs it. */
   private unackedCount = 0;
   private hasNotifiedSuccessor = false;
   /** Set while paused because of a cursor from a later leader. */
@@ -188,7 +188,10 @@ export class Publisher {
     this.isEchoMissing = false;
   }
 
-  /** Waits for the cursor's echo, because mosquitto acknowledges even messages that it drops. */
+  /**
+   * Waits for the broker to deliver the cursor back to this server (the echo). A PUBACK does not
+   * prove delivery, because mosquitto acknowledges even messages that it drops.
+   */
   private awaitEcho(): void {
     const { clock, limits, log } = this.options;
     const onEchoTimeout = (): void => {
@@ -199,7 +202,7 @@ export class Publisher {
       this.isEchoMissing = true;
       this.claim();
     };
-    // Twice the link's timeout, so that a dead connection is reported as such.
+    // Twice the link's timeout, so that a dead connection is not reported as a missing echo.
     const cancel = clock.after(2 * limits.ackTimeoutMs, () => clock.afterIteration(onEchoTimeout));
     this.cancelEchoWait = cancel;
   }
@@ -238,7 +241,7 @@ export class Publisher {
     this.items.end();
   }
 
-  /** Republishes all retained state, even while paused. No event is lost. */
+  /** Ends any pause and resyncs from the last acknowledged change, so no event is skipped. */
   private resyncNow(reason: string): void {
     this.cancelReclaimWait?.();
     this.displacement = undefined;
@@ -272,8 +275,8 @@ export class Publisher {
     this.ackedTo = zxid;
     this.ackedChain = chain;
     if (cursor !== undefined && memory.sent !== undefined && cursor.epoch > leadership.epoch) {
-      // The later epoch cannot be left over from before a restore, because this leader has already
-      // overwritten the cursor. So this leader may have been deposed.
+      // A cursor with a later epoch can be a leftover from before a restore from backup, but not
+      // once this leader has published its own cursor. So this leader may have been deposed.
       this.yieldTo(cursor);
       this.sendFinalCursor();
     } else if (resyncReason !== undefined) {
@@ -367,7 +370,7 @@ export class Publisher {
     const { limits, ring } = this.options;
     if (this.sweep.wasClearedExternally) this.resyncNow('retained state was cleared');
     const { isResyncing } = this;
-    // Only the cursor that announces a resync may overtake a pending item.
+    // A pending item (see publish-items.ts) yields only to the cursor that announces a resync.
     const isPendingDue = this.items.hasPending && !(this.mustClaim && isResyncing);
     if (isPendingDue && this.items.position >= ring.first) return this.items.take();
     const hasCursorChanged =
@@ -379,7 +382,8 @@ export class Publisher {
     const orphan = this.items.hasPending ? undefined : this.sweep.takeOrphan();
     if (orphan?.isValueOnly) return this.items.clearValue(orphan.path);
     if (orphan !== undefined) return this.items.clear(orphan.path);
-    // The remaining orphans were recreated in the meantime, which ended the sweep.
+    // `takeOrphan` ends the sweep if the remaining orphans' znodes have been recreated. Run again
+    // to publish the cursor that marks the end of the resync.
     if (isResyncing && !this.isResyncing) this.schedule();
     if (this.items.position < ring.first) {
       // Unpublished changes were evicted from the ring. Resume from its middle, because the oldest
@@ -439,7 +443,7 @@ export class Publisher {
     if (item.topic === this.cursorTopic) this.isCursorInFlight = false;
     if (item === this.awaitedMarker) this.awaitedMarker = undefined;
     const { chain, completes } = item;
-    // An item from before a resync may be older than the position that the resync skipped to.
+    // Ignore the chain link of an item that is older than the position that a resync skipped to.
     if (chain !== undefined && (completes ?? chain.previous.zxid) >= this.ackedTo) {
       this.ackedChain = chain;
     }

@@ -32,7 +32,7 @@ export class LogLimiter {
     return burst?.hidden ?? 0;
   }
 
-  /** Logs a warning with the number of suppressed lines, unless it continues a burst of `key`. */
+  /** Logs a warning unless it continues a burst of `key`. `hidden` counts the suppressed lines. */
   warn(log: Log, key: string, text: string): void {
     const hidden = this.admit(key);
     if (hidden !== null) log.warn(text, { hidden });

@@ -16,13 +16,13 @@ interface CoarseStep {
   readonly tasks: Set<{ readonly action: () => void }>;
 }
 
-/** The pending coarse timers, by due time. */
+/** The pending `coarse` timers (see `Timers.after`), grouped by due time. */
 const coarseSteps = new Map<number, CoarseStep>();
 
 export const systemTimers: Timers = {
   nowMs: () => performance.now(),
   after: (delayMs, action, precision) => {
-    // Rounding any other delay would change the period of a repeated task.
+    // Align only multiples of COARSE_STEP_MS. Any other repeating task would change its period.
     if (precision === 'coarse' && delayMs > 0 && delayMs % COARSE_STEP_MS === 0)
       return afterCoarse(delayMs, action);
     const timer = setTimeout(action, Math.min(delayMs, DELAY_MS_MAX));
@@ -39,7 +39,10 @@ export const systemClock: Clock = {
   wallMs: () => Date.now(),
 };
 
-/** Waking up with cold CPU caches costs an idle server more than most of its periodic tasks do. */
+/**
+ * Aligns the due time to a multiple of `COARSE_STEP_MS`, so that periodic tasks share one wakeup.
+ * On an idle server, waking up with cold CPU caches costs more than most of those tasks do.
+ */
 function afterCoarse(delayMs: number, action: () => void): Cancel {
   const nowMs = performance.now();
   const dueMs = nearestCoarseStepMs(nowMs) + delayMs;

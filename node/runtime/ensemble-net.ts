@@ -42,7 +42,7 @@ export interface EnsembleNetOptions {
   readonly onInput: (input: Input) => void;
   readonly timers: Timers;
   readonly network: Network;
-  /** This server's incarnation. */
+  /** The incarnation id: a random id that changes each time the server process starts. */
   readonly boot: string;
   readonly ensembleId?: () => EnsembleId | null;
   readonly clusterKey: ClusterKey | undefined;
@@ -65,7 +65,7 @@ export class EnsembleNet {
   private readonly onInput: (input: Input) => void;
   private readonly options: EnsembleNetOptions;
   private readonly logLimiter: LogLimiter;
-  /** The ports read these at each use, so `setServers` updates them in place. */
+  /** The ports hold references to these maps, so `setServers` updates the maps in place. */
   private readonly electionAddresses: Map<number, NetAddress>;
   private readonly quorumAddresses: Map<number, NetAddress>;
   private readonly gaspAddresses: Map<number, NetAddress>;
@@ -310,7 +310,7 @@ export class EnsembleNet {
     });
   }
 
-  /** Rejects a server that uses another's sid. The leader would mistake it for a reconnection. */
+  /** Rejects a learner with another server's sid, or the leader would treat it as a reconnect. */
   private rejectIfDuplicate(link: number, message: ZabMessage): boolean {
     if (message.type !== 'learnerInfo') return false;
     const { sid, boot } = message;

@@ -25,7 +25,7 @@ export interface HttpParts {
   readonly log: Log;
 }
 
-/** The minimum limit on buffered HTTP data: enough for a few requests with the largest znode. */
+/** HTTP may always buffer at least this much: enough for a few requests with the largest znode. */
 const HELD_BYTES_MIN = 8 * 1024 * 1024;
 
 export class HttpServices {
@@ -38,7 +38,7 @@ export class HttpServices {
     const isInAcl = (digest: string): boolean => replica.tree.containsDigest(digest);
     const ownNames = [...localNames(), config.clientPortAddress, config.http.admin?.address];
     const hostNames = (): string[] => {
-      // A server that is not a member has its own name only in zoo.cfg.
+      // Include the servers in zoo.cfg: if this server is not a member, only that file names it.
       const servers = [...config.servers, ...(memberList?.file.servers ?? [])];
       const hosts = servers.flatMap(({ host, clientHost }) => [host, clientHost]);
       return [...ownNames, ...hosts].filter((name) => name !== undefined);

@@ -63,8 +63,8 @@ export function buildClientOptions(config: PeerConfig, participants: number): Fr
     frameBytesMax: config.juteMaxBufferBytes,
     skipAcl: config.skipAcl,
     logins: config.logins,
-    // Before cluster TLS reaches the stage `require`, other servers may be unable to verify a keyed
-    // password.
+    // Before cluster TLS reaches the stage `require`, other servers may be unable to verify a
+    // session password that is derived from the cluster key (see passwords.ts).
     createsKeyedSessions: config.clusterTls === 'require',
     digestAlgorithm: config.digestAlgorithm,
     superDigest: config.superDigest,

@@ -105,7 +105,7 @@ export class LocalSessions {
   private scheduleExpiry(): void {
     const { clock, tickTimeMs } = this.options;
     this.cancelExpiry?.();
-    // Read any input that arrived during a process pause before expiring sessions.
+    // Read pending input first: pings that arrived during a process pause renew their sessions.
     const expire = (): void => clock.afterIteration(() => this.expire());
     this.cancelExpiry = clock.after(tickTimeMs / 2, expire, 'coarse');
   }

@@ -58,7 +58,7 @@ export class SaslUserTable {
     return this.#users.get(user) !== undefined;
   }
 
-  /** For HTTP logins, which carry the password itself. */
+  /** Checks a plaintext password, as sent in an HTTP login. */
   hasLogin(user: string, password: string): boolean {
     const hash = (text: string): Buffer => createHash('sha256').update(text).digest();
     const expected = this.#users.get(user);

@@ -1,6 +1,6 @@
 /**
- * Queries the Raspberry Pi firmware with `vcgencmd`. A server runs no sensor programs, so it has no
- * `RunProgram`, and these signals are unsupported there.
+ * Queries the Raspberry Pi firmware with `vcgencmd`. A server process runs no sensor programs, so
+ * it has no `RunProgram` and reports the signals that need `vcgencmd` as unsupported.
  */
 import { errorCode } from '../../../node/core/system-error.ts';
 import type { Reading } from '../signal.ts';

@@ -188,7 +188,7 @@ export interface ServerView {
   /** The probability that the connection throttle drops a connection, from 0 to 1. */
   readonly connectionDropProbability: number;
   readonly authFailedCount: number;
-  /** TLS handshakes in progress, and plain connections accepted while TLS was on offer. */
+  /** TLS handshakes in progress, and plaintext connections accepted while TLS was enabled. */
   readonly tls: {
     readonly handshakes: number;
     readonly plainRemote: number;

@@ -37,7 +37,7 @@ export interface BoardsResponse {
   readonly risks: readonly string[];
   /** The failure domains whose loss would break the quorum, such as `rack=a`. */
   readonly criticalDomains: readonly string[];
-  /** Without a quorum: `old` (stale, in read-only mode) or `closed` (unavailable). */
+  /** `current` with a quorum; otherwise `old` (stale, read-only) or `closed` (unavailable). */
   readonly tree: 'current' | 'old' | 'closed';
 }
 
@@ -289,7 +289,7 @@ export interface Sessions {
 }
 
 export interface SessionDetail extends Session {
-  /** The first ephemerals that the caller may see. */
+  /** The session's ephemerals that the caller may see. A long list is truncated. */
   readonly paths: readonly string[];
   readonly locks: readonly Lock[];
 }
@@ -304,7 +304,7 @@ export interface Contender {
   readonly session?: string;
   /** Its data, if that is text. */
   readonly identifier?: string;
-  /** Only after a login, for a client of the responding server. */
+  /** Only if the caller has logged in and the contender is connected to the responding server. */
   readonly address?: string;
 }
 
@@ -340,7 +340,7 @@ export interface LiveMessage {
   readonly newest?: string;
   /** The tree changed faster than the history could hold, so `paths` may be incomplete. */
   readonly hasGap?: true;
-  /** The state of each path in the parameter `branches`. */
+  /** The state of each path listed in the request's `branches` parameter. */
   readonly branches?: Readonly<Record<string, LiveBranch>>;
 }
 

@@ -54,7 +54,7 @@ export class Destination {
     const { bavail, blocks, bsize } = fs.statfsSync(this.directory);
     // Some network file systems report no size.
     if (blocks === 0) return;
-    // The server must still be able to write its next snapshot, which is about as large.
+    // On the data disk, also reserve space for the next snapshot, about the size of the backup.
     const reserveBytes = this.isOnDataDisk
       ? RESERVE_BYTES + totalBytes
       : Math.min(RESERVE_BYTES, blocks * bsize * RESERVE_SHARE);
@@ -83,7 +83,7 @@ function statIfExists(file: string): fs.Stats | undefined {
   }
 }
 
-/** `journal` and `snapshots` may be links to other disks. */
+/** Includes the `journal` and `snapshots` subdirectories, which may be symlinks to other disks. */
 function dataDirectoriesOf(data: PicketDirectories): string[] {
   return [data.dataDir, data.dataLogDir, journalDirectoryOf(data), snapshotDirectoryOf(data)];
 }

@@ -53,7 +53,7 @@ export class LocalSource implements BackupSource {
     return this.exchange([{ type: 'backupStored' }], () => true);
   }
 
-  /** Uses one connection. `onReply` returns true after the last reply. */
+  /** Sends `requests` on a new connection. `onReply` must return true for the last reply. */
   private exchange(
     requests: readonly (BackupRequest | PingMessage)[],
     onReply: (reply: BackupReply | 'pong') => boolean,

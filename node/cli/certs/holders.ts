@@ -19,7 +19,7 @@ export interface Holder {
   readonly role: Role;
   readonly name: string;
   hosts: readonly string[];
-  /** Whether this run names it, on the command line or in the zoo.cfg given with --config. */
+  /** Whether the holder is named on the command line or in the zoo.cfg given with --config. */
   isNamed: boolean;
   readonly existing?: X509Certificate;
 }
@@ -30,7 +30,10 @@ export interface HolderOptions {
   readonly config?: string;
 }
 
-/** Skips files that none of `issuers` issued under that name: they are the user's own. */
+/**
+ * Skips a file unless one of `issuers` signed its certificate and the common name matches the file
+ * name. Any other file was put there by the user.
+ */
 export function readHolders(
   directory: CertsDirectory,
   role: Role,
@@ -77,7 +80,8 @@ export function addNamedHolders(holders: Holder[], options: HolderOptions): void
 }
 
 function findOrAdd(holders: Holder[], role: Role, name: string): Holder {
-  // Some file systems ignore case. A board and a client with one name would have the same x509 id.
+  // Names must be unique ignoring case, because some file systems ignore it. They must also be
+  // unique across roles, or a board and a client would have the same x509 id.
   const found = holders.find((it) => it.name.toLowerCase() === name.toLowerCase());
   if (found !== undefined && (found.role !== role || found.name !== name)) {
     const problem = `there is a ${found.role} named "${found.name}"`;
@@ -90,7 +94,7 @@ function findOrAdd(holders: Holder[], role: Role, name: string): Holder {
   return holder;
 }
 
-/** Other errors in the file do not matter: it may name certificates that do not exist yet. */
+/** Fails only on membership errors: the file may name certificates that do not exist yet. */
 function readServerHosts(file: string): string[] {
   const { config, findings } = readConfig(readConfigText(file), { file, allowsRemoteCheck: true });
   const problems = findings.problems.filter(

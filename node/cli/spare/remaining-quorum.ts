@@ -12,17 +12,18 @@ export interface FatalFailure {
   readonly domain: string | null;
 }
 
+/** The field names are part of the output of `picket spare --json`. */
 export interface RemainingQuorum {
   readonly isObserver: boolean;
-  /** The remaining voters that are online (`left` in the JSON output). */
+  /** The remaining voters that are online. */
   readonly left: readonly number[];
   /** The other voters that are not online. */
   readonly missing: readonly number[];
-  /** The size of a majority; null with groups and weights. */
+  /** The size of a majority; null for a hierarchical quorum (groups and weights). */
   readonly needed: number | null;
-  /** Whether the remaining voters are a majority; null with groups and weights. */
+  /** Whether the remaining voters are a majority; null for a hierarchical quorum. */
   readonly isMajority: boolean | null;
-  /** How many more failures the remaining voters tolerate; null with groups and weights. */
+  /** How many more failures the remaining voters tolerate; null unless `isMajority` is true. */
   readonly mayFail: number | null;
   /** A failure that would then break the quorum; null if unknown. */
   readonly fatal: FatalFailure | null;

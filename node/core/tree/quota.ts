@@ -96,7 +96,7 @@ export class Quotas {
     if (prefix === null) return 'within';
     const limits = parseQuota(this.tree.get(QUOTA_ROOT + prefix + LIMITS)?.data ?? null);
     const statsNode = this.tree.get(QUOTA_ROOT + prefix + STATS);
-    // The two znodes of a quota are created separately. Without the second, nothing is counted.
+    // The limits and stats znodes are created separately. Without stats, no usage is counted.
     if (statsNode === undefined) return 'within';
     const stats = parseQuota(statsNode.data);
     const verdict = (unit: QuotaExcess['unit'], diff: number, hard: number): QuotaVerdict => {

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 export type Command = readonly [program: string, ...args: string[]];
 
-/** Works whether this module is a separate file or part of a bundle. */
+/** The URL of the compiled `node/` directory, whether or not this module is part of a bundle. */
 const COMPILED_DIR = import.meta.url.slice(0, import.meta.url.lastIndexOf('/node/') + 6);
 
 export const PICKET_MAIN = fileURLToPath(`${COMPILED_DIR}cli/main.js`);

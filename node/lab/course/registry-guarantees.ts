@@ -71,7 +71,10 @@ export interface RenewalRound {
   readonly transactions: number;
 }
 
-/** One round without transactions is enough: other rounds may include unrelated writes. */
+/**
+ * Checks that renewals cause no transactions. One round without any is enough, because the other
+ * rounds may include unrelated writes.
+ */
 export function checkRenewals(rounds: readonly RenewalRound[]): Finding {
   const texts = rounds.map(({ renewals, transactions }) => {
     const transactionsText = pluralize(transactions, 'transaction');

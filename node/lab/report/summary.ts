@@ -1,4 +1,7 @@
-/** The terminal summary at the end of a run: verdicts, headlines and the outcome. */
+/**
+ * The terminal summary at the end of a run: the verdict on each guarantee, short answers to the
+ * report's questions (see answers.ts), and the outcome.
+ */
 import type { GuaranteeResult, RunRecord } from '../record.ts';
 import { buildSummaryAnswers } from './answers.ts';
 import { guaranteeText, OUTCOME_TONES, toSentence, VERDICT_TONES } from './format.ts';

@@ -35,12 +35,12 @@ import type { Watches } from '../watches.ts';
 import { SubtreeCache, watchChildZnodes } from './cache.ts';
 import { EphemeralRegistration } from './registration.ts';
 
-/** Curator's defaults for avoiding an instance. */
+/** Curator's defaults: after this many failures, `pick` avoids an instance for `AVOID_MS`. */
 const FAILURES_MAX = 2;
 const AVOID_MS = 30_000;
 const URL_LENGTH_MAX = 8_192;
 const PORT = integer(1, 65_535);
-// One instance that Java cannot parse makes every lookup of the service fail there.
+// Strict, because one unparsable instance makes every lookup of the service fail in Java clients.
 const ADDRESS: Rule = [
   'a host name or IP address, without a port',
   (value) =>

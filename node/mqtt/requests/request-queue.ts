@@ -1,8 +1,9 @@
 /**
- * Runs requests one at a time, in the order of arrival. A plain set that exceeds the write budget
- * is deferred instead of refused, and a later value for its path replaces it, so the last value of
- * a dragged slider always arrives. Requests for unrelated paths may overtake a deferred set, but a
- * request that could observe the reordering never does.
+ * Runs requests one at a time, in the order of arrival. A plain set (a raw value on a `set/` topic)
+ * that exceeds the write budget is deferred instead of refused. A later value for its path replaces
+ * it, so the last value of a burst, as from a dashboard slider, is always written. Requests for
+ * unrelated paths may overtake a deferred set, but a request that could observe the reordering
+ * never does.
  */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
@@ -97,7 +98,7 @@ export class RequestQueue {
 
   private takeNext(): Job | undefined {
     const { budget, waiting } = this;
-    // Deferred sets come first, or a stream of requests could take every token.
+    // Deferred sets come first, or a stream of requests could use up the whole write budget.
     const due = budget.allowsWrite && this.findDeferred((path) => budget.allowsPlainSet(path));
     if (due) return this.undefer(due);
     for (let head = waiting[0]; head !== undefined; head = waiting[0]) {

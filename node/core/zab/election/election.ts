@@ -1,8 +1,8 @@
 /**
  * Fast leader election (ZooKeeper's FastLeaderElection, electionAlg 3) as a state machine. One
  * instance covers one period in state LOOKING. It chooses the peer with the most recent history
- * that a quorum agrees on. Only liveness depends on that choice, not safety: discovery checks it
- * again. A vote from or for a peer that is not a participant must never be counted.
+ * that a quorum agrees on. Only liveness depends on that choice, not safety: Zab's discovery phase
+ * checks it again. A vote from or for a peer that is not a participant must never be counted.
  */
 import type { QuorumVerifier } from '../quorum-verifier.ts';
 import { AMNESIAC_ZXID, isGreaterVote, type Notification, PeerState, type Vote } from './vote.ts';
@@ -95,8 +95,8 @@ export class Election {
   }
 
   /**
-   * `early` holds the votes of peers that entered LOOKING first. Sends the best of those votes and
-   * this peer's own. A peer that is a quorum by itself decides immediately.
+   * `early` holds the votes of peers that entered LOOKING first. Sends a single vote, the best
+   * among those and this peer's own. A peer that is a quorum by itself decides immediately.
    */
   begin(nowMs: number, early: ReadonlyMap<number, Notification> = new Map()): Elected | null {
     this.recordOwn();
@@ -127,8 +127,8 @@ export class Election {
   }
 
   /**
-   * Call when `lost` or `mayElect` may have changed: there may be no peer left to wait for, or a
-   * previously rejected candidate may now be eligible.
+   * Call when `disconnectedSids` or `mayElect` may have changed: there may be no peer left to wait
+   * for, or a previously rejected candidate may now be eligible.
    */
   reconsider(nowMs: number): Elected | null {
     for (const vote of [...this.received.values()]) {
@@ -162,8 +162,8 @@ export class Election {
     if (n.zxid === AMNESIAC_ZXID || this.initial.zxid === AMNESIAC_ZXID) return null;
     if (n.electionEpoch < this.round) {
       // If this peer has no candidate, the others ignore its notifications and never learn its
-      // round. Voting for the sender brings the sender into that round. (Round 0 marks a leader
-      // probe, whose sender is not a candidate.)
+      // round. So it votes for the sender, which then accepts the vote and moves to that round.
+      // (Round 0 marks a leader probe, whose sender is not a candidate: see leader-probe.ts.)
       const isCandidate = n.leader === from && n.electionEpoch > 0 && this.mayElect(from);
       if (this.hasNoCandidate && isCandidate) this.propose(n);
       else this.respond(from);
@@ -185,8 +185,8 @@ export class Election {
   }
 
   /**
-   * Participants notify each other of changes. An observer or a peer without a vote is not
-   * notified, so it must poll more often to learn of a new leader.
+   * Participants notify each other of changes. An observer, or a peer that lost its data (see
+   * amnesia.ts), is not notified, so it must poll more often to learn of a new leader.
    */
   private get resendIntervalMsMax(): number {
     const { verifier, sid, notificationMinMs, notificationMaxMs } = this.config;
@@ -195,7 +195,7 @@ export class Election {
     return Math.min(notificationMaxMs, OBSERVER_RESEND_FACTOR * notificationMinMs);
   }
 
-  /** This peer is a participant that declines to lead and has not seen a candidate. */
+  /** This participant declines to lead (see candidacy.ts) and has not seen another candidate. */
   get hasNoCandidate(): boolean {
     const { verifier, sid } = this.config;
     return verifier.isParticipant(sid) && !verifier.isParticipant(this.proposal.leader);
@@ -317,8 +317,8 @@ export class Election {
   }
 
   /**
-   * Only participants respond. They respond to everything that an observer sends, so if observers
-   * responded too, the exchange would never stop.
+   * Does nothing on an observer. Participants respond to everything that an observer sends, so if
+   * observers responded too, the exchange would never stop.
    */
   private respond(to: number): void {
     if (this.config.verifier.isParticipant(this.config.sid)) this.send(to);

@@ -1,6 +1,6 @@
 /**
- * A follower's pending ACKs. Each is sent, in order, once its transaction is durable. A peer
- * without a vote withholds them until it regains its vote: see amnesia.ts.
+ * A follower's pending ACKs. Each is sent, in order, once its transaction is durable. A peer that
+ * lost its data has no vote, and withholds its ACKs until it regains the vote: see amnesia.ts.
  */
 import type { Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';

@@ -9,7 +9,7 @@ import type { BoardFiles } from '../local/board-files.ts';
 type Card = Pick<BoardFiles, 'image' | 'card'>;
 
 const SIZE = '256M';
-/** The loop device is freed with the mount. */
+/** Unmounting also frees the loop device. */
 const MOUNT = 'mount -o loop,errors=remount-ro "$1" "$2"';
 const UNMOUNT = 'umount "$2"';
 /** Fails if no card is mounted, so that `SHUTDOWN` cannot stop the machine's own file system. */
