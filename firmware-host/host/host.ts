@@ -3,8 +3,8 @@
  * starts and watches the server, and if the server hangs, kills it and sends its dying gasp. It
  * also runs the other components (sensors, supervisor link, power control).
  *
- * It must never kill a working server, send a dying gasp for a live one, or take the server down
- * when it fails itself.
+ * The host agent must never kill a working server or send a dying gasp for a live one. A failure of
+ * the host agent must never take the server down.
  */
 
 import { isReconfigurable } from '../../node/config/config-text.ts';
@@ -27,7 +27,7 @@ import { Wiring } from './wiring.ts';
 
 export interface HostAgentOptions {
   readonly config: PeerConfig;
-  /** The ensemble configuration stored in the journal. It applies until the server reports one. */
+  /** The ensemble configuration from the journal. Used until the server reports its own. */
   readonly storedMembers?: string | undefined;
   readonly clusterKey: ClusterKey | undefined;
   readonly clock: Clock;

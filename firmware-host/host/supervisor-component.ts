@@ -1,11 +1,11 @@
-/** Sends a board's dying gasp as soon as the supervisor reports that its 5 V rail has dropped. */
+/** Sends a server's dying gasp as soon as the supervisor reports that its board has lost 5 V. */
 import { SupervisorLink } from '../serial/supervisor-link.ts';
 import type { Announcer } from './announcer.ts';
 import type { HostComponent, HostContext } from './component.ts';
 import type { Wiring } from './wiring.ts';
 
 export class SupervisorComponent implements HostComponent {
-  /** Shared with the relays, because only one process can hold the port. Null if there is none. */
+  /** Null without a supervisor. The relays share it, because the serial port is exclusive. */
   readonly link: SupervisorLink | null;
 
   constructor(
@@ -17,7 +17,7 @@ export class SupervisorComponent implements HostComponent {
     const onPowerLoss = (board: number): void => {
       for (const [server, line] of config.power) {
         if (line.driver !== 'supervisor' || line.board !== board) continue;
-        // A server that has moved to another board is still running.
+        // Send no dying gasp for a server that has moved to another board: it is still running.
         const problem = wiring.findProblem(server);
         if (problem === null) announcer.announcePowerLoss(server, 'its board lost power');
         else log.warn(`the supervisor's board ${board} lost power; ${problem}`);

@@ -11,7 +11,7 @@ export interface TreeDigest {
 /** Null for a digest of another version, which cannot be compared. */
 export function readTreeDigest(reader: JuteReader): TreeDigest | null {
   const version = reader.int();
-  // `session` reads any 64-bit value as two halves.
+  // The digest is not a session id, but `session` reads any 64-bit value as two halves.
   const { hi, lo } = reader.session();
   return version === DIGEST_VERSION ? { high: hi >>> 0, low: lo >>> 0 } : null;
 }

@@ -23,12 +23,12 @@ export interface TlsOptions extends Omit<SecureContextOptions, 'ca' | 'cert' | '
   readonly storeNames?: HandshakeFacts['storeNames'] | undefined;
 }
 
-/** A function is called for each connection, so that certificates can be renewed. */
+/** If this is a function, it is called for each connection, so certificates can be renewed. */
 export type TlsSource = TlsOptions | (() => TlsOptions | Promise<TlsOptions>);
 
 export interface TlsAttempt {
   readonly socket: TLSSocket;
-  /** Explains an error of the socket, or else why the server closed it after the handshake. */
+  /** Explains `error`. Without one, explains why the server disconnected after the handshake. */
   explain(error?: Error): string;
 }
 
@@ -41,13 +41,13 @@ export function connectTls({ host, port }: HostPort, options: TlsOptions): TlsAt
     host,
     port,
     secureContext: secureContextOf(options),
-    // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED=0 cannot turn it off.
+    // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED=0 cannot turn off verification.
     rejectUnauthorized: true,
     ...(servername === undefined ? {} : { servername }),
     ...(checkServerIdentity === undefined ? {} : { checkServerIdentity }),
   });
   let chain: X509Certificate[] = [];
-  // Node.js discards the certificates when it rejects them, in its own listener for this event.
+  // Save the chain before Node's own listener runs, because that discards a rejected chain.
   socket.prependOnceListener('secure', () => {
     chain = peerChain(socket);
   });

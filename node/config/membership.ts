@@ -12,9 +12,9 @@ export interface ParsedMembership extends Membership {
   readonly isReplicated: boolean;
   /** False if a server line is invalid and therefore missing from `servers`. */
   readonly isComplete: boolean;
-  /** A reconfiguration may add servers, so keys may describe a server that has no line. */
+  /** Servers may be added later, so a key like `picket.power.N` needs no `server.N` line. */
   readonly mayChange?: boolean;
-  /** The file that contains the lines. */
+  /** The file that contains the server, group and weight lines. */
   readonly source: Settings;
 }
 
@@ -24,7 +24,7 @@ export function isMembershipKey(key: string): boolean {
   return MEMBER_KEY.test(key);
 }
 
-/** `settings` contains the lines. `configVersion` is 0 unless they come from a dynamic file. */
+/** `configVersion` is 0 unless `settings` comes from a dynamic configuration file. */
 export function readMembership(
   settings: Settings,
   standaloneEnabled: boolean,

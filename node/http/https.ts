@@ -23,7 +23,7 @@ export class Https {
   private readonly acceptor: TlsAcceptor;
   private readonly logLimiter = new LogLimiter(systemTimers);
   private readonly cancelReloads: readonly Cancel[];
-  /** Trusts the authorities of both trust stores. Null after a reload. */
+  /** Trusts the CAs of both `credentials` and `clientTrust`. Built on demand after each reload. */
   private combinedContext: SecureContext | null = null;
 
   /** Resolves to the reason if the settings are unusable. `purpose` names the port in the log. */
@@ -54,7 +54,7 @@ export class Https {
       credentials,
       context: () => this.context(),
       clientAuth: credentials.config.clientAuth,
-      // `HttpPort` tells a plain caller to use HTTPS.
+      // Always accept plain connections, so that `HttpPort` can tell such clients to use HTTPS.
       allowsPlain: true,
       // A browser may keep the handshake open while its user selects a certificate.
       timeoutMs: HTTP_LIMITS.idleTimeoutMs,
@@ -110,9 +110,9 @@ export class Https {
   }
 
   private logRefusal(address: string, { cause, reason, error }: Refusal): void {
-    // Browsers open spare connections and never use them.
+    // Log only failed handshakes, because browsers open extra connections and never use them.
     if (cause !== 'handshake') return;
-    // Name the client trust store: a client CA must never be added to the quorum trust store.
+    // Point the operator to the client trust store: a client CA must never be in the quorum's.
     const text = this.clientTrust
       ? reason.replace('ssl.quorum.trustStore', 'ssl.trustStore')
       : reason;
@@ -128,7 +128,7 @@ export class Https {
 
 /**
  * Whether a verified chain leads to one of `authorities`. OpenSSL does not report which authority
- * it used, and the caller chose the certificates, so each signature is checked again.
+ * it used, and the client chose which certificates to send, so each signature is checked again.
  */
 function chainsToAuthority(
   [certificate, ...issuers]: readonly X509Certificate[],

@@ -1,7 +1,7 @@
 /**
  * Sends requests in order, and decides what a failure means. A request waits here while there is no
- * connection, so whatever reaches the session has really been sent. After a lost connection, only
- * repeatable requests are sent again; any other fails with the outcome `unknown`.
+ * connection, so the queue knows which requests have been sent. After a lost connection, it resends
+ * the repeatable ones; any other request that was sent fails with the outcome `unknown`.
  */
 import { hasCode, MultiError, ZooKeeperError } from '../client/client-error.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
@@ -15,7 +15,7 @@ export interface Request<T> {
   readonly path: string | undefined;
   /** True for reads, and for writes that do no harm when they are applied twice. */
   readonly isRepeatable: boolean;
-  /** Send it only in this session, and fail with SessionExpired when that has ended. */
+  /** If set, the request is bound to this session, and fails with SessionExpired once it ends. */
   readonly session?: Session | undefined;
   send(client: ZooKeeperClient, session: Session): Promise<T>;
 }
@@ -24,7 +24,7 @@ interface Call {
   readonly request: Request<unknown>;
   readonly order: number;
   readonly resolve: (value: unknown) => void;
-  /** Takes an error of the session, or one of the library's codes. */
+  /** Takes an error from the underlying client, or an `ErrorCode`. `toError` converts both. */
   readonly reject: (failure: unknown) => void;
   isSettled: boolean;
   isSent: boolean;
@@ -76,7 +76,7 @@ export class RequestQueue {
         else this.waiting.add(added);
       })) as T;
     } catch (failure) {
-      // Created here, after an `await`, so that its stack trace leads to the caller.
+      // Create the error here, after an `await`, so that its stack trace leads to the caller.
       throw this.toError(failure, request, call?.isSent === true, deadline);
     } finally {
       cancel?.();

@@ -44,7 +44,7 @@ export class SessionGate {
     }
     if (this.local === null || this.closedSessions.has(session)) return EXPIRED;
     const isOwn = owner === this.sid;
-    // The leader knows its own local sessions, whose ids begin with its sid.
+    // A local session of the leader can be checked here. Its id begins with the leader's sid.
     if (isOwn || session.hi >>> 24 === (this.sid & 0xff)) {
       return isOwn && this.local.has(session) ? LOCAL : EXPIRED;
     }

@@ -43,7 +43,7 @@ export interface BoardProbeResult {
   readonly isResponding: boolean;
   /** Whether the other servers report it as online; null while none of them has a leader. */
   readonly isOnline: boolean | null;
-  /** Set if its server is not a member, so that the others never report it. */
+  /** Its server is not a member, so the other servers will never report it as online. */
   readonly isUnlisted?: boolean;
   /** All other servers that are offline. */
   readonly offline: readonly number[];

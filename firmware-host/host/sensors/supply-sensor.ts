@@ -70,7 +70,7 @@ export class SupplySensor {
     const { line, ups } = this;
     const lineReading = line?.reading;
     const mains = lineReading?.state === 'known' ? lineReading : (ups?.mains ?? lineReading);
-    // While the UPS state is unknown, send no alarm update, so that the last one expires.
+    // While the UPS state is unknown, send no alarm reading; the server lets the last one expire.
     const isReported = ups !== null && (ups.alarmReason !== null || ups.mains.state === 'known');
     const alarm = { reason: ups?.alarmReason ?? '', count: this.alarmCount };
     this.options.report([
@@ -88,7 +88,7 @@ export class SupplySensor {
     this.options.onPowerFailure(alarmReason);
   }
 
-  /** Logs each problem with the service once, and the recovery. */
+  /** Logs once when a problem with the UPS service appears, and once when the service recovers. */
   private logProblem(problem: string | null): void {
     const { log, supplies } = this.options;
     if (problem === this.lastProblem) return;

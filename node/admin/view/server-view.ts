@@ -31,7 +31,7 @@ import type {
 
 /** The ZooKeeper release that Picket is compatible with. Tools parse it from the version prefix. */
 const ZOOKEEPER_VERSION = '3.9.5';
-/** Read at startup: an upgrade replaces or removes the file while the server runs. */
+/** Read at startup, because an upgrade may replace or remove this file while the server runs. */
 const BUILT_ON = readBuildTime();
 
 export interface ViewContext {
@@ -235,7 +235,7 @@ function leaderView(runtime: PeerRuntime): LeaderView | undefined {
     return undefined;
   const learners = [...leading.learners];
   const synced = learners.filter((learner) => learner.phase === 'synced');
-  // With dynamic reconfiguration: servers that are not added yet, or have been removed.
+  // Non-voting followers: servers that a reconfiguration has removed, or has not added yet.
   const nonVoting = synced.filter((learner) => learner.isObserver && learner.getsProposals);
   return {
     learners: learners.length,

@@ -9,7 +9,7 @@ import type { SupplyConfig } from '../../config/peer-config.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { formatTable } from './table-lines.ts';
 
-/** Whole words, up to the 37 columns that an 80-column terminal leaves for the action. */
+/** Wraps the action at word boundaries, to the 37 columns left on an 80-column terminal. */
 const ACTION_LINE_PATTERN = /\S.{0,36}(?= |$)/g;
 
 export interface PolicyLinesOptions extends Pick<BoardSensorsOptions, 'rules' | 'root' | 'device'> {

@@ -1,6 +1,6 @@
 /**
- * Reads the hardware description in a child process. The library that collects it would stay in the
- * host agent's memory, and would block its event loop for hundreds of milliseconds.
+ * Reads the hardware description in a child process. Inside the host agent, the library that
+ * collects it would stay in memory and block the event loop for hundreds of milliseconds.
  */
 import { execFile } from 'node:child_process';
 import path from 'node:path';

@@ -1,7 +1,7 @@
 /**
- * Collects what can be seen of each member from this board. It sends only four-letter words, and
- * only to client ports. On election and quorum ports it connects and closes without sending a byte,
- * which Picket neither logs nor counts as a refusal.
+ * Probes each member of the ensemble from this board. It sends only four-letter words, and only to
+ * client ports. On election and quorum ports it connects and closes without sending a byte, which
+ * Picket neither logs nor counts as a refusal.
  */
 import { isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -23,9 +23,7 @@ export interface Contact {
   readonly endpoint: Endpoint;
   readonly port: PortState;
   readonly response: StatusResponse;
-  /**
-   * The server's clock minus this process's, reduced by the uncertainty of the query's duration.
-   */
+  /** The server's clock minus ours: the smallest offset that the round trip cannot explain. */
   readonly clockOffsetMs?: number;
 }
 
@@ -34,7 +32,7 @@ export interface Member extends ServerSpec {
   readonly addresses: readonly string[];
   /** One of the addresses belongs to this machine. */
   readonly isHere: boolean;
-  /** Undefined without an address, and for the local server while it is stopped. */
+  /** Undefined if the name does not resolve, and for the local server while it is stopped. */
   readonly ports: { readonly election: PortState; readonly quorum: PortState } | undefined;
   /** Undefined if its client port is unknown. */
   readonly contact: Contact | undefined;
@@ -45,16 +43,16 @@ export interface Survey {
   readonly members: readonly Member[];
   /** The result on the local client port. If the server is stopped, another program may respond. */
   readonly own: Contact | undefined;
-  /** Each server's own report, by the id that it gave. */
+  /** Each server's `brds` response, keyed by the sid in that response. */
   readonly views: ReadonlyMap<number, BrdsResponse>;
-  /** A report that includes a leader, if there is one. */
+  /** The leader's `brds` response, or else any response that names a leader. */
   readonly leaderView: BrdsResponse | undefined;
 }
 
 export const QUERY_TIMEOUT_MS = 2000;
 const LOOKUP_TIMEOUT_MS = 3000;
 
-/** `endpoint` is the local server's client port. `extra` are those of other servers. */
+/** `endpoint` is the local server's client port. `extra` lists client ports of other servers. */
 export async function surveyEnsemble(
   local: LocalServer,
   endpoint: Endpoint | undefined,
@@ -106,7 +104,7 @@ export function hasResponded(contact: Contact | undefined): boolean {
   return contact !== undefined && contact.response.kind !== 'noResponse';
 }
 
-/** A server's report on itself, or else that of another server. */
+/** The state of board `sid`, as reported by its own server, or else by another server. */
 export function boardOf({ views, leaderView }: Survey, sid: number): BoardView | undefined {
   const [anyView] = views.values();
   return (views.get(sid) ?? leaderView ?? anyView)?.boards.find((board) => board.sid === sid);
@@ -123,7 +121,7 @@ export function isWorking(survey: Survey): boolean {
   });
 }
 
-/** The version of a server's members; 0 before the first reconfiguration. */
+/** A server's configuration version; 0 before the first reconfiguration. */
 export function versionOf({ reconfigured }: BrdsResponse): number {
   return Number.parseInt(reconfigured?.version ?? '0', 16);
 }
@@ -169,7 +167,7 @@ async function surveyMember(
   return { ...member, ports: { election, quorum }, contact: contacted };
 }
 
-/** Undefined if the client port is a guess, and may be that of another server. */
+/** Undefined if the client port had to be guessed and may belong to another server. */
 async function contactMember(
   { sid, host, addresses, isHere, electionPort, ...line }: Member,
   servers: readonly ServerSpec[],
@@ -186,8 +184,8 @@ async function contactMember(
   const contact = await contactServer({ ...endpoint, ...address });
   const isShared = isHere || servers.some((it) => it.sid !== sid && it.host === host);
   if (port || !isShared || viewOf(contact)?.askedSid === sid) return contact;
-  // If the local server listens only on an address that this member does not have, it cannot be the
-  // one that responded.
+  // Accept the response if it cannot be from the local server, because the local server listens
+  // only on an address that this member does not have.
   const hasOwnAddress = isHere && isIP(endpoint.host) !== 0 && !addresses.includes(endpoint.host);
   return hasOwnAddress && contact.port === 'open' ? contact : undefined;
 }

@@ -84,7 +84,8 @@ export async function runPower(
   let outcome: PowerOutcome;
   try {
     outcome = await sendToLocalAgent(config, command, (text, isProgress) => {
-      // With --json, omit progress updates, so that the last line on stderr names the current step.
+      // With --json, print steps but no progress updates. The lab takes the time of the last line
+      // on stderr as the time at which the relay switched.
       if (!(isProgress && options.json)) printError(`${text}\n`);
     });
   } catch (error) {
@@ -202,7 +203,7 @@ export function formatOverrideCommand(
   return `${args.join(' ')} --anyway ${number}`;
 }
 
-/** Whether this process runs as root through `sudo`, so that the repeated command needs it too. */
+/** Whether this process runs as root through `sudo`. If so, the override command needs `sudo`. */
 export function isUnderSudo(uid = process.getuid?.(), env = process.env): boolean {
   const { SUDO_USER: user } = env;
   return uid === 0 && user !== undefined;

@@ -1,8 +1,8 @@
 /**
- * Runs a command for no longer than a lock is held. With T the session timeout, the lock is in
- * doubt T/2 after the ensemble last confirmed the session, and another contender can get it T/6
- * later. The command gets SIGTERM at T/2, and SIGKILL after a grace period of T/8. The watchdog
- * also sends that SIGKILL, in case this process (the wrapper) is frozen or dead by then.
+ * Runs a command only while a lock is held. Let T be the session timeout. T/2 after the ensemble
+ * last confirmed the session, the lock is presumed lost ("in doubt"), and another contender can get
+ * it T/6 later. The command gets SIGTERM at T/2, and SIGKILL after a grace period of T/8. A second
+ * process (watchdog.ts) also sends that SIGKILL, in case this one (the wrapper) is frozen or dead.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -39,7 +39,8 @@ const POLL_PER_TIMEOUT = 1 / 24;
 const LEFTOVER_NOTICE_MS = 1000;
 /**
  * The watchdog needs the command's pid, and the command must not run without the watchdog. So a
- * shell waits for a line on fd 3 and then execs the command. It exits if this process dies first.
+ * shell starts first, waits for a line on fd 3, and then execs the command under the same pid. The
+ * shell exits if this process dies before sending the line.
  */
 const GATE = 'read -r _ <&3 && exec "$@" 3<&-';
 
@@ -59,7 +60,7 @@ export async function runGuarded(options: GuardOptions): Promise<GuardResult> {
 class GuardedProcess {
   private readonly options: GuardOptions;
   private readonly gate: Writable;
-  /** The argument for `kill`. */
+  /** The pid to signal, negated to signal its whole process group. */
   private readonly target: number;
   private readonly exited: Promise<number>;
   private killAtMs: number | undefined;
@@ -115,7 +116,7 @@ class GuardedProcess {
       clearTimeout(timer);
     }
     this.isGone = true;
-    // After a pause, the command may have been killed by the watchdog, or have outlived the lock.
+    // If this process was paused, the watchdog may have fired, or the lock may have been lost.
     this.checkLock();
     return exitCodeOf(code, signal);
   }
@@ -136,7 +137,8 @@ class GuardedProcess {
     if (this.isLost) return;
     if (!lock.isHeld) {
       const loss: unknown = lock.signal.reason;
-      // Only an in-doubt lock gets a grace period; otherwise the next holder may be running.
+      // Only an in-doubt lock gets a grace period. After any other loss, the next holder may
+      // already be running.
       const isInDoubt = isError(loss) && loss.reason === 'in-doubt';
       this.lose(isError(loss) ? loss.detail : 'the lock was lost', isInDoubt);
     } else if (this.killAtMs !== undefined && performance.now() >= this.killAtMs) {
@@ -155,7 +157,7 @@ class GuardedProcess {
   }
 
   private forward(signal: NodeJS.Signals): void {
-    // The terminal has sent these to the command too.
+    // The terminal already sends these to a foreground command, so do not send them twice.
     const isFromKeyboard = signal === 'SIGINT' || signal === 'SIGQUIT';
     if (!(this.options.isForeground && isFromKeyboard && isatty(0))) this.signal(signal);
   }

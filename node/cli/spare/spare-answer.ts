@@ -1,7 +1,7 @@
 /**
  * Decides whether a board is safe to take down, for both `picket spare` and `picket power`.
- * Normally the leader supplies the answer. If it runs ZooKeeper or an earlier Picket, each server
- * is queried individually, and unreachable servers do not count.
+ * Normally the leader supplies the answer. If the leader runs ZooKeeper or an earlier Picket, each
+ * server is queried individually, and unreachable servers do not count toward the quorum.
  */
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { Endpoint } from '../../client/transport.ts';
@@ -66,7 +66,7 @@ async function fetchLatestView(server: Endpoint, first: BrdsResponse): Promise<E
     };
   }
   if (latest.kind === 'srvr') return { response: first, status };
-  // The leader may have died since. If so, the other servers have noticed by now.
+  // The leader may have died. Query the first server again, which would have noticed by now.
   const retry = await queryServer(server);
   if (retry.kind !== 'boards') return { response: first, status: { ...status, leaderSid: null } };
   return { response: retry.boards, status: await queryEnsembleStatus(retry.boards, server) };

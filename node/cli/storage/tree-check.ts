@@ -1,6 +1,6 @@
 /**
  * Compares a written snapshot with its source tree, znode by znode, to avoid holding a second tree
- * in memory. Comparing digests would miss ACLs and sessions.
+ * in memory. Comparing digests would not be enough: they cover neither ACLs nor sessions.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { SessionId } from '../../core/session-id.ts';

@@ -10,7 +10,7 @@ import { queryState } from './srvr.ts';
 
 const POLL_INTERVAL_MS = 500;
 const POLL_TIMEOUT_MS = 2000;
-/** Polls without a leader before reporting it. A normal election takes fewer. */
+/** "No leader" is reported after this many polls without one. A normal election takes fewer. */
 const LEADERLESS_POLLS = 4;
 
 export interface PollResult {

@@ -184,7 +184,7 @@ export function generateZooCfg(plan: UpPlan, server: ServerPlan, superDigest: st
   return `${lines.join('\n')}\n`;
 }
 
-/** The zoo.cfg lines of the optional features of the bridge. */
+/** The zoo.cfg lines for the optional features of the MQTT bridge. */
 export function mqttFeatureLines(options: UpOptions): string[] {
   const values = Object.entries({
     values: options.mqttValues,

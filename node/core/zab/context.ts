@@ -37,11 +37,11 @@ export interface ZabConfig extends HeartbeatConfig {
   readonly boot: string;
   /** Committed transactions kept for learners. A learner that is further behind gets a snapshot. */
   readonly historyWindow: WindowLimits;
-  /** An empty peer may take part in the first start of an ensemble. */
+  /** A peer without data may take part in the first start of an ensemble (`db.autocreate`). */
   readonly mayStartEmpty: boolean;
   /** The peer is configured as standalone, so it ignores any remembered voter lists. */
   readonly isStandalone: boolean;
-  /** The random id to propose if the ensemble has none. If absent, this peer does not use ids. */
+  /** The random id to propose if the ensemble has none. If absent, ensemble ids are not used. */
   readonly newEnsembleId?: string;
   /** The members in zoo.cfg. Present only if dynamic reconfiguration is enabled. */
   readonly reconfigurable?: Membership;
@@ -60,7 +60,7 @@ export interface StoredState {
   readonly mustResync?: boolean;
   /** The voter lists that the last `storeVoters` output stored. */
   readonly remembered?: readonly VoterList[];
-  /** The id that the last `storeId` output stored. */
+  /** The ensemble id that the last `storeId` output stored. */
   readonly ensemble?: EnsembleId | null;
   /** The operator has declared this peer's data complete, with the file `initialize`. */
   readonly isBootstrapping?: boolean;
@@ -86,7 +86,7 @@ export function buildTrailer({ heartbeatMs, boot }: ZabConfig): Trailer {
   };
 }
 
-/** Builds LEADERINFO. `acknowledged` is the last zxid that the learner must still have. */
+/** Builds LEADERINFO. A learner whose history ends before `acknowledged` has lost data. */
 export function buildLeaderInfo(
   { config, configurations }: ZabContext,
   epoch: number,
@@ -123,13 +123,13 @@ export class ZabContext {
   private outputs: Output[] = [];
   private lastToken = 0;
   private lastAttempt = 0;
-  /** The last successor named in a leadership transfer whose epoch this peer has accepted. */
+  /** The successor of the last leadership transfer in which this peer accepted the new epoch. */
   successor: Successor | null = null;
   /** The link to the successor during a leadership transfer. */
   successorLink: SuccessorLink | null = null;
   /** The tree may be corrupt. A snapshot must replace it before this peer serves or leads. */
   mustResync: boolean;
-  /** The voter lists whose majorities this peer needs before it follows or leads. */
+  /** The known voter lists. This peer needs a majority of each before it follows or leads. */
   readonly members: MembershipMemory;
   readonly identity: EnsembleIdentity;
   readonly affiliations = new Affiliations(this);
@@ -260,7 +260,7 @@ export class ZabContext {
     const records = this.configurations?.withMembership(contents) ?? contents;
     this.lastToken += 1;
     const token = this.lastToken;
-    // Appends issued at about the same time share an entry.
+    // Appends issued at about the same time share an entry in `appends`.
     const newest = this.appends[this.appends.length - 1];
     if (newest !== undefined && this.nowMs - newest.sinceMs < COALESCE_MS) newest.token = token;
     else this.appends.push({ token, sinceMs: this.nowMs });
@@ -324,7 +324,7 @@ export class ZabContext {
     return this.lastToken;
   }
 
-  /** Records the promise not to follow a leader of an epoch before `epoch`. */
+  /** Stores `epoch` as acceptedEpoch: the promise not to follow a leader of an earlier epoch. */
   promise(epoch: number, onDurable: () => void): void {
     this.history.acceptedEpoch = Math.max(this.history.acceptedEpoch, epoch);
     this.append([{ type: 'promise', epoch }], onDurable);

@@ -57,7 +57,7 @@ export interface MembersRecord {
   readonly members: StoredMembership;
 }
 
-/** Whether this peer has a vote from this point on: see amnesia.ts. */
+/** This peer loses its vote (its disk is new or has lost data) or regains it: see amnesia.ts. */
 export interface VoteRecord {
   readonly type: 'vote';
   readonly hasVote: boolean;

@@ -32,7 +32,7 @@ export const PacketType = {
   leaderInfo: 17,
   ackEpoch: 18,
   informAndActivate: 19,
-  /** Picket only: sent to peers that announced digest comparison. */
+  /** Picket only: sent to peers that announced support for digest comparison. */
   digest: 0x5001,
   diverged: 0x5002,
   /** Picket only: sent to learners that announced support for leadership transfer. */
@@ -55,7 +55,7 @@ export interface SessionTouch {
 export interface Trailer {
   /** From a learner: derived from its cluster key, empty without one (runtime/key-check.ts). */
   readonly keyProof?: string;
-  /** From a leader: the learner's `keyProof` does not match its own key. */
+  /** From a leader: the learner's `keyProof` does not match the leader's cluster key. */
   readonly keyDiffers?: boolean;
   /** The peer supports heartbeats, at this interval. */
   readonly heartbeatMs?: number;
@@ -67,7 +67,7 @@ export interface Trailer {
   readonly digests?: number;
   /** The peer supports cumulative ACKs and COMMITs, which also cover all earlier transactions. */
   readonly supportsCumulativeAcks?: boolean;
-  /** From a learner: whether it has a vote (see amnesia.ts). Default: true. */
+  /** From a learner: false if its disk is new or has lost data (see amnesia.ts). Default: true. */
   readonly hasVote?: boolean;
   /** From a leader: the last committed zxid that this learner has acknowledged to it. */
   readonly acknowledged?: Zxid;
@@ -166,7 +166,7 @@ export interface NewLeaderMessage {
 export interface UpToDateMessage {
   readonly type: 'upToDate';
 }
-/** From the leader: no sessions. From a learner: the sessions touched since its last ping. */
+/** A learner's ping lists the sessions touched since its last ping. The leader's lists none. */
 export interface PingMessage {
   readonly type: 'ping';
   /** A learner echoes it. A Picket leader uses it to number its pings (leader/pending-syncs.ts). */
@@ -242,7 +242,7 @@ export interface BoardMessage {
   readonly type: 'board';
   readonly report: BoardReport;
 }
-/** The leader's view of all boards. Field names are wire format keys; `news` has the summaries. */
+/** The leader's view of all boards: `news` has their summaries. The field names are wire keys. */
 export interface BoardsMessage {
   readonly type: 'boards';
   readonly news: readonly BoardSummary[];
@@ -252,7 +252,7 @@ export interface BoardsMessage {
   readonly mayGo: readonly number[];
 }
 
-/** From the leader: the id to store. From a learner: it has stored this provisional id. */
+/** The leader sends the ensemble id. A learner echoes a provisional id once it has stored it. */
 export interface EnsembleMessage {
   readonly type: 'ensemble';
   readonly ensemble: EnsembleId;

@@ -33,7 +33,7 @@ export interface SummaryAnswer {
 /** Above these limits, a headline gives a count instead of listing faults or leaders. */
 const FAULTS_NAMED_MAX = 2;
 const LEADERS_NAMED_MAX = 3;
-/** The lab polls each board separately, so a shorter overlap may be a sampling artifact. */
+/** A shorter overlap of two leaders may be an artifact of polling each board separately. */
 const OVERLAP_MS_MIN = 500;
 
 export function buildSummaryAnswers(record: RunRecord): SummaryAnswer[] {

@@ -15,7 +15,7 @@ import type { SegmentImage } from './segment-image.ts';
 
 export const TEMPORARY_SUFFIX = '.tmp';
 export const SPARE_NAME = /^[0-9a-f]{16}\.spare$/;
-/** A new file is flushed in pieces, so that no batch has to wait for the whole file. */
+/** A new file is flushed in pieces, so that journal appends never wait for the whole file. */
 const FILL_BYTES_MIN = 256 * 1024;
 const PIECES_MAX = 64;
 /** The smallest read that bypasses the page cache. */
@@ -24,7 +24,7 @@ const DIRECT_READ_BYTES = 4096;
 /** The callback methods of a disk. BlockingDisk implements them synchronously. */
 export interface CallbackDisk
   extends Pick<Disk, 'open' | 'rename' | 'remove' | 'syncDirectory' | 'readDirect'> {
-  /** Free disk space. Only BlockingDisk implements this, so it is checked only at startup. */
+  /** Free disk space. Checked only at startup, because only BlockingDisk implements this. */
   freeBytes?(directory: string): number;
 }
 
@@ -75,7 +75,7 @@ export class SegmentPool {
     else this.openSpare(image.seq, open);
   }
 
-  /** Writes the last bytes of a sealed segment and closes its file. */
+  /** Writes the last bytes of a finished (sealed) segment and closes its file. */
   writeAndClose(file: DiskFile, bytes: Buffer, offset: number, done: Done): void {
     const steps: Step[] = [(next) => file.write([bytes], offset, next), (next) => file.close(next)];
     this.inSeries(steps, this.trackOperation(done));
@@ -181,7 +181,10 @@ export class SegmentPool {
     });
   }
 
-  /** Verifies that the device stored the write. Stale data cannot match: its seed differs. */
+  /**
+   * Verifies that the device stored the write. The old contents of a recycled file cannot match,
+   * because each segment has its own checksum seed (see record.ts).
+   */
   private verifyOnDisk(file: DiskFile, written: Buffer, done: Done): void {
     this.options.disk.readDirect(file.path, 0, DIRECT_READ_BYTES, (error, bytes) => {
       if (error !== null || bytes === null) return done(error);

@@ -13,7 +13,7 @@ const timer = setInterval(() => {
     const text = fs.readFileSync(file, 'utf8');
     if (text.startsWith(`${owner} `)) {
       const count = text.slice(owner.length + 1).trimEnd();
-      // Keep the length constant, or a reader could see partial contents.
+      // Overwrite in place at a constant length, so that a reader never sees a truncated file.
       const next = String(Number(count) + 1).padStart(count.length, '0');
       fs.writeFileSync(file, `${owner} ${next}\n`, { flag: 'r+' });
       return;

@@ -83,7 +83,8 @@ export function decodeRequest(
 }
 
 function decodePlainSet(base: string, rest: string, payload: Uint8Array): Request | InvalidRequest {
-  // Only the state topic's spelling is accepted, or %2F could get around a broker's ACL.
+  // The path must be escaped exactly as in its state topic. Otherwise an alternative spelling, such
+  // as %2F for a slash, could bypass a broker's ACL.
   const path = rest === '/' ? undefined : topicToPath(base, stateTopic(base, '/') + rest);
   const header = { id: null, op: 'set', path: echoedPath(path), isPlain: true } as const;
   return validated(header, () => {
@@ -104,7 +105,7 @@ function decodeJson(name: string, payload: Uint8Array): Request | InvalidRequest
   // `mosquitto_pub -f` sends files as editors save them, with a byte-order mark or in UTF-16.
   const decoded = isTooLarge ? undefined : decodeText(payload);
   const fields = decoded && parseObject(decoded.text);
-  // This is a reply that a client has fed back. Answering it would keep that loop running.
+  // Only replies have `ok`. If a client republishes replies, answering them would loop forever.
   if (fields !== undefined && 'ok' in fields) return undefined;
   const { id = null, path, version = -1, sequential: isSequential = false } = fields ?? {};
   const op = isOperation(name) ? name : null;
@@ -114,7 +115,7 @@ function decodeJson(name: string, payload: Uint8Array): Request | InvalidRequest
     if (isTooLarge)
       throw badArguments(`the payload is above ${REQUEST_LIMITS.payloadBytesMax} bytes`);
     if (fields === undefined) throw badArguments('the payload must be JSON like {"path":"/lamp"}');
-    // Latin-1 is only a guess: for damaged UTF-8 it would silently store other characters.
+    // `decodeText` falls back to Latin-1, which would silently garble damaged UTF-8.
     if (decoded?.encoding === 'Latin-1')
       throw badArguments('the payload is not UTF-8; convert it, or send the data as base64');
     checkFields(op, fields);
@@ -164,7 +165,7 @@ function decodeData(op: Operation, { data, encoding }: JsonObject): Data {
     throw badArguments('data must be text in quotes, like "21.5", or null');
   }
   if (encoding === undefined) return checkSize(new TextEncoder().encode(data));
-  // Node.js skips invalid characters, which would silently store other bytes.
+  // Check by encoding again: Node.js skips invalid characters, so wrong bytes could be stored.
   const bytes = Buffer.from(data, 'base64');
   const compact = (text: string): string => text.replace(/[\s=]/g, '');
   if (compact(bytes.toString('base64')) !== compact(data)) throw badArguments('data is not base64');

@@ -1,6 +1,6 @@
 /**
- * Tracks a port's outbound backlog, per connection and in total. The per-connection limit is not
- * enough: a thousand connections just below it would still exhaust memory.
+ * Tracks a port's unsent bytes, per connection and in total. A per-connection limit alone is not
+ * enough: a thousand connections just below that limit would still exhaust memory.
  */
 export class OutboundBacklog<C> {
   private readonly bytesMax: number;

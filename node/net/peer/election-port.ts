@@ -37,7 +37,7 @@ import { ElectionLink, type ElectionLinkHandlers } from './election-link.ts';
 import { Refusal } from './security/refusals.ts';
 
 export interface ElectionHandlers {
-  /** `from` is the sender's sid, negative for an observer without one. */
+  /** `from` is the sender's sid, or a negative number for an observer that has no sid. */
   onNotification(from: number, notification: Notification, remoteAddress: string): void;
   onLinkUp?(sid: number): void;
   onLinkDown?(sid: number): void;
@@ -76,7 +76,7 @@ export interface ElectionPortOptions {
    * servers has missed.
    */
   readonly mayHaveMoved?: (sid: number, vote: Notification, remoteAddress: string) => boolean;
-  /** Whether a server keeps refusing our handshakes. That is logged once, not for every retry. */
+  /** Whether a server keeps refusing our handshakes. If so, retries are logged at debug level. */
   readonly isRefusedBy?: (sid: number) => boolean;
   readonly log: Log;
   readonly timers?: Timers;
@@ -98,13 +98,13 @@ interface PeerSlot {
   /** Dials in progress. The first to connect cancels the others. */
   readonly dials: Set<Socket>;
   dialedAtMs: number;
-  /** The peer's last vote advertised no heartbeat interval. */
+  /** The peer's last vote advertised no heartbeat interval, so the peer is not pinged. */
   lacksPings: boolean;
   /** A connection timed out, and none has been shown to work since. */
   hasTimedOut: boolean;
   /**
-   * Cancels the next identity check. Set while the peer on `link` does not respond at its
-   * configured address.
+   * Cancels the next identity check (see election-identity.ts). Non-null while the peer on `link`
+   * is unverified, because it does not respond at its configured address.
    */
   cancelRecheck: Cancel | null;
   lastNotification: Buffer | null;
@@ -409,15 +409,15 @@ export class ElectionPort {
         if (wantsCallback) this.dialBack(slot);
       },
       onChecked: (link, vote, verdict) => {
-        // An unverified claimant replaces a connection only if that connection is older than the
-        // probe and the probe could not reach the configured address.
+        // An unverified claimant (see election-claims.ts) replaces a link only if the identity
+        // probe could not reach the configured address, and the link is older than that probe.
         const mayTakeSlot =
           slot.link === null || (verdict === 'unreachable' && slot.link === previousLink);
-        // Refuse an unverified voter unless it has the largest sid. A server with a larger sid
-        // dials the configured address, so it could never reach this voter or join its quorum.
+        // Refuse an unverified voter unless it has the largest sid. Servers with larger sids dial
+        // the configured address, so they could never reach this voter or form a quorum with it.
         const isUnreachableByOthers = this.voters.has(sid) && sid < Math.max(...this.voters);
-        // Admit a server that may have moved: whichever side missed the reconfiguration learns of
-        // it over this connection.
+        // Admit a server whose address a reconfiguration may have changed. Whichever side missed
+        // that reconfiguration learns of it over this connection.
         const mayHaveMoved =
           verdict === 'unreachable' &&
           this.options.mayHaveMoved?.(sid, vote, remoteAddress) === true;
@@ -459,7 +459,7 @@ export class ElectionPort {
     });
   }
 
-  /** Handles a callback request from a smaller sid, whose end of the connection may be dead. */
+  /** Handles a callback request from a smaller sid. Drops the existing link, which may be dead. */
   private dialBack(slot: PeerSlot, address?: NetAddress): void {
     this.options.log.debug(`server ${slot.sid} requested a callback`);
     if (slot.link !== null) slot.mayReorderUntilMs = this.timers.nowMs() + DIAL_BACKOFF_MIN_MS;
@@ -469,7 +469,7 @@ export class ElectionPort {
     this.dial(slot, address);
   }
 
-  /** Returns null if the guest is refused. `advertised` is the address that it advertises. */
+  /** Returns null if the guest is refused. `advertised` comes from its initial message. */
   private admitGuest(
     sid: number,
     advertised: NetAddress | undefined,

@@ -1,6 +1,6 @@
 /**
  * The leader's record of which boards may halt for a non-urgent fault. A permission is tied to the
- * link on which it was requested, and therefore to one epoch.
+ * quorum connection (`link`) on which it was requested, and therefore to one epoch.
  */
 import { canHaltSafely } from '../../core/boards/spare.ts';
 import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';

@@ -51,7 +51,7 @@ export async function decrypt(algorithm: Der, data: Buffer, password: string): P
       const decipher = createDecipheriv(cipher, key, iv);
       plain = Buffer.concat([decipher.update(data), decipher.final()]);
     }
-    // One wrong password in 256 yields valid padding.
+    // One wrong password in 256 yields valid padding, so also check that the result is valid DER.
     if (new Der(plain).encoded.length === plain.length) return plain;
   } catch {
     // Reported below.

@@ -21,7 +21,7 @@ export class SampleLog {
     this.clock = clock;
   }
 
-  /** If there are too many servers, those that come first in `servers` are recorded. */
+  /** Tracks at most `sampledServersMax` servers. New ones are added in the order of `servers`. */
   record(commitsPerSecond: number | null, servers: ReadonlyMap<number, ServerSample>): void {
     const slot = this.serial % SIZE;
     this.timesMs[slot] = this.clock.monotonicMs();

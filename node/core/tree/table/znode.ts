@@ -199,8 +199,9 @@ export class Znode implements ZnodeRecord, ChildNames {
 }
 
 /**
- * The Stat that a client sees. Its cversion also counts the deleted children. Its ephemeralOwner is
- * 0 for containers and TTL znodes, although the tree stores their type in that field.
+ * The Stat that a client sees. The stored cversion counts only child creations, whereas the Stat's
+ * also counts deletions. The Stat's ephemeralOwner is 0 for containers and TTL znodes, although the
+ * tree stores their type in that field.
  */
 export function statOf(node: Znode): Stat {
   const numChildren = node.numChildren;

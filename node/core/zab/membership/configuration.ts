@@ -14,7 +14,7 @@ export interface Membership {
   readonly groups: ReadonlyMap<number, readonly number[]>;
   /** Each participant's weight, if there are groups. */
   readonly weights: ReadonlyMap<number, number>;
-  /** The zxid of the reconfiguration, the suffix of a dynamic file's name, or 0. */
+  /** The zxid of the last reconfiguration, or the version in a dynamic file's name; else 0. */
   readonly configVersion: number;
 }
 
@@ -44,7 +44,7 @@ export function isReconfiguration(version: number): boolean {
   return counterOf(version) !== 0;
 }
 
-/** Whether two configurations differ at most in their versions and in unused addresses. */
+/** Compares two configurations, ignoring the versions and all but each server's first address. */
 export function haveSameMembers(a: Membership, b: Membership): boolean {
   const format = ({ servers, groups, weights }: Membership): string =>
     formatMembership({ servers: servers.map(withFirstAddress), groups, weights, configVersion: 0 });

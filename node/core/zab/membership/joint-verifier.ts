@@ -1,7 +1,7 @@
 /** The quorum rule during a reconfiguration: a quorum of the old and of the new configuration. */
 import type { QuorumGroup, QuorumVerifier } from '../quorum-verifier.ts';
 
-/** Updated in place, so that every reference to it applies the current quorum rule. */
+/** Updated in place, so that all code that holds a reference sees the current quorum rule. */
 export class JointVerifier implements QuorumVerifier {
   participants: ReadonlySet<number>;
   observers: ReadonlySet<number>;

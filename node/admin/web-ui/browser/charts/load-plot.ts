@@ -3,7 +3,7 @@ import { signal } from '@preact/signals';
 
 type PlotModule = typeof import('./plot.ts');
 
-/** bundle-web-ui.js defines the script's URL, and the script defines its exports. */
+/** bundle-web-ui.js defines `PLOT_SCRIPT` (a URL). That script sets the global `picketPlot`. */
 declare const PLOT_SCRIPT: string;
 declare const picketPlot: PlotModule;
 
