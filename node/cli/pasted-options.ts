@@ -57,7 +57,7 @@ function findOption(command: Command, name: string): { flag: string; option: Opt
 }
 
 function normalizeOptionValue(option: Option, word: string): string {
-  // A URL may contain a password, so only strip the surrounding quotes.
+  // A URL may contain a password, which normalizing could alter, so only strip the outer quotes.
   if (/<url>/i.test(option.flags)) return word.replace(/^[“„‘](.*)[”“’]$/, '$1');
   return option.parseArg !== undefined || option.long === '--server' ? normalizeValue(word) : word;
 }

@@ -48,7 +48,8 @@ export class MemberWatch {
     if (server === undefined || this.isWatching) return;
     this.isWatching = true;
     this.options.send({ type: OpCode.getData, path: CONFIG_PATH, watch: true }, (err, body) => {
-      // An ACL may hide the znode, and ZooKeeper 3.4 has none. The connect string still works.
+      // Ignore errors: an ACL may hide the config znode, and ZooKeeper 3.4 does not have it. The
+      // client then keeps using the servers in the connect string.
       if (err === 0) this.updateMembers(Buffer.from(decodeGetDataReply(body).data ?? []), server);
     });
   }

@@ -48,7 +48,8 @@ export class OriginGuard {
     hosts: string[],
     { isProxied, tls }: Source,
   ): boolean {
-    // Use Sec-Fetch-Site, as image and script requests lack an Origin. Allow following a link.
+    // Image and script requests have no Origin header, so check Sec-Fetch-Site too. A navigation is
+    // allowed, so that links from other sites work.
     if (isCrossSite(headers) && headers['sec-fetch-mode'] !== 'navigate') return true;
     if (headers.origin === undefined) return false;
     const [, scheme, origin] = /^(https?):\/\/(.+)$/.exec(headers.origin.toLowerCase()) ?? [];

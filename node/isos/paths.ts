@@ -1,4 +1,7 @@
-/** An entry's URL is its znode's path: /ISoS/SYSTEM/CES/SERVICE/ID. A CES is a service group. */
+/**
+ * Service registry paths. An entry's URL path is also its znode path: /ISoS/SYSTEM/CES/SERVICE/ID.
+ * A CES is a group of services.
+ */
 import { isInSubtree, validatePath } from '../core/tree/path.ts';
 import { HttpError } from '../http/http-error.ts';
 import { REGISTRY_LIMITS } from './limits.ts';

@@ -32,7 +32,7 @@ const TIMEOUT_MS_DEFAULT = 15_000;
 const SESSION_TIMEOUT_MS_DEFAULT = 10_000;
 /** The default of `jute.maxbuffer`. */
 const REQUEST_BYTES_MAX_DEFAULT = 0xfffff;
-/** How long `close` looks for a server, so that ephemerals do not linger until expiry. */
+/** How long `close` tries to reconnect, so that ephemerals do not linger until session expiry. */
 const CLOSE_RECONNECT_MS = 1_000;
 /** How long `close` waits for lock callbacks, as a fraction of the session timeout. */
 const CALLBACK_GRACE_PER_TIMEOUT = 1 / 6;
@@ -64,7 +64,7 @@ export class Connection {
   private hasConnected = false;
   private closing: Promise<void> | undefined;
 
-  /** `dial` replaces the options `tls` and `sasl`; `tls` then only says whether it uses TLS. */
+  /** A given `dial` overrides `tls` and `sasl`; `tls` then only indicates that `dial` uses TLS. */
   static async open(servers: string, options: ConnectOptions, dial?: Dial): Promise<Connection> {
     check('servers', servers, ['a string such as "pi1,pi2,pi3:2181"', STRING[1]]);
     checkOptions(options, CONNECT_RULES);
@@ -79,7 +79,7 @@ export class Connection {
     const connection = new Connection(servers, options, dial ?? dialOf(options));
     const deadline = connection.deadline(options);
     try {
-      // An empty request resolves as soon as there is a session.
+      // This no-op request sends nothing and resolves as soon as there is a session.
       const connected = connection.read(undefined, deadline, async () => undefined);
       await Promise.all([connected, ...logins.map((login) => connection.login(login, deadline))]);
     } catch (error) {
@@ -147,8 +147,9 @@ export class Connection {
     this.logins.push(login);
     this.credentials.push(credentials);
     const { scheme, bytes } = credentials;
-    // If the session ends first, the next one logs in; a rejected login closes the connection. The
-    // empty requests wait for a session, and fail if the connection has closed.
+    // Errors of `addAuth` can be ignored: if the session ends, the next session repeats the login,
+    // and a rejected login closes the connection. The two no-op requests wait for a session, and
+    // throw if the connection has closed.
     const answered = this.session.client.addAuth(scheme, bytes).catch(() => undefined);
     await this.read(undefined, deadline, async () => undefined);
     await until(deadline, answered);
@@ -173,7 +174,7 @@ export class Connection {
     return this.closing;
   }
 
-  /** The wait is limited, because a callback may ignore its signal or be awaiting `close`. */
+  /** Waits only briefly for lock callbacks: one may ignore its abort signal or await `close`. */
   private async closeSession(): Promise<void> {
     const { client } = this.session;
     if (this.callbacks.size > 0) {

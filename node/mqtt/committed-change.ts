@@ -1,4 +1,4 @@
-/** A committed change as the bridge receives it: one for each znode that a transaction touches. */
+/** A committed change as the MQTT bridge receives it: one per znode that a transaction touches. */
 import type { SessionId } from '../core/session-id.ts';
 import type { Stat } from '../core/tree/stat.ts';
 import type { Zxid } from '../core/zxid.ts';
@@ -43,7 +43,7 @@ export interface TreeSource {
   has(path: string): boolean;
   /** An upper bound on the number of published znodes. */
   count(): number;
-  /** The last change to the data or children of a selected znode, or of one of its ancestors. */
+  /** The last change to the data or children of a znode that `filter` selects, or its ancestors. */
   lastChangeZxid(filter: PathFilter): Zxid;
   /** The bridge id (see bridge-id.ts). Undefined until a leader has assigned it. */
   bridgeId(): string | undefined;

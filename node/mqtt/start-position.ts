@@ -26,7 +26,7 @@ export interface Leadership {
 export interface CursorMemory {
   /** The last cursor that this server sent during its current leadership. */
   sent: Cursor | undefined;
-  /** The last cursor received that has a chain. */
+  /** The last received cursor that has a `chain` field. */
   received: Cursor | undefined;
   /** The stream id of the last cursor that arrived live, rather than as a retained message. */
   liveStream: string | undefined;
@@ -108,7 +108,8 @@ function findResyncReason(cursor: Cursor | undefined, options: StartOptions): st
   }
   if (cursor.filter !== filter.fingerprint) return 'the last leader published other subtrees';
   if (cursor.isResyncing) return 'the previous resync did not finish';
-  // Version 0.2.0 neither updates nor clears values, and its cursor does not mention them.
+  // A Picket 0.2.0 leader neither updates nor clears the value topics, and its cursor has no
+  // `chain` or `hasValues`. For such a cursor, use `hasValues` of the last cursor with a chain.
   const hasValues = cursor.hasValues || (!cursor.chain && options.memory.received?.hasValues);
   if (publishesValues ? !cursor.hasValues : hasValues) return 'picket.mqtt.values was changed';
   return undefined;
@@ -119,7 +120,8 @@ function belongsToThisHistory(cursor: Cursor, options: StartOptions): boolean {
   const { ring, leadership, publishedTo, memory, filter } = options;
   if (isTakeOver(cursor)) return false;
   if (cursor.zxid > Math.max(leadership.zxid, publishedTo, memory.sent?.zxid ?? 0)) return false;
-  // A restored ensemble soon has higher zxids again, but not the event that the cursor names.
+  // The zxid alone is not enough, because a restored ensemble soon passes it again. Also check that
+  // this history has the last event that the cursor names.
   const last = ring.lastEventUpTo(cursor.zxid);
   if (last === undefined || !cursor.chain || cursor.filter !== filter.fingerprint) return true;
   return canBothBeLast(last, cursor.chain.previous);
@@ -128,7 +130,7 @@ function belongsToThisHistory(cursor: Cursor, options: StartOptions): boolean {
 /**
  * Whether the cursor's stream can be continued. A cursor older than the ring may have been rolled
  * back together with the ensemble, as after a power cut and a restore. Subscribers would then be
- * ahead of it, and mistake new events for duplicates.
+ * ahead of the cursor, and mistake new events for duplicates.
  */
 function hasCurrentStream({ zxid, chain }: Cursor, { ring, memory }: StartOptions): boolean {
   return ring.lastEventUpTo(zxid) !== undefined || chain?.stream === memory.liveStream;

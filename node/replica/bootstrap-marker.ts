@@ -1,7 +1,7 @@
 /**
- * Grants a vote to a server that cannot tell whether its data is complete (see
- * core/zab/amnesia.ts). The data counts as complete if dataDir contains ZooKeeper's bootstrap
- * marker, the file `initialize`, or if the server is the only voter.
+ * A server that may have lost data normally cannot vote (see core/zab/amnesia.ts). This module
+ * grants it the right to vote if dataDir contains ZooKeeper's bootstrap marker, the file
+ * `initialize`, or if the server is the only voter.
  */
 import path from 'node:path';
 import { buildQuorumVerifier } from '../config/config-text.ts';

@@ -1,7 +1,8 @@
 /**
- * Tracks a diverged server in dataDir/diverged. At the next startup, the journal and snapshots are
- * copied there for inspection, and the server must receive a leader's tree before it may serve or
- * lead. The journal stays in use, so the server keeps its accepted epochs and acknowledgments.
+ * Records in dataDir/diverged that this server's tree has diverged from the ensemble's. At the next
+ * startup, the journal and snapshots are copied there for inspection, and the server must receive a
+ * leader's tree before it may serve or lead. The journal stays in use, so the server keeps its
+ * accepted epochs and acknowledgments.
  *
  * The state is the name of a marker file: `found`, `copied` or `resynchronised`. Only the copy from
  * the last divergence is kept.

@@ -184,7 +184,7 @@ export function newClientPort(
     const listenPolicy = { ...policy, peerHosts, onChange: () => hooks.onWaiting?.() };
     return { listenHost: address ?? '', listenPort, listenPolicy };
   };
-  // A secure port that is in use is retried, because the server is useful without it.
+  // If the secure port is in use, retry instead of exiting: the server is useful without that port.
   const secure = endpoint(config.secureClientPort, config.secureClientPortAddress, {
     attemptsMax: 0,
   });
@@ -216,7 +216,7 @@ export function newClientPort(
   });
 }
 
-/** Synchronously loads the state saved by the previous incarnation. */
+/** Synchronously loads the ages of container and TTL znodes that the last incarnation saved. */
 export function newTransientAges(
   { config, disk, clock, log }: PeerRuntimeOptions,
   replica: Replica,

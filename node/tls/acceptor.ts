@@ -28,8 +28,8 @@ export interface AcceptorOptions {
   /** Maximum pending connections. Default: no limit, in which case the port must enforce one. */
   readonly pendingMax?: number;
   /**
-   * Whether handshakes are queued. Those between servers must not be, because that would delay a
-   * failover.
+   * Whether handshakes wait in a rate-limited queue. Must be false for connections between servers,
+   * because queuing would delay a failover.
    */
   readonly isRateLimited: boolean;
   readonly timers: Timers;
@@ -73,7 +73,7 @@ interface ServerSideSocket extends TLSSocket {
   _releaseControl(): void;
 }
 
-/** The first byte of TLS. Plain traffic starts with 0x00, 0xff, 0x5f or a letter. */
+/** The first byte of a TLS connection. Plain traffic starts with 0x00, 0xff, 0x5f or a letter. */
 const HANDSHAKE_RECORD = 0x16;
 /** Twice the largest TLS record. Reading from a queued connection pauses at this size. */
 const HELLO_BYTES_MAX = 32 * 1024;

@@ -1,6 +1,7 @@
 /**
- * Turns TLS settings into a secure context, and keeps it current. Files are compared by content,
- * because renewal tools replace them in many ways, and a board's clock may jump.
+ * Turns TLS settings into a secure context, and keeps it current. Changes are detected by file
+ * content, because timestamps are unreliable: renewal tools replace files in many ways, and a
+ * board's clock may jump.
  */
 import { createHash, type KeyObject, type X509Certificate } from 'node:crypto';
 import tls, { type SecureContext, type SecureContextOptions } from 'node:tls';
@@ -19,7 +20,10 @@ import { PasswordError, type StoreContent } from './stores/store.ts';
 
 export const RELOAD_INTERVAL_MS = 10_000;
 const PASSWORD_BYTES_MAX = 4096;
-/** A larger trust store holds the public CAs, of which some are always about to expire. */
+/**
+ * A trust store with more CAs is not monitored for expiry: it presumably holds the public CAs, some
+ * of which are always about to expire.
+ */
 const MONITORED_CAS_MAX = 20;
 
 /** Which stores must be configured. */
@@ -102,8 +106,8 @@ export class TlsCredentials {
 
   /**
    * Resolves to true if changed files were loaded, false if nothing changed, or the reason why the
-   * files are unusable. In that case `current` is unchanged, and the same files are not reported
-   * again.
+   * files are unusable. If they are unusable, `current` is unchanged, and the same files are not
+   * reported again.
    */
   async reload(): Promise<boolean | string> {
     let files: StoreFiles | string;

@@ -25,7 +25,7 @@ export async function readUps(service: UpsService): Promise<UpsReadings> {
 /** Interprets a status such as `OB DISCHRG LB` as NUT's `upsmon` does. */
 export function parseUpsStatus(text: string): Pick<UpsReadings, 'mains' | 'alarmReason'> {
   const flags = text.toUpperCase().split(' ');
-  // A calibration runs the battery down on purpose, with the mains present.
+  // A calibration (CAL) drains the battery on purpose, so treat it as mains present (OL).
   const source = flags.includes('CAL') ? 'OL' : flags.findLast((it) => it === 'OL' || it === 'OB');
   const isNearlyEmpty = source === 'OB' && flags.includes('LB');
   let alarmReason = isNearlyEmpty ? 'mains power is lost, and the UPS is nearly empty' : null;

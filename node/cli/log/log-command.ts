@@ -95,7 +95,7 @@ export function runVerify(target: string, options: LogOptions): Promise<number> 
   });
 }
 
-/** `target` is a dataDir, or a zoo.cfg, which may set the card's endurance rating. */
+/** `target` is a dataDir, or a zoo.cfg, which may set the SD card's endurance rating. */
 export function runWear(target: string, options: LogOptions): Promise<number> {
   return runTool(new Progress(), async () => {
     const isConfig = fs.statSync(target, { throwIfNoEntry: false })?.isFile() === true;

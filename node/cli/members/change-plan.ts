@@ -82,7 +82,10 @@ export function findRisks(
   return [...risks];
 }
 
-/** After an interrupted `replace`, the message names the step that is left. */
+/**
+ * Throws Failure if `joining` cannot be added. After an interrupted `picket members replace`, the
+ * error names the remaining step.
+ */
 function checkNewcomer(
   current: Membership,
   online: ReadonlySet<number>,
@@ -126,8 +129,9 @@ function checkNewcomer(
 }
 
 /**
- * Observers do not acknowledge proposals. If the new quorum needs this server, it is removed first,
- * so that it reconnects as a follower before it is added as a voter.
+ * Observers do not acknowledge proposals, so a promotion could not commit if the new quorum needs
+ * the promoted server. In that case, the server is removed first, so that it reconnects as a
+ * follower before it is added as a voter.
  */
 function planPromotion(
   current: Membership,

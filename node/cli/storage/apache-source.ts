@@ -99,8 +99,8 @@ export function withLocationHints(
 
 /**
  * Throws ApacheDataMissingError if a zoo.cfg pairs this dataDir with a separate dataLogDir that has
- * a log starting after `lastZxid`. This check is needed when only a directory was specified,
- * because its files do not reveal such a log.
+ * a log starting after `lastZxid`. If the user specified only a directory, nothing in it points to
+ * that log, so an import would silently lose the newer transactions.
  */
 export function expectNoLogElsewhere(dataDir: string, lastZxid: Zxid): void {
   for (const { file, dataLogDir } of findConfigs(dataDir)) {

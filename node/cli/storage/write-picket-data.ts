@@ -36,7 +36,8 @@ export async function writePicketData(
 ): Promise<void> {
   const { dataDir, dataLogDir } = directories;
   const idFile = path.join(dataDir, 'myid');
-  // Publish the journal last: a server does not start from the other files without it.
+  // Move the journal into place last: without it, a server does not start from the other files, so
+  // it never uses a partial import.
   const paths = [snapshotDirectoryOf(directories), journalDirectoryOf(directories)];
   if (!fs.existsSync(idFile)) paths.unshift(idFile);
   await stageAndPublish(paths, async () => {

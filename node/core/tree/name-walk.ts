@@ -1,9 +1,9 @@
 /**
- * A point-in-time listing of the children of a znode or the ephemerals of a session, written in
- * slices while the tree keeps changing. Before the tree removes a znode that the walk has not
+ * A point-in-time listing of the children of a znode or the ephemerals of a session, written out in
+ * time slices while the tree keeps changing. Before the tree removes a znode that the walk has not
  * visited, it notifies the walk, which saves the name. Znodes created later are skipped.
  *
- * Like `TreeWalk`, it tracks the visited rows in a bitmap.
+ * Like `TreeWalk`, the walk tracks the visited rows of the znode table in a bitmap.
  */
 import { Field, VisitedRows } from './table/znode-rows.ts';
 import type { NameSink, ZnodeTable } from './table/znode-table.ts';
@@ -66,7 +66,7 @@ export class NameWalk {
     this.onClose(this);
   }
 
-  /** Called after a znode is created, possibly in a reused row. */
+  /** Called after a znode is created. Its row may be a reused one, so mark it to be skipped. */
   created(row: number): void {
     if (this.source.has(row)) this.covered.add(row);
   }

@@ -1,7 +1,7 @@
 /** Znode path helpers. Validation follows ZooKeeper's PathUtils, as every client library does. */
 import { HASHED_LENGTH_MAX } from '../text-map.ts';
 
-/** Why `path` is invalid, or null. With `isSequential` it gets a suffix, so `/queue/` is valid. */
+/** Why `path` is invalid, or null. A sequential path gets a suffix, so `/queue/` is valid. */
 export function validatePath(path: string, isSequential: boolean): string | null {
   const fullPath = isSequential ? `${path}1` : path;
   if (fullPath.length === 0) return 'path is empty';

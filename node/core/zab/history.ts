@@ -49,7 +49,7 @@ export const DEFAULT_WINDOW_LIMITS: WindowLimits = {
   bytesMax: 4 * 1024 * 1024,
 };
 
-/** Above this, the oldest epochs are dropped. */
+/** The maximum length of `ancestry`; the oldest epochs are dropped first. */
 const ANCESTORS_MAX = 1000;
 
 export class History {
@@ -62,7 +62,7 @@ export class History {
   private base: Zxid;
   /** The newest committed transactions. */
   private readonly window = new TxnWindow();
-  /** Above `committed`, oldest first. */
+  /** The uncommitted transactions, oldest first. */
   private pending: HistoryEntry[] = [];
   private pendingBytes = 0;
   private readonly limits: WindowLimits;

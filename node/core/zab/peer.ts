@@ -48,7 +48,10 @@ import { formatVoters, type VoterList } from './voter-list.ts';
 /** Why a peer closes every connection to its quorum port while it cannot lead. */
 export const NOT_THE_LEADER = 'not the leader';
 
-/** Delay before warning that a remembered voter list blocks an election. Most finish sooner. */
+/**
+ * Delay before warning that a remembered voter list (see membership-memory.ts) blocks an election.
+ * Most elections finish within this time and need no warning.
+ */
 const BLOCKED_WARNING_MS = 3000;
 
 export class ZabPeer {
@@ -73,7 +76,7 @@ export class ZabPeer {
   private readonly exchange: ConfigExchange | null;
   /** Peers that reported in this election that they may have lost data and so cannot vote. */
   private readonly amnesiacs = new Set<number>();
-  /** Remembered lists that have already been logged as blocking an election. */
+  /** Remembered voter lists that have already been logged as blocking an election. */
   private readonly blockingLists = new Set<VoterList>();
   /** When this peer last served, or when it started if it has not served yet. */
   private lastServedMs = 0;
@@ -187,7 +190,7 @@ export class ZabPeer {
   /**
    * Whether the leader has discarded everything that this learner sent on an earlier link. A Picket
    * leader closes the old link before it synchronizes the learner again; a ZooKeeper leader may
-   * still read from it.
+   * still read from it. Only a Picket leader announces heartbeats, so they tell the two apart.
    */
   get isOldLinkClosed(): boolean {
     return this.learner?.monitor.hasHeartbeats ?? false;
@@ -346,8 +349,8 @@ export class ZabPeer {
 
   /**
    * Handles a dying gasp: elections stop waiting for the sender, and its followers start an
-   * election. The gasp counts only if `boot` identifies the sender's latest known process run,
-   * because a gasp from an earlier run could be a replay.
+   * election. The gasp counts only if `boot` is the sender's latest known incarnation, because a
+   * gasp from an earlier one could be a replay.
    */
   private failStop(sid: number, boot: string, reason: string): void {
     if (!this.incarnations.end(sid, boot)) {
@@ -384,7 +387,8 @@ export class ZabPeer {
       return this.restartElectionIfEligible();
     }
     // A leader or follower responds to a LOOKING peer with the current leader. An observer does
-    // not: its response is never counted, and the exchange would never stop (see election.ts).
+    // not: its response is never counted, and voters would respond to it in turn, causing an
+    // endless message loop (see election.ts).
     const { config } = this.ctx;
     if (notification.state !== PeerState.looking) return;
     this.earlyVotes.add(from, notification, this.ctx.nowMs);
@@ -421,7 +425,7 @@ export class ZabPeer {
   ): void {
     const { exchange, ctx, election } = this;
     if (exchange === null) return;
-    // A voter that has a leader sends its configuration with its usual response.
+    // A voter that has a leader needs no separate notice: its response carries its configuration.
     const responds = this.state !== PeerState.looking && this.isVoter(ctx.config.sid);
     const notice = responds ? null : exchange.noticeFor(from, notification);
     if (notice !== null) this.notify(from, notice);
@@ -438,7 +442,10 @@ export class ZabPeer {
       this.startElection(`server ${from} has a newer configuration`);
   }
 
-  /** Replies with our ensemble id. The reply's state is never LOOKING, so it is not answered. */
+  /**
+   * Replies to a server of another ensemble with this ensemble's id. The reply's state is never
+   * LOOKING, so it triggers no further reply.
+   */
   private handleForeignNotification(from: number, { state }: Notification): void {
     this.lost.add(from);
     this.reviewCandidates();
@@ -481,7 +488,7 @@ export class ZabPeer {
     ctx.log('warn', `${text}; this server has ${formatVoters(ctx.members.own)}`);
   }
 
-  /** Warns once for each remembered list that blocks an election that would otherwise finish. */
+  /** Warns once for each remembered voter list that keeps an election from finishing. */
   private warnAboutBlockingList(): void {
     const { members } = this.ctx;
     const list = members.takeBlockingList();
@@ -511,8 +518,8 @@ export class ZabPeer {
   private linkAccepted(link: number): void {
     if (this.leader !== null) return this.leader.accept(link);
     const isCandidate = this.learner === null && this.probe === null;
-    // Committing a reconfiguration may make this peer the designated leader, and others may learn
-    // that first and connect.
+    // Committing a reconfiguration may make this peer the designated leader, and other peers may
+    // see the commit first and connect early.
     const mayBeDesignated = this.learner !== null && this.ctx.configurations?.pending != null;
     const mayLead = isCandidate || mayBeDesignated || this.learner?.succession.isSuccessor === true;
     if (mayLead && this.earlyLinks.add(link)) return;
@@ -584,7 +591,7 @@ export class ZabPeer {
     else this.follow(leader);
   }
 
-  /** After a leadership transfer, a quorum has already promised `epoch` to this peer. */
+  /** `epoch` is given only after a leadership transfer, where a quorum has already promised it. */
   private lead(epoch: number | null = null): void {
     this.leader = new Leader(this.ctx);
     if (epoch !== null) this.leader.takeOver(epoch);
@@ -649,8 +656,8 @@ export class ZabPeer {
       // The elected peer failed to lead, perhaps because it lacks transactions that this peer has.
       // This peer therefore becomes a candidate again, even right after a leadership transfer.
       if (!isServing) this.candidacy.markNeeded();
-      // Count a failure only if this peer dialed. Otherwise the leader gave up during the backoff,
-      // and a longer backoff would make it more likely to give up again.
+      // Count a failure only if this peer dialed. If it did not, the leader gave up waiting for a
+      // quorum during the backoff, and a longer backoff would make that more likely to recur.
       this.dialBackoff.left(leader, !isServing && hasDialed);
     }
     this.ctx.leaveRole();

@@ -1,6 +1,7 @@
 /**
  * ZooKeeper's guarantees to clients, checked against the recorded client history. Durability and
- * ordering need only the history and the trees; the other checks also need a journal.
+ * ordering need only that history and the servers' final trees; the other checks also need a
+ * journal.
  */
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import type { Zxid } from '../../core/zxid.ts';

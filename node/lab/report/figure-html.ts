@@ -34,7 +34,7 @@ function renderLineChart(curves: readonly Curve[], durationMs: number): Html {
     });
     return html`<path class="curve${index % 3}" d="${moves.join('')}"/>`;
   });
-  // Also label the first value, unless it would overlap another label.
+  // Label the maximum and the minimum, and also the first value unless it would overlap them.
   const first = values.slice(0, 1).filter((value) => Math.abs(fractionFromTop(value) - 0.5) < 0.42);
   const labels = [...new Set([maxValue, minValue, ...first])].map(
     (value) => html`<span style="top:${percent(fractionFromTop(value))}">${value}</span>`,

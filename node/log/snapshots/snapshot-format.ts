@@ -49,7 +49,7 @@ export interface SnapshotNode {
 export interface JournalEnd {
   /** The last segment. */
   readonly seq: number;
-  /** Offset in that segment; 0 if it has no batch. */
+  /** Offset in that segment; 0 if no batch has been written to it. */
   readonly offset: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Packed znode encoding for snapshots. Records have no framing, because a server may read a million
- * of them at startup. Integers are big-endian.
+ * Packed znode encoding for snapshots. For speed, records have no framing of their own: a server
+ * may read a million of them at startup. Integers are big-endian.
  *
  *   u8 flags · [u32 length · parent's path] · u32 length · name · [u32 length · data]
  *   i64 czxid · [i64 mzxid] · [i64 pzxid] · i64 ctime · [i64 mtime]

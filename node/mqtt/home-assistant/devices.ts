@@ -3,8 +3,9 @@
  * and health are read from the topic that has the last will. They then stay correct even when all
  * servers are down.
  *
- * Ids are built from the base topic, which is unique on a broker. The bridge id would not do:
- * cloned ensembles share it, and it does not exist until a Picket server has been the leader.
+ * Ids are built from the base topic, which is unique on a broker. The bridge id (see bridge-id.ts)
+ * is unsuitable: cloned ensembles share it, and it does not exist until a Picket server has been
+ * the leader.
  */
 import { DEFAULT_BASE, isValidBaseTopic } from '../../config/keys/mqtt-base.ts';
 import { STOPPED } from '../envelope.ts';
@@ -14,7 +15,7 @@ import { ensembleTopic, peerBoardTopic, peerStateTopic } from '../topics.ts';
 export interface Member {
   readonly sid: number;
   readonly host: string;
-  /** False for Apache ZooKeeper, for example. Only the ensemble's summary describes it then. */
+  /** False for Apache ZooKeeper, for example. Its state then comes from the ensemble summary. */
   readonly hasBridge: boolean;
 }
 
@@ -22,7 +23,7 @@ export interface DeviceOptions {
   readonly base: string;
   readonly prefix: string;
   readonly members: readonly Member[];
-  /** Entities that show the ensemble's summary become unavailable this long after the last one. */
+  /** Entities that read the ensemble summary become unavailable this long after its last update. */
   readonly expireAfterS: number;
 }
 
@@ -105,7 +106,8 @@ function summarized(options: DeviceOptions, { sid }: Member): Record<string, Com
 
 function readings(base: string, { sid }: Member): Record<string, Component> {
   const topic = peerBoardTopic(base, sid);
-  // Use the state topic for availability: the last server to fail leaves stale readings behind.
+  // When the last server fails, its stale readings stay retained on the broker. Availability
+  // therefore comes from the state topic, which the last will sets to offline.
   const measurement = {
     state_class: 'measurement',
     availability: [availability(base, sid, "m.get('state', 'offline') != 'offline'")],
@@ -174,7 +176,7 @@ function attributes(topic: string, field: string): Component {
   return { json_attributes_topic: topic, json_attributes_template: template(value) };
 }
 
-/** A later version may report values that this one does not list. */
+/** Maps a value outside `options` to none, because a later Picket version may add values. */
 function oneOf(options: readonly string[], value: string): string {
   return `${value} if ${value} in ${JSON.stringify(options)} else none`;
 }

@@ -111,7 +111,7 @@ function parseReading(item: unknown): HostReading[] {
   const { signal, state, value, text } = toRecord(item);
   const validState = STATES.find((each) => each === state);
   if (typeof signal !== 'string' || validState === undefined) return [];
-  // Drop a reading without a value, because defaulting to 0 would report a mains power loss.
+  // Drop a reading without a value, because a default of 0 would mean lost power for `mains`.
   if (validState === 'known' && !Number.isFinite(value)) return [];
   return [{ signal, state: validState, value: toNumber(value), text: toText(text) }];
 }

@@ -56,7 +56,7 @@ export class QuorumLink {
   private writer = new JuteWriter();
   private snapshot: Generator<Buffer, void> | null = null;
   private isDirty = false;
-  /** The first packet has arrived. Until then, a trickle of bytes must not keep the link open. */
+  /** Until this is set, partial packets are not activity, so a trickle cannot hold a link open. */
   private hasFirstPacket = false;
   private oversizeBytes = 0;
   private isOpen = true;

@@ -94,7 +94,8 @@ export async function undo(call: ApiCall): Promise<void> {
     await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
   } else {
     const descendants = findDeletedDescendants(call, context).filter((it) => !isEphemeral(it));
-    // On a busy tree, changes can be evicted between the preview and the undo.
+    // `below` is the number of descendants that the preview showed. On a busy tree, some may have
+    // been evicted from the history since, and the undo would then be incomplete.
     if (descendants.length < Number(call.query.get('below'))) {
       const detail = `now has only ${descendants.length} of the deleted descendants`;
       throw new HttpError(409, `Nothing was undone: the history ${detail}.`);

@@ -16,7 +16,7 @@ import { RefusalCounts } from './refusal-counts.ts';
 import { ServerTracker, type StateChange } from './server-tracker.ts';
 
 const TEXT_CHARS_MAX = 400;
-/** How long a board may take to join a new leader, which reports it as offline until then. */
+/** How long a server may take to join a new leader. Until it joins, it is reported as offline. */
 const JOIN_GRACE_MS = 3000;
 
 const STATE_TEXTS = {
@@ -44,7 +44,7 @@ export class EventLog {
   private readonly wallMs: () => number;
   private readonly boardEvents: PeerEvent[] = [];
   private readonly warnings: PeerEvent[] = [];
-  /** Offline events that are retracted if the server joins soon. */
+  /** Offline events that are retracted if the server joins the leader within `JOIN_GRACE_MS`. */
   private readonly retractable = new WeakSet<PeerEvent>();
   private leaderSid: number | null = null;
   private members: readonly ServerSpec[] | null = null;
@@ -98,7 +98,7 @@ export class EventLog {
 
   /** Records that this server stops. Faults and elections during the shutdown are not recorded. */
   recordStop(sid: number, reason: string): void {
-    // A halt has already been recorded from this server's board state; replace that event.
+    // After a halt, `recordBoards` has already recorded a `stopped` event; replace that event.
     const last = this.boardEvents.at(-1);
     if (!this.isStopped && last?.type === 'stopped' && last.sid === sid) this.boardEvents.pop();
     this.record('stopped', sid, `This server stopped: ${reason}`);

@@ -1,12 +1,14 @@
 /**
  * The leader's sync requests. A sync is done when everything proposed before it is committed, and a
- * quorum has confirmed, after the sync arrived, that this peer is still the leader. A later leader
- * needs an ACKEPOCH from one of those voters, so it committed nothing before the sync arrived.
+ * quorum has confirmed, after the sync arrived, that this peer is still the leader. Any later
+ * leader needs an ACKEPOCH from a voter in that quorum, so no later leader can have committed
+ * anything before the sync arrived.
  *
  * A voter confirms by answering a ping that was sent after the sync arrived. Counting answers would
  * not show which ping is answered, because ZooKeeper and Picket 0.2.0 ignore pings while they
- * synchronize. But every learner echoes the zxid of a ping, and uses it for nothing else. That
- * field therefore holds a round number, (epoch, n). The first ping after a new sync increments n.
+ * synchronize. But every learner echoes the zxid of a ping, and uses it for nothing else. The
+ * leader therefore uses that field for a round number, (epoch, n). The first ping after a new sync
+ * increments n.
  *
  * Apart from heartbeats, a voter has one ping in flight at most. The syncs that arrive meanwhile
  * share the next round.

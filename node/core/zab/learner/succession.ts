@@ -47,8 +47,9 @@ export class Succession {
   }
 
   /**
-   * Stores the successor's epoch as acceptedEpoch. If this peer already promised that epoch or a
-   * later one, it does nothing and the leader proceeds without it. `link` is to the current leader.
+   * Stores the successor's epoch as acceptedEpoch. Does nothing if this peer already promised that
+   * epoch or a later one; the leader then proceeds without this peer. `link` is the connection to
+   * the current leader.
    */
   promiseEpoch(successor: Successor, link: number): void {
     const { sid, epoch } = successor;

@@ -22,7 +22,7 @@ export function BridgeCard({ view }: { readonly view: BoardsResponse }): VNode |
   if (main === undefined) return null;
   const { sid, state, lag } = main;
   const [label, tone] = LABELS[state];
-  // The servers usually share a problem, such as an unreachable broker.
+  // Omit repeats of the main report's problem: an unreachable broker, say, affects all servers.
   const problems = [main, ...reports.filter(({ reason }) => reason !== main.reason)].filter(
     ({ reason }) => reason !== '',
   );

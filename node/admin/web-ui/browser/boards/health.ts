@@ -16,7 +16,10 @@ export function isOnline({ role }: BoardView): boolean {
   return role === 'leading' || role === 'following' || role === 'observing';
 }
 
-/** A Picket leader sets `isSpare` for every member. A board without it is joining or removed. */
+/**
+ * A Picket leader sets `isSpare` (safe to take down) to true or false for every member. If it is
+ * null for a board, that board is still joining or has been removed.
+ */
 export function isNonMember({ isSpare }: BoardView, view: BoardsResponse): boolean {
   const leader = view.boards.find(({ sid }) => sid === view.leaderSid);
   return isSpare === null && typeof leader?.isSpare === 'boolean';

@@ -96,7 +96,8 @@ function boardSpansOfIncarnation(
   const { sid, stats, isObserver } = board;
   const isOwn = sid === view.askedSid;
   const hasFaults = events.some((it) => it.sid === sid && it.kind === 'fault');
-  // No event records that a server is absent from the start, or that it joins for the first time.
+  // No event is recorded for a server that is down from the start or joins for the first time, so
+  // infer both cases from the board's current state and uptime.
   const { tone, title } = stateOf(board, view);
   const isAbsent = isCurrent && !hasFaults && tone === 'bad' && board.role === 'offline';
   const isUnreported =
@@ -123,7 +124,7 @@ function boardSpansOfIncarnation(
   });
 }
 
-/** The leader is null during an election, and undefined if the events do not identify it. */
+/** `leaderSid` is null during an election, and undefined if the events do not name a leader. */
 function toSpans(
   events: readonly PeerEvent[],
   nowMs: number,
