@@ -21,7 +21,7 @@ import { renderTimeAxis } from './time-axis.ts';
 import { clientNames, clientWaits, isAnswered, spanOf } from './waits.ts';
 
 interface Bar extends Span {
-  /** A CSS class and `LEGEND` key. The extra class `struck` underlines a board during a fault. */
+  /** A CSS class and `LEGEND` key. The extra class `underline` marks a board during a fault. */
   readonly kind: string;
   readonly label: string;
   readonly tooltip: string;
@@ -117,7 +117,7 @@ function boardLane(record: RunRecord, { id, rack, supply }: BoardMetadata): Lane
     .filter(({ boards }) => boards.includes(id))
     .map((fault) => ({
       ...fault,
-      kind: 'fault struck',
+      kind: 'fault underline',
       label: '',
       tooltip: describeEvent(fault),
     }));
