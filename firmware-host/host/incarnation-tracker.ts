@@ -34,7 +34,7 @@ export class IncarnationTracker {
   /** The local server's incarnation and the process that reported it. */
   private local: { readonly process: string; readonly incarnation: Incarnation } | null = null;
   /** For each server, the last incarnation for which a gasp was sent. */
-  private readonly announced = new Map<number, string>();
+  private readonly lastGaspSent = new Map<number, string>();
 
   /** Records a report from the local server. `process` uniquely identifies its process. */
   record(nowMs: number, process: string, { sid, runs }: IncarnationReport): void {
@@ -51,7 +51,7 @@ export class IncarnationTracker {
    * null if it is unknown or its gasp was already sent.
    */
   handleProcessExit(process: string): Incarnation | null {
-    return this.local?.process === process ? this.claimAnnouncement(this.local.incarnation) : null;
+    return this.local?.process === process ? this.claimGasp(this.local.incarnation) : null;
   }
 
   /**
@@ -63,13 +63,13 @@ export class IncarnationTracker {
     if (sid === this.local?.incarnation.sid) return null;
     const latest = this.known.get(sid);
     if (latest === undefined || nowMs - latest.sinceMs <= POWER_LOSS_AGE_MS_MAX) return null;
-    return this.claimAnnouncement({ sid, boot: latest.boot });
+    return this.claimGasp({ sid, boot: latest.boot });
   }
 
   /** Allows one gasp per incarnation: after a false gasp, more would keep a live server out. */
-  private claimAnnouncement(incarnation: Incarnation): Incarnation | null {
-    if (this.announced.get(incarnation.sid) === incarnation.boot) return null;
-    this.announced.set(incarnation.sid, incarnation.boot);
+  private claimGasp(incarnation: Incarnation): Incarnation | null {
+    if (this.lastGaspSent.get(incarnation.sid) === incarnation.boot) return null;
+    this.lastGaspSent.set(incarnation.sid, incarnation.boot);
     return incarnation;
   }
 }

@@ -132,12 +132,12 @@ export class BoardSensors {
     const nowMs = this.timers.nowMs();
     this.polledAtMs = nowMs;
     const findings = this.policy.evaluate(nowMs, newReadings, this.host?.alarm);
-    const awaitsHost = this.host?.isPending === true;
+    const isHostReportPending = this.host?.isPending === true;
     return {
       readings,
       findings,
-      critical: this.policy.critical(nowMs),
-      isHostReportPending: awaitsHost,
+      critical: this.policy.findCriticalFault(nowMs),
+      isHostReportPending,
     };
   }
 
@@ -145,7 +145,7 @@ export class BoardSensors {
   get isClear(): boolean {
     const nowMs = this.timers.nowMs();
     if (nowMs - this.polledAtMs > SENSOR_POLL_MS || this.host?.isPending === true) return false;
-    return this.host?.alarm === undefined && this.policy.critical(nowMs) === undefined;
+    return this.host?.alarm === undefined && this.policy.findCriticalFault(nowMs) === undefined;
   }
 
   /** See `FaultPolicy.resume`. */

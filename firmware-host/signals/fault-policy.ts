@@ -48,7 +48,7 @@ export class FaultPolicy {
   }
 
   /** Finds a reading that, if sustained, would halt the server without the leader's permission. */
-  critical(nowMs: number): Finding | undefined {
+  findCriticalFault(nowMs: number): Finding | undefined {
     const current = this.current(nowMs);
     const row = this.rows.find(
       (it) => it.action === 'halt' && !it.asksFirst && classify(it, current) === 'bad',

@@ -22,7 +22,7 @@ export interface InvocationContext {
   readonly program: string;
 }
 
-export function ownCommand(context: InvocationContext = currentContext()): string {
+export function picketInvocation(context: InvocationContext = currentContext()): string {
   const program = realPath(context.program) ?? context.program;
   const folders = context.searchPath.split(path.delimiter).filter((it) => path.isAbsolute(it));
   // Ignore node_modules/.bin: npm adds it to the PATH only while it runs a script.
@@ -38,9 +38,9 @@ export function ownCommand(context: InvocationContext = currentContext()): strin
 }
 
 /** Rewrites each `picket` command in `text` to the form that works here. */
-export function withOwnCommand(text: string): string {
+export function withPicketInvocation(text: string): string {
   return text.replace(new RegExp(`(?<![\\w/.-])picket (?=(?:${SUBCOMMANDS})\\b)`, 'g'), () => {
-    return `${ownCommand()} `;
+    return `${picketInvocation()} `;
   });
 }
 

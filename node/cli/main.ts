@@ -6,9 +6,9 @@
  */
 import process from 'node:process';
 
-const words = process.argv.slice(2);
-const command = words.slice(0, -1).join(' ');
-const file = words.at(-1) ?? '';
+const args = process.argv.slice(2);
+const command = args.slice(0, -1).join(' ');
+const file = args.at(-1) ?? '';
 // The usual daemon invocations bypass the option parser, which would otherwise stay in memory. If
 // the last argument does not look like a path, it may be an option, possibly with a pasted
 // typographic dash, so it needs the parser.
@@ -22,5 +22,5 @@ if (isFile && command === 'server') {
   process.exitCode = await runHost(file, { watch: command !== 'host' });
 } else {
   const { runCommandLine } = await import('./run-command-line.ts');
-  await runCommandLine(words);
+  await runCommandLine(args);
 }

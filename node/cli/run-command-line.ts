@@ -3,12 +3,12 @@ import process from 'node:process';
 import { CommanderError } from 'commander';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { createProgram } from './command-line.ts';
-import { ownCommand } from './invocation.ts';
+import { picketInvocation } from './invocation.ts';
 import { normalizeArguments } from './pasted-options.ts';
 
 export async function runCommandLine(words: readonly string[]): Promise<void> {
   try {
-    const program = createProgram(ownCommand(), (exitCode) => {
+    const program = createProgram(picketInvocation(), (exitCode) => {
       process.exitCode = exitCode;
     });
     await program.parseAsync(normalizeArguments(program, words), { from: 'user' });

@@ -50,7 +50,7 @@ interface SilentClose {
   readonly address: HostPort;
   readonly tls: TlsOptions | undefined;
   /** Set if the TLS handshake was complete. */
-  readonly completed: TlsAttempt | undefined;
+  readonly completedHandshake: TlsAttempt | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -88,14 +88,15 @@ class TlsProber {
 
   /** Probes with `srvr`, because every server answers it, even without a quorum. */
   private async findProblem(close: SilentClose): Promise<string | undefined> {
-    const { address, tls, completed } = close;
+    const { address, tls, completedHandshake } = close;
     const result = await probe('srvr', close);
     if (result === 'answer') return void this.recordResponse(address);
     if (tls === undefined) {
       const isTls = result === 'alert' || (await probe(EMPTY_HELLO, close)) === 'alert';
       return isTls ? EXPECTS_TLS : undefined;
     }
-    if (completed !== undefined) return result === 'nothing' ? undefined : completed.explain();
+    if (completedHandshake !== undefined)
+      return result === 'nothing' ? undefined : completedHandshake.explain();
     return (await probe('srvr', { ...close, tls: undefined })) === 'answer' ? IS_PLAIN : undefined;
   }
 }
@@ -210,8 +211,8 @@ class SocketTransport extends EventEmitter implements Transport {
       if (attempt === undefined || isNetworkError) return error;
       return tlsError(address, attempt.explain(error), error);
     }
-    const completed = this.#wasConnected ? attempt : undefined;
-    const close = { address, tls: this.#tls, completed, signal };
+    const completedHandshake = this.#wasConnected ? attempt : undefined;
+    const close = { address, tls: this.#tls, completedHandshake, signal };
     return (await this.#prober?.diagnose(close)) ?? error;
   }
 }

@@ -105,8 +105,8 @@ export class ZooKeeperSession {
   failure: ZooKeeperError | undefined;
   private readonly options: SessionOptions;
   private readonly rotation: HostRotation;
-  private readonly search: ReadWriteSearch;
-  private readonly members: MemberWatch | undefined;
+  private readonly readWriteSearch: ReadWriteSearch;
+  private readonly memberWatch: MemberWatch | undefined;
   private readonly writer = new JuteWriter(1024);
   private connection: ServerConnection | undefined;
   private dialTimer: NodeJS.Timeout | undefined;
@@ -142,19 +142,19 @@ export class ZooKeeperSession {
     const { serverList: servers, dial } = options;
     const rotation = new HostRotation(servers?.ordered() ?? options.hosts, options.random);
     this.rotation = rotation;
-    this.search = new ReadWriteSearch({
+    this.readWriteSearch = new ReadWriteSearch({
       get hosts() {
         return rotation.hosts;
       },
       dial,
       onFound: (host) => this.switchServer(host),
     });
-    this.members =
+    this.memberWatch =
       servers &&
       new MemberWatch({
         servers,
         dial,
-        send: (request, onReply) => this.sendOwnRequest(request, onReply),
+        send: (request, onReply) => this.sendInternalRequest(request, onReply),
         onChange: (hosts) => rotation.replace(hosts),
       });
     this.grantedTimeoutMs = options.sessionTimeoutMs;
@@ -206,7 +206,7 @@ export class ZooKeeperSession {
     const call: Call = { request, path, onReply, onFailure, xid: 0, timer: undefined };
     if (!this.isConnected) return this.enqueueCall(call);
     this.sendCall(call);
-    this.members?.ensureWatching();
+    this.memberWatch?.ensureWatching();
   }
 
   /** Authenticates on this connection and every later one. */
@@ -298,8 +298,8 @@ export class ZooKeeperSession {
   private dial(): void {
     const { host, delayMs } = this.rotation.next();
     const { hosts, pingsPerTimeout } = this.options;
-    const known = Math.min(this.rotation.hosts.length, LEARNED_ATTEMPTS_MAX);
-    const attempts = Math.max(ATTEMPTS_MIN, hosts.length, known);
+    const knownServerCount = Math.min(this.rotation.hosts.length, LEARNED_ATTEMPTS_MAX);
+    const attempts = Math.max(ATTEMPTS_MIN, hosts.length, knownServerCount);
     this.dialTimer = setTimeout(() => {
       const connection = new ServerConnection(
         this.options.dial,
@@ -335,7 +335,7 @@ export class ZooKeeperSession {
     clearTimeout(this.expiryTimer);
     this.failure = undefined;
     this.id = response.session;
-    if (response.readOnly) this.search.start();
+    if (response.readOnly) this.readWriteSearch.start();
     else this.hasRealSession = true;
     // Copied, because the response is a view that would keep a whole chunk in memory.
     this.password = Uint8Array.from(response.password ?? []);
@@ -350,10 +350,10 @@ export class ZooKeeperSession {
     // Do not read the members from a read-only server. ZooKeeper would reject a later write before
     // it answers that read, and an out-of-order reply closes the connection. The server's member
     // list may be outdated anyway.
-    this.members?.setServer(response.readOnly ? undefined : host);
+    this.memberWatch?.setServer(response.readOnly ? undefined : host);
     // Watch the member list only after the application's first request or a ping. The application
     // may log in only after connecting, and a server that requires a login would reject the read.
-    if (this.lastXid > 0) this.members?.ensureWatching();
+    if (this.lastXid > 0) this.memberWatch?.ensureWatching();
     this.options.onEvent(response.readOnly ? 'ConnectedReadOnly' : 'SyncConnected');
     this.onConnectedForClose?.();
   }
@@ -365,7 +365,7 @@ export class ZooKeeperSession {
     if (xid !== Xid.notification && zxid > this.lastReplyZxid) this.lastReplyZxid = zxid;
     if (xid === Xid.notification) this.onNotification(body);
     else if (xid === Xid.auth) this.onAuthReply(err);
-    else if (xid === Xid.ping) this.members?.ensureWatching();
+    else if (xid === Xid.ping) this.memberWatch?.ensureWatching();
     else if (xid !== Xid.setWatches) this.onReply(xid, err, body);
     if (err === ErrorCode.sessionClosedRequireSaslAuth && !this.isDone) {
       this.failLogin(new LoginError(`${this.connection?.server} requires a login`));
@@ -374,7 +374,7 @@ export class ZooKeeperSession {
 
   private onNotification(body: JuteReader): void {
     const path = this.options.onNotification(body);
-    this.members?.onWatchGone(path);
+    this.memberWatch?.onWatchGone(path);
   }
 
   private onReply(xid: number, err: number, body: JuteReader): void {
@@ -385,7 +385,8 @@ export class ZooKeeperSession {
     // Remove the call last, so that it fails with the connection if its reply is malformed.
     call.onReply(err, body);
     this.inFlight.shift();
-    if (call.request.type === OpCode.removeWatches) this.members?.onWatchGone(call.request.path);
+    if (call.request.type === OpCode.removeWatches)
+      this.memberWatch?.onWatchGone(call.request.path);
   }
 
   private onAuthReply(err: number): void {
@@ -397,8 +398,8 @@ export class ZooKeeperSession {
   private onEnd(connection: ServerConnection, reason: Error): void {
     if (this.isDone || connection !== this.connection) return;
     if (reason instanceof LoginError) return this.failLogin(reason);
-    this.search.stop();
-    this.members?.setServer(undefined);
+    this.readWriteSearch.stop();
+    this.memberWatch?.setServer(undefined);
     this.connection = undefined;
     const wasConnected = this.isConnected;
     this.currentState = 'CONNECTING';
@@ -437,8 +438,8 @@ export class ZooKeeperSession {
 
   private finish(state: ClientState, event: SessionEvent, code: ErrorCode): void {
     this.currentState = state;
-    this.search.stop();
-    this.members?.setServer(undefined);
+    this.readWriteSearch.stop();
+    this.memberWatch?.setServer(undefined);
     clearTimeout(this.dialTimer);
     clearTimeout(this.expiryTimer);
     this.onConnectedForClose?.();
@@ -489,7 +490,7 @@ export class ZooKeeperSession {
     this.connection?.send(frame);
   }
 
-  private sendOwnRequest(request: Request, onReply: OnReply): void {
+  private sendInternalRequest(request: Request, onReply: OnReply): void {
     if (this.closing !== undefined) return;
     const onFailure = (): void => undefined;
     this.sendCall({ request, path: undefined, onReply, onFailure, xid: 0, timer: undefined });

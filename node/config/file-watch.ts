@@ -18,18 +18,18 @@ export function watchConfigFile(
   { timers, log }: { readonly timers: Timers; readonly log: Log },
   onChange: (config: PeerConfig) => void,
 ): Cancel {
-  let seen = stampOf(file);
+  let lastStamp = stampOf(file);
   // If the file has changed since this process started, the loaded version may already be stale.
-  let isRead = seen.changedAtMs < performance.timeOrigin;
+  let isLoaded = lastStamp.changedAtMs < performance.timeOrigin;
   const poll = (): void => {
     cancel = timers.after(POLL_MS, poll, 'coarse');
     const stamp = stampOf(file);
     // Wait until the file stops changing. A partly written `picket.power.N` could have a truncated
     // relay number, and so name the wrong relay.
-    const isSettled = stamp.text === seen.text;
-    seen = stamp;
-    if (isSettled && !isRead) reload(file, log, onChange);
-    isRead = isSettled;
+    const isSettled = stamp.text === lastStamp.text;
+    lastStamp = stamp;
+    if (isSettled && !isLoaded) reload(file, log, onChange);
+    isLoaded = isSettled;
   };
   let cancel = timers.after(POLL_MS, poll, 'coarse');
   return () => cancel();

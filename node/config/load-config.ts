@@ -120,7 +120,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   const reconfigEnabled = settings.flag('reconfigEnabled', false);
   const membership = {
     ...readEnsemble(settings, findings, standaloneEnabled, readText),
-    mayChange: reconfigEnabled,
+    isReconfigEnabled: reconfigEnabled,
   };
   const { groups, weights, configVersion, isReplicated } = membership;
   const multiAddressEnabled = settings.flag('multiAddress.enabled', false);

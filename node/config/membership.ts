@@ -13,7 +13,7 @@ export interface ParsedMembership extends Membership {
   /** False if a server line is invalid and therefore missing from `servers`. */
   readonly isComplete: boolean;
   /** Servers may be added later, so a key like `picket.power.N` needs no `server.N` line. */
-  readonly mayChange?: boolean;
+  readonly isReconfigEnabled?: boolean;
   /** The file that contains the server, group and weight lines. */
   readonly source: Settings;
 }
@@ -232,14 +232,15 @@ export function parseSidOfKey(
   settings: Settings,
   key: string,
   prefix: string,
-  { servers, isComplete, mayChange }: ParsedMembership,
+  { servers, isComplete, isReconfigEnabled }: ParsedMembership,
 ): number | undefined {
   const text = key.slice(prefix.length);
   const sid = parseSid(text);
   // Reject spellings like 01, which would allow two lines for one server.
   if (sid === undefined || String(sid) !== text) {
     settings.problem(key, `the number after ${prefix} must be ${SID_RANGE}`);
-  } else if (!isComplete || mayChange || servers.some((server) => server.sid === sid)) return sid;
+  } else if (!isComplete || isReconfigEnabled || servers.some((server) => server.sid === sid))
+    return sid;
   else settings.problem(key, `there is no line server.${sid}; specify an existing server`);
   return undefined;
 }

@@ -124,15 +124,16 @@ export function limitsFor(
   const scaleTotal = (fullBytes: number): number => bufferBytes(fullBytes, memoryBytes);
   // Limits that affect single clients or requests keep their full size until the total limits have
   // shrunk to half of theirs.
-  const scalePart = (fullBytes: number): number => Math.min(fullBytes, scaleTotal(2 * fullBytes));
+  const scaleIndividual = (fullBytes: number): number =>
+    Math.min(fullBytes, scaleTotal(2 * fullBytes));
   const txnBytesMax = 2 * frameBytesMax;
   const packetBytesMax = packetBytesMaxOf({ ...LIMITS, txnBytesMax }, frameBytesMax);
   const clientOutboundBytesMax = Math.max(
-    scalePart(LIMITS.clientOutboundBytesMax),
+    scaleIndividual(LIMITS.clientOutboundBytesMax),
     2 * frameBytesMax,
   );
-  const replyBytesMax = Math.max(scalePart(LIMITS.replyBytesMax), packetBytesMax);
-  const proposalBytesMax = scalePart(LIMITS.proposalBytesMax);
+  const replyBytesMax = Math.max(scaleIndividual(LIMITS.replyBytesMax), packetBytesMax);
+  const proposalBytesMax = scaleIndividual(LIMITS.proposalBytesMax);
   return {
     ...LIMITS,
     watchBytesMax,
@@ -142,7 +143,7 @@ export function limitsFor(
     journaledBytesMax: Math.max(LIMITS.journaledBytesMax, packetBytesMax),
     clientOutboundBytesMax,
     replyBytesMax,
-    clientRequestBytesMax: scalePart(LIMITS.clientRequestBytesMax),
+    clientRequestBytesMax: scaleIndividual(LIMITS.clientRequestBytesMax),
     proposalBytesMax,
     clientOutboundTotalBytesMax: Math.max(
       scaleTotal(LIMITS.clientOutboundTotalBytesMax),

@@ -82,13 +82,16 @@ export class Logins {
     const address = source.isProxied ? UNKNOWN_ADDRESS : source.remote;
     const { subject } = source;
     const login = parseLogin(authorization, subject);
-    const proofs = login === null ? [] : this.verify(source, login);
+    const verifiedLogins = login === null ? [] : this.verify(source, login);
     const { logins } = this.options.config;
     if (subject !== null) {
       const credentials = { scheme: 'x509', auth: subject };
-      proofs.unshift({ credentials, ids: idsOfVerified('x509', subject, logins) });
+      verifiedLogins.unshift({ credentials, ids: idsOfVerified('x509', subject, logins) });
     }
-    const ids = [{ scheme: 'ip', id: address }, ...proofs.flatMap((proof) => proof.ids)];
+    const ids = [
+      { scheme: 'ip', id: address },
+      ...verifiedLogins.flatMap((verified) => verified.ids),
+    ];
     const isSuper = ids.some(({ scheme }) => scheme === 'super');
     // As in ZooKeeper, the super user can take a backup whichever schemes are required.
     if (!isSuper && !meetsRequiredSchemes(ids, logins)) {
@@ -97,7 +100,7 @@ export class Logins {
         `This server requires a ${logins.requiredSchemes.join(' or ')} login.`,
       );
     }
-    const auth = proofs.map((proof) => proof.credentials);
+    const auth = verifiedLogins.map((verified) => verified.credentials);
     return { address, auth, ids, user: login === null ? subject : userOf(login), isSuper };
   }
 
@@ -111,10 +114,10 @@ export class Logins {
     // failures through the proxy do not lock them out.
     const origin = source.isLoopback ? 'loopback' : source.remote;
     this.checkRateLimit(origin, source, login);
-    const proofs = [...this.verifyDigest(login), ...this.verifySasl(login)];
-    const isPrivileged = proofs.some(({ ids }) => ids.some(isPrivilegedId));
-    const isPrivate = source.isLoopback || (source.tls !== null && !source.isProxied);
-    if (proofs.length > 0 && (isPrivate || !isPrivileged)) return proofs;
+    const verifiedLogins = [...this.verifyDigest(login), ...this.verifySasl(login)];
+    const isPrivileged = verifiedLogins.some(({ ids }) => ids.some(isPrivilegedId));
+    const isSecureChannel = source.isLoopback || (source.tls !== null && !source.isProxied);
+    if (verifiedLogins.length > 0 && (isSecureChannel || !isPrivileged)) return verifiedLogins;
     this.recordFailure(origin, login);
     this.countRefusal(source, login, 'wrong user or password');
     audit?.onLoginFailed(source.remote, 'digest', userOf(login));

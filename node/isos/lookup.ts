@@ -25,19 +25,19 @@ export type DetailsReader = (stat: Stat, value: unknown) => InstanceDetails;
 
 export class RegistryLookup {
   private readonly inProcessClients: InProcessClients;
-  private readonly batches: Semaphore;
+  private readonly readSemaphore: Semaphore;
   private readonly exchange: Exchange;
   private readonly readDetails: DetailsReader | undefined;
   private bytes = 0;
 
   constructor(
     inProcessClients: InProcessClients,
-    batches: Semaphore,
+    readSemaphore: Semaphore,
     exchange: Exchange,
     readDetails?: DetailsReader,
   ) {
     this.inProcessClients = inProcessClients;
-    this.batches = batches;
+    this.readSemaphore = readSemaphore;
     this.exchange = exchange;
     this.readDetails = readDetails;
   }
@@ -112,7 +112,7 @@ export class RegistryLookup {
     const { batchEntries } = REGISTRY_LIMITS;
     for (let offset = 0; offset < paths.length; offset += batchEntries) {
       const batch = paths.slice(offset, offset + batchEntries);
-      yield* await this.batches.run(() => {
+      yield* await this.readSemaphore.run(() => {
         return Promise.all(batch.map((path) => this.read(path, withChildren)));
       });
     }
@@ -120,7 +120,7 @@ export class RegistryLookup {
 
   /** Even one read takes the semaphore, so callers cannot exceed the in-process client limit. */
   private readOne(path: string, withChildren: boolean): Promise<Entry> {
-    return this.batches.run(() => this.read(path, withChildren));
+    return this.readSemaphore.run(() => this.read(path, withChildren));
   }
 
   private async read(path: string, withChildren: boolean): Promise<Entry> {

@@ -4,7 +4,7 @@
  * copying time linear. Consumed bytes are never overwritten, so views of them stay valid.
  */
 const EMPTY = Buffer.alloc(0);
-const GATHER_BYTES_MIN = 1024;
+const CAPACITY_MIN = 1024;
 
 export class InputBuffer {
   /** The unparsed bytes are those from `start` to `end`. */
@@ -27,7 +27,7 @@ export class InputBuffer {
     }
     // Only a buffer that we allocated can have spare capacity; a caller's chunk has none.
     if (this.bytes.length - this.end < chunk.length) {
-      const capacity = Math.max(unreadBytes + chunk.length, unreadBytes * 2, GATHER_BYTES_MIN);
+      const capacity = Math.max(unreadBytes + chunk.length, unreadBytes * 2, CAPACITY_MIN);
       const grown = Buffer.allocUnsafe(capacity);
       this.bytes.copy(grown, 0, this.start, this.end);
       this.bytes = grown;

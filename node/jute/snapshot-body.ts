@@ -74,7 +74,7 @@ export class SnapshotBody {
   private scanner: RecordScanner;
   private remaining = 0;
   private path = '';
-  private nodes = 0;
+  private nodeCount = 0;
   private isComplete = false;
 
   constructor(sink: SnapshotParts, recordBytesMax: number, hasSignature = true) {
@@ -125,7 +125,7 @@ export class SnapshotBody {
         return this.readPath(reader.stringOrNull());
       case 'node':
         this.sink.addNode(this.readNode(reader));
-        this.nodes += 1;
+        this.nodeCount += 1;
         return 'path';
       case 'signature': {
         const signature = reader.string();
@@ -145,11 +145,11 @@ export class SnapshotBody {
 
   private readPath(path: string | null): State {
     if (path === '/') {
-      if (this.nodes === 0) throw new JuteError('the snapshot has no root');
+      if (this.nodeCount === 0) throw new JuteError('the snapshot has no root');
       this.isComplete = !this.hasSignature;
       return 'signature';
     }
-    const isRoot = this.nodes === 0;
+    const isRoot = this.nodeCount === 0;
     if (path === null || (isRoot ? path !== '' : !path.startsWith('/') || path.endsWith('/'))) {
       throw new JuteError(`the snapshot has a znode with the path ${JSON.stringify(path)}`);
     }

@@ -209,8 +209,8 @@ function readMulti(reader: JuteReader): Txn {
     const data = reader.bufferOrNull();
     if (data === null) throw new JuteError(`transaction ${i} of a multi has no body`);
     const body = new JuteReader(data);
-    txns.push(isVoided(type, data) ? VOIDED : readSingle(type, body, false));
-    if (txns.at(-1) !== VOIDED) body.finish(`transaction ${i} of a multi`);
+    txns.push(isRolledBack(type, data) ? ROLLED_BACK : readSingle(type, body, false));
+    if (txns.at(-1) !== ROLLED_BACK) body.finish(`transaction ${i} of a multi`);
   }
   return { type: OpCode.multi, txns };
 }
@@ -220,11 +220,11 @@ function readMulti(reader: JuteReader): Txn {
  * ZooKeeper changes the operation's type to error but keeps its record. Learners may receive the
  * transaction in that form.
  */
-function isVoided(type: number, data: Buffer): boolean {
+function isRolledBack(type: number, data: Buffer): boolean {
   // Every record that is allowed in a multi starts with its path.
   return type === OpCode.error && data.length > ERROR_BYTES && data[ERROR_BYTES] === SLASH;
 }
 
 const ERROR_BYTES = 4;
 const SLASH = 0x2f;
-const VOIDED: SingleTxn = { type: OpCode.error, err: 0 };
+const ROLLED_BACK: SingleTxn = { type: OpCode.error, err: 0 };

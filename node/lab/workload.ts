@@ -71,7 +71,7 @@ export interface WorkloadContext {
   readonly boardIds: readonly number[];
   /** `boards` and `recorder` are for workloads that use a custom client. */
   readonly boards: readonly Board[];
-  readonly recorder: Pick<Recorder, 'connection' | 'request'>;
+  readonly recorder: Pick<Recorder, 'recordConnection' | 'startRequest'>;
   /** The timeout for anything that must eventually happen. */
   readonly waitTimeoutMs: number;
   readonly clientCount: number;

@@ -63,8 +63,8 @@ export const TLS_RULES: Rules = {
   maxVersion: TLS_VERSION,
   ciphers: STRING,
 };
-export const VERSION_RULE: Rules = { version: integer(-1) };
-export const VERSION_RULES: Rules = { ...CALL_RULES, ...VERSION_RULE };
+export const VERSION_ONLY_RULES: Rules = { version: integer(-1) };
+export const VERSION_RULES: Rules = { ...CALL_RULES, ...VERSION_ONLY_RULES };
 
 export function integer(min: number, max = INT32_MAX): Rule {
   return [

@@ -275,15 +275,15 @@ export class LibraryClient implements api.Client {
     return await SubtreeCache.open(this.#watches, path, this.#connection.deadline(options));
   }
 
-  readonly lock = acquirer<api.LockOptions>(LOCK_RULES, (path, options) =>
+  readonly lock = createAcquireMethod<api.LockOptions>(LOCK_RULES, (path, options) =>
     acquireLock(this.#connection, path, MARKERS[options.mode ?? 'exclusive'], options),
   );
 
-  readonly lead = acquirer<api.ContenderOptions>(CONTENDER_RULES, (path, options) =>
+  readonly lead = createAcquireMethod<api.ContenderOptions>(CONTENDER_RULES, (path, options) =>
     acquireLock(this.#connection, path, MARKERS.leader, options),
   );
 
-  readonly semaphore = acquirer<api.SemaphoreOptions>(
+  readonly semaphore = createAcquireMethod<api.SemaphoreOptions>(
     { ...CONTENDER_RULES, permits: PERMITS },
     (path, options) => {
       check('permits', options.permits, PERMITS);
@@ -361,7 +361,7 @@ export class LibraryClient implements api.Client {
 }
 
 /** Wraps `acquire` to validate its arguments and run an optional callback under the lock. */
-function acquirer<Options extends object>(
+function createAcquireMethod<Options extends object>(
   rules: Rules,
   acquire: (path: string, options: Options) => Promise<HeldLock>,
 ): api.Acquire<Options> {

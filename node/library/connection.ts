@@ -259,7 +259,7 @@ function dialOf({ tls, sasl }: ConnectOptions): Dial {
     check('sasl.user', sasl.user, ['a name', (user) => typeof user === 'string' && user !== '']);
     check('sasl.password', sasl.password, STRING);
   }
-  const options = { sasl, isBatching: true, isRetried: true };
+  const options = { sasl, isBatching: true, callerRetries: true };
   if (!tls) return createDial(options);
   if (typeof tls !== 'function') {
     return createDial({ ...options, tls: checkTls(tls === true ? {} : tls) });

@@ -35,11 +35,11 @@ export class Lease {
   }
 
   /** Renews the lease until the returned function is called. Calls `onExpired` if it runs out. */
-  hold(onDoubt: () => void): () => void {
-    this.holders.add(onDoubt);
+  hold(onExpired: () => void): () => void {
+    this.holders.add(onExpired);
     this.maintain();
     return () => {
-      this.holders.delete(onDoubt);
+      this.holders.delete(onExpired);
       if (this.holders.size === 0) clearTimeout(this.timer);
     };
   }
@@ -51,7 +51,7 @@ export class Lease {
 
   expireIfDue(): void {
     if (this.remainingMs > 0) return;
-    for (const onDoubt of this.holders) onDoubt();
+    for (const onExpired of this.holders) onExpired();
   }
 
   /**

@@ -16,10 +16,10 @@ export async function readChildren(client: ZooKeeperClient, path: string): Promi
 /** If `needsSync`, sends a `sync` first. `read` need not wait, as requests execute in order. */
 export function afterSync<T>(
   client: ZooKeeperClient,
-  isWanted: boolean | undefined,
+  needsSync: boolean | undefined,
   read: () => Promise<T>,
 ): Promise<T> {
-  return isWanted ? Promise.all([client.sync('/'), read()]).then(([, result]) => result) : read();
+  return needsSync ? Promise.all([client.sync('/'), read()]).then(([, result]) => result) : read();
 }
 
 export function nullIfMissing(error: unknown): null {

@@ -11,7 +11,7 @@ import {
   checkOptions,
   checkPath,
   OBJECT,
-  VERSION_RULE,
+  VERSION_ONLY_RULES,
 } from './arguments.ts';
 import type { Connection } from './connection.ts';
 import { checkInsideChroot } from './create.ts';
@@ -93,6 +93,6 @@ export class TransactionBuilder implements Transaction {
 
 function target(path: string, options: Versioned | undefined): { path: string; version: number } {
   checkPath(path);
-  checkOptions(options, VERSION_RULE);
+  checkOptions(options, VERSION_ONLY_RULES);
   return { path, version: options?.version ?? -1 };
 }

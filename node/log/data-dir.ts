@@ -42,7 +42,7 @@ export const RECOVERY_PLAN_NAME = 'picket.recovery';
 const SYSTEM_ENTRY = /^(\.|lost\+found$|System Volume Information$|\$RECYCLE\.BIN$)/;
 
 const { R_OK, W_OK, X_OK } = fs.constants;
-const READ_WRITE_ENTER = R_OK | W_OK | X_OK;
+const READ_WRITE_EXECUTE = R_OK | W_OK | X_OK;
 
 export interface DataDirs {
   readonly dataDir: string;
@@ -91,7 +91,7 @@ export function inspectDataDirs({ dataDir, dataLogDir }: DataDirs): void {
   for (const directory of [dataDir, dataLogDir]) rejectApacheData(directory, journalDirectory);
   for (const directory of [dataDir, dataLogDir]) {
     try {
-      fs.accessSync(findExistingAncestor(directory), READ_WRITE_ENTER);
+      fs.accessSync(findExistingAncestor(directory), READ_WRITE_EXECUTE);
     } catch (error) {
       throw new DirectoryNotWritableError(directory, errorCode(error));
     }
@@ -124,7 +124,7 @@ export function makeDirectory(disk: Disk, directory: string): void {
 
 function requireAccess(directory: string): void {
   try {
-    fs.accessSync(directory, READ_WRITE_ENTER);
+    fs.accessSync(directory, READ_WRITE_EXECUTE);
   } catch (error) {
     throw explainDirectoryError(error, directory);
   }

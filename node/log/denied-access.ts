@@ -36,8 +36,8 @@ export function findDeniedFiles(directory: string, names: readonly string[]): st
 }
 
 export function deniedFilesRemedy(directory: string): string {
-  const isForeign = hasFilesOfOtherUsers(directory);
-  const command = isForeign ? `sudo chown -R ${process.getuid?.()}` : 'chmod -R u+rwX';
+  const hasOtherOwners = hasFilesOfOtherUsers(directory);
+  const command = hasOtherOwners ? `sudo chown -R ${process.getuid?.()}` : 'chmod -R u+rwX';
   const example = `${command} ${shellQuote(path.resolve(directory))}`;
   return `Give ${describeUser()} full access to everything in it, for example: ${example}`;
 }
@@ -69,7 +69,7 @@ function hasFilesOfOtherUsers(directory: string): boolean {
   const names = listEntries(directory).map(({ name }) => name);
   // `lost+found` belongs to root on every ext4 file system.
   const checked = ['', ...names.filter((name) => name !== 'lost+found')];
-  return checked.some((name) => isForeign(path.join(directory, name)));
+  return checked.some((name) => isOwnedByOtherUser(path.join(directory, name)));
 }
 
 /**
@@ -77,7 +77,7 @@ function hasFilesOfOtherUsers(directory: string): boolean {
  * directory such as /var/lib.
  */
 function isSafeToChown(directory: string): boolean {
-  if (!isForeign(directory)) return true;
+  if (!isOwnedByOtherUser(directory)) return true;
   const entries = listEntries(directory);
   const hasLockFile = entries.some(({ name }) => name === 'picket.flock');
   const { uid, mode } = fs.statSync(directory);
@@ -85,7 +85,7 @@ function isSafeToChown(directory: string): boolean {
   return uid === 0 && hasLockFile && !isShared && (mode & STICKY) === 0;
 }
 
-function isForeign(file: string): boolean {
+function isOwnedByOtherUser(file: string): boolean {
   try {
     return process.getuid !== undefined && fs.lstatSync(file).uid !== process.getuid();
   } catch {

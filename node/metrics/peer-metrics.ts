@@ -19,7 +19,7 @@ export class PeerMetrics {
   private readonly commits: CommitMeter;
   /** Synchronizations in progress, by link; true for a SNAP. The ACK of NEWLEADER ends each. */
   private readonly syncs = new Map<number, boolean>();
-  private readonly acks = new AckTimes();
+  private readonly proposalTimes = new ProposalTimes();
   /** On the leader: the sid of the learner on each link. */
   private readonly sids = new Map<number, string>();
   /** Appends that are not yet durable, oldest first. */
@@ -42,7 +42,8 @@ export class PeerMetrics {
       case 'message':
         return this.onMessage(input.link, input.message, nowMs);
       case 'propose':
-        for (const { zxid } of input.batch ?? [input]) this.acks.recordProposal(zxid, nowMs);
+        for (const { zxid } of input.batch ?? [input])
+          this.proposalTimes.recordProposal(zxid, nowMs);
         return;
       case 'durable':
         return this.onDurable(input.token, nowMs);
@@ -149,7 +150,7 @@ export class PeerMetrics {
   }
 
   private recordAck(zxid: Zxid, sid: string | undefined, nowMs: number): void {
-    const timeMs = this.acks.timeOf(zxid);
+    const timeMs = this.proposalTimes.timeOf(zxid);
     if (timeMs === null || sid === undefined) return;
     this.metrics.peers.ack_latency.record(sid, Math.max(0, nowMs - timeMs));
   }
@@ -194,7 +195,7 @@ function recordSince(txn: Uint8Array, wallMs: number, summary: Summary): void {
 const RING_SIZE = 4096;
 
 /** Maps an ACK's zxid to the time of its proposal. Uses ring buffers to avoid allocation. */
-class AckTimes {
+class ProposalTimes {
   private readonly zxids = new Float64Array(RING_SIZE);
   private readonly timesMs = new Float64Array(RING_SIZE);
 

@@ -2,8 +2,8 @@
 import { LIMITS } from '../core/limits.ts';
 
 /** 16 buckets per power of two, so a bucket is at most 6% wide. */
-const BITS = 4;
-const BUCKETS = (32 - BITS) * 2 ** BITS;
+const SUB_BUCKET_BITS = 4;
+const BUCKETS = (32 - SUB_BUCKET_BITS) * 2 ** SUB_BUCKET_BITS;
 const VALUE_MAX = 2 ** 31 - 1;
 /**
  * Quantiles cover at least the last RECENT_MAX values. At twice that many, the count in every
@@ -27,7 +27,10 @@ export class Summary {
     if (value > this.max) this.max = value;
     if (value < this.minValue) this.minValue = value;
     this.buckets ??= new Uint32Array(BUCKETS);
-    const index = bucketOf(value >= VALUE_MAX ? VALUE_MAX : Math.max(value | 0, 0), BITS);
+    const index = bucketOf(
+      value >= VALUE_MAX ? VALUE_MAX : Math.max(value | 0, 0),
+      SUB_BUCKET_BITS,
+    );
     this.buckets[index] = (this.buckets[index] ?? 0) + times;
     this.recentCount += times;
     if (this.recentCount >= 2 * RECENT_MAX) this.halve(this.buckets);
@@ -49,7 +52,10 @@ export class Summary {
     for (const [index, bucketCount] of this.buckets.entries()) {
       remaining -= bucketCount;
       if (remaining > 0) continue;
-      return Math.min(Math.max(bucketMidpoint(index, BITS), Math.floor(this.min)), this.max);
+      return Math.min(
+        Math.max(bucketMidpoint(index, SUB_BUCKET_BITS), Math.floor(this.min)),
+        this.max,
+      );
     }
     return this.max;
   }

@@ -41,9 +41,9 @@ export class BridgeHealth {
   /** The zxid of the last cursor received, on any connection. */
   private cursorZxid: Zxid = 0;
   /** When the wait for the current leader's first cursor began. */
-  private claimWaitStartMs = 0;
+  private firstCursorWaitStartMs = 0;
   /** When the wait for the leader's next cursor began. */
-  private progressWaitStartMs = 0;
+  private nextCursorWaitStartMs = 0;
 
   constructor(ring: ChangeRing, clock: Clock, limits: BridgeLimits, appliesAcls: boolean) {
     this.ring = ring;
@@ -55,11 +55,11 @@ export class BridgeHealth {
   onRoleChange(role: PeerRole, epoch: number): void {
     this.role = role;
     this.epoch = epoch;
-    this.claimWaitStartMs = this.clock.monotonicMs();
+    this.firstCursorWaitStartMs = this.clock.monotonicMs();
   }
 
   onConnected(): void {
-    this.claimWaitStartMs = this.clock.monotonicMs();
+    this.firstCursorWaitStartMs = this.clock.monotonicMs();
   }
 
   /** Call once the connection has read the cursor or found none. */
@@ -73,15 +73,15 @@ export class BridgeHealth {
 
   onCursor(cursor: Cursor | undefined): void {
     const nowMs = this.clock.monotonicMs();
-    this.progressWaitStartMs = nowMs;
-    if (cursor === undefined || isTakeOver(cursor)) this.claimWaitStartMs = nowMs;
+    this.nextCursorWaitStartMs = nowMs;
+    if (cursor === undefined || isTakeOver(cursor)) this.firstCursorWaitStartMs = nowMs;
     else this.cursorZxid = cursor.zxid;
   }
 
   /** Call before pushing a change to the ring. */
   beforeChange(): void {
     const newest = this.ring.at(this.ring.end - 1)?.zxid ?? 0;
-    if (newest <= this.cursorZxid) this.progressWaitStartMs = this.clock.monotonicMs();
+    if (newest <= this.cursorZxid) this.nextCursorWaitStartMs = this.clock.monotonicMs();
   }
 
   report(
@@ -125,10 +125,10 @@ export class BridgeHealth {
     const nowMs = this.clock.monotonicMs();
     const { claimWaitMs, ackTimeoutMs } = this.limits;
     if (cursor === undefined || cursor.epoch < this.epoch) {
-      const isLate = nowMs - this.claimWaitStartMs > claimWaitMs;
+      const isLate = nowMs - this.firstCursorWaitStartMs > claimWaitMs;
       return isLate ? ['paused', LEADER_NOT_PUBLISHING] : ['standby', ''];
     }
-    const isStalled = lag !== null && lag > 0 && nowMs - this.progressWaitStartMs > ackTimeoutMs;
+    const isStalled = lag !== null && lag > 0 && nowMs - this.nextCursorWaitStartMs > ackTimeoutMs;
     if (isStalled) return ['paused', LEADER_NOT_PUBLISHING];
     return ['standby', this.appliesAcls && !cursor.appliesAcls ? LEADER_IGNORES_ACLS : ''];
   }

@@ -113,7 +113,7 @@ export class MqttBridge {
   private readonly appliesAcls: boolean;
   private readonly filter: PathFilter;
   private readonly publishesValues: boolean;
-  private readonly memory: CursorMemory = {
+  private readonly cursorMemory: CursorMemory = {
     sent: undefined,
     received: undefined,
     liveStream: undefined,
@@ -228,8 +228,8 @@ export class MqttBridge {
     if (this.ring.coveredAfter === undefined) this.ring.reset(zxid);
     this.leadership = { epoch, zxid };
     this.publishedTo = 0;
-    this.memory.sent = undefined;
-    this.publish();
+    this.cursorMemory.sent = undefined;
+    this.startPublishing();
   }
 
   stopLeading(): void {
@@ -303,7 +303,7 @@ export class MqttBridge {
     if (ownership !== this.connectionOwnership) this.reconnectAs(ownership);
     else if (this.canPublish) {
       this.statusTopics.resume();
-      this.publish();
+      this.startPublishing();
     }
   }
 
@@ -371,13 +371,13 @@ export class MqttBridge {
     this.owner.onMessage(payload);
     const { cursor } = this.owner;
     if (cursor?.chain !== undefined) {
-      this.memory.received = cursor;
-      if (!isRetained) this.memory.liveStream = cursor.chain.stream;
+      this.cursorMemory.received = cursor;
+      if (!isRetained) this.cursorMemory.liveStream = cursor.chain.stream;
     }
     if (this.canPublish) this.health.onCursor(this.owner.cursor);
   }
 
-  private publish(): void {
+  private startPublishing(): void {
     if (this.leadership === undefined || !this.canPublish) return;
     this.publisher = new Publisher({
       base: this.base,
@@ -391,7 +391,7 @@ export class MqttBridge {
       outbox: this.outbox,
       deleted: this.deleted,
       lastCursor: () => this.owner.cursor,
-      memory: this.memory,
+      memory: this.cursorMemory,
       appliesAcls: this.appliesAcls,
       filter: this.filter,
       publishesValues: this.publishesValues,

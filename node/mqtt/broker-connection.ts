@@ -56,7 +56,7 @@ export interface Message {
 export class BrokerConnection {
   isUp = false;
   /** The limits and features in the broker's CONNACK. Empty with MQTT 3.1.1. */
-  announced: NonNullable<IConnackPacket['properties']> = {};
+  connackProperties: NonNullable<IConnackPacket['properties']> = {};
   private readonly client: MqttClient;
   private readonly limits: BridgeLimits;
   private readonly events: ConnectionEvents;
@@ -129,7 +129,9 @@ export class BrokerConnection {
   }
 
   get messageBytesMax(): number {
-    return (this.announced.maximumPacketSize || Number.POSITIVE_INFINITY) - PUBLISH_HEADER_BYTES;
+    return (
+      (this.connackProperties.maximumPacketSize || Number.POSITIVE_INFINITY) - PUBLISH_HEADER_BYTES
+    );
   }
 
   publish(message: Message): void {
@@ -191,7 +193,7 @@ export class BrokerConnection {
   }
 
   private get receiveMaximum(): number {
-    return this.announced.receiveMaximum || Number.POSITIVE_INFINITY;
+    return this.connackProperties.receiveMaximum || Number.POSITIVE_INFINITY;
   }
 
   private send({ topic, payload, isRetained, properties, onAck }: Message): void {
@@ -208,8 +210,8 @@ export class BrokerConnection {
       if (next !== undefined) this.send(next);
       this.runGuarded(() => onAck(refusal));
     };
-    const qos = this.announced.maximumQoS === 0 ? 0 : 1;
-    const retain = isRetained && this.announced.retainAvailable !== false;
+    const qos = this.connackProperties.maximumQoS === 0 ? 0 : 1;
+    const retain = isRetained && this.connackProperties.retainAvailable !== false;
     const options = { qos, retain, ...(properties && libraryProperties(properties)) } as const;
     const data = typeof payload === 'string' ? payload : toBuffer(payload);
     this.corkForTick();
@@ -267,7 +269,7 @@ export class BrokerConnection {
     if (this.hasEnded) return;
     clearTimeout(this.watchdogTimer);
     this.isUp = true;
-    this.announced = properties;
+    this.connackProperties = properties;
     const stepMs = this.limits.ackTimeoutMs / WATCHDOG_TICKS;
     this.watchdogTimer = setInterval(() => this.checkAckTimeouts(), stepMs);
     this.events.onUp();

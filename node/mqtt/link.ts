@@ -99,7 +99,9 @@ export class MqttLink implements BrokerLink {
 
   get problem(): string {
     if (!this.isUp) return '';
-    return this.connection?.announced.retainAvailable === false ? NO_RETAIN : this.refusals.problem;
+    return this.connection?.connackProperties.retainAvailable === false
+      ? NO_RETAIN
+      : this.refusals.problem;
   }
 
   start(): void {

@@ -120,7 +120,7 @@ export class Outbox {
       this.refusedPackets.reset();
       return false;
     }
-    this.refusedPackets.strike(suspect);
+    this.refusedPackets.recordStrike(suspect);
     return !this.isOutage;
   }
 

@@ -123,7 +123,8 @@ export class PeerWatch {
       if (evidence === 'live' || member?.role === state.state) return undefined;
       return [evidence === 'probed' ? 'markOffline' : 'probe', offlineGraceMs];
     }
-    if (member === undefined) return this.mayRemove(view) ? ['clear', offlineGraceMs] : undefined;
+    if (member === undefined)
+      return this.mayClearNonMembers(view) ? ['clear', offlineGraceMs] : undefined;
     if (state === undefined) return undefined;
     if (isServing(member.role) || sid === view.leaderSid) {
       // The server reported its exit but is serving again. If it stays silent for longer than a
@@ -141,7 +142,7 @@ export class PeerWatch {
    * reconfiguration, so this is left to the leader, unless the leader has no bridge or one too old
    * to do it. In both cases the leader publishes no `health`.
    */
-  private mayRemove({ leaderSid }: EnsembleView): boolean {
+  private mayClearNonMembers({ leaderSid }: EnsembleView): boolean {
     if (leaderSid === null) return false;
     return this.peers.get(leaderSid)?.state?.health === undefined;
   }

@@ -234,15 +234,15 @@ export class PublishItems {
     const { ring, limits, appliesAcls } = this.options;
     const isPrivate = (): boolean =>
       appliesAcls && (value.isPrivate === true || ring.wasPrivateSince(at));
-    const text = (bytesMax: number): Payload => {
+    const encodePayload = (bytesMax: number): Payload => {
       const isOmitted = isPrivate();
       const isUnchanged = isOmitted === (value.isPrivate === true);
       return encode(isUnchanged ? value : { ...value, isPrivate: isOmitted }, bytesMax);
     };
     return {
-      payload: text(limits.dataBytesMax),
-      withoutData: () => text(0),
-      redacted: () => (isPrivate() ? text(0) : undefined),
+      payload: encodePayload(limits.dataBytesMax),
+      withoutData: () => encodePayload(0),
+      redacted: () => (isPrivate() ? encodePayload(0) : undefined),
     };
   }
 }

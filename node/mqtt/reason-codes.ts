@@ -27,7 +27,11 @@ type Codes = readonly (number | undefined)[];
 
 /** 4 and 5 are the MQTT 3.1.1 return codes for a bad password and for missing authorization. */
 const LOGIN_REFUSED: Codes = [4, 5, ReasonCode.badPassword, ReasonCode.notAuthorized];
-const FINAL: Codes = [ReasonCode.notAuthorized, ReasonCode.topicInvalid, ReasonCode.payloadInvalid];
+const FINAL_REFUSALS: Codes = [
+  ReasonCode.notAuthorized,
+  ReasonCode.topicInvalid,
+  ReasonCode.payloadInvalid,
+];
 const MOVED: Codes = [ReasonCode.useAnotherServer, ReasonCode.serverMoved];
 const UNRELATED_TO_PACKETS: Codes = [
   ReasonCode.shuttingDown,
@@ -44,7 +48,7 @@ export function isLoginRefused(connackCode: number | undefined): boolean {
 
 /** Whether the broker would refuse the same message again. */
 export function isFinalRefusal(pubackCode: number): boolean {
-  return FINAL.includes(pubackCode);
+  return FINAL_REFUSALS.includes(pubackCode);
 }
 
 export function mayBeCausedByPacket(loss: ConnectionLoss | undefined): boolean {

@@ -32,7 +32,7 @@ export class RefusedPackets {
   private readonly log: Log;
   private readonly strikes = new Map<string, number>();
   /** By topic, the smallest refused size; 0 if every size is refused. */
-  private readonly topics = new Map<string, number>();
+  private readonly refusedBytesByTopic = new Map<string, number>();
   private refusedBytes = Number.POSITIVE_INFINITY;
   /** The largest packet acknowledged since a size was first refused. */
   private acceptedBytes = 0;
@@ -45,9 +45,11 @@ export class RefusedPackets {
   }
 
   isRefused({ topic, bytes }: PacketInfo): boolean {
-    if (this.topics.size === 0 && !this.hasSizeLimit) return false;
+    if (this.refusedBytesByTopic.size === 0 && !this.hasSizeLimit) return false;
     if (this.timers.nowMs() - this.refusedAtMs > RETRY_AFTER_MS) this.reset();
-    return bytes >= Math.min(this.refusedBytes, this.topics.get(topic) ?? this.refusedBytes);
+    return (
+      bytes >= Math.min(this.refusedBytes, this.refusedBytesByTopic.get(topic) ?? this.refusedBytes)
+    );
   }
 
   /** Whether the packet exceeds the limit that an MQTT 5 broker announced. Logs each limit once. */
@@ -60,17 +62,17 @@ export class RefusedPackets {
   }
 
   /** True if the packet must be sent with nothing else in flight. */
-  isSuspect(attempt: PacketInfo): boolean {
-    if (this.hasUntriedSize(attempt)) return true;
-    return this.strikes.size > 0 && this.strikes.has(keyOf(attempt));
+  isSuspect(packet: PacketInfo): boolean {
+    if (this.hasUntriedSize(packet)) return true;
+    return this.strikes.size > 0 && this.strikes.has(keyOf(packet));
   }
 
-  onAcknowledged(attempt: PacketInfo): void {
-    const { topic, bytes } = attempt;
-    if (this.strikes.size > 0) this.strikes.delete(keyOf(attempt));
-    const refusedBytes = this.topics.get(topic);
+  onAcknowledged(packet: PacketInfo): void {
+    const { topic, bytes } = packet;
+    if (this.strikes.size > 0) this.strikes.delete(keyOf(packet));
+    const refusedBytes = this.refusedBytesByTopic.get(topic);
     if (refusedBytes !== undefined && refusedBytes > bytes) {
-      this.topics.delete(topic);
+      this.refusedBytesByTopic.delete(topic);
       this.refusedBytes = Math.min(this.refusedBytes, refusedBytes);
       this.log.error(TOO_LARGE, { topic, bytes: refusedBytes });
     }
@@ -78,26 +80,26 @@ export class RefusedPackets {
   }
 
   /** The connection closed with this packet in flight, possibly among others. */
-  markSuspect(attempt: PacketInfo): void {
-    const key = keyOf(attempt);
+  markSuspect(packet: PacketInfo): void {
+    const key = keyOf(packet);
     if (!this.strikes.has(key)) setBounded(this.strikes, key, 0, SUSPECTS_MAX);
   }
 
   /** The connection closed with only this suspect in flight. */
-  strike(attempt: PacketInfo): void {
-    const key = keyOf(attempt);
+  recordStrike(packet: PacketInfo): void {
+    const key = keyOf(packet);
     const strikes = (this.strikes.get(key) ?? 0) + 1;
-    const canShrink = attempt.canShrink();
+    const canShrink = packet.canShrink();
     // If the broker has a size limit, one strike is enough for a packet above all accepted sizes.
-    if (strikes < STRIKES_MAX && !(canShrink && this.hasUntriedSize(attempt))) {
+    if (strikes < STRIKES_MAX && !(canShrink && this.hasUntriedSize(packet))) {
       setBounded(this.strikes, key, strikes, SUSPECTS_MAX);
       return;
     }
-    const { topic, bytes } = attempt;
+    const { topic, bytes } = packet;
     this.strikes.delete(key);
     this.count += 1;
     this.refusedAtMs = this.timers.nowMs();
-    setBounded(this.topics, topic, canShrink ? bytes : 0, TOPICS_MAX);
+    setBounded(this.refusedBytesByTopic, topic, canShrink ? bytes : 0, TOPICS_MAX);
     if (canShrink) return;
     this.log.error("MQTT broker disconnects on this topic; skipping it. Check the broker's ACL", {
       topic,
@@ -105,7 +107,7 @@ export class RefusedPackets {
   }
 
   reset(): void {
-    this.topics.clear();
+    this.refusedBytesByTopic.clear();
     this.refusedBytes = Number.POSITIVE_INFINITY;
     this.acceptedBytes = 0;
   }

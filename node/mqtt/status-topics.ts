@@ -78,7 +78,7 @@ export class StatusTopics {
     this.boards.update(view);
     if (hasNewHealth) this.publishState();
     if (!wasMember && isMember && this.canPublish) this.resume();
-    else if (this.phase === 'resumed') this.watch();
+    else if (this.phase === 'resumed') this.watchPeerTopics();
     else this.check();
   }
 
@@ -91,7 +91,7 @@ export class StatusTopics {
     this.options.outbox.subscribe(this.stateTopic, 1);
     this.publishState();
     this.boards.resume();
-    if (this.view !== undefined) this.watch();
+    if (this.view !== undefined) this.watchPeerTopics();
   }
 
   pause(): void {
@@ -163,7 +163,7 @@ export class StatusTopics {
     this.options.outbox.publish(this.stateTopic, payload, false);
   }
 
-  private watch(): void {
+  private watchPeerTopics(): void {
     const { base, outbox, clock, limits } = this.options;
     this.phase = 'reading';
     for (const filter of peerFilters(base)) outbox.subscribe(filter, 1, undefined, OPTIONAL);

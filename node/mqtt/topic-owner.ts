@@ -32,7 +32,7 @@ export class TopicOwner {
   /** The last cursor received on this connection. */
   cursor: Cursor | undefined;
   private readonly options: TopicOwnerOptions;
-  private isRead = false;
+  private hasReadCursor = false;
   /** The other ensemble that owns the topic. Kept across connections. */
   private foreignId: string | undefined;
   private cancelWait: Cancel | undefined;
@@ -44,24 +44,24 @@ export class TopicOwner {
   onLinkUp(): void {
     const { link, base, limits } = this.options;
     link.subscribe(cursorTopic(base), 0, () => {
-      if (!this.isRead) this.wait(limits.cursorWaitMs, () => this.read(undefined));
+      if (!this.hasReadCursor) this.wait(limits.cursorWaitMs, () => this.onCursor(undefined));
     });
   }
 
   onLinkDown(): void {
     this.cancelWait?.();
-    this.isRead = false;
+    this.hasReadCursor = false;
     this.cursor = undefined;
     this.ownership = 'unread';
   }
 
   onMessage(payload: Uint8Array): void {
-    this.read(decodeCursor(payload));
+    this.onCursor(decodeCursor(payload));
   }
 
   /** Also call this when the bridge id in the tree (see bridge-id.ts) may have changed. */
   updateOwnership(): void {
-    if (!this.isRead) return;
+    if (!this.hasReadCursor) return;
     const { source, limits } = this.options;
     const cursorBridgeId = this.cursor?.ensemble;
     const localBridgeId = source.bridgeId();
@@ -81,10 +81,10 @@ export class TopicOwner {
     // reclaim the topic.
   }
 
-  private read(cursor: Cursor | undefined): void {
+  private onCursor(cursor: Cursor | undefined): void {
     const isSameEnsemble =
       cursor?.ensemble !== undefined && cursor.ensemble === this.cursor?.ensemble;
-    this.isRead = true;
+    this.hasReadCursor = true;
     this.cursor = cursor;
     if (isSameEnsemble) return;
     this.cancelWait?.();

@@ -45,7 +45,7 @@ export async function findListenAddress(
   // The name resolves to loopback. This is common on Debian, which maps its hostname to 127.0.1.1.
   const problem = `${host} leads to ${preferred} here (see /etc/hosts), which others cannot reach`;
   if (peerHosts.length === 0) return { isAvailable: true, address: preferred, warning: problem };
-  if (await areAllLocal(peerHosts, names)) return { isAvailable: true, address: preferred };
+  if (await areAllLoopback(peerHosts, names)) return { isAvailable: true, address: preferred };
   return {
     isAvailable: true,
     address: '',
@@ -61,7 +61,7 @@ export function isName(host: string): boolean {
 const LOCALHOST = /(^|[.-])(localhost[46]?|loopback)(\.|$)/i;
 
 /** A name that does not resolve yet counts as remote. */
-async function areAllLocal(hosts: readonly string[], names: NameResolver): Promise<boolean> {
+async function areAllLoopback(hosts: readonly string[], names: NameResolver): Promise<boolean> {
   for (const host of hosts) {
     const addresses = await names.lookUp(host).catch(() => []);
     if (!addresses.some(isLoopback)) return false;

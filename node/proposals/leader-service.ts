@@ -94,13 +94,13 @@ export class LeaderService implements Upstream {
   private readonly preparer: Preparer;
   private readonly tracker: SessionTracker;
   private readonly gate: SessionGate;
-  private readonly meter: PrepMetrics;
+  private readonly prepMetrics: PrepMetrics;
   private readonly window: ProposalWindow;
   private isDrainScheduled = false;
   private readonly txnBuilder: TxnBuilder;
   /** What to do when a quorum has confirmed the sync with this token. */
   private readonly syncs = new Map<number, () => void>();
-  private lastSync = 0;
+  private lastSyncToken = 0;
   /** Revalidation callbacks that wait for a closing session's closeSession to be applied. */
   private readonly awaitingClose = new SessionMap<((isValid: boolean) => void)[]>();
   private cancelExpiry: Cancel | null = null;
@@ -135,8 +135,8 @@ export class LeaderService implements Upstream {
     });
     const { txnBytesMax } = sizes;
     this.txnBuilder = new TxnBuilder({ preparer: this.preparer, txnBytesMax, log, timers: clock });
-    this.meter = new PrepMetrics(options.replica.metrics, clock, this.preparer);
-    this.window = new ProposalWindow(options.window, this.meter);
+    this.prepMetrics = new PrepMetrics(options.replica.metrics, clock, this.preparer);
+    this.window = new ProposalWindow(options.window, this.prepMetrics);
     this.tracker = new SessionTracker(options.tickTimeMs);
     this.gate = new SessionGate(this.tracker, options.sid, options.localSessions);
     const nowMs = Math.floor(options.clock.monotonicMs());
@@ -244,7 +244,7 @@ export class LeaderService implements Upstream {
 
   applied(header: TxnHeader, txn: Txn): void {
     this.preparer.applied(header.zxid);
-    this.meter.recordApplied();
+    this.prepMetrics.recordApplied();
     this.window.recordApplied(header.zxid);
     this.scheduleDrain();
     if (this.expiry.onApplied(header.zxid)) {
@@ -326,16 +326,16 @@ export class LeaderService implements Upstream {
       return null;
     }
     const closesSession = typeof request !== 'number' && request.type === OpCode.closeSession;
-    const startMs = this.meter.nowMs();
+    const startMs = this.prepMetrics.nowMs();
     const timeMs = clock.wallMs();
     const context = { session, cxid, zxid, timeMs, ids, sessionError, ephemeralError };
     const bytes = this.txnBuilder.build(request, context);
-    const builtAtMs = this.meter.recordBuilt(startMs, closesSession);
+    const builtAtMs = this.prepMetrics.recordBuilt(startMs, closesSession);
     this.proposalBytes.record(bytes.length);
     this.options.replica.metrics.counters.proposal_count += 1;
     this.window.recordProposed(zxid, bytes.length);
     proposer.propose(zxid, bytes);
-    this.meter.recordProposed(builtAtMs);
+    this.prepMetrics.recordProposed(builtAtMs);
     if (closesSession) this.tracker.setClosing(session);
     return zxid;
   }
@@ -400,9 +400,9 @@ export class LeaderService implements Upstream {
     this.tracker.renew(session, this.nowMs());
     this.enqueue(origin, bytes, () => {
       this.closeIfExpired(session);
-      this.lastSync += 1;
-      this.syncs.set(this.lastSync, respond);
-      proposer.sync(this.lastSync);
+      this.lastSyncToken += 1;
+      this.syncs.set(this.lastSyncToken, respond);
+      proposer.sync(this.lastSyncToken);
     });
   }
 

@@ -30,7 +30,7 @@ export interface DivergenceGuardOptions extends DivergenceActions {
   readonly replica: Replica;
   readonly quarantine: Quarantine;
   /** This server diverged before the restart and has not resynchronized yet. */
-  readonly isSuspect: boolean;
+  readonly isDiverged: boolean;
   readonly timers: Timers;
   readonly log: Log;
 }
@@ -44,7 +44,7 @@ export class DivergenceGuard {
   /** The tree's zxid at the last poll, and the last zxid reported. */
   private lastPolledZxid: Zxid = 0;
   private reportedZxid: Zxid = 0;
-  private isSuspect: boolean;
+  private isDiverged: boolean;
   private role: Role = 'looking';
   private digestQuorum: DigestQuorum;
   /** The link on which each learner last reported. */
@@ -52,9 +52,9 @@ export class DivergenceGuard {
 
   constructor(options: DivergenceGuardOptions) {
     this.options = options;
-    this.isSuspect = options.isSuspect;
+    this.isDiverged = options.isDiverged;
     this.digestQuorum = new DigestQuorum(options.verifier);
-    if (!options.isSuspect) return;
+    if (!options.isDiverged) return;
     options.log.warn("this server diverged earlier: it will copy a leader's tree before serving", {
       copy: options.quarantine.directory,
     });
@@ -68,8 +68,8 @@ export class DivergenceGuard {
     this.links.clear();
     this.schedulePoll();
     if (role === 'leading') return;
-    if (this.isSuspect) {
-      this.isSuspect = false;
+    if (this.isDiverged) {
+      this.isDiverged = false;
       this.options.quarantine.markResynchronized();
       this.options.log.info('resynchronized after a divergence');
     }

@@ -31,7 +31,7 @@ export class LogOutput {
   private readonly options: LogOutputOptions;
   private readonly backlog: Buffer[] = [];
   private backlogBytes = 0;
-  private unreported = 0;
+  private unreportedDrops = 0;
   private lastError = '';
   private isRetryScheduled = false;
 
@@ -65,9 +65,10 @@ export class LogOutput {
       if (written === head.length) this.backlog.shift();
       else this.backlog[0] = head.subarray(written);
     }
-    if (this.unreported === 0) return true;
-    if (!this.send(Buffer.from(this.options.notice(this.unreported, this.lastError)))) return false;
-    this.unreported = 0;
+    if (this.unreportedDrops === 0) return true;
+    if (!this.send(Buffer.from(this.options.notice(this.unreportedDrops, this.lastError))))
+      return false;
+    this.unreportedDrops = 0;
     return this.flush();
   }
 
@@ -95,10 +96,10 @@ export class LogOutput {
 
   private bufferOrDrop(line: string): void {
     // After a drop, drop all lines until the notice is written, so that it appears at the gap.
-    const hasSpace = this.backlogBytes < BACKLOG_BYTES_MAX && this.unreported === 0;
+    const hasSpace = this.backlogBytes < BACKLOG_BYTES_MAX && this.unreportedDrops === 0;
     if (this.isReaderSlow && hasSpace) return this.addToBacklog(Buffer.from(line));
     this.dropped += 1;
-    this.unreported += 1;
+    this.unreportedDrops += 1;
   }
 
   private addToBacklog(bytes: Buffer): void {
@@ -107,9 +108,9 @@ export class LogOutput {
   }
 
   private scheduleRetry(): void {
-    if (this.isRetryScheduled || this.backlogBytes + this.unreported === 0) return;
+    if (this.isRetryScheduled || this.backlogBytes + this.unreportedDrops === 0) return;
     this.isRetryScheduled = true;
-    const isBriefDelay = this.isReaderSlow && this.unreported === 0;
+    const isBriefDelay = this.isReaderSlow && this.unreportedDrops === 0;
     this.options.timers.after(isBriefDelay ? SLOW_READER_RETRY_MS : FAILED_RETRY_MS, () => {
       this.isRetryScheduled = false;
       this.flush();

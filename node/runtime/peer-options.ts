@@ -30,7 +30,7 @@ export interface PeerHooks {
   /** This server's view of the boards has changed. */
   readonly onBoards?: (view: EnsembleView) => void;
   /** Server `sid` has sent a vote. Only Picket servers send an `incarnationId`. */
-  readonly onVote?: (sid: number, boot: string | undefined) => void;
+  readonly onVote?: (sid: number, incarnationId: string | undefined) => void;
   readonly onElectionLinkDown?: (sid: number) => void;
   /** The current member list, `PeerRuntime.config.servers`, may have changed. */
   readonly onMembers?: () => void;
@@ -63,7 +63,7 @@ export interface PeerRuntimeOptions {
   /** The clock for board health decisions. Default: `clock`. */
   readonly boardClock?: Clock;
   /** A human-readable description of the journal's disk. */
-  readonly card?: () => string;
+  readonly describeDisk?: () => string;
   /** Human-readable descriptions of this board, such as its model and memory. */
   readonly facts?: () => BoardFacts;
   readonly certificates?: () => readonly CertificateExpiry[];

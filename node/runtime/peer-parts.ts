@@ -43,7 +43,7 @@ export interface OpenedData extends OpenedStore {
   readonly isBootstrapping: boolean;
   readonly quarantine: Quarantine;
   /** This server's tree has diverged, and has not yet been replaced by a leader's. */
-  readonly isSuspect: boolean;
+  readonly isDiverged: boolean;
 }
 
 export interface StoreHandlers {
@@ -82,7 +82,7 @@ function recover(
   };
   // Must precede opening the journal, which may truncate records that are needed for diagnosis.
   const quarantine = new Quarantine({ disk, ...config });
-  const isSuspect = quarantine.open();
+  const isDiverged = quarantine.open();
   const knownJournalId = readJournalId(disk, config);
   const opened = Store.open({
     disk,
@@ -112,7 +112,7 @@ function recover(
     isBootstrapping: hasBootstrapMarker(disk, config.dataDir),
     history: withBootstrapVote(disk, config, opened),
     quarantine,
-    isSuspect,
+    isDiverged,
     voters: loadRememberedVoters(disk, config),
   };
 }
@@ -139,13 +139,13 @@ function loadRememberedVoters(disk: Disk, config: PeerConfig): readonly VoterLis
 
 export function newDivergenceGuard(
   { config, clock, log }: PeerRuntimeOptions,
-  { quarantine, isSuspect }: OpenedData,
+  { quarantine, isDiverged }: OpenedData,
   verifier: QuorumVerifier,
   replica: Replica,
   actions: DivergenceActions,
 ): DivergenceGuard {
   const { sid } = config;
-  const parts = { sid, verifier, replica, quarantine, isSuspect, timers: clock, log };
+  const parts = { sid, verifier, replica, quarantine, isDiverged, timers: clock, log };
   return new DivergenceGuard({ ...parts, ...actions });
 }
 

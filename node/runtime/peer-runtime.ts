@@ -108,9 +108,9 @@ export class PeerRuntime {
 
   /** Recovers from disk synchronously, and throws recovery errors. */
   constructor(initialOptions: PeerRuntimeOptions) {
-    const file = initialOptions.config;
-    const options = isReconfigurable(file)
-      ? { ...initialOptions, config: { ...file } }
+    const fileConfig = initialOptions.config;
+    const options = isReconfigurable(fileConfig)
+      ? { ...initialOptions, config: { ...fileConfig } }
       : initialOptions;
     const { config, log, clock, hooks } = options;
     this.limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
@@ -119,14 +119,14 @@ export class PeerRuntime {
     this.peerMetrics = new PeerMetrics(this.metrics, clock);
     this.config = config;
     this.slowFlushes = new SlowFlushMonitor(config.fsyncWarningMs, clock, log);
-    const boot = newIncarnation(options);
-    const opened = openStore(options, boot, this.metrics, {
+    const incarnation = newIncarnation(options);
+    const opened = openStore(options, incarnation, this.metrics, {
       onDurable: (token) => this.step({ type: 'durable', token }),
       onFlushed: (flushMs) => this.slowFlushes.recordFlush(flushMs),
       onFailed: (exitCode, error) => this.onStorageFailed(exitCode, error),
       stop: () => this.stop(),
     });
-    const { store, tree, history, isSuspect, voters, ensemble, isBootstrapping, members } = opened;
+    const { store, tree, history, isDiverged, voters, ensemble, isBootstrapping, members } = opened;
     this.store = store;
     this.journalId = opened.journal;
     this.hasBootstrapMarker = isBootstrapping;
@@ -138,9 +138,9 @@ export class PeerRuntime {
     if (config.mode === 'standalone' && tree.get(CONFIG_PATH)?.data?.length) tree.setConfig('', 0);
     this.replica = new Replica(tree, hooks.onChange ?? null, this.metrics, this.limits);
     this.ages = newTransientAges(options, this.replica);
-    const zabConfig = buildZabConfig(config, boot, options.historyWindow);
+    const zabConfig = buildZabConfig(config, incarnation, options.historyWindow);
     const stored = {
-      mustResync: isSuspect,
+      mustResync: isDiverged,
       remembered: voters,
       ensemble,
       isBootstrapping,
@@ -160,10 +160,10 @@ export class PeerRuntime {
     this.boards = new BoardReports({
       config,
       zab: this.zab,
-      boot,
+      boot: incarnation,
       clock: boardClock,
       lastZxid: () => this.replica.tree.lastZxid,
-      card: options.card ?? (() => ''),
+      card: options.describeDisk ?? (() => ''),
       isEncrypted: () => (this.net === null ? undefined : options.peerSecurity?.isEncrypted),
       facts: () => ({ ...options.facts?.(), ...describePowerSupply(this.monitor.state) }),
       certificates: options.certificates,
@@ -214,7 +214,7 @@ export class PeerRuntime {
             },
             timers: clock,
             network: options.network ?? systemNetwork,
-            boot,
+            boot: incarnation,
             ensembleId: () => this.zab.ensembleId,
             clusterKey: options.clusterKey,
             security: options.peerSecurity,
@@ -251,7 +251,16 @@ export class PeerRuntime {
     this.memberList =
       configurations &&
       net &&
-      new MemberList({ file, config, zab, configurations, net, clientPort, replica, log });
+      new MemberList({
+        file: fileConfig,
+        config,
+        zab,
+        configurations,
+        net,
+        clientPort,
+        replica,
+        log,
+      });
   }
 
   get waitReason(): string | null {

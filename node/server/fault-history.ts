@@ -65,7 +65,10 @@ export class FaultHistory {
     this.options = options;
     const { sid, dataDir, events, carryOver } = options;
     this.file = path.join(dataDir, HISTORY_FILE_NAME);
-    events.recordStart(sid, completeEvents(sid, this.load(), carryOver?.read() ?? '', previous));
+    events.recordStart(
+      sid,
+      restoreEarlierEvents(sid, this.load(), carryOver?.read() ?? '', previous),
+    );
   }
 
   get text(): string {
@@ -172,7 +175,7 @@ export function readLocalHistory(dirs: DataDirs): Pick<DecodedHistory, 'sid' | '
   const sid = stored?.sid ?? decodeHistory(carried).sid;
   if (sid === null) return stored;
   const previous = readPreviousRun(dirs, new RunDirectoryFaultStore(dataDir).read());
-  return { sid, events: completeEvents(sid, stored?.events ?? [], carried, previous) };
+  return { sid, events: restoreEarlierEvents(sid, stored?.events ?? [], carried, previous) };
 }
 
 /** Null if there is none. Throws if it cannot be read. */
@@ -189,7 +192,7 @@ function readHistoryFile(dataDir: string): DecodedHistory | null {
  * Returns the events saved in RAM, or else those from the file, followed by the inferred events for
  * how the previous process ended.
  */
-function completeEvents(
+function restoreEarlierEvents(
   sid: number,
   stored: readonly PeerEvent[],
   carriedText: string,

@@ -68,8 +68,11 @@ export class HttpServices {
 
   serve(site: Site, overrides: Partial<HttpLimits> = {}): HttpService {
     const { logins, originGuard } = this;
-    const share = bufferBytes(HTTP_LIMITS.heldBytesMax, this.parts.runtime.config.memoryBytes);
-    const limits = { heldBytesMax: Math.max(HELD_BYTES_MIN, share), ...overrides };
+    const budgetBytes = bufferBytes(
+      HTTP_LIMITS.heldBytesMax,
+      this.parts.runtime.config.memoryBytes,
+    );
+    const limits = { heldBytesMax: Math.max(HELD_BYTES_MIN, budgetBytes), ...overrides };
     return new HttpService({ site, logins, originGuard, limits, log: this.parts.log });
   }
 

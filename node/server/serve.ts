@@ -94,7 +94,7 @@ export async function serve(
   // Check for a recorded disk failure before anything is written to the disk.
   const fault = faults?.read() ?? null;
   refuseFailedDisk(fault);
-  const past = { faults, previousRun: readPreviousRun(config, fault) };
+  const previousState = { faults, previousRun: readPreviousRun(config, fault) };
   const lock = lockDataDirs(config, log);
   const shutdown = new Shutdown(manager);
   process.once('exit', () => {
@@ -108,7 +108,7 @@ export async function serve(
     }
   });
   try {
-    return await serveLocked(config, log, version, shutdown, past, boardClock, manager);
+    return await serveLocked(config, log, version, shutdown, previousState, boardClock, manager);
   } catch (thrown) {
     const error = explainOwnership(thrown, [config.dataDir, config.dataLogDir]);
     // Notify systemd now, because the exit timer below would not wait for the notification.
@@ -199,7 +199,7 @@ async function serveLocked(
     clock: systemClock,
     board,
     boardClock,
-    card: () => flash.text,
+    describeDisk: () => flash.text,
     facts: () => facts,
     certificates: loadedExpiries,
     stats: () => sampler.stats(),

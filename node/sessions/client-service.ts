@@ -43,7 +43,7 @@ import { SlicedWork, WorkUnits } from './sliced-work.ts';
 import type { Downstream, Upstream } from './upstream.ts';
 
 /** The path `/` in jute encoding. A sync needs a path, although the leader ignores it. */
-const ROOT_RECORD = Uint8Array.of(0, 0, 0, 1, 0x2f);
+const ENCODED_ROOT_PATH = Uint8Array.of(0, 0, 0, 1, 0x2f);
 const KNOWN_SCHEMES = ['digest', 'ip', 'sasl', 'x509'];
 
 export class ClientService implements SessionHost, HandshakeHost, Downstream {
@@ -56,7 +56,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   readonly frameBytesMax: number;
   readonly replyBytesMax: number;
   readonly slices: SlicedWork;
-  readonly names: ChildListCache;
+  readonly childListCache: ChildListCache;
   readonly latency = new LatencyStats();
   readonly responseBytes = new SizeStats();
   upstream: Upstream | null = null;
@@ -93,9 +93,9 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.metrics = options.replica.metrics;
     this.frameBytesMax = options.frameBytesMax;
     this.replyBytesMax = limits.replyBytesMax;
-    const names = new ChildListCache(this.replyBytesMax);
-    this.names = names;
-    this.slices = new SlicedWork(clock, limits.iterationUnitsMax, () => names.clear());
+    const childListCache = new ChildListCache(this.replyBytesMax);
+    this.childListCache = childListCache;
+    this.slices = new SlicedWork(clock, limits.iterationUnitsMax, () => childListCache.clear());
     this.throttle = new ConnectionThrottle(
       options.connectionThrottle,
       clock.monotonicMs(),
@@ -175,7 +175,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
       return this.resume(upstream);
     }
     this.pause.awaitSync(() => this.resume(upstream));
-    upstream.sync(NO_SESSION, 0, ROOT_RECORD, []);
+    upstream.sync(NO_SESSION, 0, ENCODED_ROOT_PATH, []);
   }
 
   /** Starts serving without a leader, for reads only. */
@@ -243,7 +243,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.upstream = upstream;
     this.localSessions?.begin((id) => this.replica.tree.sessions.has(id));
     const clients = [...this.clients.values()];
-    const establishedClients = clients.filter(({ heldConnectFrame: held }) => held === null);
+    const establishedClients = clients.filter(({ heldConnectFrame }) => heldConnectFrame === null);
     // Run deferred handshakes first: resuming a session closes its old connection, whose requests
     // must then not be resent.
     for (const client of clients) this.startDeferredHandshake(client);
@@ -349,8 +349,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
       return true;
     }
     const { session } = client;
-    const isOwn = !isOrphan && header.zxid > client.sinceZxid;
-    const isAwaited = isOwn && session.awaits(header.cxid);
+    const isFromThisConnection = !isOrphan && header.zxid > client.sinceZxid;
+    const isAwaited = isFromThisConnection && session.awaits(header.cxid);
     if (isAwaited) session.complete(header.cxid, header.zxid, result);
     else if (txn.type === OpCode.closeSession) session.connection.close('its session has expired');
     else if (this.pause.isActive && !isOrphan && session.hasWrites) {

@@ -43,7 +43,7 @@ export class InFlight {
     if (this.isLarge(bytes)) this.largeBytes += bytes;
   }
 
-  done(bytes: number): void {
+  recordEnd(bytes: number): void {
     this.awaited -= 1;
     this.awaitedBytes -= bytes;
     if (this.isLarge(bytes)) this.largeBytes -= bytes;
@@ -52,7 +52,7 @@ export class InFlight {
   /** The client disconnected while these writes were in flight. */
   orphan(session: SessionId, writes: Iterable<WriteInFlight>): void {
     for (const { cxid, bytes } of writes) {
-      this.done(bytes);
+      this.recordEnd(bytes);
       this.addOrphan(session, cxid, bytes);
     }
   }
@@ -69,7 +69,7 @@ export class InFlight {
   }
 
   /** Records an applied write; true if it was an orphan. */
-  applied(session: SessionId, cxid: number): boolean {
+  recordApplied(session: SessionId, cxid: number): boolean {
     return this.orphanCount > 0 && this.removeOldest(keyOf(session, cxid));
   }
 

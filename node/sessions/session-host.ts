@@ -34,7 +34,7 @@ export interface SessionHost extends AuthenticationOptions {
   readonly replyBytesMax: number;
   readonly slices: SlicedWork;
   /** Encoded child lists shared between clients. */
-  readonly names: ChildListCache;
+  readonly childListCache: ChildListCache;
   /** Tracks queued and in-flight requests, and applies backpressure. */
   readonly admission: Admission;
   readonly readLimits: ReadLimits;

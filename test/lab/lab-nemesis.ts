@@ -85,7 +85,7 @@ export class LabNemesis {
     const { clients, note, time } = this.context;
     if (fault.kind === 'moveClients') {
       note('clients move');
-      for (const client of clients) client.move();
+      for (const client of clients) client.forceReconnect();
       return () => undefined;
     }
     const board = await this.find(fault.target);

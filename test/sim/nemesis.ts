@@ -116,7 +116,7 @@ export class Nemesis implements Checker {
         };
       case 'moveClients':
         log.note(0, 'clients move');
-        for (const client of this.clients) client.move();
+        for (const client of this.clients) client.forceReconnect();
         return () => undefined;
       case 'cable':
         log.note(0, `supervisor cable: ${fault.how}`);

@@ -70,7 +70,7 @@ export class Reconfigurer implements Checker {
         // Its server is not listed. Try again through another one.
         if (outcome.type !== 'error' || outcome.err !== ErrorCode.noAuth) return;
         this.waiting ??= this.sent;
-        this.client.move();
+        this.client.forceReconnect();
       },
     });
     ensemble.time.at(0, () => this.client.start());

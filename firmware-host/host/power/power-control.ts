@@ -43,12 +43,12 @@ export class PowerControl implements HostComponent {
     const defaultProbe = (other: number): Promise<LivenessProbe> =>
       createLivenessProbe({ host: wiring.hosts.get(other) ?? 'localhost', port });
     const others = new Map<number, NetAddress>();
-    const listOthers = (): void => {
+    const refreshOthers = (): void => {
       others.clear();
       for (const [other, host] of wiring.hosts)
         if (other !== sid) others.set(other, { host, port });
     };
-    listOthers();
+    refreshOthers();
     this.relays = new RelayBank(options.relays, {
       findProblem: (board) => wiring.findProblem(board),
       isCut: (board) => this.scheduler.remainingTime(board) !== null,
@@ -92,7 +92,7 @@ export class PowerControl implements HostComponent {
             execute: (command, report) => dispatcher.execute(command, 'host', report),
           });
     wiring.listeners.add(() => {
-      listOthers();
+      refreshOthers();
       const host = wiring.hosts.get(sid);
       if (host !== undefined && !config.quorumListenOnAllIps) this.agentPort?.moveTo(host);
     });

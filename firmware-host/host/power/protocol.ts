@@ -130,15 +130,15 @@ export function forwardProgress(message: PowerMessage, report: ReportProgress): 
 
 /** Returns null for an invalid command, or one from a later version. */
 export function decodePowerCommand(fields: Fields): PowerCommand | null {
-  const deed = POWER_ACTIONS.find((known) => known === fields.get('deed'));
+  const action = POWER_ACTIONS.find((known) => known === fields.get('deed'));
   const sid = decodeCount(fields.get('sid'), SID_MAX);
   const forMs = decodeCount(fields.get('forMs'), OFF_MS_MAX);
   const isNow = fields.get('isNow');
-  if (deed === undefined || sid === null || forMs === null || typeof isNow !== 'boolean')
+  if (action === undefined || sid === null || forMs === null || typeof isNow !== 'boolean')
     return null;
-  const cutsPower = deed === 'off' || deed === 'cycle';
+  const cutsPower = action === 'off' || action === 'cycle';
   if (cutsPower && forMs < OFF_MS_MIN) return null;
-  const command = { deed, sid, forMs, isNow, anyway: decodeCount(fields.get('anyway')) };
+  const command = { deed: action, sid, forMs, isNow, anyway: decodeCount(fields.get('anyway')) };
   const id = decodeCount(fields.get('id'));
   return id === null ? command : { ...command, id };
 }

@@ -167,8 +167,8 @@ export class RemoteAgents {
         const isRefused = exchange.isSent && !mayHaveStarted && !isAborted;
         // A command that was sent may have arrived even if no response did.
         mayHaveStarted ||= exchange.isSent && !isRefused;
-        const silence = mayHaveStarted ? 'has stopped responding' : 'does not respond';
-        const problem = isRefused ? KEY_MISMATCH : silence;
+        const noResponseText = mayHaveStarted ? 'has stopped responding' : 'does not respond';
+        const problem = isRefused ? KEY_MISMATCH : noResponseText;
         const message = `The host agent of board ${sid} ${problem}.`;
         reject(new AgentUnreachableError(message, { mayHaveStarted, isRefused }));
       });

@@ -71,12 +71,13 @@ export class SupplySensor {
     const lineReading = line?.reading;
     const mains = lineReading?.state === 'known' ? lineReading : (ups?.mains ?? lineReading);
     // While the UPS state is unknown, send no alarm reading; the server lets the last one expire.
-    const isReported = ups !== null && (ups.alarmReason !== null || ups.mains.state === 'known');
+    const isAlarmStateKnown =
+      ups !== null && (ups.alarmReason !== null || ups.mains.state === 'known');
     const alarm = { reason: ups?.alarmReason ?? '', count: this.alarmCount };
     this.options.report([
       ...(mains === undefined ? [] : [toAgentReading('mains', mains)]),
       ...(ups === null ? [] : [toAgentReading('battery', ups.battery)]),
-      ...(this.hasAlarmed && isReported ? [alarmToAgentReading(alarm)] : []),
+      ...(this.hasAlarmed && isAlarmStateKnown ? [alarmToAgentReading(alarm)] : []),
     ]);
   }
 

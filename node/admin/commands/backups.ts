@@ -75,8 +75,8 @@ export class Backups {
     if ((query.get('streaming') ?? 'true').toLowerCase() !== 'true') {
       throw new HttpError(400, 'Backups are not stored on the server; use streaming=true');
     }
-    const obstacle = boardRefusalReason(this.runtime);
-    if (obstacle !== null) throw new HttpError(503, obstacle);
+    const refusalReason = boardRefusalReason(this.runtime);
+    if (refusalReason !== null) throw new HttpError(503, refusalReason);
     if (this.isSending) this.throwRateLimited(BACKUP_IN_PROGRESS);
     const seconds = Math.ceil((this.nextAllowedAtMs - performance.now()) / 1000);
     if (seconds <= 0) return;

@@ -55,7 +55,9 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
       const problem = '--keep applies to a directory, not to a named file';
       throw new ToolError(ExitCode.invalidInvocation, problem, 'Name the directory');
     }
-    const backup = await retry(options.wait * 1000, () => store(source, destination, progress));
+    const backup = await retry(options.wait * 1000, () =>
+      downloadAndVerify(source, destination, progress),
+    );
     progress.clear();
     if (detectFileSystem(destination.directory) === 'tmpfs')
       warn(`${destination.directory} is in memory: copy the backup before the next reboot`);
@@ -107,7 +109,7 @@ async function retry(timeoutMs: number, attempt: () => Promise<Backup>): Promise
   }
 }
 
-async function store(
+async function downloadAndVerify(
   source: BackupSource,
   destination: Destination,
   progress: Progress,

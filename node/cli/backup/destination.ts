@@ -24,13 +24,14 @@ export class Destination {
   private readonly isOnDataDisk: boolean;
 
   /** `data` are the directories of this board's server, if it has one. Throws ToolError. */
-  constructor(given: string, data: PicketDirectories | null, allowsSameDisk: boolean) {
-    if (given === '') throw invalid('the destination is empty', 'Name a directory for the backups');
-    const target = path.resolve(given);
+  constructor(destination: string, data: PicketDirectories | null, allowsSameDisk: boolean) {
+    if (destination === '')
+      throw invalid('the destination is empty', 'Name a directory for the backups');
+    const target = path.resolve(destination);
     const stat = statIfExists(target);
     if (stat !== undefined && !stat.isDirectory())
       throw invalid(`${target} exists`, 'Nothing is overwritten: name a new file or a directory');
-    const isFile = stat === undefined && given.endsWith(BACKUP_SUFFIX);
+    const isFile = stat === undefined && destination.endsWith(BACKUP_SUFFIX);
     this.directory = isFile ? path.dirname(target) : target;
     this.fileName = isFile ? path.basename(target) : null;
     // Never create it: if its disk is not mounted, the backups would end up on the SD card.

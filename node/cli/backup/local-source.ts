@@ -61,7 +61,7 @@ export class LocalSource implements BackupSource {
     try {
       this.address ??= localAddress(this.dataDir, SERVER_SOCKET);
     } catch (error) {
-      return Promise.reject(this.explain(error));
+      return Promise.reject(this.toToolError(error));
     }
     const socket = net.connect(this.address);
     return new Promise<void>((resolve, reject) => {
@@ -75,13 +75,13 @@ export class LocalSource implements BackupSource {
         }
       });
       socket.setTimeout(IDLE_TIMEOUT_MS, () => socket.destroy(new Error('it does not respond')));
-      socket.on('error', (error) => reject(this.explain(error)));
-      socket.on('close', () => reject(this.explain(new Error('it closed the connection'))));
+      socket.on('error', (error) => reject(this.toToolError(error)));
+      socket.on('close', () => reject(this.toToolError(new Error('it closed the connection'))));
       for (const request of requests) link.send(request);
     }).finally(() => socket.destroy());
   }
 
-  private explain(error: unknown): ToolError {
+  private toToolError(error: unknown): ToolError {
     const code = errorCode(error);
     if (code === 'EACCES') {
       const problem = `permission denied for the server's socket in ${this.dataDir}`;

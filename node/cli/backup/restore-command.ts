@@ -48,9 +48,9 @@ export function runRestore(source: string, options: RestoreOptions): Promise<num
       if (options.dryRun) return ExitCode.ok;
       // The operator must choose, because the newest backup may have been taken after the ensemble
       // lost its data and started with an empty tree.
-      throw invalid(`${source} is a directory`, 'Name one backup, the same on every board');
+      throw invocationError(`${source} is a directory`, 'Name one backup, the same on every board');
     }
-    await show(source, progress);
+    await verifyAndShow(source, progress);
     if (options.dryRun) return ExitCode.ok;
     const config = loadOwnConfig(options);
     for (const warning of await checkTarget(config)) warn(warning);
@@ -80,7 +80,7 @@ function warn(message: string): void {
   process.stderr.write(`warning: ${printable(message)}\n`);
 }
 
-function invalid(problem: string, remedy: string): ToolError {
+function invocationError(problem: string, remedy: string): ToolError {
   return new ToolError(ExitCode.invalidInvocation, problem, remedy);
 }
 
@@ -91,15 +91,15 @@ function requireReadable(file: string): void {
     if (errorCode(error) === 'EACCES')
       throw new ToolError(ExitCode.denied, `permission denied for ${file}`, 'Use sudo');
     if (!['ENOENT', 'ENOTDIR'].includes(errorCode(error))) throw error;
-    throw invalid(`${file} does not exist`, 'Name a backup file by its full name');
+    throw invocationError(`${file} does not exist`, 'Name a backup file by its full name');
   }
 }
 
-async function show(file: string, progress: Progress): Promise<void> {
+async function verifyAndShow(file: string, progress: Progress): Promise<void> {
   requireReadable(file);
-  if (!isBackup(file)) throw invalid(`${file} is not a backup`, NAME_A_BACKUP);
+  if (!isBackup(file)) throw invocationError(`${file} is not a backup`, NAME_A_BACKUP);
   if (isInDataDirectory(file))
-    throw invalid(`${file} is in a data directory of ZooKeeper`, NAME_A_BACKUP);
+    throw invocationError(`${file} is in a data directory of ZooKeeper`, NAME_A_BACKUP);
   const summary = await verifyBackup(file, (fraction) => progress.show('verifying', fraction));
   progress.clear();
   process.stdout.write(describeBackup(file, summary));
@@ -111,7 +111,7 @@ function isBackup(file: string): boolean {
   } catch (error) {
     if (!(error instanceof NotApacheDataError && file.endsWith('.tar.gz'))) throw error;
     const command = `tar -xOzf ${shellQuote(file)} --wildcards '*/snapshot.*' >tree.backup`;
-    throw invalid(`${file} is an archive`, `Extract the backup from it: ${command}`);
+    throw invocationError(`${file} is an archive`, `Extract the backup from it: ${command}`);
   }
 }
 
@@ -120,7 +120,7 @@ async function showLastBackups(directory: string, progress: Progress): Promise<v
   for (const { name, ensembleId } of listBackups(fs.readdirSync(directory))) {
     if (shownIds.has(ensembleId)) continue;
     try {
-      await show(path.join(directory, name), progress);
+      await verifyAndShow(path.join(directory, name), progress);
       print('');
       shownIds.add(ensembleId);
     } catch (error) {
@@ -130,7 +130,7 @@ async function showLastBackups(directory: string, progress: Progress): Promise<v
     }
   }
   if (shownIds.size > 0) return;
-  throw invalid(`${directory} has no intact backup named picket-*.backup`, NAME_A_BACKUP);
+  throw invocationError(`${directory} has no intact backup named picket-*.backup`, NAME_A_BACKUP);
 }
 
 /** On a new disk, --sid stands in for the missing `myid`. */
@@ -144,12 +144,15 @@ function loadOwnConfig({ config: file, sid }: RestoreOptions): PeerConfig {
   const { config } = loadConfigFile(file, { readText });
   if (sid === undefined || sid === config.sid) return config;
   const problem = `${path.join(config.dataDir, 'myid')} contains ${config.sid}, not ${sid}`;
-  throw invalid(problem, 'Correct it, or omit --sid');
+  throw invocationError(problem, 'Correct it, or omit --sid');
 }
 
 async function confirm({ sid, dataDir }: PeerConfig): Promise<void> {
   if (!process.stdin.isTTY)
-    throw invalid('nothing was changed', 'To restore this backup without a terminal, pass --yes');
+    throw invocationError(
+      'nothing was changed',
+      'To restore this backup without a terminal, pass --yes',
+    );
   const question = `Restore it as the data of server ${sid}, and set aside any data in ${dataDir}?`;
   process.stdout.write(`\n${printable(question)} [y/N] `);
   for await (const line of readline.createInterface({ input: process.stdin, terminal: false })) {
@@ -157,5 +160,5 @@ async function confirm({ sid, dataDir }: PeerConfig): Promise<void> {
     if (/^y(es)?$/i.test(line.trim())) return;
     break;
   }
-  throw invalid('the restore was not confirmed', 'Nothing was changed');
+  throw invocationError('the restore was not confirmed', 'Nothing was changed');
 }

@@ -95,12 +95,12 @@ export class UnfinishedFile implements BackupSink {
 function removeLeftovers(directory: string, prefix: string): void {
   for (const name of fs.readdirSync(directory)) {
     const pid = name.startsWith(prefix) ? name.slice(prefix.length) : '';
-    if (/^[1-9]\d*$/.test(pid) && !isOtherProcess(Number(pid)))
+    if (/^[1-9]\d*$/.test(pid) && !isOtherLiveProcess(Number(pid)))
       fs.rmSync(path.join(directory, name), { force: true });
   }
 }
 
-function isOtherProcess(pid: number): boolean {
+function isOtherLiveProcess(pid: number): boolean {
   try {
     return pid !== process.pid && process.kill(pid, 0);
   } catch (error) {

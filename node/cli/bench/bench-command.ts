@@ -11,7 +11,7 @@ import { systemTimers } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTargetOrReport, type Target } from '../connection/target.ts';
-import { ownCommand } from '../invocation.ts';
+import { picketInvocation } from '../invocation.ts';
 import { queryRefusalReason } from '../refusal-reason.ts';
 import {
   findCaveat,
@@ -102,7 +102,7 @@ async function measureAll(
     }
   } finally {
     await tree.remove().catch((error: Error) => {
-      const removeCommand = `${ownCommand()} cli -server ${names.join(',')} deleteall ${tree.root}`;
+      const removeCommand = `${picketInvocation()} cli -server ${names.join(',')} deleteall ${tree.root}`;
       printError(
         `${error.message}; to remove the remaining benchmark znodes, run: ${removeCommand}`,
       );

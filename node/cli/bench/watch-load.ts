@@ -9,7 +9,7 @@ import { OpCode } from '../../core/request/op-code.ts';
 import { type LoadClient, type LoadEvents, roundRobin } from './load-client.ts';
 import { LoadSession, requestFrame } from './load-session.ts';
 
-const ZERO = 0x30;
+const ASCII_ZERO = 0x30;
 
 interface WatchedZnode {
   readonly read: Buffer;
@@ -150,7 +150,7 @@ export class WatchLoad implements LoadClient {
 function parseTrailingNumber(bytes: Buffer, end: number): number {
   let number = 0;
   for (let at = end - 1, unit = 1; ; at -= 1, unit *= 10) {
-    const digit = (bytes[at] ?? 0) - ZERO;
+    const digit = (bytes[at] ?? 0) - ASCII_ZERO;
     if (digit < 0 || digit > 9) return number;
     number += digit * unit;
   }

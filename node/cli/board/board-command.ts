@@ -15,7 +15,7 @@ import { errorMessage } from '../../core/system-error.ts';
 import { clearBoardFaults, type Fault } from '../../runtime/board/fault-store.ts';
 import { overrideHint } from '../../runtime/board/rejoin-backoff.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { withOwnCommand } from '../invocation.ts';
+import { withPicketInvocation } from '../invocation.ts';
 import { inspectBoard } from './board-inspection.ts';
 import { formatBoardReport } from './board-text.ts';
 
@@ -51,7 +51,7 @@ export async function runBoard(
     return EXIT_CODES[report.health];
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    process.stderr.write(`${withOwnCommand(error.message)}\n`);
+    process.stderr.write(`${withPicketInvocation(error.message)}\n`);
     return ExitCode.invalidInvocation;
   }
 }

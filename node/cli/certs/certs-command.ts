@@ -92,7 +92,7 @@ export async function updateCertificates(
   }
   const isAnyNamed = holders.some(({ isNamed }) => isNamed);
   const plans = holders.map((holder) => {
-    checkNotForeign(directory, holder);
+    rejectUnrecognizedKeyStore(directory, holder);
     return planHolder(holder, holder.isNamed || !isAnyNamed ? options : {}, nowMs);
   });
   if (nowMs < PLAUSIBLE_SINCE_MS && plans.some((it) => it.validity !== UNLIMITED)) {
@@ -144,7 +144,10 @@ function findWithdrawn(holders: readonly Holder[], name: string): Holder {
   throw new CertsError(`--withdraw "${name}": there is no such certificate; ${remedy}`);
 }
 
-function checkNotForeign(directory: CertsDirectory, { role, name, existing }: Holder): void {
+function rejectUnrecognizedKeyStore(
+  directory: CertsDirectory,
+  { role, name, existing }: Holder,
+): void {
   const file = directory.path(keyStoreFile(role, name));
   if (existing !== undefined || !fs.existsSync(file)) return;
   const remedy = 'move it away to have a new one issued';

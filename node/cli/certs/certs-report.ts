@@ -3,7 +3,7 @@ import type { X509Certificate } from 'node:crypto';
 import { escapePropertyValue } from '../../formats/property-value.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { formatTable } from '../board/table-lines.ts';
-import { displayPath, ownCommand } from '../invocation.ts';
+import { displayPath, picketInvocation } from '../invocation.ts';
 import {
   BUNDLE_FILE,
   type CertsDirectory,
@@ -122,7 +122,7 @@ function* nextSteps(report: CertsReport): Generator<string[]> {
     const config = shellQuote(displayPath(properties));
     yield [
       `A client needs its clients/NAME.pem and ${trustFile('board')}. For example:`,
-      `  ${ownCommand()} ls / --server ${server} --client-config ${config}`,
+      `  ${picketInvocation()} ls / --server ${server} --client-config ${config}`,
     ];
   }
   if (oldCas.length === 0 && issued.length > created.length) {
@@ -134,7 +134,7 @@ function* nextSteps(report: CertsReport): Generator<string[]> {
       `The old ${role} CA and all its certificates are still trusted. To finish replacing it:`,
       `  1. Copy ${BUNDLE_FILE} to every board${ca}.`,
       `  2. Copy the new certificate to each ${role}.`,
-      `  3. Run: ${ownCommand()} certs ${directory} --drop-old-ca ${role}`,
+      `  3. Run: ${picketInvocation()} certs ${directory} --drop-old-ca ${role}`,
       '  4. Repeat step 1, and restart the servers one at a time to close old connections.',
     ];
   }

@@ -19,7 +19,7 @@ import type { NameResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { deviceOf } from '../board/device-of.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
-import { withOwnCommand } from '../invocation.ts';
+import { withPicketInvocation } from '../invocation.ts';
 import { checkData } from './data-findings.ts';
 import { exposureLines, listExposures } from './exposures.ts';
 import { checkReconfigAccess, checkStoredMembers } from './member-findings.ts';
@@ -77,9 +77,9 @@ export async function checkConfig(file: string, names?: NameResolver): Promise<C
   checkReconfigAccess(readResult);
   if (readResult.ownSid === 'elsewhere') return readResult;
   const isInUse = checkData(readResult) === 'in use';
-  const inForce = { ...readResult, config: checkStoredMembers(readResult) };
-  await probePorts(inForce, isInUse, names);
-  return inForce;
+  const withStoredMembers = { ...readResult, config: checkStoredMembers(readResult) };
+  await probePorts(withStoredMembers, isInUse, names);
+  return withStoredMembers;
 }
 
 export function listFindings({ config, findings, note }: ConfigReadResult): CheckFinding[] {
@@ -111,7 +111,7 @@ function toFinding(severity: CheckFinding['severity'], problem: ConfigProblem): 
     severity,
     key: problem.key,
     ...problem.id,
-    text: withOwnCommand(formatProblem(problem)),
+    text: withPicketInvocation(formatProblem(problem)),
   };
 }
 

@@ -24,9 +24,12 @@ import { journalDirectoryOf } from '../storage/picket-data.ts';
 export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in use' | 'free' {
   if (config.dataDir === '') return 'free';
   for (const key of ['dataDir', 'dataLogDir'] as const) {
-    const found = findExistingAncestor(config[key]);
-    if (fs.statSync(found, { throwIfNoEntry: false })?.isDirectory() !== true) {
-      settings.problemWithTarget(key, `${found} is not a directory; move it, or correct the path`);
+    const ancestor = findExistingAncestor(config[key]);
+    if (fs.statSync(ancestor, { throwIfNoEntry: false })?.isDirectory() !== true) {
+      settings.problemWithTarget(
+        key,
+        `${ancestor} is not a directory; move it, or correct the path`,
+      );
       return 'free';
     }
   }

@@ -65,9 +65,9 @@ function* clientPorts(config: PeerConfig): Exposures {
     yield ['session-passwords', problem, 'raise picket.cluster.tls to require'];
   }
   if (isPlainOpen) {
-    const first = offersClientTls(config) ? 'move the clients to TLS' : 'set secureClientPort';
+    const firstStep = offersClientTls(config) ? 'move the clients to TLS' : 'set secureClientPort';
     const problem = `client port ${clientPort} carries data and passwords in clear text`;
-    yield ['client-plain', problem, `${first}, then remove the plain port`];
+    yield ['client-plain', problem, `${firstStep}, then remove the plain port`];
   }
   const { admin, isosPort, isosHttps } = config.http;
   const isHttpOpen = (plainPort: unknown, https: HttpsConfig | undefined): boolean =>

@@ -34,19 +34,26 @@ export async function checkStores(readResult: ConfigReadResult): Promise<void> {
   for (const tls of listTlsConfigs(config)) {
     const identity = await checkStore(readResult, tls, 'keyStore');
     const trust = await checkStore(readResult, tls, 'trustStore');
-    const [own] = identity?.chain ?? [];
-    if (identity === undefined || own === undefined) continue;
+    const [ownCertificate] = identity?.chain ?? [];
+    if (identity === undefined || ownCertificate === undefined) continue;
     const key = `${tls.prefix}keyStore.location`;
-    const host = findUnverifiableHost(config, tls, own);
+    const host = findUnverifiableHost(config, tls, ownCertificate);
     if (host !== undefined) {
-      settings.warn(key, explainHostMismatch(own, host), { code: 'certificate-host', host });
+      settings.warn(key, explainHostMismatch(ownCertificate, host), {
+        code: 'certificate-host',
+        host,
+      });
     }
-    if (tls === config.tls.client && own.keyUsage?.includes(PEER_USAGES.serverAuth) === false) {
-      const problem = `the certificate ${subjectName(own)} does not allow serverAuth`;
+    if (
+      tls === config.tls.client &&
+      ownCertificate.keyUsage?.includes(PEER_USAGES.serverAuth) === false
+    ) {
+      const problem = `the certificate ${subjectName(ownCertificate)} does not allow serverAuth`;
       settings.warn(key, `${problem}, so clients reject it; use a board's certificate`);
     }
     if (tls !== config.tls.quorum || !(sslQuorum || portUnification)) continue;
-    for (const problem of findPeerProblems(own, identity, trust)) settings.warn(key, problem);
+    for (const problem of findPeerProblems(ownCertificate, identity, trust))
+      settings.warn(key, problem);
   }
 }
 
@@ -54,7 +61,7 @@ export async function checkStores(readResult: ConfigReadResult): Promise<void> {
 function findUnverifiableHost(
   config: PeerConfig,
   tls: TlsConfig,
-  own: X509Certificate,
+  ownCertificate: X509Certificate,
 ): string | undefined {
   const host = config.servers.find(({ sid }) => sid === config.sid)?.host;
   const isClient = tls === config.tls.client;
@@ -63,7 +70,9 @@ function findUnverifiableHost(
   // Clients may use a different address of the board than the other servers do.
   const aliases = isClient ? [config.secureClientPortAddress, config.clientPortAddress] : [];
   const remoteAliases = aliases.filter((it) => it !== undefined && !isLoopback(it));
-  return [host, ...remoteAliases].some((it = '') => matchesHost(own, it)) ? undefined : host;
+  return [host, ...remoteAliases].some((it = '') => matchesHost(ownCertificate, it))
+    ? undefined
+    : host;
 }
 
 function checkClientStoresAreSet({ config, settings }: ConfigReadResult): void {
@@ -123,13 +132,13 @@ function checkDates(settings: Settings, key: string, certificate: X509Certificat
 
 /** Why servers with the same settings would reject this certificate. */
 function* findPeerProblems(
-  own: X509Certificate,
+  ownCertificate: X509Certificate,
   { chain }: TlsMaterial,
   trust: TlsMaterial | undefined,
 ): Generator<string> {
-  const subject = `the certificate ${subjectName(own)}`;
+  const subject = `the certificate ${subjectName(ownCertificate)}`;
   for (const [usage, oid] of Object.entries(PEER_USAGES)) {
-    if (own.keyUsage?.includes(oid) !== false) continue;
+    if (ownCertificate.keyUsage?.includes(oid) !== false) continue;
     yield `${subject} does not allow ${usage}; a server needs both serverAuth and clientAuth`;
   }
   const isTrusted = trust?.authorities.some(({ raw, publicKey }) =>

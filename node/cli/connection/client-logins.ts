@@ -19,9 +19,9 @@ export function readLoginFile(
     throw new SettingsError(`${flag}: the first line of ${file} must be user:password`);
   } catch (error) {
     if (!(error instanceof SecretFileError)) throw error;
-    const mayBeLogin = error.code === 'ENOENT' && /^[^/\\]+:(?!\\)/.test(file);
+    const looksLikeLogin = error.code === 'ENOENT' && /^[^/\\]+:(?!\\)/.test(file);
     throw new SettingsError(
-      mayBeLogin ? `${flag}: no such file; give a file, not the login itself` : error.message,
+      looksLikeLogin ? `${flag}: no such file; give a file, not the login itself` : error.message,
     );
   }
 }

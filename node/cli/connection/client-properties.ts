@@ -10,7 +10,7 @@ export class SettingsError extends Error {
 /** Only the Java client needs these keys, for TLS or SASL. They are not reported as unused. */
 const JAVA_ONLY = ['clientCnxnSocket', 'fips-mode'];
 /** Detects a key store: PEM, or PKCS12, whose DER encoding starts with `0` and a non-ASCII byte. */
-const STORE = /^-----BEGIN |(?<![\s\S])0[\u0080-\uffff]/m;
+const KEY_STORE_PATTERN = /^-----BEGIN |(?<![\s\S])0[\u0080-\uffff]/m;
 
 export class ClientProperties {
   readonly #values = new Map<string, string>();
@@ -25,7 +25,7 @@ export class ClientProperties {
     }
     if (file === undefined) return;
     const text = readText(file);
-    if (STORE.test(text)) {
+    if (KEY_STORE_PATTERN.test(text)) {
       const remedy = 'for a key store or certificate, use --cert-file or --ca-file';
       throw new SettingsError(`${file} is not a properties file; ${remedy}`);
     }

@@ -8,12 +8,12 @@ export interface ClientStores {
   readonly config: TlsConfig;
   readonly storeNames: NonNullable<TlsOptions['storeNames']>;
   /** Whether the stores come from the zoo.cfg of this board's server. */
-  readonly isBoard: boolean;
+  readonly isFromZooCfg: boolean;
 }
 
 /** Resolves to an error message if the stores are unusable. Changed stores are reloaded later. */
 export async function loadClientTls(stores: ClientStores): Promise<TlsSource | string> {
-  const needs = { needsKeyStore: stores.isBoard, needsTrustStore: false };
+  const needs = { needsKeyStore: stores.isFromZooCfg, needsTrustStore: false };
   const credentials = await loadCredentials(stores.config, needs);
   if (typeof credentials === 'string') return credentials;
   let options = toOptions(credentials.current, stores);
@@ -28,11 +28,11 @@ export async function loadClientTls(stores: ClientStores): Promise<TlsSource | s
 
 function toOptions(
   material: TlsMaterial,
-  { config, storeNames, isBoard }: ClientStores,
+  { config, storeNames, isFromZooCfg }: ClientStores,
 ): TlsOptions {
   const { options, chain, authorities } = material;
   // Also trust the server's own chain: its trust store verifies clients and may lack its issuers.
-  const trusted = isBoard ? [...authorities, ...chain] : authorities;
+  const trusted = isFromZooCfg ? [...authorities, ...chain] : authorities;
   return {
     ...options,
     storeNames,
@@ -42,7 +42,7 @@ function toOptions(
     allowPartialTrustChain: trusted.length > 0,
     checkServerIdentity(host, certificate) {
       // A board reaches its own server as localhost, which the certificate may not name.
-      const isOwn = isBoard && chain[0]?.raw.equals(certificate.raw) === true;
+      const isOwn = isFromZooCfg && chain[0]?.raw.equals(certificate.raw) === true;
       if (isOwn || !config.verifiesHostname) return undefined;
       return checkHost(certificate.raw, host);
     },

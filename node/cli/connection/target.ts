@@ -58,13 +58,13 @@ export async function resolveTarget(
   const wantsTls =
     properties.boolean('zookeeper.client.secure', false) ||
     Boolean(options.tls || options.caFile || options.certFile);
-  const given = options.server === undefined ? undefined : parseHosts(options.server);
-  const board = context.board ?? (await findBoard(options.config, given, wantsTls));
-  const isSecure = wantsTls || (board !== undefined && needsTls(board, given));
+  const givenHosts = options.server === undefined ? undefined : parseHosts(options.server);
+  const board = context.board ?? (await findBoard(options.config, givenHosts, wantsTls));
+  const isSecure = wantsTls || (board !== undefined && needsTls(board, givenHosts));
   const stores = isSecure ? selectStores(options, properties, board) : undefined;
   const tls = stores && (await loadTls(stores));
   // If the user gives their own TLS stores, use none of the board's credentials, not even SASL.
-  const loginBoard = stores?.isBoard === false ? undefined : board;
+  const loginBoard = stores?.isFromZooCfg === false ? undefined : board;
   const logins = readLogins(options, properties, loginBoard, context);
   for (const key of properties.unusedKeys) {
     const condition =
@@ -104,18 +104,23 @@ export async function resolveClientTls(options: ConnectionOptions): Promise<TlsO
 /** Without --config, uses the installed zoo.cfg only if the connection goes to its secure port. */
 async function findBoard(
   config: string | undefined,
-  given: readonly HostPort[] | undefined,
+  givenHosts: readonly HostPort[] | undefined,
   wantsTls: boolean,
 ): Promise<BoardAccess | undefined> {
   if (config !== undefined) return await readBoardAccess(config);
   const board = await findSecureBoard(BOARD_CONFIG_DEFAULT);
   if (board === undefined) return undefined;
-  return needsTls(board, given) || (wantsTls && given === undefined) ? board : undefined;
+  return needsTls(board, givenHosts) || (wantsTls && givenHosts === undefined) ? board : undefined;
 }
 
-function needsTls({ plain, secure }: BoardAccess, given: readonly HostPort[] | undefined): boolean {
+function needsTls(
+  { plain, secure }: BoardAccess,
+  givenHosts: readonly HostPort[] | undefined,
+): boolean {
   if (secure === undefined) return false;
-  return given === undefined ? plain === undefined : given.some(({ port }) => port === secure.port);
+  return givenHosts === undefined
+    ? plain === undefined
+    : givenHosts.some(({ port }) => port === secure.port);
 }
 
 function defaultServer(board: BoardAccess | undefined, isSecure: boolean): string {
@@ -142,21 +147,21 @@ function selectStores(
   const config = readTls({ text }, PREFIX);
   if (board !== undefined && (config.keyStore ?? config.trustStore) === undefined) {
     const storeNames = { keyStore: 'ssl.keyStore.location', trustStore: 'ssl.trustStore.location' };
-    return { config: board.tls, storeNames, isBoard: true };
+    return { config: board.tls, storeNames, isFromZooCfg: true };
   }
   const usesProperties = (properties.text(KEY_STORE) ?? properties.text(TRUST_STORE)) !== undefined;
   const storeNames = {
     keyStore: usesProperties && !certFile ? KEY_STORE : '--cert-file',
     trustStore: usesProperties && !caFile ? TRUST_STORE : '--ca-file',
   };
-  return { config, storeNames, isBoard: false };
+  return { config, storeNames, isFromZooCfg: false };
 }
 
 async function loadTls(stores: ClientStores): Promise<TlsSource> {
   const { loadClientTls } = await import('./client-tls.ts');
   const tls = await loadClientTls(stores);
   if (typeof tls !== 'string') return tls;
-  if (stores.isBoard) {
+  if (stores.isFromZooCfg) {
     // Drop the original remedy. It is meant for the server's user, and other users must not be
     // given access to the server's key.
     const [problem] = tls.split('; ');

@@ -20,7 +20,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
 import { reportFailedStart, scheduleExit } from '../../server/shutdown.ts';
 import { onStopSignal } from '../../server/signals.ts';
-import { withOwnCommand } from '../invocation.ts';
+import { withPicketInvocation } from '../invocation.ts';
 import { MAIN_FILE } from '../package-files.ts';
 import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 import { readMembersInForce } from '../storage/picket-data.ts';
@@ -77,7 +77,7 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
     return ExitCode.ok;
   } catch (error) {
     const message = errorMessage(error);
-    for (const line of withOwnCommand(message).split('\n')) log.error(line);
+    for (const line of withPicketInvocation(message).split('\n')) log.error(line);
     const exitCode = error instanceof HostLockedError ? ExitCode.dataDirInUse : exitCodeOf(error);
     await reportFailedStart(manager, exitCode, error);
     return exitCode;

@@ -10,7 +10,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
 import { serve } from '../../server/serve.ts';
 import { reportFailedStart } from '../../server/shutdown.ts';
-import { withOwnCommand } from '../invocation.ts';
+import { withPicketInvocation } from '../invocation.ts';
 import { packageVersion } from '../package-files.ts';
 import { setUpDaemon } from './daemon.ts';
 import { keepHeapSmall } from './small-heap.ts';
@@ -29,7 +29,7 @@ export async function runServer(file: string): Promise<number> {
     if (note !== undefined) log.info(note);
     return await serve(config, log, packageVersion(), systemClock, manager);
   } catch (error) {
-    for (const line of withOwnCommand(errorMessage(error)).split('\n')) log.error(line);
+    for (const line of withPicketInvocation(errorMessage(error)).split('\n')) log.error(line);
     if (error instanceof ConfigError) for (const warning of error.warnings) log.warn(warning);
     const exitCode = exitCodeOf(error);
     if (exitCode === ExitCode.unexpected && error instanceof Error) log.error(String(error.stack));

@@ -67,10 +67,16 @@ export function* accessFindings({ config, user, unit }: LocalServer): Findings {
     yield denial(`enter ${describeFile(deniedAncestor)}`, remedy);
     return;
   }
-  const [data, ...moreData] = denied.filter((it) => !inputs.includes(it)).map(([file]) => file);
-  if (data !== undefined) {
-    const others = moreData.length === 0 ? '' : `, nor ${moreData.length} more of its files`;
-    yield denial(`use ${describeFile(data)}${others}`, ownershipRemedy(directories, user));
+  const [deniedDataFile, ...otherDeniedFiles] = denied
+    .filter((it) => !inputs.includes(it))
+    .map(([file]) => file);
+  if (deniedDataFile !== undefined) {
+    const others =
+      otherDeniedFiles.length === 0 ? '' : `, nor ${otherDeniedFiles.length} more of its files`;
+    yield denial(
+      `use ${describeFile(deniedDataFile)}${others}`,
+      ownershipRemedy(directories, user),
+    );
   }
   for (const [file] of denied.filter((it) => inputs.includes(it))) {
     const quoted = shellQuote(file);

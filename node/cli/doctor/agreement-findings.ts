@@ -14,7 +14,14 @@ import { SERVING_ROLES } from '../status/ensemble-status.ts';
 import { describeSoftware } from '../status/srvr-response.ts';
 import { type Findings, finding } from './finding.ts';
 import { type LocalServer, statOf } from './local-server.ts';
-import { type Contact, isWorking, lookUp, type Survey, serversOf, versionOf } from './survey.ts';
+import {
+  type Contact,
+  isEnsembleHealthy,
+  lookUp,
+  type Survey,
+  serversOf,
+  versionOf,
+} from './survey.ts';
 
 /** One value for each server that reported it. */
 type Values = ReadonlyMap<number, string>;
@@ -22,8 +29,8 @@ type Values = ReadonlyMap<number, string>;
 const CLOCK_TOLERANCE_MS = 5000;
 const DAY_MS = 86_400_000;
 const MEMBER_KEY = /^(server|group|weight)\./;
-const PROTECTION_KEY = /^(picket\.cluster\.|sslQuorum$|portUnification$|quorum\.auth\.)/;
-const SAME_REMEDY = 'use the same value everywhere, and restart the servers that you change';
+const SECURITY_KEY = /^(picket\.cluster\.|sslQuorum$|portUnification$|quorum\.auth\.)/;
+const SAME_VALUE_REMEDY = 'use the same value everywhere, and restart the servers that you change';
 const CLOCK_REMEDY =
   'set it, and check NTP with timedatectl. Certificates, logs and znode times depend on it';
 
@@ -61,7 +68,10 @@ async function memberFindings(
     voters.set(askedSid, formatVoters(reported.own));
   }
   const ids = mapValues(lists, (list) => list.map(({ sid }) => sid).join(', ') || 'empty');
-  const roles = mapValues(lists, (list) => list.filter((it) => it.role === 'participant').length);
+  const voterCounts = mapValues(
+    lists,
+    (list) => list.filter((it) => it.role === 'participant').length,
+  );
   const isReconfigured = [...survey.views.values()].some((it) => it.reconfigured !== undefined);
   if (differs(voters) && !isReconfigured) {
     const text = `the servers' zoo.cfg files differ: the voters are ${describe(voters)}`;
@@ -69,7 +79,7 @@ async function memberFindings(
   }
   if (differs(ids)) {
     // A difference in observers alone is only a warning: voters also admit unlisted observers.
-    const severity = differs(mapValues(roles, String)) ? 'error' : 'warning';
+    const severity = differs(mapValues(voterCounts, String)) ? 'error' : 'warning';
     const text = `the servers' zoo.cfg files differ: the server list is ${describe(ids)}`;
     return [finding(severity, 'members-differ', text, remedy)];
   }
@@ -93,7 +103,9 @@ async function memberFindings(
     if (portsAndRoles.size <= 1 && targets.size <= 1) return [];
     const text = `the servers' zoo.cfg files differ: server.${sid} is ${describe(lines)}`;
     // Not an error while the ensemble works: the lines may differ on purpose, as behind NAT.
-    return [finding(isWorking(survey) ? 'warning' : 'error', 'members-differ', text, remedy)];
+    return [
+      finding(isEnsembleHealthy(survey) ? 'warning' : 'error', 'members-differ', text, remedy),
+    ];
   });
 }
 
@@ -111,13 +123,13 @@ function* valueFindings(settings: ReadonlyMap<number, SharedSettings>, survey: S
     }
     if (!differs(values)) continue;
     const text = `the servers' zoo.cfg files differ: ${key} is ${describe(values)}`;
-    if (MEMBER_KEY.test(key)) yield finding('error', 'members-differ', text, SAME_REMEDY);
-    else if (PROTECTION_KEY.test(key)) {
+    if (MEMBER_KEY.test(key)) yield finding('error', 'members-differ', text, SAME_VALUE_REMEDY);
+    else if (SECURITY_KEY.test(key)) {
       // These keys are changed in a rolling restart, during which they may safely differ.
       const isRefused = [...survey.views.values()].some((it) => it.refusals !== undefined);
       const severity = isRefused || key === 'picket.cluster.keyFile' ? 'error' : 'warning';
-      yield finding(severity, 'protection-differs', text, SAME_REMEDY);
-    } else yield finding('warning', 'settings-differ', text, SAME_REMEDY);
+      yield finding(severity, 'protection-differs', text, SAME_VALUE_REMEDY);
+    } else yield finding('warning', 'settings-differ', text, SAME_VALUE_REMEDY);
   }
   for (const { askedSid, refusals = [] } of survey.views.values()) {
     for (const it of refusals) yield finding('error', 'handshake', `server ${askedSid} ${it}`);
@@ -133,8 +145,10 @@ export function* clusterKeyFindings({ views, leaderView }: Survey): Findings {
   for (const { askedSid, otherKeySids, boards } of isLeader ? [leaderView] : views.values()) {
     if (otherKeySids === undefined) continue;
     const serving = boards.filter(({ role }) => SERVING_ROLES.has(role)).map(({ sid }) => sid);
-    const same = isLeader ? serving.filter((sid) => !otherKeySids.includes(sid)) : [askedSid];
-    const [minority, majority] = [otherKeySids, same]
+    const sameKeySids = isLeader
+      ? serving.filter((sid) => !otherKeySids.includes(sid))
+      : [askedSid];
+    const [minority, majority] = [otherKeySids, sameKeySids]
       .sort((a, b) => a.length - b.length)
       .map(formatServers);
     const text = `the cluster key of ${minority} differs from that of ${majority}`;
@@ -150,13 +164,15 @@ function* stageFindings(reported: Values, { members, leaderView }: Survey): Find
   for (const { sid, clusterTls } of leaderView?.boards ?? []) {
     if (clusterTls !== undefined && !stages.has(sid)) stages.set(sid, clusterTls);
   }
-  const older = members.filter((it) => !stages.has(it.sid) && lacksClusterTls(it.contact));
-  for (const { sid } of older) stages.set(sid, 'off');
+  const withoutClusterTls = members.filter(
+    (it) => !stages.has(it.sid) && lacksClusterTls(it.contact),
+  );
+  for (const { sid } of withoutClusterTls) stages.set(sid, 'off');
   if (!differs(stages)) return;
   const order: readonly string[] = CLUSTER_TLS_STAGES;
-  const steps = [...stages.values()].map((it) => order.indexOf(it));
-  const areAdjacent = Math.max(...steps) - Math.min(...steps) <= 1;
-  const notes = older.map(({ sid, contact }) => {
+  const stageIndexes = [...stages.values()].map((it) => order.indexOf(it));
+  const areAdjacent = Math.max(...stageIndexes) - Math.min(...stageIndexes) <= 1;
+  const notes = withoutClusterTls.map(({ sid, contact }) => {
     return `; server ${sid} runs ${softwareOf(contact)}, a version without this key`;
   });
   const text = `the TLS stages differ: picket.cluster.tls is ${describe(stages)}${notes.join('')}`;
@@ -184,10 +200,11 @@ export function* ensembleIdFindings(local: LocalServer, survey: Survey): Finding
   const recovered = [...survey.views.values()].find(({ recovery }) => {
     return groups.some(([id]) => recovery?.previousIds.includes(id));
   });
-  const rightId = (recovered ?? survey.leaderView)?.ensembleId ?? (isTied ? undefined : first?.[0]);
-  const foreign = groups.flatMap(([id, sids]) => (id === rightId ? [] : sids));
+  const correctId =
+    (recovered ?? survey.leaderView)?.ensembleId ?? (isTied ? undefined : first?.[0]);
+  const foreign = groups.flatMap(([id, sids]) => (id === correctId ? [] : sids));
   const subject =
-    rightId === undefined
+    correctId === undefined
       ? 'the servers hold the data of different ensembles'
       : `the data of ${formatServers(foreign)} belongs to another ensemble`;
   const file = shellQuote(path.resolve(config.file));
@@ -224,10 +241,10 @@ export function* clockFindings(
     const text = `the clock of ${name} is about ${span} ${direction} the other boards'`;
     yield finding(severityOf(errorMs), 'clock', text, CLOCK_REMEDY);
   }
-  const earlyMs = (statOf(import.meta.filename)?.mtimeMs ?? 0) - (Date.now() + ownOffsetMs);
-  if (earlyMs > DAY_MS) {
-    const text = `the clock of this board is ${formatAge(earlyMs)} behind Picket's file dates`;
-    yield finding(severityOf(earlyMs), 'clock', text, CLOCK_REMEDY);
+  const behindMs = (statOf(import.meta.filename)?.mtimeMs ?? 0) - (Date.now() + ownOffsetMs);
+  if (behindMs > DAY_MS) {
+    const text = `the clock of this board is ${formatAge(behindMs)} behind Picket's file dates`;
+    yield finding(severityOf(behindMs), 'clock', text, CLOCK_REMEDY);
   }
 }
 

@@ -66,10 +66,13 @@ export async function writeBundle(file: string, { report, evidence }: Examinatio
   const config = evidence?.local.config;
   const directories = [path.resolve(report.file), config?.dataDir, config?.dataLogDir];
   const redact = (text: string): string => redactText(text, directories);
-  const shared = { ...report, findings: report.findings.map((it) => redactFinding(it, redact)) };
+  const redactedReport = {
+    ...report,
+    findings: report.findings.map((it) => redactFinding(it, redact)),
+  };
   const entries = new Map([
-    ['report.txt', reportLines(shared).join('\n')],
-    ['report.json', JSON.stringify(shared, null, 2)],
+    ['report.txt', reportLines(redactedReport).join('\n')],
+    ['report.json', JSON.stringify(redactedReport, null, 2)],
     ['system.txt', describeSystem(config)],
   ]);
   if (evidence !== undefined) {

@@ -28,9 +28,11 @@ const ADDRESS_REMEDY =
 export function* configFindings({ config, findings, ownSid }: ConfigReadResult): Findings {
   for (const problem of findings.problems) yield toFinding(problem, ['error', 'config']);
   for (const warning of findings.warningDetails) {
-    const isUnmatched = ownSid === 'elsewhere' && canonicalKey(warning.key) === 'dataDir';
+    const isOwnSidMissing = ownSid === 'elsewhere' && canonicalKey(warning.key) === 'dataDir';
     const remedy = 'create dataDir or mount its disk, and write the server id into its myid file';
-    const rating: Rating | null = isUnmatched ? ['error', 'config', remedy] : rate(warning, config);
+    const rating: Rating | null = isOwnSidMissing
+      ? ['error', 'config', remedy]
+      : rate(warning, config);
     if (rating !== null) yield toFinding(warning, rating);
   }
   if (findings.problems.length > 0) return;

@@ -35,13 +35,13 @@ export function* diskFindings({ config, user }: LocalServer): Findings {
     [snapshots, config.dataDir, snapshotBytes],
   ] as const;
   const reported = new Set<number | undefined>();
-  for (const [subdirectory, name, neededBytes] of places) {
+  for (const [subdirectory, configuredDirectory, neededBytes] of places) {
     const directory = findExistingAncestor(subdirectory);
     const device = statOf(directory)?.dev;
     const { blocks, bfree, bavail, bsize, files, ffree } = fs.statfsSync(directory);
     // Only root may use the reserved blocks. Some file systems report no counts.
     const freeBytes = blocks === 0 ? Infinity : (user?.uid === 0 ? bfree : bavail) * bsize;
-    const disk = `the disk of ${name}`;
+    const disk = `the disk of ${configuredDirectory}`;
     const free = `${formatBytes(freeBytes)} free`;
     if (reported.has(device)) continue;
     if (accessError(directory, fs.constants.W_OK) === 'EROFS') {

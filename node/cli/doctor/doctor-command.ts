@@ -7,7 +7,7 @@ import { printable } from '../../core/printable.ts';
 import { moveLookupsToChild } from '../../net/resolver-process.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { SettingsError } from '../connection/client-properties.ts';
-import { withOwnCommand } from '../invocation.ts';
+import { withPicketInvocation } from '../invocation.ts';
 import { bundleFileName, writeBundle } from './bundle.ts';
 import { type ExaminationOptions, examine } from './examination.ts';
 import { reportLines } from './report-text.ts';
@@ -30,7 +30,7 @@ export async function runDoctor(file: string, options: DoctorOptions): Promise<n
     const archive = options.bundle === undefined ? undefined : bundleFileName(options.bundle);
     const examination = await examine(file, options);
     const findings = examination.report.findings.map(({ remedy, ...it }) => {
-      return remedy === undefined ? it : { ...it, remedy: withOwnCommand(remedy) };
+      return remedy === undefined ? it : { ...it, remedy: withPicketInvocation(remedy) };
     });
     const report = { ...examination.report, findings };
     const text = options.json ? JSON.stringify(report, null, 2) : reportLines(report).join('\n');

@@ -109,7 +109,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
     ...catchDiskErrors('the disk', diskFindings(local)),
     ...catchDiskErrors('the data', dataFindings(local)),
   ];
-  const rules = outputOf('iptables-save') + outputOf('nft', 'list', 'ruleset');
+  const firewallRules = outputOf('iptables-save') + outputOf('nft', 'list', 'ruleset');
   const { endpoint, extra, notes } = await findEndpoints(local, options);
   const survey = await surveyEnsemble(local, endpoint, extra);
   findings.push(
@@ -121,7 +121,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
     ...catchDiskErrors('the ensemble id', ensembleIdFindings(local, survey)),
     ...(await settingFindings(local, survey)),
     ...clusterKeyFindings(survey),
-    ...firewallFindings(local, survey, rules),
+    ...firewallFindings(local, survey, firewallRules),
     ...reachabilityFindings(local, survey),
     ...(await mtuFindings(local, survey)),
     ...(await brokerFindings(local, survey)),

@@ -6,7 +6,7 @@
  */
 import { type Findings, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';
-import { isWorking, type Survey } from './survey.ts';
+import { isEnsembleHealthy, type Survey } from './survey.ts';
 
 const DENIES = /-j (DROP|REJECT)\b|\b(drop|reject)\b/;
 const ACCEPTS = /-j ACCEPT\b|\baccept\b/;
@@ -31,7 +31,7 @@ export function* firewallFindings(local: LocalServer, survey: Survey, rules: str
     ...members.map(({ electionPort }) => [electionPort, 'election'] as const),
   ]);
   const self = members.find(({ sid }) => sid === local.sid);
-  const unopened: number[] = [];
+  const portsWithoutRule: number[] = [];
   for (const [port, purpose] of ports) {
     const matches = lines.filter((line) => matchesPort(line, port));
     const isUdp = (line: string): boolean => /\budp\b/.test(line) && !/\btcp\b/.test(line);
@@ -39,7 +39,7 @@ export function* firewallFindings(local: LocalServer, survey: Survey, rules: str
     const [rule, udpRule] = [findDenial(tcp), findDenial(udp)];
     const remedy = 'remove the rule, or allow the other boards before it';
     if (rule !== undefined) {
-      const isHarmful = purpose !== 'client' && !isWorking(survey);
+      const isHarmful = purpose !== 'client' && !isEnsembleHealthy(survey);
       const text = `this board's firewall blocks the ${purpose} port ${port}: ${rule}`;
       yield finding(isHarmful ? 'error' : 'warning', 'firewall', text, remedy);
     } else if (udpRule !== undefined && purpose === 'election' && local.config.clusterKeyFile) {
@@ -47,17 +47,17 @@ export function* firewallFindings(local: LocalServer, survey: Survey, rules: str
       yield finding('warning', 'firewall', text, remedy);
     }
     const isOwn = port === self?.quorumPort || port === self?.electionPort;
-    if (isOwn && tcp.length === 0) unopened.push(port);
+    if (isOwn && tcp.length === 0) portsWithoutRule.push(port);
   }
   // Another rule may allow the boards by address. So report a default-deny policy only if a server
   // has no leader although all election ports are reachable from here.
   if (
-    unopened.length > 0 &&
+    portsWithoutRule.length > 0 &&
     lacksLeader &&
     reachesAll &&
     lines.some((it) => DENIES_BY_DEFAULT.test(it))
   ) {
-    const list = unopened.join(' and ');
+    const list = portsWithoutRule.join(' and ');
     const text = `this board's firewall blocks connections by default, and does not open ${list}`;
     yield finding('error', 'firewall', text, `allow TCP port ${list} for the other boards`);
   }

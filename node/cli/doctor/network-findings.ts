@@ -63,15 +63,22 @@ export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey)
 export function* idFindings(local: LocalServer, survey: Survey): Findings {
   const { members, views } = survey;
   const self = members.find(({ sid }) => sid === local.sid);
-  const here = members.find(({ isHere, addresses }) => {
-    return isHere && !addresses.some(isAnyAddress) && self?.addresses.some(isLoopback) === false;
+  const localMember = members.find(({ isOnThisMachine, addresses }) => {
+    return (
+      isOnThisMachine && !addresses.some(isAnyAddress) && self?.addresses.some(isLoopback) === false
+    );
   });
-  if (self !== undefined && self.addresses.length > 0 && !self.isHere && here !== undefined) {
+  if (
+    self !== undefined &&
+    self.addresses.length > 0 &&
+    !self.isOnThisMachine &&
+    localMember !== undefined
+  ) {
     const text =
       `myid is ${self.sid}, which is the id of ${self.host}, but this board is ` +
-      `server.${here.sid} (${here.host})`;
+      `server.${localMember.sid} (${localMember.host})`;
     const remedy =
-      `write ${here.sid} into ${local.config.dataDir}/myid. If the card is a clone, also run ` +
+      `write ${localMember.sid} into ${local.config.dataDir}/myid. If the card is a clone, also run ` +
       'picket set-aside. If it belongs in another board, put it back';
     yield finding('error', 'wrong-id', text, remedy);
   }
@@ -82,9 +89,9 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
     // The responder has an unexpected id (`askedSid`). If its zoo.cfg and the local one name
     // different hosts for that id, or if the hosts of both ids resolve to one address, the fault
     // is in the server lines or the names, and other checks report it.
-    const hostThere = view.boards.find((board) => board.sid === view.askedSid)?.host;
+    const hostInResponse = view.boards.find((board) => board.sid === view.askedSid)?.host;
     const claimed = members.find((it) => it.sid === view.askedSid);
-    if (hostThere !== claimed?.host || claimed?.addresses[0] === addresses[0]) continue;
+    if (hostInResponse !== claimed?.host || claimed?.addresses[0] === addresses[0]) continue;
     // The name resolves to this board's loopback address, which `nameFindings` reports.
     if (addresses.some(isLoopback) && !claimed?.addresses.some(isLoopback)) continue;
     // If the responder has a leader and no other server answers with its id, then the id is correct
@@ -118,14 +125,14 @@ export function* reachabilityFindings(local: LocalServer, survey: Survey): Findi
   }
   const { clientPort, clientPortAddress: address = '', secureClientPort } = local.config;
   const isLocalOnly = clientPort !== 0 && secureClientPort === 0 && isLoopbackHost(address);
-  if (isLocalOnly && peers.some((it) => it.addresses.length > 0 && !it.isHere)) {
+  if (isLocalOnly && peers.some((it) => it.addresses.length > 0 && !it.isOnThisMachine)) {
     const text = `the client port listens only on ${address}, which other boards cannot reach`;
     const remedy = "remove clientPortAddress, or the client address in this server's server.N line";
     yield finding('warning', 'client-port', text, remedy);
   }
   for (const member of survey.members) {
     const isSelf = member.sid === local.sid;
-    if (isSelf && !member.isHere) continue;
+    if (isSelf && !member.isOnThisMachine) continue;
     yield* peerPortFindings(member, survey, isSelf);
     if (!isSelf) yield* clientPortFindings(member, survey);
   }
@@ -175,7 +182,9 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
   const isAlive = isSelf || hasResponded(contact) || (role !== null && SERVING_ROLES.has(role));
   const lastReport = board?.reason ? `; its last report: ${board.reason}` : '';
   const closed = (['election', 'quorum'] as const).filter((name) => ports[name] !== 'open');
-  const named = closed.map((name) => `${name} port ${member[`${name}Port`]}`).join(' and ');
+  const closedPortsText = closed
+    .map((name) => `${name} port ${member[`${name}Port`]}`)
+    .join(' and ');
   const isRefused = closed.every((name) => ports[name] === 'refused');
   if (closed.length === 0) {
     const isJoined = role === null || SERVING_ROLES.has(role);
@@ -204,7 +213,7 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
     );
   } else if (!isAlive && isRefused) {
     const text =
-      `${server} refuses connections to its ${named}, but not to its other port: another ` +
+      `${server} refuses connections to its ${closedPortsText}, but not to its other port: another ` +
       'program may hold that one, or a firewall rejects this one';
     yield finding('error', 'port-blocked', text, RUN_DOCTOR_THERE);
   } else {
@@ -213,7 +222,7 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
     // Both ports are also closed while a server waits for its IP address, so add what it reports.
     const report = isRefused && closed.length > 1 && waitsFor ? `; it reports: ${waitsFor}` : '';
     const verb = closed.length > 1 ? 'are' : 'is';
-    const text = `the ${named} of ${server} ${verb} blocked: ${symptom}${report}`;
+    const text = `the ${closedPortsText} of ${server} ${verb} blocked: ${symptom}${report}`;
     const compare = isRefused ? `, and compare server.${sid} and its address on both` : '';
     const remedy = `allow this traffic in the firewalls of both boards${compare}`;
     yield finding('error', 'port-blocked', text, remedy);

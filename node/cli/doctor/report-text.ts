@@ -37,8 +37,8 @@ function formatHeadline(findings: readonly Finding[]): string {
     return length === 0 ? [] : [`${length} ${severity}${length === 1 ? '' : 's'}`];
   });
   if (counts.length === 0) return 'No problems found.';
-  const hasConsequences = findings[1]?.severity === 'error';
-  const advice = hasConsequences ? ' Start with the first: the others may follow from it.' : '';
+  const hasMultipleErrors = findings[1]?.severity === 'error';
+  const advice = hasMultipleErrors ? ' Start with the first: the others may follow from it.' : '';
   return `Found ${counts.join(' and ')}.${advice}`;
 }
 

@@ -31,7 +31,7 @@ export interface Member extends ServerSpec {
   /** Empty if the name does not resolve. */
   readonly addresses: readonly string[];
   /** One of the addresses belongs to this machine. */
-  readonly isHere: boolean;
+  readonly isOnThisMachine: boolean;
   /** Undefined if the name does not resolve, and for the local server while it is stopped. */
   readonly ports: { readonly election: PortState; readonly quorum: PortState } | undefined;
   /** Undefined if its client port is unknown. */
@@ -59,17 +59,19 @@ export async function surveyEnsemble(
   extra: readonly Endpoint[],
 ): Promise<Survey> {
   const { config, isRunning } = local;
-  const [own, given] = await Promise.all([
+  const [own, extraContacts] = await Promise.all([
     endpoint && contactServer(endpoint),
     Promise.all(extra.map(contactServer)),
   ]);
   const ownView = isRunning ? viewOf(own) : undefined;
   const surveyMembers = (servers: readonly ServerSpec[]): Promise<Member[]> =>
     Promise.all(
-      servers.map((server) => surveyMember(server, servers, { local, endpoint, own, given })),
+      servers.map((server) =>
+        surveyMember(server, servers, { local, endpoint, own, extraContacts }),
+      ),
     );
   const viewsOf = (members: readonly Member[]): BrdsResponse[] =>
-    [...members.map((it) => it.contact), ...given].flatMap((it) => viewOf(it) ?? []);
+    [...members.map((it) => it.contact), ...extraContacts].flatMap((it) => viewOf(it) ?? []);
   let members = await surveyMembers(config.mode === 'standalone' ? [] : config.servers);
   // The local server may have missed reconfigurations while it was down. Use the newer member list.
   const newer = viewsOf(members).find(
@@ -111,7 +113,7 @@ export function boardOf({ views, leaderView }: Survey, sid: number): BoardView |
 }
 
 /** Whether every member serves, and is reachable from here. */
-export function isWorking(survey: Survey): boolean {
+export function isEnsembleHealthy(survey: Survey): boolean {
   if ([...survey.views.values()].some((view) => view.idConflicts !== undefined)) return false;
   return survey.members.every(({ sid, ports }) => {
     const role = boardOf(survey, sid)?.role ?? null;
@@ -144,20 +146,26 @@ interface SurveyContext {
   readonly local: LocalServer;
   readonly endpoint: Endpoint | undefined;
   readonly own: Contact | undefined;
-  readonly given: readonly Contact[];
+  readonly extraContacts: readonly Contact[];
 }
 
 async function surveyMember(
   server: ServerSpec,
   servers: readonly ServerSpec[],
-  { local, endpoint, own, given }: SurveyContext,
+  { local, endpoint, own, extraContacts }: SurveyContext,
 ): Promise<Member> {
   const { sid, host } = server;
   const addresses = await lookUp(host);
-  const isHere = (await Promise.all(addresses.map(systemResolver.isOwn))).includes(true);
-  const known = given.find((it) => viewOf(it)?.askedSid === sid);
+  const isOnThisMachine = (await Promise.all(addresses.map(systemResolver.isOwn))).includes(true);
+  const known = extraContacts.find((it) => viewOf(it)?.askedSid === sid);
   const isSelf = sid === local.sid;
-  const member = { ...server, addresses, isHere, ports: undefined, contact: isSelf ? own : known };
+  const member = {
+    ...server,
+    addresses,
+    isOnThisMachine,
+    ports: undefined,
+    contact: isSelf ? own : known,
+  };
   if (addresses.length === 0 || (isSelf && !local.isRunning)) return member;
   const [election, quorum, contacted] = await Promise.all([
     probePort({ host, port: server.electionPort }),
@@ -169,24 +177,25 @@ async function surveyMember(
 
 /** Undefined if the client port had to be guessed and may belong to another server. */
 async function contactMember(
-  { sid, host, addresses, isHere, electionPort, ...line }: Member,
+  { sid, host, addresses, isOnThisMachine, electionPort, ...line }: Member,
   servers: readonly ServerSpec[],
   { local, endpoint, own }: Pick<SurveyContext, 'local' | 'own'> & { endpoint: Endpoint },
 ): Promise<Contact | undefined> {
   const { clientHost = '0.0.0.0' } = line;
-  const neighbor = isHere ? findServerOn(electionPort, local.listeners) : undefined;
+  const neighbor = isOnThisMachine ? findServerOn(electionPort, local.listeners) : undefined;
   const reported = viewOf(own)?.boards.find((board) => board.sid === sid)?.secureClientPort;
   const port = endpoint.isSecure
     ? reported || neighbor?.secureClientPort
     : line.clientPort || neighbor?.clientPort;
-  const usesClientHost = !isAnyAddress(clientHost) && (isHere || !isLoopback(clientHost));
+  const usesClientHost = !isAnyAddress(clientHost) && (isOnThisMachine || !isLoopback(clientHost));
   const address = { host: usesClientHost ? clientHost : host, port: port || endpoint.port };
   const contact = await contactServer({ ...endpoint, ...address });
-  const isShared = isHere || servers.some((it) => it.sid !== sid && it.host === host);
+  const isShared = isOnThisMachine || servers.some((it) => it.sid !== sid && it.host === host);
   if (port || !isShared || viewOf(contact)?.askedSid === sid) return contact;
   // Accept the response if it cannot be from the local server, because the local server listens
   // only on an address that this member does not have.
-  const hasOwnAddress = isHere && isIP(endpoint.host) !== 0 && !addresses.includes(endpoint.host);
+  const hasOwnAddress =
+    isOnThisMachine && isIP(endpoint.host) !== 0 && !addresses.includes(endpoint.host);
   return hasOwnAddress && contact.port === 'open' ? contact : undefined;
 }
 

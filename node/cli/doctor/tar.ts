@@ -16,10 +16,10 @@ function encodeHeader(name: string, bytes: number): Buffer {
     `${value.toString(8).padStart(width - 1, '0')}\0`;
   const header = Buffer.alloc(BLOCK_BYTES);
   header.write(name);
-  const owner = octal(0o644, 8) + octal(0, 8) + octal(0, 8);
+  const modeAndOwner = octal(0o644, 8) + octal(0, 8) + octal(0, 8);
   // The checksum counts its own field as spaces. Type 0 is a regular file.
   header.write(
-    `${owner}${octal(bytes, 12)}${octal(Math.floor(Date.now() / 1000), 12)}        0`,
+    `${modeAndOwner}${octal(bytes, 12)}${octal(Math.floor(Date.now() / 1000), 12)}        0`,
     100,
   );
   header.write('ustar\x0000', 257);

@@ -27,7 +27,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatTable } from '../board/table-lines.ts';
 import { SettingsError } from '../connection/client-properties.ts';
 import { resolveTarget } from '../connection/target.ts';
-import { ownCommand } from '../invocation.ts';
+import { picketInvocation } from '../invocation.ts';
 import { PACKAGE_DIR, packageVersion } from '../package-files.ts';
 import {
   buildRealOptions,
@@ -67,7 +67,7 @@ export function runList({ json }: { json: boolean }): Promise<number> {
         process.stdout,
         ...formatTable(scenarios.map(({ name, title }) => [name, title])),
         '',
-        `Start with: ${ownCommand()} lab run leader-unplugged`,
+        `Start with: ${picketInvocation()} lab run leader-unplugged`,
       );
     return ExitCode.ok;
   });

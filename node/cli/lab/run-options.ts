@@ -4,7 +4,7 @@ import { shellQuote } from '../../formats/shell-quote.ts';
 import type { BoardKind, OperatorPrompt, RealOptions } from '../../lab/boards/boards.ts';
 import { LAB_ZNODE } from '../../lab/run/lab-tree.ts';
 import { type ConnectionOptions, connectionOptions } from '../connection/connection-options.ts';
-import { ownCommand } from '../invocation.ts';
+import { picketInvocation } from '../invocation.ts';
 
 export interface LabRunOptions extends ConnectionOptions {
   readonly all: boolean;
@@ -28,7 +28,7 @@ export function validateRunOptions(
   options: LabRunOptions,
 ): string | undefined {
   const { all, boards, inventory, addresses } = options;
-  const lab = `${ownCommand()} lab`;
+  const lab = `${picketInvocation()} lab`;
   if (all && names.length > 0) return 'Use either --all or scenario names, not both.';
   if (!all && names.length === 0)
     return `Specify a scenario: ${lab} run leader-unplugged\nTo list the scenarios: ${lab} list`;
@@ -74,5 +74,5 @@ export function repeatCommand(name: string, seed: number, options: LabRunOptions
     const value = given.get(option.attributeName());
     if (value) args.push(`--${option.name()}`, ...(option.required ? [value] : []));
   }
-  return [ownCommand(), ...args.map(shellQuote)].join(' ');
+  return [picketInvocation(), ...args.map(shellQuote)].join(' ');
 }

@@ -151,11 +151,11 @@ async function awaitCaughtUp(
   for (;;) {
     leader ??= (await ensemble.findLeader()).leader;
     // Query the leader first. In the other order, a follower under load would always appear to lag.
-    const ofLeader = await queryEndpoint(leader);
-    if (ofLeader.mode !== 'leader') leader = undefined;
+    const leaderReport = await queryEndpoint(leader);
+    if (leaderReport.mode !== 'leader') leader = undefined;
     const report = await ensemble.query(server);
     const mismatch = isNew ? explainMismatch(server, report) : null;
-    const reason = mismatch ?? explainLag(server, report, ofLeader);
+    const reason = mismatch ?? explainLag(server, report, leaderReport);
     if (reason === null) return;
     if (performance.now() >= deadlineMs) {
       const remedy = reason === IS_BEHIND ? 'give it more time with --wait' : START_REMEDY;
@@ -217,8 +217,8 @@ function parseLine(line: string): ServerSpec {
 }
 
 /** Failure domains are declared only in zoo.cfg, not in the dynamic configuration. */
-function readDomains(given: string | undefined, joining: ServerSpec | undefined): Domains {
-  const file = given ?? BOARD_CONFIG_DEFAULT;
+function readDomains(configOption: string | undefined, joining: ServerSpec | undefined): Domains {
+  const file = configOption ?? BOARD_CONFIG_DEFAULT;
   try {
     fs.accessSync(file, fs.constants.R_OK);
   } catch {

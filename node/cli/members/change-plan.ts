@@ -46,7 +46,7 @@ export function planChange(
     return planPromotion(current, online, requireMember(current, promoted, ADD_REMEDY));
   if (joining === undefined)
     return leaving === undefined ? [] : [remove(current, requireMember(current, leaving).sid)];
-  checkNewcomer(current, online, joining, leaving);
+  checkJoiningServer(current, online, joining, leaving);
   if (leaving === undefined) return [add(current, joining)];
   // Add first, to preserve fault tolerance. There are two exceptions. If the old server is down,
   // adding first would only enlarge the quorum. If both have the same id, the new server cannot
@@ -86,7 +86,7 @@ export function findRisks(
  * Throws Failure if `joining` cannot be added. After an interrupted `picket members replace`, the
  * error names the remaining step.
  */
-function checkNewcomer(
+function checkJoiningServer(
   current: Membership,
   online: ReadonlySet<number>,
   joining: ServerSpec,
@@ -94,16 +94,17 @@ function checkNewcomer(
 ): void {
   const { sid, host, quorumPort, electionPort } = joining;
   const listed = findServer(current, sid);
-  const hasLine = listed !== undefined && formatServerLine(listed) === formatServerLine(joining);
+  const hasSameServerLine =
+    listed !== undefined && formatServerLine(listed) === formatServerLine(joining);
   if (listed !== undefined && sid !== leaving) {
     const isRemovalPending =
-      hasLine && leaving !== undefined && findServer(current, leaving) !== undefined;
+      hasSameServerLine && leaving !== undefined && findServer(current, leaving) !== undefined;
     const finish = `, or if this replacement was interrupted, run picket members remove ${leaving}`;
     const remedy = `use another id${isRemovalPending ? finish : ''}`;
     throw new Failure(`server ${sid} is a member already; ${remedy}`);
   }
   if (leaving !== undefined) requireMember(current, leaving, ADD_REMEDY);
-  if (hasLine) {
+  if (hasSameServerLine) {
     const remedy = 'after replacing its board or disk, just start it';
     throw new Failure(`server ${sid} already has this line; ${remedy}`);
   }
@@ -143,8 +144,8 @@ function planPromotion(
   const voter = { ...observer, role: 'participant' } as const;
   const addition = { ...add(removal.members, voter), summary: `promoted server ${voter.sid}` };
   const others = new Set([...online].filter((sid) => sid !== voter.sid));
-  const isNeeded = !verifierOf(addition.members).containsQuorum(others);
-  return isNeeded ? [removal, addition] : [{ ...addition, awaited: observer }];
+  const isNeededForQuorum = !verifierOf(addition.members).containsQuorum(others);
+  return isNeededForQuorum ? [removal, addition] : [{ ...addition, awaited: observer }];
 }
 
 function requireMember(current: Membership, sid: number, remedy = ''): ServerSpec {

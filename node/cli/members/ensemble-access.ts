@@ -131,12 +131,13 @@ export class EnsembleAccess {
     const [first = { host, port: 0 }] = this.target.hosts;
     const isAny = clientHost === '::' || clientHost === '0.0.0.0';
     const port = this.target.isSecure ? first.port : (clientPort ?? first.port);
-    const fromLine = { ...first, host: isAny ? host : clientHost, port };
+    const configuredEndpoint = { ...first, host: isAny ? host : clientHost, port };
     const named = this.named.get(sid);
-    if (named === undefined || formatHostPort(named) === formatHostPort(fromLine)) return fromLine;
+    if (named === undefined || formatHostPort(named) === formatHostPort(configuredEndpoint))
+      return configuredEndpoint;
     // Prefer the user's address only if the election port in the `server.N` line is reachable.
     // Otherwise the server would appear online even if its line were wrong.
-    return (await probePort({ host, port: electionPort })) === 'open' ? named : fromLine;
+    return (await probePort({ host, port: electionPort })) === 'open' ? named : configuredEndpoint;
   }
 }
 

@@ -15,7 +15,7 @@ import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTargetOrReport } from '../connection/target.ts';
 import { loadLocalConfig, PermissionDeniedError } from '../power/own-config.ts';
-import { fetchEnsembleId, openCursor, takeOverCommand } from './topic-queries.ts';
+import { fetchBridgeId, openCursor, takeOverCommand } from './topic-queries.ts';
 
 export interface MqttOptions extends ConnectionOptions {
   readonly ensemble?: string;
@@ -63,7 +63,7 @@ async function runAction(
     const context = { board: boardAccessOf(config), opensSession: true };
     const [server] = (await resolveTargetOrReport('mqtt', options, context))?.hosts ?? [];
     if (server === undefined) return ExitCode.invalidInvocation;
-    localId = await fetchEnsembleId(server);
+    localId = await fetchBridgeId(server);
   }
   if (localId === undefined) {
     const remedy = 'it gets one once the leader runs this version with picket.mqtt.url set';

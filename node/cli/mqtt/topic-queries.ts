@@ -7,12 +7,12 @@ import { MQTT_PASSWORD, readSecret } from '../../config/secret-file.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { BRIDGE_ID_PATH, parseBridgeId } from '../../mqtt/bridge-id.ts';
 import { CursorClient } from '../../mqtt/cursor-client.ts';
-import { displayPath, ownCommand } from '../invocation.ts';
+import { displayPath, picketInvocation } from '../invocation.ts';
 
 const TIMEOUT_MS = 5000;
 
 /** Rejects with a ZooKeeperError. */
-export async function fetchEnsembleId(server: Endpoint): Promise<string | undefined> {
+export async function fetchBridgeId(server: Endpoint): Promise<string | undefined> {
   const connectString = formatHostPort(server);
   const { dial } = server;
   const client = new ZooKeeperClient({ connectString, dial, sessionTimeoutMs: TIMEOUT_MS });
@@ -40,5 +40,5 @@ export async function openCursor(mqtt: MqttConfig): Promise<CursorClient> {
 }
 
 export function takeOverCommand(configFile: string): string {
-  return `${ownCommand()} mqtt take-over ${shellQuote(displayPath(configFile))}`;
+  return `${picketInvocation()} mqtt take-over ${shellQuote(displayPath(configFile))}`;
 }

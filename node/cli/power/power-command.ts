@@ -21,7 +21,7 @@ import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatTable } from '../board/table-lines.ts';
-import { withOwnCommand } from '../invocation.ts';
+import { withPicketInvocation } from '../invocation.ts';
 import { readMembersInForce } from '../storage/picket-data.ts';
 import { sendToLocalAgent } from './local-agent.ts';
 import { loadLocalConfig, PermissionDeniedError } from './own-config.ts';
@@ -67,7 +67,7 @@ export async function runPower(
   { print, printError } = STDIO_PRINTER,
 ): Promise<number> {
   const fail = (message: string, code: ExitCode): number => {
-    printError(`picket power: ${withOwnCommand(message)}\n`);
+    printError(`picket power: ${withPicketInvocation(message)}\n`);
     return code;
   };
   let config: PeerConfig;
@@ -97,7 +97,9 @@ export async function runPower(
     { servers, file: config.file },
     board === undefined,
   );
-  const text = options.json ? JSON.stringify(outcome, null, 2) : withOwnCommand(lines.join('\n'));
+  const text = options.json
+    ? JSON.stringify(outcome, null, 2)
+    : withPicketInvocation(lines.join('\n'));
   print(`${text}\n`);
   return EXIT_CODES[outcome.end];
 }

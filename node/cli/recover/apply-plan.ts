@@ -126,7 +126,7 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
       knownJournalId ?? writeJournalId(disk, config, randomBytes(16).toString('hex'));
     const ensemble = formatEnsembleFile({ id, isSettled: true, epoch }, journalId, origin);
     replaceDurably(path.join(dataDir, ENSEMBLE_FILE_NAME), ensemble);
-    const committed = isListInJournal(config, plan) ? text : null;
+    const committed = areMembersInJournal(config, plan) ? text : null;
     const records: JournalRecord[] = [
       { type: 'promise', epoch: Math.max(epoch, promisedEpoch) },
       { type: 'vote', hasVote: isSource || origin.founders.includes(sid, 1) },
@@ -142,7 +142,7 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
 }
 
 /** Whether the plan's members are stored in the journal. If not, those in zoo.cfg are in force. */
-export function isListInJournal(config: PeerConfig, { members }: RecoveryPlan): boolean {
+export function areMembersInJournal(config: PeerConfig, { members }: RecoveryPlan): boolean {
   return config.reconfigEnabled && isReconfiguration(parseConfigVersion(members));
 }
 

@@ -98,12 +98,14 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
       `${NOTHING_TO_RECOVER}. ${remedy}`,
     );
   }
-  const [reporter] = recovered;
-  if (reporter?.recovery !== undefined) return join(own, reporter.recovery, recovered);
+  const [firstRecovered] = recovered;
+  if (firstRecovered?.recovery !== undefined)
+    return planJoin(own, firstRecovered.recovery, recovered);
 
-  const obstacle =
-    findOutsider(situation, missing) ?? findObstacle(situation, all.filter(isForeign));
-  if (obstacle !== null) return obstacle;
+  const refusal =
+    refuseIfMembersOutdated(situation, missing) ??
+    refuseIfIncomparable(situation, all.filter(isForeign));
+  if (refusal !== null) return refusal;
   const ranked = rank(all, known.inForce);
   const [best] = ranked;
   if (best === undefined) {
@@ -122,10 +124,10 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   }
   const intact = ranked.filter((it) => it.hasVote).map(({ sid }) => sid);
   const mayLoseWrites = lists.some((list) => {
-    const lost = [...(parseVoterList(list)?.participants ?? [])];
+    const participants = [...(parseVoterList(list)?.participants ?? [])];
     return isQuorum(
       list,
-      lost.filter((sid) => !intact.includes(sid)),
+      participants.filter((sid) => !intact.includes(sid)),
     );
   });
   const plan = planSource(situation, [...new Set([...ranked, ...all])], newEnsembleId);
@@ -176,7 +178,10 @@ function findMissing(situation: Situation, lists: readonly VoterList[]): Missing
 }
 
 /** Refuses if a server of this ensemble reveals that this board's member list is outdated. */
-function findOutsider(situation: Situation, missing: readonly MissingServer[]): Decision | null {
+function refuseIfMembersOutdated(
+  situation: Situation,
+  missing: readonly MissingServer[],
+): Decision | null {
   const { own, known, outsiders } = situation;
   const outsider = outsiders.find(({ sid, ensembleId, recovery, hasLeader, version }) => {
     const ids = [ensembleId, ...(recovery?.previousIds ?? [])];
@@ -190,7 +195,10 @@ function findOutsider(situation: Situation, missing: readonly MissingServer[]): 
 }
 
 /** Refuses if some server's data cannot be compared with that of the others. */
-function findObstacle({ survivors, opaque }: Situation, foreign: Survivor[]): Decision | null {
+function refuseIfIncomparable(
+  { survivors, opaque }: Situation,
+  foreign: Survivor[],
+): Decision | null {
   const [opaqueServer] = opaque;
   if (opaqueServer !== undefined) {
     const remedy =
@@ -203,11 +211,11 @@ function findObstacle({ survivors, opaque }: Situation, foreign: Survivor[]): De
   const isMixed = !identified.some((one) =>
     identified.every(({ ensembleId }) => idsOf(one).includes(ensembleId ?? '')),
   );
-  const [outsider] = foreign.length > 0 || !isMixed ? foreign : identified;
-  if (outsider === undefined) return null;
-  const problem = `the data is from different ensembles: server ${outsider.sid} has the id`;
+  const [mismatched] = foreign.length > 0 || !isMixed ? foreign : identified;
+  if (mismatched === undefined) return null;
+  const problem = `the data is from different ensembles: server ${mismatched.sid} has the id`;
   const remedy = 'Run picket set-aside on the servers whose data is misplaced or outdated';
-  return refuse(`${problem} ${outsider.ensembleId}`, remedy);
+  return refuse(`${problem} ${mismatched.ensembleId}`, remedy);
 }
 
 /** The servers with usable data, most recent first. Ties go to voters, then to this server. */
@@ -215,10 +223,10 @@ function rank(all: readonly Survivor[], inForce: Membership): Survivor[] {
   const usable = all.filter((it) => hasData(it) && !it.isDiverged);
   // Prefer data with an ensemble id, because other data could be from any ensemble.
   const identified = usable.filter(({ ensembleId }) => ensembleId !== null);
-  const votes = ({ sid }: Survivor): number =>
+  const voterRank = ({ sid }: Survivor): number =>
     Number(findServer(inForce, sid)?.role === 'participant');
   return (identified.length > 0 ? identified : usable).sort(
-    (a, b) => b.epoch - a.epoch || b.zxid - a.zxid || votes(b) - votes(a),
+    (a, b) => b.epoch - a.epoch || b.zxid - a.zxid || voterRank(b) - voterRank(a),
   );
 }
 
@@ -253,7 +261,7 @@ function planSource(
  * Plans how this server joins the `recovered` servers, which have the new ensemble id. `view` is
  * the recovery state that the first of them reports.
  */
-function join(own: Survivor, view: RecoveryView, recovered: readonly Survivor[]): Decision {
+function planJoin(own: Survivor, view: RecoveryView, recovered: readonly Survivor[]): Decision {
   const { previousIds, zxid, founders, members } = view;
   const sids = recovered.map(({ sid }) => sid);
   const configuration = parseConfiguration(members);

@@ -25,14 +25,14 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTargetOrReport, type Target } from '../connection/target.ts';
-import { withOwnCommand } from '../invocation.ts';
+import { withPicketInvocation } from '../invocation.ts';
 import { journalDirectoryOf } from '../storage/picket-data.ts';
 import { Progress } from '../storage/progress.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import {
   applyToData,
+  areMembersInJournal,
   copyData,
-  isListInJournal,
   readPlan,
   removePlan,
   storePlan,
@@ -111,7 +111,7 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   print(planLines(situation, decision, members, edits));
   validateEdits(config, edits);
   const readOnly = edits.find((edit) => !isWritable(edit));
-  if (readOnly !== undefined && !isListInJournal(config, plan)) {
+  if (readOnly !== undefined && !areMembersInJournal(config, plan)) {
     const remedy = 'Run this command with sudo, or first make the planned edit yourself';
     return refuse(`${readOnly.file} cannot be replaced. ${remedy}.`);
   }
@@ -126,7 +126,7 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
 
   if (plan.isSource) print([`Copied the data to ${copyData(config)}.`]);
   storePlan(config.dataDir, plan);
-  return await finish(config, plan, findWaiting(latest, plan.ensembleId));
+  return await finish(config, plan, findUnrecoveredSids(latest, plan.ensembleId));
 }
 
 async function resume(config: PeerConfig, target: Target, plan: RecoveryPlan): Promise<ExitCode> {
@@ -144,10 +144,14 @@ async function resume(config: PeerConfig, target: Target, plan: RecoveryPlan): P
     const remedy = 'Switch those boards off, or see docs/failures.md, "Undoing a recovery"';
     return refuse(`the plan leaves out ${formatServers(returned)}, now running again. ${remedy}.`);
   }
-  return await finish(config, plan, findWaiting({ survivors }, plan.ensembleId));
+  return await finish(config, plan, findUnrecoveredSids({ survivors }, plan.ensembleId));
 }
 
-async function finish(config: PeerConfig, plan: RecoveryPlan, sids: number[]): Promise<ExitCode> {
+async function finish(
+  config: PeerConfig,
+  plan: RecoveryPlan,
+  unrecoveredSids: number[],
+): Promise<ExitCode> {
   const movedTo = await applyToData(config, plan);
   if (movedTo.length > 0) print([`Moved the data to ${movedTo.join(' and ')}.`]);
   const members = membersOf(plan.members);
@@ -157,7 +161,7 @@ async function finish(config: PeerConfig, plan: RecoveryPlan, sids: number[]): P
       print([`Updated ${edit.file}. ${GENERATED_FILE_ADVICE}`]);
     } catch (error) {
       const problem = `cannot replace ${edit.file}: ${errorMessage(error)}`;
-      if (!isListInJournal(config, plan)) {
+      if (!areMembersInJournal(config, plan)) {
         const remedy = `${describeEdit(edit)}. Then run this command again`;
         throw new StorageError('ConfigEditError', problem, remedy);
       }
@@ -166,18 +170,21 @@ async function finish(config: PeerConfig, plan: RecoveryPlan, sids: number[]): P
   }
   removePlan(config.dataDir);
   print([`This server now belongs to ensemble ${plan.ensembleId}.`, '']);
-  print(nextStepLines(members, sids));
+  print(nextStepLines(members, unrecoveredSids));
   return ExitCode.ok;
 }
 
 function reportDone(situation: Situation, members: string): ExitCode {
-  const waiting = findWaiting(situation, situation.own.ensembleId);
+  const unrecoveredSids = findUnrecoveredSids(situation, situation.own.ensembleId);
   print(['This server has already been recovered.', '']);
-  print(nextStepLines(membersOf(members), waiting));
+  print(nextStepLines(membersOf(members), unrecoveredSids));
   return ExitCode.ok;
 }
 
-function findWaiting({ survivors }: Pick<Situation, 'survivors'>, id: string | null): number[] {
+function findUnrecoveredSids(
+  { survivors }: Pick<Situation, 'survivors'>,
+  id: string | null,
+): number[] {
   return survivors.filter(({ ensembleId }) => ensembleId !== id).map(({ sid }) => sid);
 }
 
@@ -211,6 +218,8 @@ function print(lines: readonly string[]): void {
 }
 
 function refuse(reason: string): ExitCode {
-  process.stderr.write(`${printableLines(withOwnCommand(`Nothing was changed: ${reason}`))}\n`);
+  process.stderr.write(
+    `${printableLines(withPicketInvocation(`Nothing was changed: ${reason}`))}\n`,
+  );
   return ExitCode.notRecovered;
 }

@@ -4,7 +4,7 @@ import { addConnectionOptions } from '../connection/connection-options.ts';
 import type { RecoverOptions } from './recover-command.ts';
 
 export function addRecoverCommand(program: Command, setExitCode: (exitCode: number) => void): void {
-  const names = (text: string, earlier: string[] = []): string[] => [
+  const appendNames = (text: string, earlier: string[] = []): string[] => [
     ...earlier,
     ...text.split(/[\s,]+/).filter((name) => name !== ''),
   ];
@@ -12,7 +12,7 @@ export function addRecoverCommand(program: Command, setExitCode: (exitCode: numb
     .command('recover')
     .description('form a new ensemble from the survivors of a lost majority')
     .argument('<file>', "the zoo.cfg of this board's server")
-    .option('--off <name,...>', 'confirm that these missing boards are off', names)
+    .option('--off <name,...>', 'confirm that these missing boards are off', appendNames)
     .option('--yes', 'go ahead without asking; --off must name each missing board', false)
     .addOption(
       new Option('--server <host:port,...>', 'survivors with a client port that is not listed'),

@@ -133,12 +133,14 @@ export async function queryServers(
     const { sid, host, electionPort } = server;
     const { boards, mode } = await access.query(server);
     // If the server.N line has no client port, another server on the same host may respond.
-    const isOther = boards !== undefined && boards.askedSid !== sid;
-    const hasLeader = !isOther && mode !== undefined;
-    if (!isOther && boards?.journal) survivors.push(toSurvivor(boards, boards.journal));
+    const isOtherServer = boards !== undefined && boards.askedSid !== sid;
+    const hasLeader = !isOtherServer && mode !== undefined;
+    if (!isOtherServer && boards?.journal) survivors.push(toSurvivor(boards, boards.journal));
     else {
       const port =
-        (!isOther && boards) || hasLeader ? 'open' : await probePort({ host, port: electionPort });
+        (!isOtherServer && boards) || hasLeader
+          ? 'open'
+          : await probePort({ host, port: electionPort });
       if (port === 'open') opaque.push({ sid, hasLeader });
       if (port === 'refused') refusingSids.push(sid);
     }

@@ -84,10 +84,12 @@ class GuardedProcess {
       this.gate.destroy();
       throw error;
     });
-    void watchdog.exited.then(() => this.lose('the watchdog has fired or was killed', false));
+    void watchdog.exited.then(() =>
+      this.handleLockLoss('the watchdog has fired or was killed', false),
+    );
     const timer = setInterval(() => this.extend(watchdog), sessionTimeoutMs * POLL_PER_TIMEOUT);
-    const onStop = (): void => this.refuseToStop();
-    process.on('SIGTSTP', onStop);
+    const onSuspend = (): void => this.refuseToSuspend();
+    process.on('SIGTSTP', onSuspend);
     lock.signal.addEventListener('abort', () => this.checkLock());
     this.extend(watchdog);
     // If this process is paused after the check, the watchdog kills the waiting GATE shell.
@@ -100,7 +102,7 @@ class GuardedProcess {
     watchdog.dismiss();
     clearInterval(timer);
     clearTimeout(this.killTimer);
-    process.off('SIGTSTP', onStop);
+    process.off('SIGTSTP', onSuspend);
     this.gate.destroy();
     return { exitCode: exitCodeOf(exitCode, stopSignal), isLost: this.isLost };
   }
@@ -140,13 +142,13 @@ class GuardedProcess {
       // Only an in-doubt lock gets a grace period. After any other loss, the next holder may
       // already be running.
       const isInDoubt = isError(loss) && loss.reason === 'in-doubt';
-      this.lose(isError(loss) ? loss.detail : 'the lock was lost', isInDoubt);
+      this.handleLockLoss(isError(loss) ? loss.detail : 'the lock was lost', isInDoubt);
     } else if (this.killAtMs !== undefined && performance.now() >= this.killAtMs) {
-      this.lose('the wrapper was paused past the deadline of its watchdog', false);
+      this.handleLockLoss('the wrapper was paused past the deadline of its watchdog', false);
     }
   }
 
-  private lose(reason: string, hasGrace: boolean): void {
+  private handleLockLoss(reason: string, hasGrace: boolean): void {
     if (this.isDone || (this.isLost && hasGrace)) return;
     const graceMs = hasGrace ? (this.killAtMs ?? 0) - performance.now() : 0;
     this.signal(graceMs > 0 ? 'SIGTERM' : 'SIGKILL');
@@ -162,7 +164,7 @@ class GuardedProcess {
     if (!(this.options.isForeground && isFromKeyboard && isatty(0))) this.signal(signal);
   }
 
-  private refuseToStop(): void {
+  private refuseToSuspend(): void {
     this.signal('SIGCONT');
     notify(this.options.name, 'cannot be suspended while the command runs');
   }

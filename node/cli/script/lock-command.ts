@@ -151,7 +151,9 @@ async function contend(
       await client?.close();
     }
   };
-  return signals.conclude(await reportingFailure(name, connectAndWork, ExitCode.wrapperFailed));
+  return signals.reraiseIfInterrupted(
+    await reportingFailure(name, connectAndWork, ExitCode.wrapperFailed),
+  );
 }
 
 /** `elect` keeps trying, because after a power cut it may start before any server. */

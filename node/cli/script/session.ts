@@ -6,7 +6,7 @@ import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget, type Target } from '../connection/target.ts';
-import { withOwnCommand } from '../invocation.ts';
+import { withPicketInvocation } from '../invocation.ts';
 import { Failure, notify, reportingFailure } from './failure.ts';
 
 export interface SessionOptions extends ConnectionOptions {
@@ -67,7 +67,7 @@ export async function connectTo(
     return new LibraryClient(await Connection.open(server, connectOptions, dial));
   } catch (error) {
     if (!isError(error, 'Timeout')) throw error;
-    const remedy = withOwnCommand('check --server or PICKET_SERVER, and run picket status');
+    const remedy = withPicketInvocation('check --server or PICKET_SERVER, and run picket status');
     throw new Failure(`${error.detail}; ${remedy}`, ExitCode.unreachable);
   }
 }

@@ -37,7 +37,7 @@ export class Signals {
   }
 
   /** Call last. Re-raises SIGINT: a shell aborts its script only if SIGINT killed the child. */
-  conclude(exitCode: number): number {
+  reraiseIfInterrupted(exitCode: number): number {
     if (this.stopSignal === 'SIGINT' && exitCode === exitCodeOf(null, 'SIGINT')) {
       process.removeAllListeners('SIGINT').kill(process.pid, 'SIGINT');
     }

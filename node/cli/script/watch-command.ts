@@ -38,7 +38,7 @@ export async function runWatch(
     }
     return exitCodeOf(ExitCode.ok, signals?.stopSignal);
   });
-  return signals?.conclude(exitCode) ?? exitCode;
+  return signals?.reraiseIfInterrupted(exitCode) ?? exitCode;
 }
 
 async function* watchZnode(

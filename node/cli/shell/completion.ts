@@ -43,9 +43,9 @@ export async function completeLine(
 
 function findLastWord(line: string): LastWord {
   let last: LastWord = { raw: '', quote: '', text: '' };
-  for (const { text, quote, isOpen, at, end } of scanWords(line)) {
+  for (const { text, quote, isUnclosed, at, end } of scanWords(line)) {
     // Do not complete a word that is terminated by a closing quote or by whitespace.
-    const isClosed = quote !== '' && !isOpen;
+    const isClosed = quote !== '' && !isUnclosed;
     last = isClosed || end < line.length ? last : { raw: line.slice(at), quote, text };
   }
   return last;

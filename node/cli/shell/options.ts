@@ -2,7 +2,7 @@
 
 import { normalizePunctuation } from '../../config/text-file.ts';
 import { type ConnectionOptions, connectionOptions } from '../connection/connection-options.ts';
-import { ownCommand } from '../invocation.ts';
+import { picketInvocation } from '../invocation.ts';
 import { normalizeValue } from '../pasted-options.ts';
 
 export interface CliOptions extends ConnectionOptions {
@@ -30,7 +30,7 @@ const TIMEOUT_MS_DEFAULT = 30_000;
 const TIMEOUT_MS_MAX = 24 * 60 * 60 * 1000;
 
 export const CLI_USAGE =
-  `${ownCommand()} cli -server host:port[,host:port][/chroot] [-timeout ms] [-r] ` +
+  `${picketInvocation()} cli -server host:port[,host:port][/chroot] [-timeout ms] [-r] ` +
   '[-waitforconnection] [-client-configuration properties-file] [cmd args]';
 
 export function parseCliOptions(argv: readonly string[]): ParsedOptions {

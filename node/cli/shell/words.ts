@@ -4,7 +4,7 @@
 export interface ShellWord {
   readonly text: string;
   readonly quote: string;
-  readonly isOpen: boolean;
+  readonly isUnclosed: boolean;
   /** Start and end offsets of the word, including its quotes. */
   readonly at: number;
   readonly end: number;
@@ -25,10 +25,10 @@ export function* scanWords(line: string): IterableIterator<ShellWord> {
     }
     const isQuoted = first === '"' || first === "'";
     const closing = isQuoted ? line.indexOf(first, at + 1) : -1;
-    const isOpen = isQuoted && closing === -1;
-    const end = isOpen ? line.length : isQuoted ? closing + 1 : at + wordLength(line, at);
-    const text = isQuoted ? line.slice(at + 1, isOpen ? end : closing) : line.slice(at, end);
-    yield { text, quote: isQuoted ? first : '', isOpen, at, end };
+    const isUnclosed = isQuoted && closing === -1;
+    const end = isUnclosed ? line.length : isQuoted ? closing + 1 : at + wordLength(line, at);
+    const text = isQuoted ? line.slice(at + 1, isUnclosed ? end : closing) : line.slice(at, end);
+    yield { text, quote: isQuoted ? first : '', isUnclosed, at, end };
     at = end;
   }
 }
@@ -36,8 +36,8 @@ export function* scanWords(line: string): IterableIterator<ShellWord> {
 /** Splits a complete line into words. An unclosed quote is dropped. */
 export function splitWords(line: string): string[] {
   const words: string[] = [];
-  for (const { text, isOpen } of scanWords(line)) {
-    if (isOpen) words.push(...splitWords(text));
+  for (const { text, isUnclosed } of scanWords(line)) {
+    if (isUnclosed) words.push(...splitWords(text));
     else words.push(text);
   }
   return words;

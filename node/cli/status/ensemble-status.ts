@@ -126,10 +126,10 @@ export function endpointOf(
   view: BrdsResponse,
   server: Endpoint,
 ): Endpoint {
-  const isUnified = view.boards.some(
+  const hasPortUnification = view.boards.some(
     ({ sid, clientPort }) => sid === view.askedSid && clientPort === server.port,
   );
-  const port = server.isSecure && !isUnified ? board.secureClientPort : board.clientPort;
+  const port = server.isSecure && !hasPortUnification ? board.secureClientPort : board.clientPort;
   return { ...server, host: board.host, port: port ?? server.port };
 }
 
@@ -170,7 +170,7 @@ async function queryIndividually(first: BrdsResponse, server: Endpoint): Promise
   const responses = new Map<number, StatusResponse>([
     [askedSid, { kind: 'boards', boards: first }],
   ]);
-  const isUnknown = ({ sid, role, health }: BoardView): boolean => {
+  const needsQuery = ({ sid, role, health }: BoardView): boolean => {
     if (sid === askedSid) return false;
     // For a server that waits to rejoin, the leader knows why it halted, but not its health now.
     if (role === 'waiting') return true;
@@ -180,7 +180,7 @@ async function queryIndividually(first: BrdsResponse, server: Endpoint): Promise
   };
   const addressOf = (board: BoardView): Endpoint => endpointOf(board, first, server);
   const addresses = boards.map((board) => formatHostPort(addressOf(board)));
-  const queried = boards.filter(isUnknown).map(async (board) => {
+  const queried = boards.filter(needsQuery).map(async (board) => {
     const address = addressOf(board);
     // Skip servers that share an address (same host, port unknown): any of them could respond.
     if (addresses.filter((other) => other === formatHostPort(address)).length > 1) return;

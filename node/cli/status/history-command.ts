@@ -36,7 +36,7 @@ export async function runHistory(
 ): Promise<number> {
   const results = await Promise.all(hosts.map(queryHistory));
   if (server === undefined && typeof results[0] === 'string')
-    results.push(...readFromBoard(config ?? BOARD_CONFIG_DEFAULT));
+    results.push(...readFromDisk(config ?? BOARD_CONFIG_DEFAULT));
   for (const result of results) {
     if (typeof result === 'string') process.stderr.write(`picket status: ${printable(result)}\n`);
   }
@@ -59,7 +59,7 @@ async function queryHistory(host: Endpoint): Promise<ServerHistory | string> {
   return `${source} keeps no fault history; that needs Picket 0.3.0 or later`;
 }
 
-function readFromBoard(configFile: string): (ServerHistory | string)[] {
+function readFromDisk(configFile: string): (ServerHistory | string)[] {
   try {
     if (!isFile(configFile)) return [];
     const { dataDir, dataLogDir = dataDir } = readConfiguredDirectories(configFile);

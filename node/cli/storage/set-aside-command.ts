@@ -18,7 +18,7 @@ import { BOOTSTRAP_MARKER } from '../../replica/bootstrap-marker.ts';
 import { ENSEMBLE_FILE_NAME } from '../../replica/ensemble-file.ts';
 import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { withOwnCommand } from '../invocation.ts';
+import { withPicketInvocation } from '../invocation.ts';
 import { Progress } from './progress.ts';
 import { runTool } from './tool-errors.ts';
 
@@ -73,11 +73,13 @@ export function setAside({ dataDir, dataLogDir }: PeerConfig): MovedData {
     journal,
     ...[ENSEMBLE_FILE_NAME, VOTERS_FILE_NAME, 'diverged', 'snapshots'].map(dataPath),
   ].filter(containsData);
-  const moves = sources.map((source) => ({ source, isInPlace: isLinkOrMount(source) }));
-  const parents = moves.map(({ source, isInPlace }) => (isInPlace ? source : path.dirname(source)));
+  const moves = sources.map((source) => ({ source, movesContentsOnly: isLinkOrMount(source) }));
+  const parents = moves.map(({ source, movesContentsOnly }) =>
+    movesContentsOnly ? source : path.dirname(source),
+  );
   const name = findUnusedName(parents);
-  for (const { source, isInPlace } of moves) {
-    const entries = isInPlace ? listDataFiles(source) : [source];
+  for (const { source, movesContentsOnly } of moves) {
+    const entries = movesContentsOnly ? listDataFiles(source) : [source];
     for (const entry of entries) moveInto(path.join(path.dirname(entry), name), entry);
   }
   const targets = [...new Set(parents)].map((parent) => path.join(parent, name));
@@ -90,7 +92,7 @@ function describeMove({ dataDir, mode }: PeerConfig, { targets, hasJournal }: Mo
   return [
     `Moved the data to ${targets.join(' and ')}. Nothing was deleted.`,
     ...(isSelfContained
-      ? [withOwnCommand(`To read it: picket log dump ${shellQuote(targets[0] ?? '')}`)]
+      ? [withPicketInvocation(`To read it: picket log dump ${shellQuote(targets[0] ?? '')}`)]
       : []),
     mode === 'standalone'
       ? 'This server is standalone, so it starts with an empty tree.'

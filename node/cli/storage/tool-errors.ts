@@ -11,7 +11,7 @@ import { errorCode } from '../../core/system-error.ts';
 import { explainDiskError, LOCKED_REMEDY, StorageError } from '../../log/errors.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
-import { withOwnCommand } from '../invocation.ts';
+import { withPicketInvocation } from '../invocation.ts';
 import { NotPicketDataError } from './picket-data.ts';
 import type { Progress } from './progress.ts';
 import { TargetExistsError } from './staging.ts';
@@ -40,7 +40,7 @@ export async function runTool(progress: Progress, body: () => Promise<ExitCode>)
       explained instanceof StorageError && explained.remedy === LOCKED_REMEDY
         ? `${explained.problem}. Stop the server, then run this command again`
         : explained.message;
-    process.stderr.write(`${printableLines(withOwnCommand(message))}\n`);
+    process.stderr.write(`${printableLines(withPicketInvocation(message))}\n`);
     return toolExitCode(explained);
   } finally {
     progress.clear();

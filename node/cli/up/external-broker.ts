@@ -7,7 +7,7 @@ import { SecretFileError } from '../../config/secret-file.ts';
 import { Findings, Settings } from '../../config/settings.ts';
 import { isBrokerUrl } from '../../mqtt/broker-link.ts';
 import { BrokerError } from '../../mqtt/cursor-client.ts';
-import { fetchEnsembleId, openCursor, takeOverCommand } from '../mqtt/topic-queries.ts';
+import { fetchBridgeId, openCursor, takeOverCommand } from '../mqtt/topic-queries.ts';
 import { listMqttTlsFiles, mqttFeatureLines, type UpOptions, type UpPlan } from './plan.ts';
 import { UpError } from './up-error.ts';
 
@@ -75,7 +75,7 @@ export async function warnAboutForeignTopic(
 ): Promise<void> {
   if (owner === undefined || server === undefined) return;
   try {
-    if (owner === (await fetchEnsembleId({ host: '127.0.0.1', port: server.clientPort }))) return;
+    if (owner === (await fetchBridgeId({ host: '127.0.0.1', port: server.clientPort }))) return;
   } catch (error) {
     // Skip the warning if an ACL hides this ensemble's id. The servers still log any conflict.
     if (error instanceof ZooKeeperError) return;

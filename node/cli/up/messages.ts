@@ -5,7 +5,7 @@ import { childPath } from '../../core/tree/path.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { pathToTopic } from '../../mqtt/topics.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
-import { displayPath, ownCommand, withOwnCommand } from '../invocation.ts';
+import { displayPath, picketInvocation, withPicketInvocation } from '../invocation.ts';
 import type { Login } from './login.ts';
 import { DIR_DEFAULT, majorityOf, type ServerPlan, type UpOptions, type UpPlan } from './plan.ts';
 import type { ExitStatus, ServerChild } from './server-child.ts';
@@ -29,7 +29,7 @@ export function formatBanner(
     ...peers,
     '',
     `Clients connect to  ${plan.connectString}`,
-    `Try it              ${ownCommand()} cli -server 127.0.0.1:${first?.clientPort}`,
+    `Try it              ${picketInvocation()} cli -server 127.0.0.1:${first?.clientPort}`,
     `Web UI              ${webUiUrls.join('  ')}`,
     `Web UI login        ${login.user}, password ${login.password}`,
     `Service registry    ${isosUrls.join('  ')}`,
@@ -64,16 +64,16 @@ export function describeExit({ code, signal }: ExitStatus): string {
   const entry = exitCodeTable.find((row) => row.code === code);
   return entry === undefined
     ? `exited with code ${code}`
-    : `exited with code ${code} (${entry.meaning}; ${withOwnCommand(entry.remedy)})`;
+    : `exited with code ${code} (${entry.meaning}; ${withPicketInvocation(entry.remedy)})`;
 }
 
 export function restartCommand(server: ServerPlan): string {
-  return `${ownCommand()} server ${shellQuote(displayPath(server.configFile))}`;
+  return `${picketInvocation()} server ${shellQuote(displayPath(server.configFile))}`;
 }
 
 /** The `picket up` command for these options. `peers` defaults to the ensemble size in `dir`. */
 export function upCommand({ peers, dir, basePort }: Partial<UpOptions>): string {
-  const words = [ownCommand(), 'up'];
+  const words = [picketInvocation(), 'up'];
   if (peers !== undefined) words.push('--peers', String(peers));
   if (dir !== undefined && path.resolve(dir) !== path.resolve(DIR_DEFAULT)) {
     words.push('--dir', shellQuote(displayPath(dir)));

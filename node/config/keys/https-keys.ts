@@ -39,16 +39,18 @@ export function readAdminHttps(
   const keys = ADMIN_HTTPS_KEYS.filter((key) => !/^(false|no)$/i.test(settings.text(key) ?? 'no'));
   const [firstKey] = keys;
   if (firstKey === undefined) return undefined;
-  const [isForced, isUnified, isNeeded] = ADMIN_HTTPS_KEYS.map((key) => keys.includes(key));
+  const [isForced, hasPortUnification, needsClientAuth] = ADMIN_HTTPS_KEYS.map((key) =>
+    keys.includes(key),
+  );
   const portTls = quorum.keyStore === undefined ? client : quorum;
   const trustStore = portTls.trustStore ?? client.trustStore;
-  const isWanted = trustStore !== undefined && client.clientAuth !== 'none';
-  const clientAuth = isNeeded ? 'need' : isWanted ? 'want' : 'none';
+  const wantsClientAuth = trustStore !== undefined && client.clientAuth !== 'none';
+  const clientAuth = needsClientAuth ? 'need' : wantsClientAuth ? 'want' : 'none';
   const tls = { ...portTls, trustStore, clientAuth } as const;
   const problems = keys
     .filter((key) => settings.text(key)?.toLowerCase() !== 'true')
     .map((key) => ({ key, message: 'must be true or false' }));
-  const missing = isForced || isUnified ? findMissingStore(tls) : 'admin.forceHttps=true';
+  const missing = isForced || hasPortUnification ? findMissingStore(tls) : 'admin.forceHttps=true';
   if (missing !== undefined) problems.push({ key: firstKey, message: `requires ${missing}` });
   for (const { key, message } of problems) {
     settings.warn(key, `${message}; until then, the AdminServer listens on loopback only`);
@@ -91,10 +93,15 @@ export function readMetricsHttps(
   const hasOwnKeys = METRICS_TLS_KEYS.some((key) => settings.get(key));
   const stores = hasOwnKeys ? readTlsKeys(settings, METRICS_PREFIX) : client;
   const isOn = (key: string): boolean => !/^(false|no)$/i.test(settings.text(key) ?? 'true');
-  const isWanted = isOn(`${METRICS_PREFIX}want.client.auth`) && stores.trustStore !== undefined;
+  const wantsClientAuth =
+    isOn(`${METRICS_PREFIX}want.client.auth`) && stores.trustStore !== undefined;
   const tls: TlsConfig = {
     ...stores,
-    clientAuth: isOn(`${METRICS_PREFIX}need.client.auth`) ? 'need' : isWanted ? 'want' : 'none',
+    clientAuth: isOn(`${METRICS_PREFIX}need.client.auth`)
+      ? 'need'
+      : wantsClientAuth
+        ? 'want'
+        : 'none',
   };
   warnAboutMissingStore(settings, METRICS_HTTPS_KEY, tls);
   return { port, tls, allowsPlain: port === plainPort };

@@ -24,7 +24,7 @@ const BRIDGE_KEYS = [
   'replayBytesMax',
 ];
 const REPLAY_BYTES = { fallback: REPLAY_BYTES_DEFAULT, min: 65_536, max: 256 * 1024 * 1024 };
-const ZNODE_LEVELS = ['state', 'event', 'value', 'set', 'request', 'response'];
+const ZNODE_TOPIC_LEVELS = ['state', 'event', 'value', 'set', 'request', 'response'];
 const PROTOCOLS = new Set(['mqtt:', 'mqtts:', 'ws:', 'wss:']);
 
 /** Undefined when no broker is configured. */
@@ -123,7 +123,7 @@ function readHomeAssistant(settings: Settings): Pick<MqttConfig, 'homeAssistantP
     settings.problem(key, BASE_RULE.replace(/like .*/, 'like homeassistant'));
   } else if (
     prefix === base ||
-    ZNODE_LEVELS.some((it) => `${prefix}/`.startsWith(`${base}/${it}/`))
+    ZNODE_TOPIC_LEVELS.some((it) => `${prefix}/`.startsWith(`${base}/${it}/`))
   ) {
     // Home Assistant would mistake znode topics for device announcements, or the bridge would
     // mistake those announcements for requests.

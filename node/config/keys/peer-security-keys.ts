@@ -62,14 +62,18 @@ function readClusterTls(settings: Settings): ClusterTlsStage {
 function readSaslStage(
   settings: Settings,
   isEnabled: boolean,
-  logsIn: boolean,
-  isRequired: boolean,
+  learnerRequiresSasl: boolean,
+  serverRequiresSasl: boolean,
 ): QuorumSecurity['sasl'] {
-  if (logsIn && !isEnabled) settings.problem(LEARNER_SASL, `needs ${ENABLE_SASL}=true`);
-  if (isRequired && !logsIn) settings.problem(SERVER_SASL, `needs ${LEARNER_SASL}=true`);
+  if (learnerRequiresSasl && !isEnabled)
+    settings.problem(LEARNER_SASL, `needs ${ENABLE_SASL}=true`);
+  if (serverRequiresSasl && !learnerRequiresSasl)
+    settings.problem(SERVER_SASL, `needs ${LEARNER_SASL}=true`);
   if (!isEnabled) return 'off';
-  if (settings.text(JAAS_FILE_KEY)) return isRequired ? 'require' : logsIn ? 'dial' : 'accept';
-  if (logsIn) settings.problem(LEARNER_SASL, `needs a JAAS file: set ${JAAS_FILE_KEY}`);
+  if (settings.text(JAAS_FILE_KEY))
+    return serverRequiresSasl ? 'require' : learnerRequiresSasl ? 'dial' : 'accept';
+  if (learnerRequiresSasl)
+    settings.problem(LEARNER_SASL, `needs a JAAS file: set ${JAAS_FILE_KEY}`);
   else settings.warn(ENABLE_SASL, `has no effect without ${JAAS_FILE_KEY}`);
   return 'off';
 }

@@ -108,30 +108,31 @@ export function readClientListener(
   const isPortUnknown = isOwnLineUnknown || settings.isInvalid('clientPort');
   // With only a secure port, clientPortAddress is valid: the service registry and web UI use it.
   const hasSecurePort = Boolean(settings.get('secureClientPort'));
-  const linePort = self?.clientPort;
-  if (linePort !== undefined) {
-    const line = `server.${self?.sid} specifies ${self?.clientHost}:${linePort}`;
-    if (port !== 0 && port !== linePort) settings.problem('clientPort', `${line}; they must match`);
+  const serverLinePort = self?.clientPort;
+  if (serverLinePort !== undefined) {
+    const line = `server.${self?.sid} specifies ${self?.clientHost}:${serverLinePort}`;
+    if (port !== 0 && port !== serverLinePort)
+      settings.problem('clientPort', `${line}; they must match`);
     if (address !== undefined && !isAnyAddress(address) && address !== self?.clientHost) {
       // Only warn for a host name: ZooKeeper compares resolved addresses, which may be equal.
-      const lineHost = self?.clientHost ?? '';
+      const serverLineHost = self?.clientHost ?? '';
       const mayResolveEqual =
-        !isAnyAddress(lineHost) && (isIP(address) === 0 || isIP(lineHost) === 0);
+        !isAnyAddress(serverLineHost) && (isIP(address) === 0 || isIP(serverLineHost) === 0);
       if (mayResolveEqual) settings.warn('clientPortAddress', `${line}, which takes precedence`);
       else settings.problem('clientPortAddress', `${line}; they must match`);
     }
   } else if (port === 0 && address !== undefined && !isPortUnknown && !hasSecurePort) {
     settings.problem('clientPortAddress', 'is set but clientPort is not');
   }
-  const clientPort = linePort ?? port;
-  const isIntended = settings.text('clientPort') === '0' || hasSecurePort;
-  if (clientPort === 0 && !isIntended && !isPortUnknown) {
+  const clientPort = serverLinePort ?? port;
+  const isPlainPortOptional = settings.text('clientPort') === '0' || hasSecurePort;
+  if (clientPort === 0 && !isPlainPortOptional && !isPortUnknown) {
     settings.warn('clientPort', 'is not set; no client can connect to this server');
   }
   if (self !== undefined && (clientPort === self.quorumPort || clientPort === self.electionPort)) {
     settings.problem('clientPort', `is also the quorum or election port of server.${self.sid}`);
   }
-  const host = linePort === undefined ? address : self?.clientHost;
+  const host = serverLinePort === undefined ? address : self?.clientHost;
   const isAny = host === undefined || isAnyAddress(host);
   return { clientPort, clientPortAddress: isAny ? undefined : host, clientPortListenBacklog };
 }

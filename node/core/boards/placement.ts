@@ -32,9 +32,9 @@ export function findMoves(
 ): readonly Move[] | null {
   const names = [...new Set(domainOf.values())];
   const isEveryVoterPlaced = domainOf.size === verifier.participants.size;
-  const missing = isEveryVoterPlaced ? Math.max(0, DOMAINS_MIN - names.length) : 0;
+  const newDomainsMin = isEveryVoterPlaced ? Math.max(0, DOMAINS_MIN - names.length) : 0;
   const budget = { steps: STEPS_MAX };
-  for (let added = missing; budget.steps > 0; added++) {
+  for (let added = newDomainsMin; budget.steps > 0; added++) {
     const domains = [...names, ...Array.from({ length: added }, (_, index) => index + 1)];
     const moves = new MoveSearch(verifier, domainOf, domains, budget).run();
     if (moves !== null) return moves;

@@ -249,7 +249,7 @@ export class DataTree {
   }
 
   private applyMulti(header: TxnHeader, multi: MultiTxn): TxnResult {
-    const failure = applyFailedMulti(multi);
+    const failure = failedMultiResult(multi);
     if (failure !== null) return failure;
     const results = multi.txns.map((txn) => this.applyOne(header, txn));
     return { type: multi.type, err: 0, path: null, stat: null, results };
@@ -443,7 +443,7 @@ export class DataTree {
  * nothing. A ZooKeeper leader leaves the operations that precede the failed one in the transaction,
  * and their result is error code 0. A Picket leader replaces each of them with an ErrorTxn.
  */
-function applyFailedMulti(multi: MultiTxn): TxnResult | null {
+function failedMultiResult(multi: MultiTxn): TxnResult | null {
   if (!multi.txns.some((txn) => txn.type === OpCode.error)) return null;
   let hasFailed = false;
   let err: number = ErrorCode.ok;

@@ -21,7 +21,7 @@ export interface RowSource {
 
 export class NameWalk {
   private readonly source: RowSource;
-  private readonly covered: VisitedRows;
+  private readonly visited: VisitedRows;
   private readonly onClose: (walk: NameWalk) => void;
   private remainingCount: number;
   /** Names of znodes that were removed before the walk reached them. */
@@ -32,7 +32,7 @@ export class NameWalk {
   constructor(source: RowSource, count: number, endRow: number, onClose: (walk: NameWalk) => void) {
     this.source = source;
     this.remainingCount = count;
-    this.covered = new VisitedRows(endRow);
+    this.visited = new VisitedRows(endRow);
     this.onClose = onClose;
   }
 
@@ -50,9 +50,9 @@ export class NameWalk {
         continue;
       }
       let row = source.next();
-      while (row !== undefined && this.covered.has(row)) row = source.next();
+      while (row !== undefined && this.visited.has(row)) row = source.next();
       if (row === undefined) break;
-      this.covered.add(row);
+      this.visited.add(row);
       source.write(row, sink);
     }
     if (this.remainingCount === 0) this.close();
@@ -68,15 +68,15 @@ export class NameWalk {
 
   /** Called after a znode is created. Its row may be a reused one, so mark it to be skipped. */
   created(row: number): void {
-    if (this.source.has(row)) this.covered.add(row);
+    if (this.source.has(row)) this.visited.add(row);
   }
 
   /** Called before the znode in `row` is removed. */
   removing(row: number): void {
     if (!this.source.has(row)) return;
     this.source.removing(row);
-    if (this.covered.has(row)) return;
-    this.covered.add(row);
+    if (this.visited.has(row)) return;
+    this.visited.add(row);
     this.savedNames.push(this.source.textOf(row));
   }
 }

@@ -54,8 +54,8 @@ export class Quotas {
     if (path.startsWith(QUOTA_ROOT)) {
       const target = quotaTargetOf(path, LIMITS);
       if (target !== null) this.quotaPaths.add(target);
-      const statsPath = quotaTargetOf(path, STATS);
-      if (statsPath !== null) this.recount(statsPath);
+      const statsTarget = quotaTargetOf(path, STATS);
+      if (statsTarget !== null) this.recount(statsTarget);
     }
     if (this.quotaPaths.size > 0) this.updateUsage(path, node.dataLength, 1);
   }

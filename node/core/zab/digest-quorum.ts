@@ -51,8 +51,8 @@ export class DigestQuorum {
         verdicts.push(divergedVerdict(zxid, comparison.quorumDigest, [sid]));
       return verdicts;
     }
-    const counted = this.supportersOf(comparison, digest);
-    if (this.verifier.containsQuorum(counted)) {
+    const supporters = this.supportersOf(comparison, digest);
+    if (this.verifier.containsQuorum(supporters)) {
       comparison.quorumDigest = digest;
       const others = [...comparison.digests]
         .filter(([, other]) => other !== digest)

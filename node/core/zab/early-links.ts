@@ -18,7 +18,7 @@ export class EarlyLinks {
     return true;
   }
 
-  down(link: number): void {
+  remove(link: number): void {
     this.links = this.links.filter((entry) => entry.link !== link);
   }
 

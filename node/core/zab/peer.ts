@@ -69,7 +69,7 @@ export class ZabPeer {
   private readonly earlyVotes: EarlyVotes;
   private readonly earlyLinks = new EarlyLinks();
   /** Peers whose election connection was lost and that have sent nothing since. */
-  private readonly lost = new Set<number>();
+  private readonly disconnectedSids = new Set<number>();
   private readonly candidacy: Candidacy;
   private readonly incarnations: PeerIncarnations;
   /** Null unless dynamic reconfiguration is enabled. */
@@ -91,7 +91,7 @@ export class ZabPeer {
     this.exchange = configurations === null ? null : new ConfigExchange(this.ctx, configurations);
     const { config } = this.ctx;
     this.vote = this.ownVote();
-    this.candidacy = new Candidacy(this.ctx, this.lost);
+    this.candidacy = new Candidacy(this.ctx, this.disconnectedSids);
     this.incarnations = new PeerIncarnations(config);
     this.earlyVotes = new EarlyVotes(config);
     this.dialBackoff = new DialBackoff(config.tickTimeMs);
@@ -266,7 +266,7 @@ export class ZabPeer {
         this.ctx.successorLink?.dialFailed(input.attempt);
         return this.learner?.dialFailed(input.attempt, input.reason);
       case 'linkDown':
-        this.earlyLinks.down(input.link);
+        this.earlyLinks.remove(input.link);
         this.ctx.successorLink?.linkDown(input.link);
         this.leader?.linkDown(input.link);
         this.learner?.linkDown(input.link, input.reason);
@@ -326,7 +326,7 @@ export class ZabPeer {
   }
 
   private electionLink(sid: number, isUp: boolean): void {
-    if (isUp) this.lost.delete(sid);
+    if (isUp) this.disconnectedSids.delete(sid);
     else this.markLost(sid);
     if (isUp) this.election?.resendSoon(this.ctx.nowMs);
     this.reviewCandidates();
@@ -334,7 +334,7 @@ export class ZabPeer {
 
   /** Marks a peer as unreachable, so that elections do not wait for it. */
   private markLost(sid: number): void {
-    this.lost.add(sid);
+    this.disconnectedSids.add(sid);
     this.ctx.affiliations.disconnected(sid);
   }
 
@@ -370,7 +370,7 @@ export class ZabPeer {
       return this.handleForeignNotification(from, notification);
     this.exchangeConfigurations(from, notification, isTrusted);
     if (this.probe !== null) return this.probe.receive(from, notification, this.ctx.nowMs);
-    this.lost.delete(from);
+    this.disconnectedSids.delete(from);
     this.ctx.heartbeats.recordVote(from, notification);
     this.reviewCandidates();
     this.recordAmnesia(from, notification);
@@ -383,7 +383,7 @@ export class ZabPeer {
       const successor = detectSuccessor(this.ctx, from, notification);
       this.finishElection(successor ?? this.election.receive(from, notification, this.ctx.nowMs));
       if (!this.candidacy.isDeclinedByQuorum(from, notification)) return;
-      if (this.election?.hasNoCandidate === true) this.candidacy.markNeeded();
+      if (this.election?.hasNoCandidate === true) this.candidacy.becomeFallbackCandidate();
       return this.restartElectionIfEligible();
     }
     // A leader or follower responds to a LOOKING peer with the current leader. An observer does
@@ -447,7 +447,7 @@ export class ZabPeer {
    * LOOKING, so it triggers no further reply.
    */
   private handleForeignNotification(from: number, { state }: Notification): void {
-    this.lost.add(from);
+    this.disconnectedSids.add(from);
     this.reviewCandidates();
     if (state !== PeerState.looking) return;
     const noVote = this.isServing ? {} : { ...NO_VOTE, state: PeerState.observing };
@@ -603,10 +603,10 @@ export class ZabPeer {
     if (epoch === null) this.leader.tryEpoch();
   }
 
-  private follow(leader: number, isNeeded = false): void {
+  private follow(leader: number, isNeededForQuorum = false): void {
     this.closeEarlyLinks('not the leader');
     const wantsSnapshot = this.wantsSnapshot || this.ctx.mustResync;
-    this.learner = new Learner(this.ctx, leader, wantsSnapshot, isNeeded);
+    this.learner = new Learner(this.ctx, leader, wantsSnapshot, isNeededForQuorum);
     const { successorLink } = this.ctx;
     this.ctx.successorLink = null;
     if (successorLink !== null && successorLink.link !== -1) this.learner.resumeOn(successorLink);
@@ -634,8 +634,8 @@ export class ZabPeer {
     const isDeclining = this.candidacy.isDeclining && this.ctx.mayVote;
     const own = !isVoter || isDeclining ? NO_VOTE : this.vote;
     const { nowMs } = this.ctx;
-    const { electionConfig, round, lost, notify } = this;
-    this.election = new Election(electionConfig, round, own, nowMs, lost, notify);
+    const { electionConfig, round, disconnectedSids, notify } = this;
+    this.election = new Election(electionConfig, round, own, nowMs, disconnectedSids, notify);
     this.finishElection(this.election.begin(nowMs, this.earlyVotes.take(nowMs)));
   }
 
@@ -655,10 +655,10 @@ export class ZabPeer {
       const { leader, isServing, hasDialed } = this.learner;
       // The elected peer failed to lead, perhaps because it lacks transactions that this peer has.
       // This peer therefore becomes a candidate again, even right after a leadership transfer.
-      if (!isServing) this.candidacy.markNeeded();
+      if (!isServing) this.candidacy.becomeFallbackCandidate();
       // Count a failure only if this peer dialed. If it did not, the leader gave up waiting for a
       // quorum during the backoff, and a longer backoff would make that more likely to recur.
-      this.dialBackoff.left(leader, !isServing && hasDialed);
+      this.dialBackoff.recordLeave(leader, !isServing && hasDialed);
     }
     this.ctx.leaveRole();
     this.leader = null;

@@ -8,7 +8,7 @@ export class TxnsInFlight {
   private readonly tokens: number[] = [];
   private readonly zxids: Zxid[] = [];
 
-  appended(token: number, zxid: Zxid): void {
+  add(token: number, zxid: Zxid): void {
     this.tokens.push(token);
     this.zxids.push(zxid);
   }

@@ -51,7 +51,7 @@ export interface TxnContext {
 /** Special ephemeralOwner values that mark containers and TTL znodes. */
 const CONTAINER = SessionId.fromBigInt(1n << 63n);
 const TTL = 0xffn << 56n;
-const OPEN: AclList = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+const OPEN_ACL: AclList = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 
 export class ZnodeModel {
   readonly nodes = new Map<string, ModelZnode>();
@@ -63,7 +63,7 @@ export class ZnodeModel {
   constructor() {
     for (const path of ['/', '/zookeeper', '/zookeeper/quota', '/zookeeper/config']) {
       const context = { session: NO_SESSION, zxid: 0, timeMs: 0 };
-      this.nodes.set(path, createZnode(context, Buffer.alloc(0), OPEN));
+      this.nodes.set(path, createZnode(context, Buffer.alloc(0), OPEN_ACL));
       this.children.set(path, new Set());
       if (path !== '/') this.children.get(parentOf(path))?.add(nameOf(path));
     }
@@ -144,12 +144,12 @@ export class ZnodeModel {
 
   private multi(ops: readonly MultiOp[], context: TxnContext): ModelResult {
     const results: ModelResult[] = [];
-    const changes = this.changes.length;
+    const changeCount = this.changes.length;
     for (const op of ops) {
       const result = this.applyOp(op, context);
       if (result.err !== ErrorCode.ok) {
         for (const undo of this.undo.reverse()) undo();
-        this.changes.length = changes;
+        this.changes.length = changeCount;
         const failedAt = results.length;
         return {
           err: result.err,
@@ -223,7 +223,7 @@ export class ZnodeModel {
   private removeNode(path: string, { zxid }: TxnContext): void {
     const parentPath = parentOf(path);
     const parent = this.nodes.get(parentPath);
-    const acl = this.nodes.get(path)?.acl ?? OPEN;
+    const acl = this.nodes.get(path)?.acl ?? OPEN_ACL;
     if (parent === undefined) throw new Error(`the model has lost the parent of ${path}`);
     this.put(parentPath, { ...parent, cversion: parent.cversion + 1, pzxid: zxid });
     const siblings = this.childrenOf(parentPath);

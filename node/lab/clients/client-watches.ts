@@ -37,7 +37,7 @@ export class ClientWatches {
   }
 
   /** Builds the setWatches request, or returns null if the client has no watches. */
-  request(relativeZxid: Zxid): SetWatchesRequest | null {
+  buildSetWatches(relativeZxid: Zxid): SetWatchesRequest | null {
     if (this.data.size + this.exist.size + this.child.size === 0) return null;
     return {
       type: OpCode.setWatches,

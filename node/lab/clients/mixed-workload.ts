@@ -108,7 +108,7 @@ class MixedClients implements RunningWorkload {
       if (client !== undefined && client.pending < PENDING_MAX)
         client.request(createRequest(OpCode.create2, `${LEDGER}/n`, `${entry}`, { flags }));
       // Switch servers now: the session could expire if the client waited for its next ping.
-      if (client?.isServerUnresponsive) client.move();
+      if (client?.isServerUnresponsive) client.forceReconnect();
       await this.context.sleep(LEDGER_INTERVAL_MS);
     }
   }
@@ -137,11 +137,11 @@ class MixedClients implements RunningWorkload {
         },
       },
       onConnection: (state, server) => {
-        if (this.isWriting) context.recorder.connection(name, state, Number(server));
-        else if (state === 'disconnected') context.recorder.connection(name, 'closed');
+        if (this.isWriting) context.recorder.recordConnection(name, state, Number(server));
+        else if (state === 'disconnected') context.recorder.recordConnection(name, 'closed');
       },
       onRequest: (operation) => {
-        const end = context.recorder.request(name, isWrite(operation) ? 'write' : 'read');
+        const end = context.recorder.startRequest(name, isWrite(operation) ? 'write' : 'read');
         return ({ type }) => end(type === 'ok' ? type : type === 'error' ? 'refused' : 'unknown');
       },
     });

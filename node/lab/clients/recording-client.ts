@@ -142,7 +142,7 @@ export class RecordingClient {
     this.disconnect();
   }
 
-  move(): void {
+  forceReconnect(): void {
     if (this.socket !== null) this.handleConnectionLoss();
   }
 
@@ -314,7 +314,7 @@ export class RecordingClient {
       this.send(AUTH_XID, { type: OpCode.auth, scheme: 'digest', auth });
     }
     if (restoresWatches !== true) return;
-    const request = this.watches.request(this.lastResponseZxid);
+    const request = this.watches.buildSetWatches(this.lastResponseZxid);
     if (request !== null) this.submit(session, SET_WATCHES_XID, request);
   }
 

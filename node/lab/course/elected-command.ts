@@ -19,7 +19,7 @@ import { waitFor } from './board-waits.ts';
 import { ClientLoops } from './loops.ts';
 
 const NEVER_TWICE = 'the command never runs twice at once';
-const MOVES = 'the command moves when its board or wrapper fails';
+const FAILS_OVER = 'the command moves when its board or wrapper fails';
 const NEEDS_QUORUM = 'the command runs only with a quorum';
 
 const PULL_CABLE = "pull the cable of the command's board until the command moves";
@@ -38,7 +38,7 @@ wait`;
 
 export const ELECTED_COMMAND: Workload = {
   name: 'elected-command',
-  guarantees: [NEVER_TWICE, MOVES, NEEDS_QUORUM],
+  guarantees: [NEVER_TWICE, FAILS_OVER, NEEDS_QUORUM],
   steps: [PULL_CABLE, FREEZE, REMOVE_QUORUM],
   writesRarely: true,
   localOnlyReason: 'runs a command for each board on this computer',
@@ -132,7 +132,7 @@ class ElectedCommandRun implements RunningWorkload {
     const repair = await context.inject({ kind: 'cable', sids });
     if (repair === null) return;
     if (sentence === PULL_CABLE) await this.awaitMove(board, `board ${board} lost its cable`);
-    else await this.awaitSilence();
+    else await this.awaitCommandStop();
     await repair();
   }
 
@@ -140,7 +140,7 @@ class ElectedCommandRun implements RunningWorkload {
     const { context, heartbeats, outcomes } = this;
     if ((await context.until(context.waitTimeoutMs, this.nextHeartbeat())) === null) {
       const text = 'The command did not run again after the last repair.';
-      outcomes.push({ guarantee: MOVES, isHeld: false, text });
+      outcomes.push({ guarantee: FAILS_OVER, isHeld: false, text });
     }
     await this.loops.stop();
     await this.processes.close();
@@ -155,7 +155,7 @@ class ElectedCommandRun implements RunningWorkload {
     };
     const findings = {
       [NEVER_TWICE]: createFinding(terms.length - 1, findOverlaps(heartbeats), evidence),
-      [MOVES]: findingOf(MOVES),
+      [FAILS_OVER]: findingOf(FAILS_OVER),
       [NEEDS_QUORUM]: findingOf(NEEDS_QUORUM),
     };
     return { findings, exhibits: [createTable(terms)] };
@@ -180,11 +180,11 @@ class ElectedCommandRun implements RunningWorkload {
     const result = moved === null ? 'had not moved' : `ran on board ${moved.board}`;
     const elapsed = formatElapsed(context.nowMs() - startMs);
     const text = `The command ${result} ${elapsed} after ${cause}.`;
-    this.outcomes.push({ guarantee: MOVES, isHeld: moved !== null, text });
+    this.outcomes.push({ guarantee: FAILS_OVER, isHeld: moved !== null, text });
     await context.sleep(OBSERVE_MS);
   }
 
-  private async awaitSilence(): Promise<void> {
+  private async awaitCommandStop(): Promise<void> {
     const { context } = this;
     const startMs = context.nowMs();
     await context.sleep(SESSION_TIMEOUT_MS);

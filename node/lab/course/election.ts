@@ -23,7 +23,7 @@ const MAKE_LEADER = 'make board 1 the leader';
 const ELECT = 'put the leader one write ahead, and hold an election';
 
 const ZNODE = '/counter';
-const COMMON_COUNTER = 5;
+const SHARED_TXN_COUNT = 5;
 
 export const ELECTION: Workload = {
   name: 'election',
@@ -106,7 +106,7 @@ class ElectionDriver {
     await this.client.close();
     this.client = new CourseClient(context, 'client', [leaderSid]);
     let zxid = await this.incrementCounter();
-    while (counterOf(zxid) < COMMON_COUNTER) zxid = await this.incrementCounter();
+    while (counterOf(zxid) < SHARED_TXN_COUNT) zxid = await this.incrementCounter();
     for (const board of boards) {
       await waitFor(context, `board ${board} to catch up`, async () => {
         return (await queryZxid(context, board)) >= zxid;

@@ -26,7 +26,7 @@ const REJOIN = 'let all boards meet with right lists';
 
 const WRITE_TIMEOUT_MS = 4000;
 /** Extra writes that give board 2's side the higher zxid, which an election favors. */
-const FURTHER_WRITES = 20;
+const EXTRA_WRITE_COUNT = 20;
 
 interface Write {
   readonly path: string;
@@ -76,7 +76,7 @@ export const QUORUM: Workload = {
         }
         await second.create('/other');
         recordWrite('/other', 2, true);
-        for (let count = 0; count < FURTHER_WRITES; count += 1) {
+        for (let count = 0; count < EXTRA_WRITE_COUNT; count += 1) {
           await second.retry('write', (zk) => zk.setData('/', String(count)));
         }
         await second.close();

@@ -53,7 +53,7 @@ export class RegistryCaller {
     const { recorder } = this.context;
     const board = this.boards[this.boardIndex % this.boards.length];
     const address = board?.ports.get(REGISTRY_PORT_KEY);
-    const end = recorder.request(this.name, request.method === 'GET' ? 'read' : 'write');
+    const end = recorder.startRequest(this.name, request.method === 'GET' ? 'read' : 'write');
     const url = `http://${address?.host}:${address?.port}${path}`;
     const result = await fetch(url, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) })
       .then(decode)
@@ -62,7 +62,11 @@ export class RegistryCaller {
     if (result === null) this.boardIndex += 1;
     if (this.isConnected !== (result !== null)) {
       this.isConnected = result !== null;
-      recorder.connection(this.name, this.isConnected ? 'connected' : 'disconnected', board?.sid);
+      recorder.recordConnection(
+        this.name,
+        this.isConnected ? 'connected' : 'disconnected',
+        board?.sid,
+      );
     }
     return result;
   }

@@ -20,7 +20,7 @@ const NONE_MISSING = 'no living service is missing from a look-up';
 const ENTRY_EXPIRES = 'a silent service goes within its ttl and two ticks';
 const NO_WRITES = 'renewals write nothing';
 
-const COUNT = 'count what renewals write';
+const COUNT_WRITES = 'count what renewals write';
 const STOP_SERVICE = 'let the last service fall silent';
 const AWAIT_EXPIRY = 'wait until its entry has gone';
 
@@ -33,7 +33,7 @@ const ROUNDS_MAX = 5;
 export const REGISTRY: Workload = {
   name: 'registry',
   guarantees: [NONE_MISSING, ENTRY_EXPIRES, NO_WRITES],
-  steps: [COUNT, STOP_SERVICE, AWAIT_EXPIRY],
+  steps: [COUNT_WRITES, STOP_SERVICE, AWAIT_EXPIRY],
   writesRarely: true,
   portKeys: [REGISTRY_PORT_KEY],
   start: (context) => new RegistryRun(context).start(),
@@ -86,11 +86,11 @@ class RegistryRun implements RunningWorkload {
     const { context } = this;
     const last = this.services.at(-1);
     if (last === undefined) return;
-    if (sentence === COUNT) return await this.countWrites();
+    if (sentence === COUNT_WRITES) return await this.countWrites();
     if (sentence === STOP_SERVICE) {
       await last.loops.stop();
       last.lastRenewalMs = Math.min(last.lastRenewalMs, context.nowMs());
-      context.recorder.connection(last.name, 'closed');
+      context.recorder.recordConnection(last.name, 'closed');
       return context.note(`The service ${last.name} stops renewing its entry`);
     }
     const isExpired = (): boolean => this.lookups.at(-1)?.names.includes(last.name) === false;

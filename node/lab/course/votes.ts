@@ -91,13 +91,13 @@ export function createElectionDiagram(election: ElectionRecord): SequenceFigure 
   const reason = lateVote
     ? `: a majority had decided before ${formatVote(lateVote.notification)} arrived`
     : '';
-  const isShort = votes.some(({ notification }) => !formatVote(notification).includes('0x'));
+  const isCounterOnly = votes.some(({ notification }) => !formatVote(notification).includes('0x'));
   return {
     type: 'messages',
     title: 'The election, vote by vote',
     caption:
       "The servers' actual messages in order of arrival, without duplicates. A vote is " +
-      `(candidate, its last zxid)${isShort ? '; only the counter of the zxid is shown' : ''}. ` +
+      `(candidate, its last zxid)${isCounterOnly ? '; only the counter of the zxid is shown' : ''}. ` +
       'A board that receives a better vote than its own adopts it and sends it to all others.',
     parties: boards.map((board) => `Board ${board}`),
     steps: [
@@ -112,10 +112,12 @@ type FormatVote = (vote: Vote) => string;
 
 function compareText(vote: Vote, current: Vote, board: number, formatVote: FormatVote): string {
   if (isSameVote(vote, current)) return `The same as board ${board}'s vote.`;
-  const [rank, size] = isGreaterVote(vote, current) ? ['Better', 'higher'] : ['Worse', 'lower'];
-  let reason = `the same zxid, a ${size} id`;
-  if (vote.peerEpoch !== current.peerEpoch) reason = `a ${size} epoch`;
-  else if (vote.zxid !== current.zxid) reason = `a ${size} zxid`;
+  const [rank, direction] = isGreaterVote(vote, current)
+    ? ['Better', 'higher']
+    : ['Worse', 'lower'];
+  let reason = `the same zxid, a ${direction} id`;
+  if (vote.peerEpoch !== current.peerEpoch) reason = `a ${direction} epoch`;
+  else if (vote.zxid !== current.zxid) reason = `a ${direction} zxid`;
   return `${rank} than board ${board}'s ${formatVote(current)}: ${reason}.`;
 }
 

@@ -131,7 +131,11 @@ async function readTrees({ boards, states, clock }: RunState): Promise<FinalStat
   }
 }
 
-function checkTrees({ boards }: RunState, trees: FinalState['trees'], journals: number): Finding {
+function checkTrees(
+  { boards }: RunState,
+  trees: FinalState['trees'],
+  journalCount: number,
+): Finding {
   const differences = findTreeDifferences(trees);
   if (differences.length > 0) return brokenFinding(differences);
   const unread = boards.all.map(({ sid }) => sid).filter((sid) => !trees.has(sid));
@@ -141,7 +145,7 @@ function checkTrees({ boards }: RunState, trees: FinalState['trees'], journals: 
   if (trees.size < 2 || size < 2) return untestedFinding('there was nothing to compare');
   return heldFinding(
     `${pluralize(size, 'znode')} are identical on ` +
-      `${pluralize(trees.size, 'board')}${journals > 1 ? `, and ${journals} journals agree` : ''}`,
+      `${pluralize(trees.size, 'board')}${journalCount > 1 ? `, and ${journalCount} journals agree` : ''}`,
   );
 }
 
@@ -217,8 +221,8 @@ function addCaveats(
     faults.flatMap(({ fault, caveat }) => (fault.kind === 'power' && caveat) || []),
   );
   return Object.fromEntries(
-    Object.entries(findings).map(([promise, finding]) => [
-      promise,
+    Object.entries(findings).map(([guarantee, finding]) => [
+      guarantee,
       finding.isAboutLoss && finding.verdict === 'held'
         ? { ...finding, evidence: [...finding.evidence, ...caveats] }
         : finding,

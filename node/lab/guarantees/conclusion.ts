@@ -15,7 +15,7 @@ export function conclude(
   scenario: Pick<Scenario, 'guarantees'>,
   { findings = {}, abortReason, isAborted }: RunFindings,
 ): Pick<RunRecord, 'promises' | 'outcome' | 'summary'> {
-  const promises = scenario.guarantees.map((guarantee): GuaranteeResult => {
+  const results = scenario.guarantees.map((guarantee): GuaranteeResult => {
     const finding: Finding =
       findings[guarantee.promise] ?? untestedFinding('the run stopped before this check');
     // If steps were skipped, a violation still counts, but a guarantee that held is unproven.
@@ -30,7 +30,7 @@ export function conclude(
     expected: GuaranteeResult['expected'],
     ...verdicts: Finding['verdict'][]
   ): string[] =>
-    promises
+    results
       .filter((it) => it.expected === expected && verdicts.includes(it.verdict))
       .map(({ promise }) => `"${promise}"`);
   const [failed, notDemonstrated] = [
@@ -39,16 +39,20 @@ export function conclude(
   ];
   if (failed.length > 0)
     return {
-      promises,
+      promises: results,
       outcome: 'broken',
       summary: `${pluralize(failed.length, 'guarantee')} broke: ${failed.join(', ')}.`,
     };
   if (abortReason !== undefined)
-    return { promises, outcome: isAborted ? 'aborted' : 'not tried', summary: abortReason };
+    return {
+      promises: results,
+      outcome: isAborted ? 'aborted' : 'not tried',
+      summary: abortReason,
+    };
   const names = notDemonstrated.join(', ');
   if (notDemonstrated.length > 0)
     return {
-      promises,
+      promises: results,
       outcome: 'not tried',
       summary: `The scenario is meant to break ${names}, but this run did not.`,
     };
@@ -56,9 +60,9 @@ export function conclude(
   const demonstratedCount = selectGuarantees('broken', 'broken').length;
   const untestedCount = selectGuarantees('held', 'not tried').length;
   if (heldCount + demonstratedCount === 0)
-    return { promises, outcome: 'not tried', summary: 'No guarantee was tested.' };
+    return { promises: results, outcome: 'not tried', summary: 'No guarantee was tested.' };
   const parts = [`${pluralize(heldCount, 'guarantee')} held`];
   if (demonstratedCount > 0) parts.push(`${demonstratedCount} broke as intended`);
   if (untestedCount > 0) parts.push(`${untestedCount} could not be tested`);
-  return { promises, outcome: 'as expected', summary: `${parts.join(', ')}.` };
+  return { promises: results, outcome: 'as expected', summary: `${parts.join(', ')}.` };
 }

@@ -136,22 +136,30 @@ function overlapOf(a: Span, b: Span): number {
 function lossAnswer({ promises }: RunRecord): SummaryAnswer {
   const question = 'Was anything lost?';
   const lossResults = promises.filter(({ isAboutLoss }) => isAboutLoss);
-  const others = promises
+  const otherViolations = promises
     .filter((it) => it.verdict === 'broken' && it.expected === 'held' && !lossResults.includes(it))
     .map(({ promise }) => `Another guarantee broke: "${promise}".`);
   const worstFirst = [
     ['broken', 'Yes', 'bad'],
     ['not tried', 'This run is inconclusive', 'warning'],
-    others.length > 0
+    otherViolations.length > 0
       ? (['held', 'No, but something else went wrong', 'warning'] as const)
       : (['held', 'No', 'good'] as const),
   ] as const;
   for (const [verdict, headline, tone] of worstFirst) {
     const matches = lossResults.filter((it) => it.verdict === verdict);
-    const details = [...matches.flatMap(({ evidence }) => evidence.map(toSentence)), ...others];
+    const details = [
+      ...matches.flatMap(({ evidence }) => evidence.map(toSentence)),
+      ...otherViolations,
+    ];
     if (matches.length > 0) return { question, headline, details, tone };
   }
-  return { question, headline: 'This run did not check', details: others, tone: 'warning' };
+  return {
+    question,
+    headline: 'This run did not check',
+    details: otherViolations,
+    tone: 'warning',
+  };
 }
 
 function waitAnswer(record: RunRecord): SummaryAnswer {

@@ -34,13 +34,13 @@ export function summaryLines(terminal: Terminal, record: RunRecord): string[] {
  * Merges the guarantees into one entry if all were skipped for the same reason. A full list would
  * scroll earlier output away, such as the reminder to plug a board back in.
  */
-function mergeSkipped(promises: readonly GuaranteeResult[]): readonly GuaranteeResult[] {
-  const [first] = promises;
-  if (first === undefined || promises.length === 1) return promises;
-  const haveSameReason = promises.every(
+function mergeSkipped(guarantees: readonly GuaranteeResult[]): readonly GuaranteeResult[] {
+  const [first] = guarantees;
+  if (first === undefined || guarantees.length === 1) return guarantees;
+  const haveSameReason = guarantees.every(
     ({ verdict, evidence }) => verdict === 'not tried' && evidence.join() === first.evidence.join(),
   );
-  return haveSameReason ? [{ ...first, promise: 'all guarantees', expected: 'held' }] : promises;
+  return haveSameReason ? [{ ...first, promise: 'all guarantees', expected: 'held' }] : guarantees;
 }
 
 function guaranteeLines(terminal: Terminal, guarantee: GuaranteeResult): string[] {

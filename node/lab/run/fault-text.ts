@@ -43,18 +43,22 @@ function describeFault(
   leader: number | undefined,
 ): [label: string, text: string, repair: string] {
   const sids = sidsOf(fault);
-  const [subject, plain] = [boardsText(sids, leader), boardsText(sids)];
+  const [subject, subjectWithoutRole] = [boardsText(sids, leader), boardsText(sids)];
   const [verb, pluralSuffix] = sids.length === 1 ? ['is', ''] : ['are', 's'];
   const part = (noun: string, boards: string): string =>
     `the ${noun}${pluralSuffix} ${noun === 'server' ? 'on' : 'of'} ${boards} ${verb}`;
   switch (fault.kind) {
     case 'power':
-      return ['no power', `${subject} ${verb} unplugged`, `${plain} ${verb} plugged in again`];
+      return [
+        'no power',
+        `${subject} ${verb} unplugged`,
+        `${subjectWithoutRole} ${verb} plugged in again`,
+      ];
     case 'cable':
       return [
         'no cable',
         `${part('network cable', subject)} pulled`,
-        `${part('network cable', plain)} reconnected`,
+        `${part('network cable', subjectWithoutRole)} reconnected`,
       ];
     case 'oneWay':
       return [
@@ -73,10 +77,14 @@ function describeFault(
       return [
         'killed',
         `${part('server', subject)} killed`,
-        `${part('server', plain)} started again`,
+        `${part('server', subjectWithoutRole)} started again`,
       ];
     case 'hang':
-      return ['frozen', `${part('server', subject)} frozen`, `${part('server', plain)} resumed`];
+      return [
+        'frozen',
+        `${part('server', subject)} frozen`,
+        `${part('server', subjectWithoutRole)} resumed`,
+      ];
     case 'stop': {
       const { program, servers } = fault.change ?? {};
       const [label, version] =
@@ -89,39 +97,39 @@ function describeFault(
       return [
         program ? label : 'stopped',
         `${part('server', subject)} stopped gracefully`,
-        `${part('server', plain)} started ${restartText}`,
+        `${part('server', subjectWithoutRole)} started ${restartText}`,
       ];
     }
     case 'heat':
       return [
         `${fault.celsius} °C`,
         `${subject} ${verb} heated to ${fault.celsius} °C`,
-        `${plain} ${verb} cool again`,
+        `${subjectWithoutRole} ${verb} cool again`,
       ];
     case 'clock':
       return [
         'wrong clock',
         `${part('clock', subject)} set ${fault.byMs < 0 ? 'back' : 'forward'} ` +
-          `by ${jumpText(Math.abs(fault.byMs))}`,
-        `${part('clock', plain)} corrected`,
+          `by ${formatClockJump(Math.abs(fault.byMs))}`,
+        `${part('clock', subjectWithoutRole)} corrected`,
       ];
     case 'readOnlyCard':
       return [
         'read-only card',
         `${part('SD card', subject)} made read-only`,
-        `${part('SD card', plain)} repaired`,
+        `${part('SD card', subjectWithoutRole)} repaired`,
       ];
     case 'slowCard':
       return [
         'slow card',
         `${part('SD card', subject)} slowed by ${formatElapsed(fault.delayMs)} per flush`,
-        `${part('SD card', plain)} back to normal speed`,
+        `${part('SD card', subjectWithoutRole)} back to normal speed`,
       ];
     case 'forgetfulCard':
       return [
         'forgetful card',
         `${part('SD card', subject)} acknowledging writes without storing them`,
-        `${part('SD card', plain)} storing writes again`,
+        `${part('SD card', subjectWithoutRole)} storing writes again`,
       ];
   }
 }
@@ -131,7 +139,7 @@ function splitText(sides: readonly string[]): string {
   return `the network splits into ${sides.length} parts: ${sides.join('; ')}`;
 }
 
-function jumpText(ms: number): string {
+function formatClockJump(ms: number): string {
   const units = [
     ['day', 86_400_000],
     ['hour', 3_600_000],

@@ -34,7 +34,7 @@ export class Recorder {
     return event;
   }
 
-  connection(name: string, state: ClientState, board?: number): void {
+  recordConnection(name: string, state: ClientState, board?: number): void {
     const client = this.getClient(name);
     const [oldest] = client.inFlight;
     const isDisconnected = state === 'disconnected' || state === 'expired';
@@ -51,7 +51,10 @@ export class Recorder {
   }
 
   /** Records the start of a request. Call the returned function when it completes. */
-  request(name: string, type: TimedRequest['type']): (outcome: TimedRequest['outcome']) => void {
+  startRequest(
+    name: string,
+    type: TimedRequest['type'],
+  ): (outcome: TimedRequest['outcome']) => void {
     const client = this.getClient(name);
     const started = {
       client: name,

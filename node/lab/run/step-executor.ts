@@ -164,7 +164,14 @@ export class StepExecutor {
     const fromMs = clock.toRunTime(handle.atMs);
     const caveat = support.level === 'partial' ? toSentence(support.reason) : undefined;
     recorder.add(
-      { type: 'fault', id: faults.length, boards: sids, label, text, ...this.delayOf(handle) },
+      {
+        type: 'fault',
+        id: faults.length,
+        boards: sids,
+        label,
+        text,
+        ...this.manualDelayOf(handle),
+      },
       fromMs,
     );
     if (fault.kind === 'power') for (const sid of sids) this.recordPowerChange(sid, false, handle);
@@ -225,7 +232,7 @@ export class StepExecutor {
       const others = [...this.active.keys()].map(({ fault }) => fault);
       const text = repairText(injectedFault.fault, others);
       recorder.add(
-        { type: 'repair', id: faults.indexOf(injectedFault), text, ...this.delayOf(effect) },
+        { type: 'repair', id: faults.indexOf(injectedFault), text, ...this.manualDelayOf(effect) },
         atMs,
       );
       for (const sid of injectedFault.sids) {
@@ -258,7 +265,7 @@ export class StepExecutor {
     return [...this.active.keys()].filter(({ sids }) => sids.includes(sid));
   }
 
-  private delayOf({ requestedMs, atMs }: FaultTiming): { personMs?: number } {
+  private manualDelayOf({ requestedMs, atMs }: FaultTiming): { personMs?: number } {
     return this.isManual ? { personMs: Math.round(atMs - requestedMs) } : {};
   }
 

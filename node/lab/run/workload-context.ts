@@ -62,7 +62,7 @@ export function createWorkloadContext(options: WorkloadContextOptions): Workload
           });
     },
     recordRequest(client, type, response) {
-      const end = recorder.request(client, type);
+      const end = recorder.startRequest(client, type);
       response.then(
         () => end('ok'),
         (error) => end(isErrorResponse(error) ? 'refused' : 'unknown'),
@@ -89,9 +89,9 @@ async function connect(
     shuffle: (hosts) => hosts,
     onState: (event) => {
       const sid = selected.find((board) => addressOf(board) === client.server)?.sid;
-      if (event === 'SyncConnected') recorder.connection(name, 'connected', sid);
-      else if (event === 'Disconnected') recorder.connection(name, 'disconnected');
-      else recorder.connection(name, event === 'Expired' ? 'expired' : 'closed');
+      if (event === 'SyncConnected') recorder.recordConnection(name, 'connected', sid);
+      else if (event === 'Disconnected') recorder.recordConnection(name, 'disconnected');
+      else recorder.recordConnection(name, event === 'Expired' ? 'expired' : 'closed');
     },
   });
   clock.signal.addEventListener('abort', () => client.close());

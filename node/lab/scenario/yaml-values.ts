@@ -3,7 +3,7 @@ import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } f
 import { normalizePunctuation } from '../../config/text-file.ts';
 import { quote, ScenarioValueError } from './value-error.ts';
 
-const SENTENCE_MAX = 200;
+const SENTENCE_CHARS_MAX = 200;
 
 const COLON_REMEDY = 'check the indentation, and quote any text that contains ": "';
 /** Indexed by the YAML parser's error code. */
@@ -130,9 +130,9 @@ export function readSentence(value: YamlValue): string {
     .toLowerCase()
     .replace(/^"(.*)"$/, '$1')
     .replace(/\.$/, '');
-  if (text.length <= SENTENCE_MAX) return text;
+  if (text.length <= SENTENCE_CHARS_MAX) return text;
   throw new ScenarioValueError(
-    `${quote(text)} is longer than ${SENTENCE_MAX} characters; start each item with "- "`,
+    `${quote(text)} is longer than ${SENTENCE_CHARS_MAX} characters; start each item with "- "`,
   );
 }
 

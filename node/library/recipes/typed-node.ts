@@ -20,7 +20,7 @@ import {
   FUNCTION,
   READ_RULES,
   STREAM_RULES,
-  VERSION_RULE,
+  VERSION_ONLY_RULES,
 } from '../arguments.ts';
 import type { Connection } from '../connection.ts';
 import { createZnode } from '../create.ts';
@@ -54,7 +54,7 @@ export class CodecNode<T> implements TypedNode<T> {
   }
 
   async set(value: T, options: VersionOptions & AclOptions = {}): Promise<Stat> {
-    checkOptions(options, { ...ACL_RULES, ...VERSION_RULE });
+    checkOptions(options, { ...ACL_RULES, ...VERSION_ONLY_RULES });
     const deadline = this.#connection.deadline(options);
     const data = encode(this.path, value, this.codec);
     const { version = -1 } = options;

@@ -34,10 +34,12 @@ export function readHighWaterMarks(disk: Disk, directory: string): Map<string, J
 /** Synchronously and durably records that the journal continues in segment `seq`. */
 export function writeStartMarker(disk: Disk, directory: string, seq: number): void {
   const name = segmentName(seq).replace('.seg', '.start');
-  const [last, ...others] = disk.listSync(directory).filter((it) => START_MARKER.test(it));
+  const [existingMarker, ...others] = disk
+    .listSync(directory)
+    .filter((it) => START_MARKER.test(it));
   const target = path.join(directory, name);
-  if (last === undefined) disk.openSync(target, 'create').closeSync();
-  else disk.renameSync(path.join(directory, last), target);
+  if (existingMarker === undefined) disk.openSync(target, 'create').closeSync();
+  else disk.renameSync(path.join(directory, existingMarker), target);
   for (const other of others) disk.removeSync(path.join(directory, other));
   disk.syncDirectorySync(directory);
 }

@@ -148,8 +148,8 @@ function readHeads(disk: Disk, directory: string, sid: number | null): Heads {
   const heads = new Map<number, Head>();
   const purged = new Set<number>();
   const buffer = Buffer.allocUnsafe(HEAD_BYTES);
-  for (let isNew = true; isNew; ) {
-    isNew = false;
+  for (let hasFoundNew = true; hasFoundNew; ) {
+    hasFoundNew = false;
     const listedSeqs = disk.listSync(directory).map(segmentSeq);
     for (const seq of heads.keys()) if (!listedSeqs.includes(seq)) purged.add(seq);
     for (const seq of listedSeqs) {
@@ -157,7 +157,7 @@ function readHeads(disk: Disk, directory: string, sid: number | null): Heads {
       const head = readHead(disk, path.join(directory, segmentName(seq)), buffer);
       if (head === null) purged.add(seq);
       else {
-        isNew ||= head.begin !== null || !heads.has(seq);
+        hasFoundNew ||= head.begin !== null || !heads.has(seq);
         heads.set(seq, validateHead(head, seq, sid));
       }
     }

@@ -200,12 +200,14 @@ function buildFirstBatch(
   scan: ScannedSegment,
   stateAtProvenEnd: FoldState,
 ): FirstBatch {
-  const isFirst = scan.batch <= 1;
-  const last = scan.records.filter((record) => record.batch === scan.batch);
-  const mark = last.find((record) => record.type === RecordType.mark);
+  const isOnlyBatch = scan.batch <= 1;
+  const lastBatch = scan.records.filter((record) => record.batch === scan.batch);
+  const mark = lastBatch.find((record) => record.type === RecordType.mark);
   const committed = mark === undefined ? 0 : decodeMark(mark.payload).committed;
-  const bodies = last.filter(({ type }) => type !== RecordType.mark && type !== RecordType.begin);
-  if (isFirst) return { ...beginOf(segment), committed, bodies };
+  const bodies = lastBatch.filter(
+    ({ type }) => type !== RecordType.mark && type !== RecordType.begin,
+  );
+  if (isOnlyBatch) return { ...beginOf(segment), committed, bodies };
   const previous = { seq: segment.header.seq, end: scan.provenEnd, crc: scan.provenCrc };
   return { previous, state: stateAtProvenEnd, committed, bodies };
 }

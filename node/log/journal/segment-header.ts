@@ -107,15 +107,15 @@ export function decodeSegmentHeader(
     const range = `1 to ${SEGMENT_VERSION_WITH_MEMBERS}`;
     throw new CborError(`a supported segment version, ${range} (found ${version})`);
   }
-  const offset = (name: string): number => readInteger(map.get(name), name, 0, U32_MAX);
+  const readUint32 = (name: string): number => readInteger(map.get(name), name, 0, U32_MAX);
   const identity = {
     version,
     sid: readInteger(map.get('sid'), 'sid'),
     seq: readInteger(map.get('seq'), 'seq', 1),
-    seed: offset('seed'),
+    seed: readUint32('seed'),
   };
   if (version === 1) {
-    const written = recordEnd + offset('copied');
+    const written = recordEnd + readUint32('copied');
     const header = { ...identity, start: recordEnd, alignment: 1, written, fileBytes: 0 };
     return { header, begin: readBegin(map) };
   }
@@ -123,7 +123,7 @@ export function decodeSegmentHeader(
   const start = readInteger(map.get('start'), 'start', recordEnd, U32_MAX);
   const written = readInteger(map.get('written'), 'written', start, U32_MAX);
   // Earlier builds did not write this field.
-  const fileBytes = map.has('fileBytes') ? offset('fileBytes') : 0;
+  const fileBytes = map.has('fileBytes') ? readUint32('fileBytes') : 0;
   return { header: { ...identity, start, alignment, written, fileBytes }, begin: null };
 }
 

@@ -152,7 +152,7 @@ function acquireLock(
   const sharedReason = sharedType === null ? null : `${directory} is on ${sharedType}`;
   const fallbackReason = 'problem' in result ? result.problem : sharedReason;
   const previousOldLock = readOldLock(directory);
-  if (fallbackReason !== null && isAlive(directory, beatMs)) {
+  if (fallbackReason !== null && isOwnerAlive(directory, beatMs)) {
     throw new DataDirLockedError(file, findHolderPid(directory));
   }
   const oldLockText = writeOldLock(directory, previousOldLock, currentProcessOwner());
@@ -203,14 +203,14 @@ function isLocked(directory: string): boolean {
     const result = lockOpenFile(fd, 'shared');
     if ('isLocked' in result && !result.isLocked) return true;
     const isCertain = 'isLocked' in result && detectSharedFileSystem(directory) === null;
-    return !isCertain && isAlive(directory, LOCK_HEARTBEAT_MS);
+    return !isCertain && isOwnerAlive(directory, LOCK_HEARTBEAT_MS);
   } finally {
     fs.closeSync(fd);
   }
 }
 
 /** Whether the owner in the file is alive. Used where the kernel lock is unreliable. */
-function isAlive(directory: string, beatMs: number): boolean {
+function isOwnerAlive(directory: string, beatMs: number): boolean {
   const file = path.join(directory, KERNEL_LOCK_NAME);
   const owner = parseLockOwner(fs.readFileSync(file, 'utf8'));
   if (owner === null) return false;

@@ -42,7 +42,7 @@ export function writeOldLock(directory: string, previousText: string | null, own
   const temporary = `${file}.${randomBytes(8).toString('hex')}`;
   try {
     if (previousText !== null) removeStale(file, previousText, temporary);
-    publish(temporary, file, ownText);
+    createLockFile(temporary, file, ownText);
   } catch (error) {
     throw explainDiskError(error, file);
   } finally {
@@ -92,7 +92,7 @@ function removeStale(file: string, expectedText: string, temporary: string): voi
   fs.rmSync(temporary, { force: true });
   if (movedText === expectedText) return;
   // Another process has taken over in the meantime, so restore its file.
-  publish(temporary, file, movedText);
+  createLockFile(temporary, file, movedText);
   throw new DataDirLockedError(file, null);
 }
 
@@ -108,7 +108,7 @@ function expectNoOwner(file: string, lockText: string): void {
 }
 
 /** Throws DataDirLockedError if another process created the file first. */
-function publish(temporary: string, file: string, text: string): void {
+function createLockFile(temporary: string, file: string, text: string): void {
   fs.writeFileSync(temporary, text);
   try {
     fs.linkSync(temporary, file);

@@ -30,7 +30,7 @@ const SLICE_BYTES = 64 * 1024;
 /** A larger slice holds one large value. Deflating it would be slow and often save nothing. */
 const DEFLATED_BYTES_MAX = 2 * SLICE_BYTES;
 /** Znodes fetched from the source at a time. Small, because each may hold a megabyte. */
-const WALK_STEP = 20;
+const NODES_PER_FETCH = 20;
 /** Flush interval. One large flush at the end would delay the journal's flushes. */
 const FLUSH_BYTES = 4 * 1024 * 1024;
 const SLICE_SESSIONS = 5000;
@@ -183,7 +183,7 @@ class SnapshotWriter {
   private takeSlice(): Slice | null {
     let count = 0;
     while (count < SLICE_NODES && this.packer.length < SLICE_BYTES) {
-      const nodes = this.source.next(WALK_STEP);
+      const nodes = this.source.next(NODES_PER_FETCH);
       if (nodes.length === 0) break;
       for (const node of nodes) this.packer.add(node);
       count += nodes.length;

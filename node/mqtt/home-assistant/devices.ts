@@ -58,7 +58,9 @@ export function deviceMessages(options: DeviceOptions): Map<string, string> {
   };
   for (const member of members) {
     add(String(member.sid), ` (${member.host})`, {
-      ...(member.hasBridge ? selfReported(base, member) : summarized(options, member)),
+      ...(member.hasBridge
+        ? selfReportedEntities(base, member)
+        : entitiesFromSummary(options, member)),
       ...readings(base, member),
     });
   }
@@ -81,7 +83,7 @@ function idPrefix(base: string): string {
  * The entities that a server reports itself. They have no `availability` setting, because a dead
  * board would then appear as "unavailable" instead of "offline".
  */
-function selfReported(base: string, { sid }: Member): Record<string, Component> {
+function selfReportedEntities(base: string, { sid }: Member): Record<string, Component> {
   const topic = peerStateTopic(base, sid);
   const exit = `'stopped' if m.get('reason') == '${STOPPED}' else 'failed' if m.get('reason')`;
   const healths = "{'sound': 'healthy', 'degraded': 'degraded', 'failed': 'failed'}";
@@ -96,7 +98,7 @@ function selfReported(base: string, { sid }: Member): Record<string, Component> 
   };
 }
 
-function summarized(options: DeviceOptions, { sid }: Member): Record<string, Component> {
+function entitiesFromSummary(options: DeviceOptions, { sid }: Member): Record<string, Component> {
   const role = `m.get('roles', {}).get('${sid}')`;
   return {
     role: { ...ROLE, ...readSummary(options, oneOf(ROLES, role)) },

@@ -57,7 +57,7 @@ export class Discovery {
   private summary = '';
   /** Set while a batch is scheduled or running. */
   private cancelBatch: Cancel | undefined;
-  private cancelRepeat: Cancel | undefined;
+  private cancelSummaryRepublish: Cancel | undefined;
   private loggedProblem = '';
 
   constructor(options: DiscoveryOptions) {
@@ -94,7 +94,7 @@ export class Discovery {
 
   pause(): void {
     this.cancelBatch?.();
-    this.cancelRepeat?.();
+    this.cancelSummaryRepublish?.();
     this.cancelBatch = undefined;
     this.invalidate();
   }
@@ -153,9 +153,10 @@ export class Discovery {
     }
     // Republish the summary: after an entity's configuration changes, Home Assistant shows it as
     // expired until its next state message.
-    this.cancelRepeat?.();
+    this.cancelSummaryRepublish?.();
     if (wanted.size === 0) this.publishSummary();
-    else this.cancelRepeat = clock.after(limits.cursorWaitMs, () => this.publishSummary());
+    else
+      this.cancelSummaryRepublish = clock.after(limits.cursorWaitMs, () => this.publishSummary());
     const list = this.encodeList([
       ...this.listed.filter((it) => !accepted.has(it)),
       ...[...accepted].filter((it) => wanted.has(it)),

@@ -105,7 +105,8 @@ export class Executor {
     const { access, budget, tree } = this.options;
     const hasId = request.id !== null;
     const receipt = hasId ? receipts.find(request) : undefined;
-    if (receipt?.needsCorrection && budget.allowsWrite) await this.correct(request, receipt.result);
+    if (receipt?.needsCorrection && budget.allowsWrite)
+      await this.correctReceipt(request, receipt.result);
     if (receipt !== undefined) return receipt.result;
     const { ops, predicted, isPublic } = planWrite(request, tree(), access);
     if (ops.length === 0) {
@@ -125,11 +126,11 @@ export class Executor {
     // Also charge for the transaction that deletes the receipt when it expires.
     budget.charge(0);
     const isPredicted = actual.path === predicted.path && actual.version === predicted.version;
-    if (!isPredicted) await this.correct(request, actual);
+    if (!isPredicted) await this.correctReceipt(request, actual);
     return actual;
   }
 
-  private async correct(request: Request, actual: WriteResult): Promise<void> {
+  private async correctReceipt(request: Request, actual: WriteResult): Promise<void> {
     try {
       await this.submit([this.receipts.correction(request, actual)], request);
     } catch (error) {

@@ -69,7 +69,7 @@ export class Replies {
   private readonly inFlight = new Set<Reply>();
   /** The total size of queued and in-flight replies. */
   private bytes = 0;
-  private refused = { bytes: 0, untilMs: Number.NEGATIVE_INFINITY };
+  private sizeLimit = { bytes: 0, untilMs: Number.NEGATIVE_INFINITY };
 
   constructor(link: BrokerLink, timers: Timers, onDropped: () => void) {
     this.link = link;
@@ -107,7 +107,7 @@ export class Replies {
     this.inFlight.clear();
     const bytes = Math.max(0, ...unacknowledged.map((reply) => reply.bytes));
     const hasSuspect = bytes >= SUSPECT_BYTES_MIN;
-    if (hasSuspect) this.refused = { bytes, untilMs: this.timers.nowMs() + RETRY_SIZE_AFTER_MS };
+    if (hasSuspect) this.sizeLimit = { bytes, untilMs: this.timers.nowMs() + RETRY_SIZE_AFTER_MS };
     // Resend a reply only once, unless there is a suspect. That cannot loop forever, because each
     // suspect lowers the size limit.
     const isKept = (reply: Reply): boolean => hasSuspect || !reply.isResent;
@@ -120,7 +120,7 @@ export class Replies {
   }
 
   private isTooLarge({ bytes }: Reply): boolean {
-    const { refused, timers, link } = this;
+    const { sizeLimit: refused, timers, link } = this;
     return (
       bytes > link.messageBytesMax || (bytes >= refused.bytes && timers.nowMs() < refused.untilMs)
     );

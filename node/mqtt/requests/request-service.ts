@@ -36,10 +36,10 @@ export class RequestService {
     droppedReplies: 0,
   };
   /** Rate limits for logging: refusals are cheap to cause, and logs may wear out the SD card. */
-  private readonly warnings = new TokenBucket(systemClock, 1, 10);
-  private readonly auditEntries = new TokenBucket(systemClock, 10, 100);
+  private readonly warningLimiter = new TokenBucket(systemClock, 1, 10);
+  private readonly auditLimiter = new TokenBucket(systemClock, 10, 100);
   private listener: RequestListener | undefined;
-  private ended: Promise<unknown> = Promise.resolve();
+  private listenerClosed: Promise<unknown> = Promise.resolve();
 
   /** Throws SecretFileError. */
   constructor({ mqtt, writes, runtime, clients, newLink, log }: RequestServiceOptions) {
@@ -80,9 +80,9 @@ export class RequestService {
 
   /** Resolves when the connection is closed. */
   async stopListening(): Promise<void> {
-    this.ended = this.listener?.end() ?? this.ended;
+    this.listenerClosed = this.listener?.end() ?? this.listenerClosed;
     this.listener = undefined;
-    await this.ended;
+    await this.listenerClosed;
   }
 
   private onRefused(request: Request | InvalidRequest, error: RequestError): void {
@@ -91,13 +91,13 @@ export class RequestService {
     this.counts.refused += 1;
     if (isThrottled) this.counts.throttled += 1;
     // Log refused plain sets (raw values, not JSON), because their senders rarely read the reply.
-    if ((isPlain || isThrottled) && this.warnings.tryTake()) {
+    if ((isPlain || isThrottled) && this.warningLimiter.tryTake()) {
       const fields = { op, path: path?.slice(0, 1024), error: error.name, reason: error.message };
       this.listenerOptions.log.warn('MQTT bridge: refused a request', fields);
     }
     // Audit forbidden writes here: they never reach the in-process client, which audits the rest.
     const isForbiddenWrite = error.code === ErrorCode.noAuth && !isReadRequest(request);
-    if (isForbiddenWrite && this.auditEntries.tryTake()) {
+    if (isForbiddenWrite && this.auditLimiter.tryTake()) {
       const operation = op === 'set' ? 'setData' : String(op);
       this.runtime.clients.audit?.onWriteRefused(this.access.ids, operation, path ?? '');
     }

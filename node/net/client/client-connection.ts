@@ -310,12 +310,12 @@ export class ClientConnection {
   private read(chunk: Buffer): void {
     if (!this.isOpen || this.mode === 'word') return;
     if (this.mode === 'frames') this.parser.push(chunk);
-    else if (!this.open(chunk)) return;
+    else if (!this.detectMode(chunk)) return;
     this.deliver();
   }
 
   /** The first four bytes are a four-letter word or a frame length. True if frames follow. */
-  private open(chunk: Buffer): boolean {
+  private detectMode(chunk: Buffer): boolean {
     this.initialBytes =
       this.initialBytes.length === 0 ? chunk : Buffer.concat([this.initialBytes, chunk]);
     if (this.initialBytes.length < WORD_BYTES) return false;

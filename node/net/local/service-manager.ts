@@ -31,7 +31,7 @@ export class ServiceManager {
   private readonly shell: Shell;
   private readonly shellExited: Promise<unknown>;
   private readonly watchdogMs: number;
-  private cancel: Cancel = () => undefined;
+  private cancelHeartbeat: Cancel = () => undefined;
   private lastStatus = '';
   private hasExited = false;
   private closed: Promise<void> | null = null;
@@ -85,7 +85,7 @@ export class ServiceManager {
 
   /** Resolves when all messages have been sent to systemd, or after two seconds. */
   async close(): Promise<void> {
-    this.cancel();
+    this.cancelHeartbeat();
     this.shell.stdin.end();
     this.closed ??= new Promise((resolve) => {
       // The timer also keeps the process alive. After it fires, the shell finishes by itself.
@@ -97,7 +97,7 @@ export class ServiceManager {
 
   /** Also stops the watchdog heartbeats. */
   notifyStopping(): void {
-    this.cancel();
+    this.cancelHeartbeat();
     this.notify('STOPPING=1');
   }
 
@@ -106,7 +106,7 @@ export class ServiceManager {
     if (!(this.watchdogMs > 0)) return;
     const sendHeartbeat = (): void => {
       if (isHealthy()) this.notify('WATCHDOG=1');
-      this.cancel = timers.after(this.watchdogMs / HEARTBEATS_PER_INTERVAL, sendHeartbeat);
+      this.cancelHeartbeat = timers.after(this.watchdogMs / HEARTBEATS_PER_INTERVAL, sendHeartbeat);
     };
     sendHeartbeat();
   }

@@ -32,14 +32,14 @@ const CLAIMS_MAX = 64;
 export class ElectionClaims {
   private readonly identity: ElectionIdentity;
   private readonly timers: Timers;
-  private readonly deadlineMs: number;
+  private readonly timeoutMs: number;
   /** The cancel function of each pending claim, oldest first. */
   private readonly pending = new Set<Cancel>();
 
-  constructor(identity: ElectionIdentity, timers: Timers, deadlineMs: number) {
+  constructor(identity: ElectionIdentity, timers: Timers, timeoutMs: number) {
     this.identity = identity;
     this.timers = timers;
-    this.deadlineMs = deadlineMs;
+    this.timeoutMs = timeoutMs;
   }
 
   add(claimant: Claimant): void {
@@ -48,7 +48,7 @@ export class ElectionClaims {
     if (this.pending.size >= CLAIMS_MAX) oldest?.();
     let latest: Notification | null = null;
     let cancelStep = this.timers.after(VOTE_DELAY_MS, () => {
-      cancelStep = this.timers.after(this.deadlineMs, abandon);
+      cancelStep = this.timers.after(this.timeoutMs, abandon);
       const vote = claimant.lastVote();
       if (vote !== null && !claimant.wantsCallback) link.send(vote);
     });

@@ -52,7 +52,7 @@ const CONFLICT_TTL_MS = 15_000;
 export class ElectionIdentity {
   private readonly options: ElectionIdentityOptions;
   /** The address that each server's configured name resolved to on the last connection. */
-  private readonly reached = new Map<number, string>();
+  private readonly resolvedAddresses = new Map<number, string>();
   private readonly recentConflicts = new Map<number, { conflict: IdConflict; atMs: number }>();
 
   constructor(options: ElectionIdentityOptions) {
@@ -70,12 +70,12 @@ export class ElectionIdentity {
   isExpected(sid: number, remoteAddress: string): boolean {
     const host = this.options.peers.get(sid)?.host;
     const source = unmapIpv4(remoteAddress);
-    return source === host || source === this.reached.get(sid);
+    return source === host || source === this.resolvedAddresses.get(sid);
   }
 
   /** Records the resolved address of `sid`. `socket` must be connected to its configured host. */
-  recordReached(sid: number, { remoteAddress }: Socket): void {
-    if (remoteAddress !== undefined) this.reached.set(sid, unmapIpv4(remoteAddress));
+  recordResolvedAddress(sid: number, { remoteAddress }: Socket): void {
+    if (remoteAddress !== undefined) this.resolvedAddresses.set(sid, unmapIpv4(remoteAddress));
   }
 
   /** Probes the configured address. `done` is called once, asynchronously, unless canceled. */
@@ -83,7 +83,7 @@ export class ElectionIdentity {
     const { network, timers } = this.options;
     const socket = network.connect({ ...address, sid: claim.sid });
     let response = '';
-    let failure: IdentityVerdict = 'unreachable';
+    let verdictOnFailure: IdentityVerdict = 'unreachable';
     let isDone = false;
     const cancel = (): void => {
       isDone = true;
@@ -98,13 +98,15 @@ export class ElectionIdentity {
     };
     // Time out one event-loop iteration later, to read a response that arrived during a stall.
     const cancelDeadline = timers.after(PROBE_TIMEOUT_MS, () => {
-      timers.afterIteration(() => finish(socket.isHandshaking === true ? 'unresponsive' : failure));
+      timers.afterIteration(() =>
+        finish(socket.isHandshaking === true ? 'unresponsive' : verdictOnFailure),
+      );
     });
     socket.on('error', () => undefined);
-    socket.on('close', () => finish(failure));
+    socket.on('close', () => finish(verdictOnFailure));
     socket.once('connect', () => {
-      failure = 'unresponsive';
-      this.recordReached(claim.sid, socket);
+      verdictOnFailure = 'unresponsive';
+      this.recordResolvedAddress(claim.sid, socket);
       // Without an incarnation to compare, an open port is all that can be checked.
       if (claim.boot === undefined) finish('genuine');
       else socket.write(encodeProbe());
@@ -112,7 +114,7 @@ export class ElectionIdentity {
     socket.on('data', (chunk) => {
       response += chunk.toString('latin1');
       if (response.endsWith('\n')) finish(response === `${claim.boot}\n` ? 'genuine' : 'duplicate');
-      else if (response.length > RESPONSE_CHARS_MAX) finish(failure);
+      else if (response.length > RESPONSE_CHARS_MAX) finish(verdictOnFailure);
     });
     return cancel;
   }

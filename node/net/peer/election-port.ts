@@ -565,7 +565,7 @@ export class ElectionPort {
       cancelDials(slot);
       slot.hasFailed = false;
       if (address.host === (this.options.peers.get(slot.sid) ?? address).host)
-        this.identity.recordReached(slot.sid, socket);
+        this.identity.recordResolvedAddress(slot.sid, socket);
       configureSocket(socket);
       socket.write(encodeInitialMessage(this.options.sid, this.electionAddress));
       if (slot.sid > this.options.sid) {

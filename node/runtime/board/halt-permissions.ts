@@ -7,7 +7,7 @@ import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
 
 export class HaltPermissions {
   private readonly verifier: QuorumVerifier;
-  private readonly links = new Map<number, number>();
+  private readonly linkBySid = new Map<number, number>();
 
   constructor(verifier: QuorumVerifier) {
     this.verifier = verifier;
@@ -15,15 +15,15 @@ export class HaltPermissions {
 
   /** The boards that may halt. They already count as offline. */
   get sids(): readonly number[] {
-    return [...this.links.keys()];
+    return [...this.linkBySid.keys()];
   }
 
   has(sid: number): boolean {
-    return this.links.has(sid);
+    return this.linkBySid.has(sid);
   }
 
   clear(): void {
-    this.links.clear();
+    this.linkBySid.clear();
   }
 
   /** `onlineVoters` holds the synchronized voters, except those already permitted to halt. */
@@ -33,8 +33,9 @@ export class HaltPermissions {
     requestsHalt: boolean,
     onlineVoters: ReadonlySet<number>,
   ): void {
-    if (this.links.get(sid) === link && requestsHalt) return;
-    this.links.delete(sid);
-    if (requestsHalt && canHaltSafely(this.verifier, onlineVoters, sid)) this.links.set(sid, link);
+    if (this.linkBySid.get(sid) === link && requestsHalt) return;
+    this.linkBySid.delete(sid);
+    if (requestsHalt && canHaltSafely(this.verifier, onlineVoters, sid))
+      this.linkBySid.set(sid, link);
   }
 }

@@ -51,10 +51,10 @@ export class Admission {
   private readonly logLimiter: LogLimiter;
   private readonly inFlight: InFlight;
   private readonly gate: RequestGate<AdmittedSession>;
-  private readonly paused = new Set<AdmittedSession>();
+  private readonly throttledSessions = new Set<AdmittedSession>();
   private isDrainScheduled = false;
   private isPaused = false;
-  private cancelStall: Cancel | null = null;
+  private cancelStallCheck: Cancel | null = null;
 
   constructor(options: AdmissionOptions) {
     this.options = options;
@@ -89,7 +89,7 @@ export class Admission {
   }
 
   writeDone(bytes: number): void {
-    this.inFlight.done(bytes);
+    this.inFlight.recordEnd(bytes);
     this.onCapacityFreed();
   }
 
@@ -100,7 +100,7 @@ export class Admission {
 
   /** Records an applied transaction; true if it was a write of a disconnected client. */
   applied(session: SessionId, cxid: number): boolean {
-    const isOrphan = this.inFlight.applied(session, cxid);
+    const isOrphan = this.inFlight.recordApplied(session, cxid);
     if (isOrphan) this.onCapacityFreed();
     return isOrphan;
   }
@@ -137,7 +137,7 @@ export class Admission {
       this.bytes > limits.clientRequestBytesMax ||
       session.pendingWeight > limits.connectionPendingMax;
     if (!isOverloaded) return;
-    this.paused.add(session);
+    this.throttledSessions.add(session);
     session.throttle(true);
   }
 
@@ -147,7 +147,7 @@ export class Admission {
   }
 
   closed(session: AdmittedSession): void {
-    this.paused.delete(session);
+    this.throttledSessions.delete(session);
     const writes = [...session.pendingWrites()];
     this.inFlight.orphan(session.id, writes);
     this.options.metrics.counters.stale_replies += writes.length;
@@ -157,10 +157,10 @@ export class Admission {
   clear(): void {
     this.isPaused = false;
     this.gate.clear();
-    this.paused.clear();
+    this.throttledSessions.clear();
     this.inFlight.clear();
-    this.cancelStall?.();
-    this.cancelStall = null;
+    this.cancelStallCheck?.();
+    this.cancelStallCheck = null;
   }
 
   /** Writes and syncs in flight plus queued requests. */
@@ -178,13 +178,13 @@ export class Admission {
   }
 
   private resumeReading(): void {
-    if (this.paused.size === 0) return;
+    if (this.throttledSessions.size === 0) return;
     const { limits } = this.options;
     if (this.requests > this.outstandingMax / 2) return;
     if (this.bytes > limits.clientRequestBytesMax / 2) return;
-    for (const session of this.paused) {
+    for (const session of this.throttledSessions) {
       if (session.pendingWeight > limits.connectionPendingMax / 2) continue;
-      this.paused.delete(session);
+      this.throttledSessions.delete(session);
       session.throttle(false);
     }
   }
@@ -234,9 +234,9 @@ export class Admission {
 
   /** Schedules a recheck: a queued request can become stale without any other event. */
   private scheduleStallCheck(): void {
-    if (this.cancelStall !== null || this.gate.length === 0) return;
-    this.cancelStall = this.options.clock.after(this.options.throttle.stallTimeMs, () => {
-      this.cancelStall = null;
+    if (this.cancelStallCheck !== null || this.gate.length === 0) return;
+    this.cancelStallCheck = this.options.clock.after(this.options.throttle.stallTimeMs, () => {
+      this.cancelStallCheck = null;
       this.drainQueue();
     });
   }

@@ -26,7 +26,7 @@ export class SessionReads {
   /** The time-sliced read at the head of the queue, if any. */
   private job: SlicedReadJob | null = null;
   /** Watch events held until the reply of `job` is sent. */
-  private events: (() => void)[] = [];
+  private deferredEvents: (() => void)[] = [];
   private lastReader: Reader | null = null;
   private hasHitWatchLimit = false;
 
@@ -54,7 +54,7 @@ export class SessionReads {
   sliceIfLarge(item: PendingRead, hasWaited: boolean): boolean {
     const { session, host, pending } = this.options;
     const { xid, request } = item;
-    const { slices, names, replica } = host;
+    const { slices, childListCache: names, replica } = host;
     if (pending.hasWrites) return false;
     const size = estimateReadCost(replica.tree, session.id, request, slices.unitsPerIteration);
     if (size <= slices.unitsPerIteration) return false;
@@ -70,7 +70,7 @@ export class SessionReads {
         this.job = null;
         pending.shift();
         this.reply(item, hasWaited, zxid, buildReply(this.reader));
-        for (const send of this.events.splice(0)) send();
+        for (const send of this.deferredEvents.splice(0)) send();
         this.options.onSlicedDone();
       },
     });
@@ -93,7 +93,7 @@ export class SessionReads {
 
   /** The client registers its watch when it gets the reply, so the event must follow the reply. */
   afterReply(sendEvent: () => void): void {
-    this.events.push(sendEvent);
+    this.deferredEvents.push(sendEvent);
   }
 
   private reply(

@@ -47,7 +47,7 @@ export const AMNESIA_BUGS: readonly Bug[] = [
     name: 'vote-regained-by-what-was-under-way',
     description: 'any COMMIT restores the vote, even for a proposal from before UPTODATE',
     file: 'core/zab/learner/learner-acks',
-    from: ' || zxid < this.firstNew',
+    from: ' || zxid < this.firstZxidAfterUpToDate',
     to: '',
     narrow: emptyCardPlan,
     seedsMax: 100,

@@ -59,7 +59,7 @@ export const LINK_BUGS: readonly Bug[] = [
     name: 'any-address-is-believed',
     description: 'a copy of a server is accepted as the original',
     file: 'net/peer/election-identity',
-    from: 'return source === host || source === this.reached.get(sid);',
+    from: 'return source === host || source === this.resolvedAddresses.get(sid);',
     to: 'return true;',
     seedsMax: 5,
     narrow: only('clone'),

@@ -35,7 +35,7 @@ export const RECONNECT_BUGS: readonly Bug[] = [
     description: 'a write on a new connection gets the result of one from the old connection',
     file: 'sessions/limits/admission',
     from: 'this.inFlight.orphan(session.id, writes);',
-    to: 'for (const { bytes } of writes) this.inFlight.done(bytes);',
+    to: 'for (const { bytes } of writes) this.inFlight.recordEnd(bytes);',
     test: 'unit/sessions/election-pause',
     seedsMax: 0,
   },

@@ -22,8 +22,8 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
     name: 'uptodate-before-quorum',
     description: 'the leader sends UPTODATE before a quorum has acknowledged NEWLEADER',
     file: 'core/zab/leader/leader',
-    from: "if (this.phase === 'broadcast')\n                this.upToDate(handler);",
-    to: 'this.upToDate(handler); if (false) {}',
+    from: "if (this.phase === 'broadcast')\n                this.sendUpToDate(handler);",
+    to: 'this.sendUpToDate(handler); if (false) {}',
     test: 'unit/core/zab/leader-sync',
     seedsMax: 0,
   },
@@ -40,8 +40,8 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
     name: 'taken-along-with-a-gap',
     description: 'a follower joins a successor although it lacks the last transactions',
     file: 'core/zab/learner/succession',
-    from: 'return isCaughtUp ? this.named : null;',
-    to: 'return this.named;',
+    from: 'return isCaughtUp ? this.pendingSuccessor : null;',
+    to: 'return this.pendingSuccessor;',
     // This needs a unit test with a faulty leader: a correct leader announces the transfer after
     // the last COMMIT, so its followers lack nothing.
     test: 'unit/core/zab/succession',

@@ -16,8 +16,8 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     name: 'successor-lacks-something',
     description: 'a leadership transfer does not check that the histories are complete',
     file: 'core/zab/learner/succession',
-    from: 'return isCaughtUp ? this.named : null;',
-    to: 'return this.named;',
+    from: 'return isCaughtUp ? this.pendingSuccessor : null;',
+    to: 'return this.pendingSuccessor;',
     extraPatch: {
       file: 'core/zab/leader/leadership-transfer',
       from: 'if (history.outstanding > 0)\n            return false;',

@@ -64,7 +64,11 @@ export class SimSensors extends FakeBoardSource {
     this.alarms = reason === null ? 0 : this.alarms + 1;
     const alarm = reason === null ? undefined : { reason, count: this.alarms };
     const findings = [...this.findings, ...policy.evaluate(time.nowMs, readings, alarm)];
-    return { readings: new Map(readings), findings, critical: policy.critical(time.nowMs) };
+    return {
+      readings: new Map(readings),
+      findings,
+      critical: policy.findCriticalFault(time.nowMs),
+    };
   }
 }
 

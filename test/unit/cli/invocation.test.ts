@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { ownCommand, withOwnCommand } from '../../../node/cli/invocation.ts';
+import { picketInvocation, withPicketInvocation } from '../../../node/cli/invocation.ts';
 
 const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-command-')));
 after(() => fs.rmSync(root, { recursive: true, force: true }));
@@ -31,7 +31,7 @@ createEntry('a clone/package.json');
 /** `folder` and the entries of `searchPath` are relative to `root`. */
 function resolveCommand(program: string, folder: string, ...searchPath: string[]): string {
   const absolute = searchPath.map((it) => path.join(root, it)).join(path.delimiter);
-  return ownCommand({ program, directory: path.join(root, folder), searchPath: absolute });
+  return picketInvocation({ program, directory: path.join(root, folder), searchPath: absolute });
 }
 
 test('uses `picket` if the PATH resolves it to this program', () => {
@@ -60,11 +60,11 @@ test('uses the quoted path of the program in a clone', () => {
 });
 
 test('rewrites the commands in a text and leaves other words unchanged', () => {
-  const command = ownCommand();
+  const command = picketInvocation();
   assert.equal(
-    withOwnCommand('`picket check FILE` says; picket import A'),
+    withPicketInvocation('`picket check FILE` says; picket import A'),
     `\`${command} check FILE\` says; ${command} import A`,
   );
   const unrelatedText = 'picket is up; /var/lib/picket server; picket-zk up';
-  assert.equal(withOwnCommand(unrelatedText), unrelatedText);
+  assert.equal(withPicketInvocation(unrelatedText), unrelatedText);
 });

@@ -30,7 +30,7 @@ test('a request in flight at the end of the run counts, and its client is named'
   let nowMs = 1000;
   const clock = { nowMs: () => nowMs } as RunClock;
   const recorder = new Recorder(clock, () => undefined);
-  recorder.request('client 9', 'write');
+  recorder.startRequest('client 9', 'write');
   nowMs += 2900;
   const record = { ...sampleRecord(), events: [], requests: recorder.unanswered() };
   assert.equal(buildSummaryAnswers(record)[3]?.headline, 'Up to 2.9 s (client 9)');

@@ -27,7 +27,7 @@ class GuardHarness {
       verifier: zabConfig({ sid, participants, observers }).verifier,
       replica: this.replica,
       quarantine: new Quarantine({ disk: this.disk, dataDir: '/data', dataLogDir: '/data' }),
-      isSuspect: false,
+      isDiverged: false,
       timers: this.clock,
       log: quietLog,
       sendToLeader: (message) => this.recordReport(message),

@@ -63,7 +63,7 @@ export function startLive(): void {
       changedPaths.value = [];
     }
     return {
-      call: 'live',
+      route: 'live',
       query: path === null ? {} : { path, ...(branches === '' ? {} : { branches }) },
       idleTimeoutMs: IDLE_TIMEOUT_MS,
       onConnect: async (signal) => {

@@ -9,7 +9,7 @@ const RETRY_MS = 2000;
 
 export interface Stream {
   /** The route under `api/`. */
-  readonly call: string;
+  readonly route: string;
   readonly query: Query;
   /** Idle timeout. A board that loses power does not close its connections. */
   readonly idleTimeoutMs: number;
@@ -46,14 +46,14 @@ async function stayConnected(stream: Stream, cancelSignal: AbortSignal): Promise
 }
 
 async function listen(stream: Stream, cancelSignal: AbortSignal): Promise<void> {
-  const { call, query, idleTimeoutMs, onConnect, onEvent } = stream;
+  const { route, query, idleTimeoutMs, onConnect, onEvent } = stream;
   const attempt = new AbortController();
   const { signal } = attempt;
   const abort = (): void => attempt.abort();
   cancelSignal.addEventListener('abort', abort, { signal });
   let watchdog = setTimeout(abort, idleTimeoutMs);
   try {
-    const [{ body }] = await Promise.all([request(call, query, { signal }), onConnect?.(signal)]);
+    const [{ body }] = await Promise.all([request(route, query, { signal }), onConnect?.(signal)]);
     const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
     let [partialLine, name] = ['', ''];
     for (let part = await reader?.read(); part?.done === false; part = await reader?.read()) {

@@ -51,7 +51,7 @@ export function decodeHistory(text: string): DecodedHistory {
   const { sid } = header ?? {};
   const events = objects.flatMap(decodeEvent);
   return {
-    sid: isCount(sid) ? sid : null,
+    sid: isNonNegativeInteger(sid) ? sid : null,
     events: events.slice(-WEB_UI_LIMITS.eventsMax),
     isDamaged: header === undefined || events.length < lines.length - 1,
   };
@@ -60,7 +60,7 @@ export function decodeHistory(text: string): DecodedHistory {
 type Fields = Readonly<Record<string, unknown>>;
 
 function decodeEvent({ timeMs, type, sid, text, afterMs }: Fields): PeerEvent[] {
-  if (!isCount(timeMs) || !isEventType(type) || typeof text !== 'string') return [];
+  if (!isNonNegativeInteger(timeMs) || !isEventType(type) || typeof text !== 'string') return [];
   return [
     {
       timeMs,
@@ -68,8 +68,8 @@ function decodeEvent({ timeMs, type, sid, text, afterMs }: Fields): PeerEvent[] 
       text: text.slice(0, TEXT_CHARS_MAX),
       count: 1,
       type,
-      ...(isCount(sid) && { sid }),
-      ...(isCount(afterMs) && { afterMs }),
+      ...(isNonNegativeInteger(sid) && { sid }),
+      ...(isNonNegativeInteger(afterMs) && { afterMs }),
     },
   ];
 }
@@ -78,7 +78,7 @@ function isEventType(value: unknown): value is EventType {
   return typeof value === 'string' && Object.hasOwn(EVENT_KINDS, value);
 }
 
-function isCount(value: unknown): value is number {
+function isNonNegativeInteger(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= TIME_MS_MAX;
 }
 

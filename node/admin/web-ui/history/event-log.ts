@@ -145,12 +145,12 @@ export class EventLog {
     previous,
     reason,
     timeMs,
-    isLeaderReportOnly: isHearsay,
+    isLeaderReportOnly,
   }: StateChange): void {
     if (previous === 'offline' && this.retractOffline(sid) && state === 'online') return;
     const text = `Server ${sid} ${STATE_TEXTS[state]}${reason === '' ? '' : `: ${reason}`}`;
     const event = this.record(state, sid, text, timeMs);
-    if (isHearsay) this.retractable.add(event);
+    if (isLeaderReportOnly) this.retractable.add(event);
   }
 
   /** Retracts an offline event if the board was only slow to join a new leader. */

@@ -43,9 +43,13 @@ export class RefusalCounts {
   }
 
   /** Sources reveal user names and addresses, so include them only for a logged-in caller. */
-  newestFirst(hasSources: boolean): RefusalGroup[] {
+  newestFirst(includeSources: boolean): RefusalGroup[] {
     const groups = Array.from(this.groups, ([cause, { sources, ...totals }]) => {
-      return { cause, ...totals, ...(hasSources && { sources: [...sources.values()].reverse() }) };
+      return {
+        cause,
+        ...totals,
+        ...(includeSources && { sources: [...sources.values()].reverse() }),
+      };
     });
     return groups.sort((a, b) => b.timeMs - a.timeMs);
   }

@@ -9,7 +9,7 @@ import { type NameOrder, nameOfKey, PLAIN_ORDER } from './name-order.ts';
 import { previewStart } from './previews.ts';
 import { BYTES_PER_UNIT, type Scan } from './scan.ts';
 
-const STEP_NAMES = 64;
+const NAMES_PER_STEP = 64;
 
 export interface RowOptions {
   readonly order?: NameOrder;
@@ -31,7 +31,7 @@ export function* listChildrenPage(
   try {
     while (walk.remaining > 0) {
       collector.workUnits = 0;
-      walk.write(STEP_NAMES, collector);
+      walk.write(NAMES_PER_STEP, collector);
       yield collector.workUnits;
     }
   } finally {

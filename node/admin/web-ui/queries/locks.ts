@@ -22,7 +22,7 @@ import {
 import { BYTES_PER_UNIT, type Scan } from './scan.ts';
 import { ReachableSet } from './search.ts';
 
-const STEP_NAMES = 64;
+const NAMES_PER_STEP = 64;
 const IDENTIFIER_BYTES_MAX = 1024;
 const IDENTIFIER_CHARS_MAX = 200;
 const RESPONSE_CHARS_MAX = 500_000;
@@ -75,7 +75,7 @@ export class LockReader {
 
   /** The lock at `path`, or the semaphore that `path` is a part of. Null without contenders. */
   *read(path: string): Scan<Lock | null> {
-    if (this.readable(path) === undefined) return null;
+    if (this.getIfReadable(path) === undefined) return null;
     const isCuratorPart = [CURATOR_LEASES, CURATOR_MUTEX].includes(nameOf(path));
     const isKazooPart = path.endsWith(KAZOO_MUTEX_SUFFIX);
     const kazooPath = isKazooPart ? path.slice(0, -KAZOO_MUTEX_SUFFIX.length) : path;
@@ -134,7 +134,7 @@ export class LockReader {
   /** In kazoo, every lease znode is a holder, and the contenders for the mutex are the waiters. */
   private *readKazooSemaphore(path: string): Scan<Lock | null> {
     const mutexPath = `${path}${KAZOO_MUTEX_SUFFIX}`;
-    const text = readIdentifier(this.readable(path)) ?? '';
+    const text = readIdentifier(this.getIfReadable(path)) ?? '';
     if (!/^\d{1,9}$/.test(text) || this.options.tree.get(mutexPath) === undefined) return null;
     const leases = yield* this.readQueue(path, ['kazooLease']);
     const mutex = yield* this.readQueue(mutexPath, LOCK_ROLES);
@@ -149,17 +149,17 @@ export class LockReader {
 
   private *readQueue(path: string, roles: readonly Role[]): Scan<Queue> {
     const queue = new Queue(path, roles, this.options.contendersMax);
-    const parent = this.readable(path);
+    const parent = this.getIfReadable(path);
     if (parent === undefined || parent.numChildren === 0) return queue;
-    if (parent.numChildren <= STEP_NAMES) {
+    if (parent.numChildren <= NAMES_PER_STEP) {
       parent.writeChildNames(queue);
       return queue;
     }
     const walk = this.options.tree.listChildren(parent);
     try {
       while (walk.remaining > 0) {
-        walk.write(STEP_NAMES, queue);
-        yield STEP_NAMES * WorkUnits.znode;
+        walk.write(NAMES_PER_STEP, queue);
+        yield NAMES_PER_STEP * WorkUnits.znode;
       }
     } finally {
       walk.close();
@@ -172,7 +172,7 @@ export class LockReader {
    * the scan. The result is valid until the next yield.
    */
   private resolve({ path, first }: Queue, names: readonly ContenderName[] = first): Entry[] {
-    if (this.readable(path) === undefined) return [];
+    if (this.getIfReadable(path) === undefined) return [];
     return names.flatMap((name) => {
       const node = this.options.tree.get(childPath(path, name.name));
       return node === undefined ? [] : { ...name, node };
@@ -195,7 +195,7 @@ export class LockReader {
     };
   }
 
-  private readable(path: string): Znode | undefined {
+  private getIfReadable(path: string): Znode | undefined {
     const node = this.options.tree.get(path);
     return node !== undefined && this.options.access.canRead(node.acl) ? node : undefined;
   }

@@ -19,13 +19,13 @@ export function runScan<T>(
   return new Promise((resolve, reject) => {
     const run = (units: number): boolean => {
       try {
-        for (let done = 0; done < units; ) {
-          const step = done === 0 ? stepWithCheck(scan, check) : scan.next();
+        for (let unitsDone = 0; unitsDone < units; ) {
+          const step = unitsDone === 0 ? stepWithCheck(scan, check) : scan.next();
           if (step.done === true) {
             resolve(step.value);
             return true;
           }
-          done += step.value;
+          unitsDone += step.value;
         }
         return false;
       } catch (error) {

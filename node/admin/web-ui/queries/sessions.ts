@@ -19,7 +19,7 @@ import { ReachableSet } from './search.ts';
 const { rowsMax } = WEB_UI_LIMITS;
 const PATH_CHARS_MAX = 200_000;
 /** Larger znodes are assumed not to be service registry entries, and are not parsed. */
-const ENTRY_BYTES_MAX = 8192;
+const REGISTRY_ENTRY_BYTES_MAX = 8192;
 const ROW_UNITS = 100;
 
 /** One page of the sessions whose id or address contains `text`. */
@@ -60,7 +60,7 @@ export function describeSession(
   const knownSid = client === undefined ? (leaderService?.ownerOf(id) ?? null) : config.sid;
   const [oldest] = tree.ephemeralNodesOf(id);
   const readable = oldest !== undefined && access.canRead(oldest.acl) ? oldest : null;
-  const isEntry = readable !== null && readable.dataLength <= ENTRY_BYTES_MAX;
+  const mayBeRegistryEntry = readable !== null && readable.dataLength <= REGISTRY_ENTRY_BYTES_MAX;
   const connection = client === undefined ? null : describeConnection(runtime, client);
   const times = [readable?.ctime, connection?.sinceMs].filter((it) => it !== undefined);
   return {
@@ -71,7 +71,7 @@ export function describeSession(
     isSidCurrent: knownSid !== null,
     sinceMs: times.length === 0 ? null : Math.min(...times),
     ephemerals: tree.ephemeralsCountOf(id),
-    isLease: isEntry && leaseOf(parseZnodeData(readable.dataView)) === String(id),
+    isLease: mayBeRegistryEntry && leaseOf(parseZnodeData(readable.dataView)) === String(id),
     connection,
   };
 }

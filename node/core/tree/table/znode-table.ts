@@ -17,7 +17,7 @@ import { Field, Field64, NO_ROW, ROW_BYTES, ZnodeRows } from './znode-rows.ts';
 const SLASH = 0x2f;
 /** Maximum code units per call of `String.fromCharCode`, which takes each as an argument. */
 const DECODE_CHUNK_UNITS = 4096;
-const COPIES_BYTES = 8 * 1024;
+const COPY_BUFFER_BYTES = 8 * 1024;
 
 /** The persistent fields of a znode, used by snapshots and digests. */
 export interface ZnodeRecord {
@@ -52,8 +52,8 @@ export class ZnodeTable {
   private readonly index = new PathIndex(this.rows);
   private readonly bytes = new ByteStore((row, at) => this.rows.set(row, Field.at, at));
   /** One buffer for all copies that `dataOf` returns, to avoid an allocation for each. */
-  private copies = new Uint8Array(0);
-  private copiesEnd = 0;
+  private copyBuffer = new Uint8Array(0);
+  private copyBufferEnd = 0;
 
   constructor(key: HashKey) {
     this.key = key;
@@ -339,14 +339,14 @@ export class ZnodeTable {
 
   private copyOf(view: Uint8Array): Uint8Array {
     const { length } = view;
-    if (this.copiesEnd + length > this.copies.length) {
-      this.copies = new Uint8Array(COPIES_BYTES);
-      this.copiesEnd = 0;
+    if (this.copyBufferEnd + length > this.copyBuffer.length) {
+      this.copyBuffer = new Uint8Array(COPY_BUFFER_BYTES);
+      this.copyBufferEnd = 0;
     }
-    const start = this.copiesEnd;
-    this.copies.set(view, start);
-    this.copiesEnd += length;
-    return new Uint8Array(this.copies.buffer, start, length);
+    const start = this.copyBufferEnd;
+    this.copyBuffer.set(view, start);
+    this.copyBufferEnd += length;
+    return new Uint8Array(this.copyBuffer.buffer, start, length);
   }
 }
 

@@ -86,28 +86,28 @@ export class Znode implements ZnodeRecord, ChildNames {
   }
 
   get czxid(): Zxid {
-    return this.wide(Field64.czxid);
+    return this.int64(Field64.czxid);
   }
   get mzxid(): Zxid {
-    return this.wide(Field64.mzxid);
+    return this.int64(Field64.mzxid);
   }
   set mzxid(zxid: Zxid) {
-    this.setWide(Field64.mzxid, zxid);
+    this.setInt64(Field64.mzxid, zxid);
   }
   get pzxid(): Zxid {
-    return this.wide(Field64.pzxid);
+    return this.int64(Field64.pzxid);
   }
   set pzxid(zxid: Zxid) {
-    this.setWide(Field64.pzxid, zxid);
+    this.setInt64(Field64.pzxid, zxid);
   }
   get ctime(): number {
-    return this.wide(Field64.ctime);
+    return this.int64(Field64.ctime);
   }
   get mtime(): number {
-    return this.wide(Field64.mtime);
+    return this.int64(Field64.mtime);
   }
   set mtime(timeMs: number) {
-    this.setWide(Field64.mtime, timeMs);
+    this.setInt64(Field64.mtime, timeMs);
   }
 
   get version(): number {
@@ -148,7 +148,7 @@ export class Znode implements ZnodeRecord, ChildNames {
   }
 
   get descendantBytes(): number {
-    return this.wide(Field64.descendantBytes);
+    return this.int64(Field64.descendantBytes);
   }
 
   /** In creation order. The tree must not change during the iteration. */
@@ -190,10 +190,10 @@ export class Znode implements ZnodeRecord, ChildNames {
   private setInt(field: number, value: number): void {
     this.words[this.base + field] = value;
   }
-  private wide(field: number): number {
+  private int64(field: number): number {
     return this.doubles[(this.base >> 1) + field] ?? 0;
   }
-  private setWide(field: number, value: number): void {
+  private setInt64(field: number, value: number): void {
     this.doubles[(this.base >> 1) + field] = value;
   }
 }

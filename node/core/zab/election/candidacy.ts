@@ -10,18 +10,18 @@ import { type Notification, PeerState } from './vote.ts';
 
 export class Candidacy {
   private readonly ctx: ZabContext;
-  private readonly lost: ReadonlySet<number>;
+  private readonly disconnectedSids: ReadonlySet<number>;
   private declinesUntilMs = 0;
   private isBoardDegraded = false;
   /** No other peer can lead, so the board's health is ignored until there is a leader. */
-  private isNeeded = false;
+  private isFallbackCandidate = false;
   private declining: DecliningPeers;
   /** This peer did not vote for itself at the start of the current election. */
   isDeclining = false;
 
-  constructor(ctx: ZabContext, lost: ReadonlySet<number>) {
+  constructor(ctx: ZabContext, disconnectedSids: ReadonlySet<number>) {
     this.ctx = ctx;
-    this.lost = lost;
+    this.disconnectedSids = disconnectedSids;
     this.declining = new DecliningPeers(ctx.config);
   }
 
@@ -40,13 +40,13 @@ export class Candidacy {
   }
 
   /** No preferred candidate is available, so this peer stops declining to lead. */
-  markNeeded(): void {
+  becomeFallbackCandidate(): void {
     this.declinesUntilMs = 0;
-    this.isNeeded = true;
+    this.isFallbackCandidate = true;
   }
 
   onLeaderFound(): void {
-    this.isNeeded = false;
+    this.isFallbackCandidate = false;
   }
 
   /** This peer is not a candidate in the current election, but has become eligible. */
@@ -71,10 +71,14 @@ export class Candidacy {
     // Servers with the old zoo.cfg ignore votes for a new voter. If the updated servers voted
     // for it, the vote could split so that no candidate gets a quorum. This does not apply to a
     // reconfiguration, which announces its new voters to all servers.
-    const isAnnounced = this.ctx.configurations?.pending != null;
-    if (members.isNewVoter && !isAnnounced && !(this.isNeeded && members.isElectable(this.lost)))
+    const isReconfigPending = this.ctx.configurations?.pending != null;
+    if (
+      members.isNewVoter &&
+      !isReconfigPending &&
+      !(this.isFallbackCandidate && members.isElectable(this.disconnectedSids))
+    )
       return false;
-    if (!this.isBoardDegraded || this.isNeeded) return true;
+    if (!this.isBoardDegraded || this.isFallbackCandidate) return true;
     // Lead despite a degraded board if this peer alone is a quorum: there may be no other voter.
     const { sid, verifier } = this.ctx.config;
     return verifier.containsQuorum(new Set([sid]));

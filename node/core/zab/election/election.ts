@@ -46,7 +46,7 @@ export class Election {
   private readonly config: ElectionConfig;
   private readonly initial: Vote;
   /** Disconnected participants, which cannot vote until they reconnect. */
-  private readonly lost: ReadonlySet<number>;
+  private readonly disconnectedSids: ReadonlySet<number>;
   private readonly notify: (to: number, notification: Notification) => void;
   private round: number;
   private proposal: Vote;
@@ -69,14 +69,14 @@ export class Election {
     round: number,
     own: Vote,
     nowMs: number,
-    lost: ReadonlySet<number>,
+    disconnectedSids: ReadonlySet<number>,
     notify: (to: number, notification: Notification) => void,
   ) {
     this.config = config;
     this.round = round;
     this.initial = own;
     this.proposal = own;
-    this.lost = lost;
+    this.disconnectedSids = disconnectedSids;
     this.notify = notify;
     this.resendIntervalMs = config.notificationMinMs;
     this.resendAtMs = nowMs + this.resendIntervalMs;
@@ -265,7 +265,7 @@ export class Election {
 
   private haveAllAgreed(ownVote: ReceivedVote): boolean {
     for (const sid of this.config.verifier.participants) {
-      if (this.lost.has(sid)) continue;
+      if (this.disconnectedSids.has(sid)) continue;
       const vote = this.received.get(sid);
       if (vote === undefined || !isSameVote(ownVote, vote)) return false;
     }

@@ -15,7 +15,7 @@ export class AckCount {
   private readonly config: ZabConfig;
   private readonly configurations: Configurations | null;
   private readonly handlers: ReadonlyMap<number, LearnerHandler>;
-  private readonly supporters = new Set<number>();
+  private readonly ackedSids = new Set<number>();
   /** The last proposal that is durable on this peer's disk. */
   ownZxid: Zxid = 0;
 
@@ -57,15 +57,15 @@ export class AckCount {
   }
 
   private isHeldByQuorum(zxid: Zxid): boolean {
-    this.supporters.clear();
-    if (this.ownZxid >= zxid) this.supporters.add(this.config.sid);
+    this.ackedSids.clear();
+    if (this.ownZxid >= zxid) this.ackedSids.add(this.config.sid);
     for (const handler of this.handlers.values()) {
-      if (handler.isCounted && handler.ackedZxid >= zxid) this.supporters.add(handler.sid);
+      if (handler.isCounted && handler.ackedZxid >= zxid) this.ackedSids.add(handler.sid);
     }
     const { configurations } = this;
     if (configurations?.pending != null && zxid < configurations.pending.configVersion) {
-      return configurations.committed.verifier.containsQuorum(this.supporters);
+      return configurations.committed.verifier.containsQuorum(this.ackedSids);
     }
-    return this.config.verifier.containsQuorum(this.supporters);
+    return this.config.verifier.containsQuorum(this.ackedSids);
   }
 }

@@ -29,7 +29,7 @@ export class IdAgreement {
   }
 
   /** Whether a learner's settled id conflicts with this leader's id or with that of a voter. */
-  excludes(ensemble: EnsembleId | null | undefined): boolean {
+  conflictsWith(ensemble: EnsembleId | null | undefined): boolean {
     if (ensemble?.isSettled !== true) return false;
     if (this.offer !== null) return this.offer.id !== ensemble.id;
     const voters = [...this.handlers.values()].filter(({ isObserver }) => !isObserver);
@@ -51,7 +51,7 @@ export class IdAgreement {
     const { identity, config } = this.ctx;
     if (config.newEnsembleId === undefined || identity.current?.isSettled === true) return;
     const reports = [...this.promised.values()].flatMap(({ ensemble }) => ensemble ?? []);
-    const settled = reports.find((report) => report.isSettled && !this.excludes(report));
+    const settled = reports.find((report) => report.isSettled && !this.conflictsWith(report));
     if (settled !== undefined) return this.publish(settled);
     if (this.hasProposed) return this.trySettle();
     if (!this.isQuorum([config.sid, ...this.promised.keys()])) return;

@@ -67,14 +67,15 @@ export class LeaderHeartbeat {
     if (this.looking.size === 0) return false;
     this.checkSoon();
     if (nowMs - this.electedMs <= heartbeatTimeoutMs(config, config.heartbeatMs)) return false;
-    const expected = new Set([config.sid]);
+    const possibleSupporters = new Set([config.sid]);
     for (const sid of config.verifier.participants) {
-      if (heartbeats.intervalOf(sid) === 0 && !this.looking.has(sid)) expected.add(sid);
+      if (heartbeats.intervalOf(sid) === 0 && !this.looking.has(sid)) possibleSupporters.add(sid);
     }
     for (const handler of handlers) {
-      if (!handler.hasEarlyHeartbeats || this.isResponsive(handler)) expected.add(handler.sid);
+      if (!handler.hasEarlyHeartbeats || this.isResponsive(handler))
+        possibleSupporters.add(handler.sid);
     }
-    return !config.verifier.containsQuorum(expected);
+    return !config.verifier.containsQuorum(possibleSupporters);
   }
 
   /** Sends a ping with `zxid` to each learner that is due one. */

@@ -135,7 +135,7 @@ export class Leader {
     handler.markFromTransfer(this.ctx.history.last);
     this.ids.promisedBy(handler);
     this.synchronize(handler);
-    this.upToDate(handler);
+    this.sendUpToDate(handler);
   }
 
   accept(link: number): void {
@@ -206,7 +206,7 @@ export class Leader {
       handler.proposed(this.lastProposed, this.ctx.nowMs);
     }
     const pending = this.ctx.configurations?.pending;
-    this.ownAppends.appended(this.ctx.append(records), this.lastProposed);
+    this.ownAppends.add(this.ctx.append(records), this.lastProposed);
     if (this.ctx.configurations?.pending !== pending) this.updateVoters();
   }
 
@@ -288,7 +288,7 @@ export class Leader {
     const refusal = learnerRejection(info, this.ctx, this.handlers.values());
     handler.sid = info.sid;
     if (refusal !== null) return this.drop(handler, refusal);
-    if (this.ids.excludes(info.ensemble)) {
+    if (this.ids.conflictsWith(info.ensemble)) {
       return this.drop(handler, `its data belongs to another ensemble, ${info.ensemble?.id}`);
     }
     for (const other of this.handlers.values()) {
@@ -307,7 +307,7 @@ export class Leader {
       this.abandonReason = `server ${info.sid} has promised epoch ${info.acceptedEpoch}`;
       if (handler.isObserver && info.acceptedEpoch > this.ctx.history.acceptedEpoch)
         this.ctx.promise(info.acceptedEpoch, () => undefined);
-    } else this.inform(handler);
+    } else this.sendLeaderInfo(handler);
   }
 
   /**
@@ -336,13 +336,13 @@ export class Leader {
     this.epoch = epoch;
     this.ctx.promise(epoch, () => {
       this.isPromiseDurable = true;
-      for (const handler of this.handlers.values()) this.inform(handler);
+      for (const handler of this.handlers.values()) this.sendLeaderInfo(handler);
       this.tryFinishDiscovery();
     });
   }
 
   /** Sends LEADERINFO, but only once this peer's own promise is durable. */
-  private inform(handler: LearnerHandler): void {
+  private sendLeaderInfo(handler: LearnerHandler): void {
     if (!this.isPromiseDurable || handler.phase !== 'known') return;
     handler.phase = 'informed';
     const acknowledged = this.ctx.acknowledged.get(handler.sid);
@@ -437,7 +437,7 @@ export class Leader {
     if (!handler.isForwarding) return this.drop(handler, 'unexpected ACK');
     if (handler.phase === 'syncing' && zxid === makeZxid(this.epoch, 0)) {
       handler.synchronized(this.ctx.nowMs);
-      if (this.phase === 'broadcast') this.upToDate(handler);
+      if (this.phase === 'broadcast') this.sendUpToDate(handler);
       else this.tryEstablish();
       this.syncs.pingVoters();
       this.tryCommit();
@@ -480,7 +480,7 @@ export class Leader {
     this.ctx.configurations?.startServing(history.confirmed);
     this.ctx.put({ type: 'role', role: 'leading', leader: config.sid, epoch: this.epoch });
     for (const handler of this.handlers.values()) {
-      if (handler.phase === 'synced') this.upToDate(handler);
+      if (handler.phase === 'synced') this.sendUpToDate(handler);
     }
     const { reconfiguration } = this;
     if (reconfiguration === null) return;
@@ -489,7 +489,7 @@ export class Leader {
     if (reconfiguration.mustStepDown(reconfiguration.configurations.committed)) this.stepDown();
   }
 
-  private upToDate(handler: LearnerHandler): void {
+  private sendUpToDate(handler: LearnerHandler): void {
     if (handler.isUpToDate) return;
     handler.isUpToDate = true;
     this.ctx.send(handler.link, { type: 'upToDate' });
@@ -498,7 +498,7 @@ export class Leader {
   // Broadcast
 
   private pingAnswered(handler: LearnerHandler, round: Zxid): void {
-    this.syncs.answered(handler, round);
+    this.syncs.recordPingResponse(handler, round);
     this.syncs.release();
     this.tryCommit();
   }

@@ -44,7 +44,7 @@ export class LeadershipTransfer {
   /** This peer's own promise is durable, and it is ready to follow the successor. */
   private hasPromised = false;
   /** Followers that were sent SUCCESSOR. Any that join later find the successor by an election. */
-  private readonly asked: ReadonlySet<LearnerHandler>;
+  private readonly notified: ReadonlySet<LearnerHandler>;
   /** Followers that have promised. One that reconnects no longer counts: it may have lost data. */
   private readonly promised = new Set<LearnerHandler>();
   hasStoppedProposing = false;
@@ -62,7 +62,7 @@ export class LeadershipTransfer {
     this.reason = reason;
     this.handlers = handlers;
     this.dueMs = ctx.nowMs + PREPARE_MS;
-    this.asked = new Set(this.followers());
+    this.notified = new Set(this.followers());
     this.nominee = chooseSuccessor(ctx, handlers, ranks);
     if (this.nominee === null) return;
     const { sid, epoch } = this.nominee;
@@ -73,7 +73,7 @@ export class LeadershipTransfer {
         onReady();
       });
     });
-    for (const { link } of this.asked) ctx.send(link, { type: 'successor', sid, epoch });
+    for (const { link } of this.notified) ctx.send(link, { type: 'successor', sid, epoch });
   }
 
   get deadlineMs(): number {
@@ -118,18 +118,18 @@ export class LeadershipTransfer {
 
   private get areAllReady(): boolean {
     if (!this.hasPromised || !this.hasPromiseQuorum) return false;
-    return this.followers().every((it) => this.promised.has(it) || !this.asked.has(it));
+    return this.followers().every((it) => this.promised.has(it) || !this.notified.has(it));
   }
 
   /** Whether the successor and a quorum have promised. A follower counts while its link is up. */
   private get hasPromiseQuorum(): boolean {
     if (this.nominee === null) return false;
     const { sid, verifier } = this.ctx.config;
-    const present = new Set(this.hasPromised ? [sid] : []);
+    const promisedSids = new Set(this.hasPromised ? [sid] : []);
     for (const handler of this.followers()) {
-      if (handler.isCounted && this.promised.has(handler)) present.add(handler.sid);
+      if (handler.isCounted && this.promised.has(handler)) promisedSids.add(handler.sid);
     }
-    return present.has(this.nominee.sid) && verifier.containsQuorum(present);
+    return promisedSids.has(this.nominee.sid) && verifier.containsQuorum(promisedSids);
   }
 
   private followers(): LearnerHandler[] {

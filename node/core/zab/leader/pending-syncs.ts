@@ -78,7 +78,7 @@ export class PendingSyncs {
     }
   }
 
-  answered(handler: LearnerHandler, round: Zxid): void {
+  recordPingResponse(handler: LearnerHandler, round: Zxid): void {
     if (!handler.isCounted || round > this.sentRound) return;
     handler.answeredRound = Math.max(handler.answeredRound, round);
     this.pingVoters();

@@ -24,7 +24,7 @@ export class LeaderDial {
   }
 
   /** Whether `attempt` is the dial in progress. */
-  isAwaited(attempt: number): boolean {
+  isCurrentAttempt(attempt: number): boolean {
     return (
       attempt === this.attempt && this.dials > 0 && this.retryAtMs === Number.POSITIVE_INFINITY
     );
@@ -103,7 +103,7 @@ export class DialBackoff {
   }
 
   /** Call on leaving `leader`. `hasFailed` means that synchronization never completed. */
-  left(leader: number, hasFailed: boolean): void {
+  recordLeave(leader: number, hasFailed: boolean): void {
     if (leader !== this.leader) this.failures = 0;
     this.leader = leader;
     this.failures = hasFailed ? this.failures + 1 : 0;

@@ -45,7 +45,7 @@ export class LeaderMonitor {
   }
 
   /** Reads Picket's extra fields in LEADERINFO. A ZooKeeper leader sends none. */
-  setInfo(trailer: Trailer): void {
+  applyLeaderInfo(trailer: Trailer): void {
     const { heartbeatMs, earlyHeartbeats, digests, supportsBoardReports } = trailer;
     this.awaitsSuccessor = false;
     this.supportsCumulativeAcks = trailer.supportsCumulativeAcks ?? false;

@@ -12,7 +12,7 @@ export class LearnerAcks {
   private readonly pending = new TxnsInFlight();
   private isVoteLogged = false;
   /** The first transaction that was proposed after UPTODATE. */
-  private firstNew = Number.POSITIVE_INFINITY;
+  private firstZxidAfterUpToDate = Number.POSITIVE_INFINITY;
 
   constructor(ctx: ZabContext) {
     this.ctx = ctx;
@@ -24,17 +24,17 @@ export class LearnerAcks {
     for (const entry of entries) history.append(entry);
     const token = this.ctx.append(entries);
     if (config.isObserver) return;
-    for (const { zxid } of entries) this.pending.appended(token, zxid);
+    for (const { zxid } of entries) this.pending.add(token, zxid);
   }
 
   /** Call for each proposal received after UPTODATE. */
   proposed(zxid: Zxid): void {
-    this.firstNew = Math.min(this.firstNew, zxid);
+    this.firstZxidAfterUpToDate = Math.min(this.firstZxidAfterUpToDate, zxid);
   }
 
   committed(zxid: Zxid): void {
     const { config, history } = this.ctx;
-    if (history.hasVote || this.isVoteLogged || zxid < this.firstNew) return;
+    if (history.hasVote || this.isVoteLogged || zxid < this.firstZxidAfterUpToDate) return;
     this.isVoteLogged = true;
     this.ctx.append([{ type: 'vote', hasVote: true }], () => {
       history.hasVote = true;

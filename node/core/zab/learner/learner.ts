@@ -31,9 +31,9 @@ import { LeaderMonitor } from './leader-monitor.ts';
 import { LearnerAcks } from './learner-acks.ts';
 import { Succession } from './succession.ts';
 import {
-  type DifferenceMessage,
   join,
   type Synchronization,
+  type SyncStartMessage,
   startSynchronization,
 } from './synchronization.ts';
 
@@ -83,8 +83,8 @@ export class Learner {
   /** From LEADERINFO. Only a Picket leader with dynamic reconfiguration sends it. */
   private committedConfig: string | undefined;
 
-  constructor(ctx: ZabContext, leader: number, wantsSnapshot: boolean, isNeeded: boolean) {
-    this.isNeededForQuorum = isNeeded;
+  constructor(ctx: ZabContext, leader: number, wantsSnapshot: boolean, isNeededForQuorum: boolean) {
+    this.isNeededForQuorum = isNeededForQuorum;
     this.ctx = ctx;
     this.leader = leader;
     this.dial = new LeaderDial(ctx, leader);
@@ -124,7 +124,7 @@ export class Learner {
   }
 
   linkUp(attempt: number, link: number): void {
-    if (this.phase !== 'connecting' || !this.dial.isAwaited(attempt)) {
+    if (this.phase !== 'connecting' || !this.dial.isCurrentAttempt(attempt)) {
       this.ctx.close(link, 'the connection attempt was abandoned');
       return;
     }
@@ -135,7 +135,7 @@ export class Learner {
   }
 
   dialFailed(attempt: number, reason: string): void {
-    if (this.phase !== 'connecting' || !this.dial.isAwaited(attempt)) return;
+    if (this.phase !== 'connecting' || !this.dial.isCurrentAttempt(attempt)) return;
     this.abandonReason = this.dial.retry(reason);
   }
 
@@ -180,7 +180,7 @@ export class Learner {
     this.monitor.touch();
     switch (message.type) {
       case 'leaderInfo':
-        this.monitor.setInfo(message);
+        this.monitor.applyLeaderInfo(message);
         this.committedConfig = message.committedConfig;
         return this.leaderInfo(message);
       case 'ensemble':
@@ -198,7 +198,7 @@ export class Learner {
         if (this.abandonReason === null && link === this.link) this.commit(message.zxid);
         return;
       case 'newLeader':
-        if (this.takeLeaderConfig(message)) this.newLeader(message.epoch);
+        if (this.acceptLeaderConfig(message)) this.newLeader(message.epoch);
         return;
       case 'upToDate':
         return this.upToDate();
@@ -294,7 +294,7 @@ export class Learner {
     });
   }
 
-  private beginSync(message: DifferenceMessage): void {
+  private beginSync(message: SyncStartMessage): void {
     if (this.phase !== 'synchronization' || this.sync !== null) {
       this.abandonReason = `unexpected ${message.type.toUpperCase()}`;
       return;
@@ -413,7 +413,7 @@ export class Learner {
   }
 
   /** Returns false if the configuration in NEWLEADER rules out following this leader. */
-  private takeLeaderConfig({ config }: NewLeaderMessage): boolean {
+  private acceptLeaderConfig({ config }: NewLeaderMessage): boolean {
     const { configurations, members } = this.ctx;
     const isNewer = configurations?.isNewer(config) === true;
     const voterConfigText = this.committedConfig ?? (isNewer ? '' : config);

@@ -33,14 +33,14 @@ export class Succession {
   }
 
   get isSuccessor(): boolean {
-    return this.named?.sid === this.ctx.config.sid;
+    return this.pendingSuccessor?.sid === this.ctx.config.sid;
   }
 
   /**
    * The successor to which this peer promised an epoch. Null once this peer has joined that epoch,
    * because the epoch then has a leader and the transfer is no longer pending.
    */
-  private get named(): Successor | null {
+  private get pendingSuccessor(): Successor | null {
     const { successor, history } = this.ctx;
     const isPending = history.currentEpoch < history.acceptedEpoch;
     return isPending && successor?.epoch === history.acceptedEpoch ? successor : null;
@@ -56,7 +56,7 @@ export class Succession {
     if (epoch <= this.ctx.history.acceptedEpoch) return;
     this.ctx.successor = successor;
     this.ctx.promise(epoch, () => {
-      if (this.named !== successor) return;
+      if (this.pendingSuccessor !== successor) return;
       const sendAck = (): void => this.ctx.send(link, { type: 'ack', zxid: makeZxid(epoch, 0) });
       if (this.isSuccessor) sendAck();
       else this.ctx.successorLink = new SuccessorLink(this.ctx, sid, sendAck);
@@ -70,6 +70,6 @@ export class Succession {
   complete(zxid: Zxid): Successor | null {
     const { history } = this.ctx;
     const isCaughtUp = history.last === zxid && history.committed === zxid;
-    return isCaughtUp ? this.named : null;
+    return isCaughtUp ? this.pendingSuccessor : null;
   }
 }

@@ -11,7 +11,7 @@ import type { Configuration } from '../membership/configuration.ts';
 import type { DiffMessage, SnapMessage, TruncMessage } from '../messages.ts';
 
 /** The first message of a synchronization. */
-export type DifferenceMessage = DiffMessage | TruncMessage | SnapMessage;
+export type SyncStartMessage = DiffMessage | TruncMessage | SnapMessage;
 
 /** What the leader has sent between ACKEPOCH and NEWLEADER. */
 export class Synchronization {
@@ -27,7 +27,7 @@ export class Synchronization {
   private lastZxid: Zxid;
   private committedZxid: Zxid;
 
-  constructor(message: DifferenceMessage, base: Zxid, committed: Zxid) {
+  constructor(message: SyncStartMessage, base: Zxid, committed: Zxid) {
     this.mode = message.type;
     this.zxid = message.zxid;
     this.image = message.type === 'snap' ? message.image : null;
@@ -82,7 +82,7 @@ export class Synchronization {
 /** Starts a synchronization from its first message. Returns null for an impossible TRUNC. */
 export function startSynchronization(
   history: History,
-  message: DifferenceMessage,
+  message: SyncStartMessage,
 ): Synchronization | null {
   if (message.type === 'snap') return new Synchronization(message, message.zxid, message.zxid);
   if (message.type === 'diff') return new Synchronization(message, history.last, history.committed);

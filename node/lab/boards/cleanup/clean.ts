@@ -48,7 +48,7 @@ async function clearRun(dir: string): Promise<CleanupReport> {
   const distrustReason = untrustedReason(dir);
   if (distrustReason !== undefined) unresolved.push(`skipped ${dir}: ${distrustReason}`);
   if (distrustReason !== undefined || !fs.existsSync(dir)) return { done: [], unresolved };
-  const { switchedOn, requests, failures } = await restoreBoards(dir);
+  const { switchedOn, manualSteps: requests, failures } = await restoreBoards(dir);
   unresolved.push(...failures);
   if (containsMount(dir))
     unresolved.push(`${dir} contains a mount: unmount it, then run picket lab clean`);

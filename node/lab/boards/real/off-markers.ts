@@ -25,20 +25,20 @@ export function removeMarker(dir: string, kind: MarkerKind, sid: number): void {
 export interface RestoreReport {
   readonly switchedOn: string[];
   /** Manual steps for the operator. */
-  readonly requests: string[];
+  readonly manualSteps: string[];
   /** Relays that are still off. Their marker files are kept. */
   readonly failures: string[];
 }
 
 export async function restoreBoards(dir: string): Promise<RestoreReport> {
-  const report: RestoreReport = { switchedOn: [], requests: [], failures: [] };
+  const report: RestoreReport = { switchedOn: [], manualSteps: [], failures: [] };
   const launch: Launch = ([program, ...args]) => spawn(program, args, { detached: true });
   for (const name of fs.readdirSync(dir)) {
     const [, kind, sid] = MARKER_FILE.exec(name) ?? [];
     if (sid === undefined) continue;
     const text = fs.readFileSync(path.join(dir, name), 'utf8');
     if (kind !== 'relay') {
-      report.requests.push(text);
+      report.manualSteps.push(text);
       continue;
     }
     const { problem } = await runPicketPower(launch, text, 'on', sid);

@@ -49,7 +49,7 @@ export class RealBoards implements Boards {
     if (unknownSid !== undefined)
       return { level: 'none', reason: `there is no board ${unknownSid}` };
     if (!isOutage(fault)) return { level: 'none', reason: UNSUPPORTED_FAULT };
-    return this.switcher.support(fault.kind, fault.sids, this.down);
+    return this.switcher.support(fault.kind, fault.sids, this.downSids);
   }
 
   async inject(fault: Fault): Promise<InjectionHandle> {
@@ -82,7 +82,7 @@ export class RealBoards implements Boards {
     await Promise.all([this.queue.close(), this.run.close()]);
   }
 
-  private get down(): ReadonlySet<number> {
+  private get downSids(): ReadonlySet<number> {
     return new Set(this.faults.flatMap(({ sids }) => sids));
   }
 
@@ -104,7 +104,7 @@ export class RealBoards implements Boards {
     const stillFaulted = this.faults.flatMap((other) => (other.kind === kind ? other.sids : []));
     const boards = this.all.filter(({ sid }) => sids.includes(sid) && !stillFaulted.includes(sid));
     if (boards.length === 0) return { requestedMs, atMs: requestedMs };
-    const switchTimes = await this.switcher[action](kind, boards, this.down);
+    const switchTimes = await this.switcher[action](kind, boards, this.downSids);
     const atMs = (action === 'takeDown' ? Math.min : Math.max)(...switchTimes.values());
     return { requestedMs, atMs, atMsBySid: switchTimes };
   }

@@ -27,9 +27,11 @@ export class GuardedSocket extends EventEmitter implements Socket {
   private inner: net.Socket;
   private state: 'handshake' | 'refused' | 'open' | 'closed' = 'handshake';
   private unread = NO_BYTES;
-  private held: Array<{ readonly bytes: Uint8Array; readonly done?: (() => void) | undefined }> =
-    [];
-  private isEndHeld = false;
+  private queuedWrites: Array<{
+    readonly bytes: Uint8Array;
+    readonly done?: (() => void) | undefined;
+  }> = [];
+  private isEndQueued = false;
   private isInnerClosed = false;
   private error: Error | undefined;
   private wake: () => void = () => undefined;
@@ -44,7 +46,7 @@ export class GuardedSocket extends EventEmitter implements Socket {
   }
 
   get writableLength(): number {
-    return this.inner.writableLength + (this.held[0]?.bytes.length ?? 0);
+    return this.inner.writableLength + (this.queuedWrites[0]?.bytes.length ?? 0);
   }
 
   get destroyed(): boolean {
@@ -53,13 +55,13 @@ export class GuardedSocket extends EventEmitter implements Socket {
 
   write(bytes: Uint8Array, done?: () => void): boolean {
     if (this.state === 'open') return this.inner.write(bytes, done);
-    this.held.push({ bytes, done });
+    this.queuedWrites.push({ bytes, done });
     return true;
   }
 
   end(): void {
     if (this.state === 'open') this.inner.end();
-    else this.isEndHeld = true;
+    else this.isEndQueued = true;
   }
 
   destroy(error?: Error): void {
@@ -125,7 +127,7 @@ export class GuardedSocket extends EventEmitter implements Socket {
 
   /** Removes and returns the first write that is waiting for `open`. */
   takeFirstWrite(): Uint8Array {
-    return this.held.shift()?.bytes ?? NO_BYTES;
+    return this.queuedWrites.shift()?.bytes ?? NO_BYTES;
   }
 
   /** Returns the raw TCP socket, with its unread bytes restored, so that TLS can wrap it. */
@@ -171,14 +173,14 @@ export class GuardedSocket extends EventEmitter implements Socket {
 
   /** Ends the handshake and hands the connection to the port. */
   open(): void {
-    const { held, unread } = this;
+    const { queuedWrites: held, unread } = this;
     this.state = 'open';
     this.isHandshaking = false;
-    this.held = [];
+    this.queuedWrites = [];
     this.hasReceived = unread.length > 0;
     this.unread = NO_BYTES;
     for (const { bytes, done } of held) this.inner.write(bytes, done);
-    if (this.isEndHeld) this.inner.end();
+    if (this.isEndQueued) this.inner.end();
     if (unread.length > 0) this.emit('data', unread);
     if (this.isInnerClosed) this.emitClose();
   }

@@ -106,12 +106,12 @@ export class PeerGuard implements PeerSecurity {
     const { dialWith, sasl } = this.options.policy;
     // On the election port, the initial message precedes SASL. The port writes that message on
     // `connect`, so the event must be emitted before the login.
-    const connectsEarly = sasl?.logsIn === true && target.port === 'election';
+    const emitsConnectBeforeSasl = sasl?.logsIn === true && target.port === 'election';
     this.refusals.watch(socket, target.sid);
     try {
       await socket.connected();
       await dialWith?.dial(socket, target);
-      if (connectsEarly) socket.emit('connect');
+      if (emitsConnectBeforeSasl) socket.emit('connect');
       if (sasl?.logsIn === true) await this.logIn(sasl, socket);
     } catch (error) {
       if (error instanceof InvariantError || !(error instanceof Error)) throw error;
@@ -120,8 +120,8 @@ export class PeerGuard implements PeerSecurity {
       if (error instanceof Refusal) this.refusals.record(target.sid, error);
       return;
     }
-    this.count(socket, dialWith !== null);
-    if (!connectsEarly) socket.emit('connect');
+    this.countOpenConnection(socket, dialWith !== null);
+    if (!emitsConnectBeforeSasl) socket.emit('connect');
     socket.open();
   }
 
@@ -155,7 +155,7 @@ export class PeerGuard implements PeerSecurity {
       return error.notice === undefined ? socket.fail() : socket.refuse(error.notice);
     }
     if (!this.pending.delete(socket)) return;
-    this.count(socket, method !== null);
+    this.countOpenConnection(socket, method !== null);
     onConnection(socket);
     socket.open();
   }
@@ -185,7 +185,7 @@ export class PeerGuard implements PeerSecurity {
     }
   }
 
-  private count(socket: GuardedSocket, isEncrypted: boolean): void {
+  private countOpenConnection(socket: GuardedSocket, isEncrypted: boolean): void {
     const kind = isEncrypted ? 'encrypted' : 'plain';
     this.openCounts[kind] += 1;
     socket.once('close', () => {

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { formatAge } from '../../../../core/boards/board-format.ts';
 import type { BoardsResponse, EventsResponse } from '../../api-types.ts';
 import { rangeMs } from '../charts/charts.tsx';
-import { needSeconds, timeTicks, visibleRange } from '../charts/time-axis.ts';
+import { labelsNeedSeconds, timeTicks, visibleRange } from '../charts/time-axis.ts';
 import { eventSerial } from '../live.ts';
 import { useFetch } from '../parts/fetch.tsx';
 import { toSentence } from '../parts/format.ts';
@@ -81,7 +81,7 @@ export function Timeline({ view }: { readonly view: BoardsResponse }): VNode | n
           <div class="ticks" aria-hidden="true">
             {ticks.map((ms) => (
               <span key={ms} style={{ left: percent(ms - fromMs) }}>
-                {clockTime(ms, needSeconds(ticks))}
+                {clockTime(ms, labelsNeedSeconds(ticks))}
               </span>
             ))}
           </div>

@@ -1,7 +1,7 @@
 /** Draws one chart with uPlot. The entry point of a separate script: see `load-plot.ts`. */
 import uPlot from 'uplot';
 import type { Series } from '../../api-types.ts';
-import { needSeconds, timeTicks } from './time-axis.ts';
+import { labelsNeedSeconds, timeTicks } from './time-axis.ts';
 
 export interface PlotOptions {
   /** A CSS variable for each line. */
@@ -58,7 +58,7 @@ export function createPlot(element: HTMLElement, options: PlotOptions): Plot {
           size: 18,
           grid: { show: false },
           splits: (_, __, min, max) => timeTicks(min, max, size().width / TICK_SPACE_PX - 1),
-          values: (_, ticks) => ticks.map((ms) => formatTime(ms, needSeconds(ticks))),
+          values: (_, ticks) => ticks.map((ms) => formatTime(ms, labelsNeedSeconds(ticks))),
         },
         {
           ...axis,

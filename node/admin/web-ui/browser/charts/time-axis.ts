@@ -19,6 +19,6 @@ export function timeTicks(fromMs: number, toMs: number, count: number): number[]
   return ticks;
 }
 
-export function needSeconds(ticks: readonly number[]): boolean {
+export function labelsNeedSeconds(ticks: readonly number[]): boolean {
   return ticks.some((ms) => ms % 60_000 !== 0);
 }

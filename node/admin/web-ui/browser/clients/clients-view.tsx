@@ -14,7 +14,7 @@ import { SessionList } from './session-list.tsx';
 import { SessionPage } from './session-page.tsx';
 
 /** Locks shown before the list is expanded. More would push the sessions off the screen. */
-const FIRST_LOCKS = 6;
+const COLLAPSED_LOCKS_MAX = 6;
 
 /** `path` is `/`, or `/` and a session id. */
 export function ClientsView({ path }: { readonly path: string }): VNode {
@@ -45,7 +45,7 @@ function LocksAndSessions({ isLoggedIn }: { readonly isLoggedIn: boolean }): VNo
       <StaleTreeWarning />
       <div class="bar wraps">
         <h1>Locks and elections</h1>
-        {(text !== '' || locks.length > FIRST_LOCKS) && (
+        {(text !== '' || locks.length > COLLAPSED_LOCKS_MAX) && (
           <Filter label="Filter by path" value={text} onInput={setText} />
         )}
       </div>
@@ -65,14 +65,14 @@ function LockGrid(props: { readonly result: FetchResult<Locks>; readonly isFilte
             (props.isFiltered ? <p class="empty">No matches.</p> : <NoLocks />)}
           {locks.length > 0 && (
             <div class="locks">
-              {locks.slice(0, isExpanded ? undefined : FIRST_LOCKS).map((lock) => (
+              {locks.slice(0, isExpanded ? undefined : COLLAPSED_LOCKS_MAX).map((lock) => (
                 <LockCard key={lock.path} lock={lock} />
               ))}
             </div>
           )}
-          {locks.length > FIRST_LOCKS && (
+          {locks.length > COLLAPSED_LOCKS_MAX && (
             <button type="button" onClick={() => setExpanded(!isExpanded)}>
-              {isExpanded ? 'Show fewer' : `Show ${locks.length - FIRST_LOCKS} more`}
+              {isExpanded ? 'Show fewer' : `Show ${locks.length - COLLAPSED_LOCKS_MAX} more`}
             </button>
           )}
           {hasMore && <p class="quiet">There are more locks than fit here. Filter by path.</p>}

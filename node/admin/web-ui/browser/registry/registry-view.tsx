@@ -89,7 +89,7 @@ function useRegistry(): RegistryState {
       };
       const onLost = (problem: string): void => setState({ tree, problem });
       return {
-        call: 'registry',
+        route: 'registry',
         query: { details: 'true' },
         idleTimeoutMs: IDLE_TIMEOUT_MS,
         onEvent,

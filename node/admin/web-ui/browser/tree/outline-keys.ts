@@ -1,7 +1,7 @@
 /** Keyboard navigation for the expandable tree, as in the WAI-ARIA tree view pattern. */
 
 /** Type-ahead: letters typed less than this time apart form one prefix of the row to jump to. */
-const TYPING_MS = 700;
+const TYPE_AHEAD_MS = 700;
 let typed = { text: '', atMs: 0 };
 
 export function handleTreeKey(event: KeyboardEvent): void {
@@ -39,7 +39,7 @@ export function parentRowOf(row: Element | null | undefined): HTMLElement | unde
 }
 
 function findTyped(event: KeyboardEvent, rows: Element[], index: number): Element | undefined {
-  const isContinued = event.timeStamp - typed.atMs < TYPING_MS;
+  const isContinued = event.timeStamp - typed.atMs < TYPE_AHEAD_MS;
   const text = (isContinued ? typed.text : '') + event.key.toLowerCase();
   typed = { text, atMs: event.timeStamp };
   const start = isContinued ? index : index + 1;
