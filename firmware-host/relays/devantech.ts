@@ -24,7 +24,7 @@ export function createDevantechOutput(port: string, relay: number, timers: Timer
       withSerialDevice(device, async (exchange) => {
         await exchange.send(Uint8Array.of((isOn ? ON : OFF) + relay));
         if ((await read(exchange)) !== isOn)
-          throw new RelayError(`${name} did not switch; check that it exists`);
+          throw new RelayError(`${name} did not switch; check the relay number`);
       }),
   };
 }

@@ -266,7 +266,7 @@ function addBenchOptions(command: Command): Command {
     .option('--duration <seconds>', 'measurement time per workload', wholeNumber(1, 86_400), 5)
     .option(
       '--rate <n>',
-      'send n requests per second regardless of responses; latency counts from each due time',
+      'send n requests per second regardless of responses; latency includes any send delay',
       wholeNumber(1, 10_000_000),
     )
     .option('--json', 'print the results as JSON', false)
@@ -317,7 +317,7 @@ function addUpCommand(program: Command, setExitCode: (exitCode: number) => void)
     )
     .option('--mqtt <url>', 'publish to this broker instead of starting one')
     .option('--mqtt-topic <topic>', `base of all topics (default: ${DEFAULT_BASE})`)
-    .option('--mqtt-values', "also publish each znode's plain data")
+    .option('--mqtt-values', "also publish each znode's raw data")
     .option('--mqtt-writable <paths>', 'let MQTT clients write these subtrees, like /home,/lab')
     .option('--mqtt-home-assistant', 'announce the boards to Home Assistant')
     .option('--mqtt-username <name>', 'user name for that broker')
@@ -349,7 +349,7 @@ function addMqttCommands(program: Command, setExitCode: (exitCode: number) => vo
     addConnectionOptions(mqtt.command(action), ['tls', 'login'])
       .description(description)
       .argument('[file]', 'zoo.cfg of a server on this machine', '/etc/picket/zoo.cfg')
-      .option('--ensemble <id>', 'bridge id from the log, for when the server is unreachable')
+      .option('--ensemble <id>', 'bridge id from the server log; needed if the server is down')
       .addHelpText('after', example(action))
       .action(async (file: string, options: MqttOptions) => {
         const { runMqtt } = await import('./mqtt/mqtt-command.ts');

@@ -1,5 +1,5 @@
 /**
- * Compares the server lines of zoo.cfg with the members in force, which are those of the last
+ * Compares the server lines of zoo.cfg with the current members, which are those of the last
  * reconfiguration.
  */
 import type { StoredMembership } from '../core/zab/journal-record.ts';
@@ -39,9 +39,9 @@ export function describeOverride(file: PeerConfig, inForce: Membership): string 
   if (haveSameMembers(file, inForce)) return null;
   const version = inForce.configVersion.toString(16);
   const source = `reconfiguration ${version}`;
-  const text = `the members in force are those of ${source}, not those in ${file.file}`;
+  const text = `the current members are those of ${source}, not those in ${file.file}`;
   if (findServer(inForce, file.sid) === undefined) {
-    return `${text}; server ${file.sid} is not among them, and follows without a vote`;
+    return `${text}; server ${file.sid} is not among them, and runs as a non-voting follower`;
   }
   return `${text}; update the file, because it applies again after a disk replacement`;
 }

@@ -32,7 +32,7 @@ const MESSAGES = {
   Aborted: 'aborted',
   Closed: 'the client is closed',
   InvalidData: 'the data cannot be decoded',
-  NotAvailable: 'already held, by this client or another',
+  NotAvailable: 'the lock is already held, by this client or another',
   LockLost: 'the lock was lost',
   NoInstance: 'the service has no instance',
 } as const;

@@ -106,7 +106,8 @@ function findResyncReason(cursor: Cursor | undefined, options: StartOptions): st
   if ((cursor.appliesAcls ?? false) !== appliesAcls) {
     return 'the last leader applied ACLs differently';
   }
-  if (cursor.filter !== filter.fingerprint) return 'the last leader published other subtrees';
+  if (cursor.filter !== filter.fingerprint)
+    return 'the previous leader used a different path filter';
   if (cursor.isResyncing) return 'the previous resync did not finish';
   // A Picket 0.2.0 leader neither updates nor clears the value topics, and its cursor has no
   // `chain` or `hasValues`. For such a cursor, use `hasValues` of the last cursor with a chain.

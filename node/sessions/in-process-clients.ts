@@ -68,7 +68,7 @@ const IDLE_MS = 5 * 60_000;
 /** How long a stopping server waits for in-process sessions to close gracefully. */
 const CLOSE_TIMEOUT_MS = 1_000;
 /** Appears in the client's error messages in place of a server's host name. */
-const CONNECT_STRING = 'inner';
+const CONNECT_STRING = 'in-process';
 
 export class InProcessClients {
   private readonly options: InProcessClientsOptions;

@@ -117,7 +117,7 @@ export function explainRejection(facts: HandshakeFacts, alert?: unknown): string
   const cause = explainValidity(ownChain, facts.wallMs ?? Date.now());
   const rejected = `it rejected our certificate ${describe(ours)}`;
   if (cause !== undefined) return `${rejected}, which ${cause}`;
-  const remedy = `check its date, and that it trusts ${shorten(issuerName(ours))}`;
+  const remedy = `check its clock, and that it trusts ${shorten(issuerName(ours))}`;
   return `${rejected}${alert === undefined ? '' : ` (${describeError(alert)})`}; ${remedy}`;
 }
 

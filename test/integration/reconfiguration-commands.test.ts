@@ -78,7 +78,7 @@ describe('picket members', { timeout: 300_000 }, () => {
     // Server 3 would be removed, and then not be found.
     await assertMembers(
       ['replace', '3', linesOf([{ ...first.server(3), clientPort }]), '--force', '--wait', '1s'],
-      [ExitCode.invalidInvocation, /to move its client port/],
+      [ExitCode.invalidInvocation, /if its client port changes/],
     );
     await assertVoters([1, 2, 3], 1);
   });

@@ -186,7 +186,7 @@ describe('dynamic reconfiguration', { timeout: 300_000 }, () => {
   });
 
   it('says in the log, `check`, `status` and `members` which list is in force', async () => {
-    const note = /members in force are those of reconfiguration \w+, not those in \S+zoo\.cfg/;
+    const note = /current members are those of reconfiguration \w+, not those in \S+zoo\.cfg/;
     const admin = await connect(7);
     assert.deepEqual(await readVoters(admin), [6, 7, 8]);
     await until('the note in the log', WAIT_MS, () => note.test(ensembleOf(7).log(7, 1000)));

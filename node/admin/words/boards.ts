@@ -62,12 +62,12 @@ export interface JournalView {
 export interface RecoveryView extends RecoveryOrigin {
   /** This server has not joined a leader since the recovery. */
   readonly isPending: boolean;
-  /** The members in force, as in /zookeeper/config. */
+  /** The current members, as in /zookeeper/config. */
   readonly members: string;
 }
 
 export interface ReconfiguredView {
-  /** The version of the members in force, in hexadecimal as in /zookeeper/config. */
+  /** The version of the current members, in hexadecimal as in /zookeeper/config. */
   readonly version: string;
   /** Whether this server's zoo.cfg has the same members. */
   readonly matchesFile: boolean;

@@ -53,7 +53,7 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
     const destination = new Destination(destinationPath, data, options.allowSameDisk);
     if (options.keep !== undefined && destination.fileName !== null) {
       const problem = '--keep applies to a directory, not to a named file';
-      throw new ToolError(ExitCode.invalidInvocation, problem, 'Name the directory');
+      throw new ToolError(ExitCode.invalidInvocation, problem, 'Pass a directory');
     }
     const backup = await retry(options.wait * 1000, () =>
       downloadAndVerify(source, destination, progress),
@@ -64,7 +64,7 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
     if (options.record) {
       await source.record?.().catch((error: unknown) => {
         warn(
-          `the backup is complete, but missing from the server's metric: ${errorMessage(error)}`,
+          `the backup is complete, but the server's metric was not updated: ${errorMessage(error)}`,
         );
       });
     }

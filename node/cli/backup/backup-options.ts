@@ -20,7 +20,7 @@ export function addBackupCommands(program: Command, setExitCode: (exitCode: numb
     .option(...CONFIG_OPTION)
     .option(
       '--keep <n>',
-      "then delete all but this ensemble's last n backups in the directory",
+      "afterwards, keep only this ensemble's newest n backups in the directory",
       wholeNumber(1, 100_000),
     )
     .option('--allow-same-disk', "accept a destination on the data's own file system", false)

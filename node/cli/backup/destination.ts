@@ -30,7 +30,10 @@ export class Destination {
     const target = path.resolve(destination);
     const stat = statIfExists(target);
     if (stat !== undefined && !stat.isDirectory())
-      throw invalid(`${target} exists`, 'Nothing is overwritten: name a new file or a directory');
+      throw invalid(
+        `${target} exists`,
+        'Backups never overwrite a file: specify a new file or a directory',
+      );
     const isFile = stat === undefined && destination.endsWith(BACKUP_SUFFIX);
     this.directory = isFile ? path.dirname(target) : target;
     this.fileName = isFile ? path.basename(target) : null;

@@ -49,7 +49,11 @@ export async function openHttpSource(
 function parseUrl(text: string): URL {
   // Check this first: the error below quotes the URL, which would reveal the password.
   if (text.includes('@'))
-    throw new ToolError(ExitCode.invalidInvocation, '--url takes no login', 'Use --login-file');
+    throw new ToolError(
+      ExitCode.invalidInvocation,
+      '--url must not contain credentials',
+      'Use --login-file',
+    );
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) {
     const remedy = "Give the AdminServer's address, such as https://board1:8080";
     throw new ToolError(ExitCode.invalidInvocation, `--url is ${JSON.stringify(text)}`, remedy);

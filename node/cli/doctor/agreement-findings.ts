@@ -32,7 +32,7 @@ const MEMBER_KEY = /^(server|group|weight)\./;
 const SECURITY_KEY = /^(picket\.cluster\.|sslQuorum$|portUnification$|quorum\.auth\.)/;
 const SAME_VALUE_REMEDY = 'use the same value everywhere, and restart the servers that you change';
 const CLOCK_REMEDY =
-  'set it, and check NTP with timedatectl. Certificates, logs and znode times depend on it';
+  'set the clock, and check NTP with timedatectl. Certificates, logs and znode times depend on it';
 
 export async function settingFindings(local: LocalServer, survey: Survey): Promise<Findings> {
   const { config, sid } = local;
@@ -261,7 +261,7 @@ export function* versionFindings(local: LocalServer, survey: Survey): Findings {
     const text = `the servers run different versions: ${describe(versions)}`;
     yield finding('warning', 'versions-differ', text, remedy);
   } else if (running !== undefined && running !== installed) {
-    const text = `the server runs ${running}, but this command is from the version ${installed}`;
+    const text = `the server runs ${running}, but this command is from ${installed}`;
     yield finding('warning', 'versions-differ', text, remedy);
   }
 }

@@ -138,7 +138,7 @@ function describeConfig({ config, settings }: ConfigReadResult): string {
     return `${showKey(key)}=${SHOWN_KEY.test(key) && PLAIN_WORDS.test(value) ? value : HIDDEN}`;
   });
   const settingLines = lines.filter((line) => !/^(server|group|weight)\./.test(line));
-  return [...settingLines, '# The members in force:', configText(config)].join('\n');
+  return [...settingLines, '# The current members:', configText(config)].join('\n');
 }
 
 function describeServers({ views }: Survey, redact: (text: string) => string): string {

@@ -41,7 +41,7 @@ export async function runDoctor(file: string, options: DoctorOptions): Promise<n
       await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
     }
     if (archive !== undefined) {
-      printError(`Wrote ${archive}. It names your hosts; read it before you share it.`);
+      printError(`Wrote ${archive}. It contains host names; review it before you share it.`);
     }
     return findings[0]?.severity === 'error' ? ExitCode.problemFound : ExitCode.ok;
   } catch (error) {

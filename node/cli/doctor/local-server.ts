@@ -10,7 +10,7 @@ import { SettingsError } from '../connection/client-properties.ts';
 import { type Listener, listListeners, type ProcessInfo, readProcess } from './processes.ts';
 
 export interface LocalServer {
-  /** Its `servers` are the members in force, which may differ from those in zoo.cfg. */
+  /** Its `servers` are the current members, which may differ from those in zoo.cfg. */
   readonly config: PeerConfig;
   /** Null if the configuration does not say which server this is. */
   readonly sid: number | null;

@@ -78,8 +78,8 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
       `myid is ${self.sid}, which is the id of ${self.host}, but this board is ` +
       `server.${localMember.sid} (${localMember.host})`;
     const remedy =
-      `write ${localMember.sid} into ${local.config.dataDir}/myid. If the card is a clone, also run ` +
-      'picket set-aside. If it belongs in another board, put it back';
+      `write ${localMember.sid} into ${local.config.dataDir}/myid. If the disk is a clone, ` +
+      'also run picket set-aside. If it belongs in another board, put it back';
     yield finding('error', 'wrong-id', text, remedy);
   }
   for (const { sid, host, contact, addresses, ports } of members) {
@@ -213,8 +213,8 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
     );
   } else if (!isAlive && isRefused) {
     const text =
-      `${server} refuses connections to its ${closedPortsText}, but not to its other port: another ` +
-      'program may hold that one, or a firewall rejects this one';
+      `${server} refuses connections to its ${closedPortsText}, but not to its other port: ` +
+      'another program may be using the open port, or a firewall rejects the closed one';
     yield finding('error', 'port-blocked', text, RUN_DOCTOR_THERE);
   } else {
     const waitsFor = survey.views.get(sid)?.waitsFor;

@@ -206,7 +206,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
       yield finding('error', 'not-serving', text, remedy);
     }
     if (reconfigured?.isMember === false) {
-      const text = `server ${askedSid} is not among the members in force, and has no vote`;
+      const text = `server ${askedSid} is not among the current members, and has no vote`;
       const remedy = 'add it with picket members add, or stop it';
       yield finding('warning', 'members-differ', text, remedy);
     }

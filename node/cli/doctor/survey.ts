@@ -39,7 +39,7 @@ export interface Member extends ServerSpec {
 }
 
 export interface Survey {
-  /** The members in force; empty for a standalone server. */
+  /** The current members; empty for a standalone server. */
   readonly members: readonly Member[];
   /** The result on the local client port. If the server is stopped, another program may respond. */
   readonly own: Contact | undefined;

@@ -115,7 +115,7 @@ async function checkPermission(client: Client): Promise<void> {
 async function checkReachable(ensemble: EnsembleAccess, server: ServerSpec): Promise<void> {
   const { mode, endpoint } = await ensemble.query(server);
   if (mode !== undefined) return;
-  const remedy = 'to move its client port there, add its present address to --server';
+  const remedy = 'if its client port changes, add its current address to --server';
   throw new Failure(
     `server ${server.sid} does not serve at ${formatHostPort(endpoint)}; ${remedy}`,
   );

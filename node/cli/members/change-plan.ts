@@ -113,7 +113,9 @@ function checkJoiningServer(
     listed.quorumPort !== quorumPort ||
     listed.electionPort !== electionPort;
   if (online.has(sid) && isMoved)
-    throw new Failure(`server ${sid} still serves; stop it first, or give the new one another id`);
+    throw new Failure(
+      `server ${sid} is still serving; stop it first, or give the new one another id`,
+    );
   const ports = [quorumPort, electionPort];
   for (const other of current.servers) {
     const port = ports.find((it) => it === other.quorumPort || it === other.electionPort);

@@ -21,7 +21,7 @@ export function addMembersCommand(program: Command, setExitCode: (exitCode: numb
       'forget the last known voters; use only if they are permanently lost',
       false,
     )
-    .addOption(new Option('--json', 'print the members in force as JSON').conflicts('forget'))
+    .addOption(new Option('--json', 'print the current members as JSON').conflicts('forget'))
     .addHelpText('after', '\nExample:\n  picket members /etc/picket/zoo.cfg')
     .action(async (file: string, options: MembersOptions) => {
       const { runMembers } = await import('./members-command.ts');

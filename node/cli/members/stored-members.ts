@@ -45,7 +45,7 @@ export function describeStoredMembers(config: PeerConfig, stored: StoredMembersh
   const pending = parseConfiguration(stored.pending ?? '');
   const note = findMembershipConflict(config, stored) ?? describeOverride(config, inForce);
   return [
-    ...list('Members in force', inForce),
+    ...list('Current members', inForce),
     ...(pending === null ? [] : ['', ...list('Not known to be committed', pending)]),
     '',
     note === null ? `${config.file} has the same members.` : `Note: ${note}.`,

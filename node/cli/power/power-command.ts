@@ -109,7 +109,7 @@ interface Board {
   readonly host: string;
 }
 
-/** The members in force, and any other boards that have a `picket.power.N` key. */
+/** The current members, and any other boards that have a `picket.power.N` key. */
 function listBoards(config: PeerConfig): Board[] {
   const { servers } = readMembersInForce(config) ?? config;
   const others = [...config.power.keys()]

@@ -110,7 +110,7 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   const [best] = ranked;
   if (best === undefined) {
     const remedy = 'Start any other survivors. If there are none, see docs/backup.md';
-    return refuse('no server that answers has usable data', remedy);
+    return refuse('no reachable server has usable data', remedy);
   }
   if (best !== own) {
     const name = `server ${best.sid} (${known.servers.find((it) => it.sid === best.sid)?.host})`;
@@ -202,7 +202,7 @@ function refuseIfIncomparable(
   const [opaqueServer] = opaque;
   if (opaqueServer !== undefined) {
     const remedy =
-      'Give its client port with --server. If it runs ZooKeeper or Picket before 0.3.0, ' +
+      'Pass its client port with --server. If it runs ZooKeeper or Picket before 0.3.0, ' +
       'upgrade it, or switch its board off';
     return refuse(`server ${opaqueServer.sid} is running, but does not report its data`, remedy);
   }

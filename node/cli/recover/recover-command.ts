@@ -165,7 +165,7 @@ async function finish(
         const remedy = `${describeEdit(edit)}. Then run this command again`;
         throw new StorageError('ConfigEditError', problem, remedy);
       }
-      print([`Warning: ${problem}. The new list is in force anyway. ${describeEdit(edit)}.`]);
+      print([`Warning: ${problem}. The new member list applies anyway. ${describeEdit(edit)}.`]);
     }
   }
   removePlan(config.dataDir);

@@ -15,7 +15,10 @@ export function addRecoverCommand(program: Command, setExitCode: (exitCode: numb
     .option('--off <name,...>', 'confirm that these missing boards are off', appendNames)
     .option('--yes', 'go ahead without asking; --off must name each missing board', false)
     .addOption(
-      new Option('--server <host:port,...>', 'survivors with a client port that is not listed'),
+      new Option(
+        '--server <host:port,...>',
+        'addresses of survivors whose client port is not in zoo.cfg',
+      ),
     );
   addConnectionOptions(command, ['tls'])
     .addHelpText('after', '\nExample:\n  picket recover /etc/picket/zoo.cfg')

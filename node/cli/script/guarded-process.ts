@@ -144,7 +144,7 @@ class GuardedProcess {
       const isInDoubt = isError(loss) && loss.reason === 'in-doubt';
       this.handleLockLoss(isError(loss) ? loss.detail : 'the lock was lost', isInDoubt);
     } else if (this.killAtMs !== undefined && performance.now() >= this.killAtMs) {
-      this.handleLockLoss('the wrapper was paused past the deadline of its watchdog', false);
+      this.handleLockLoss('this process was suspended past the deadline of its watchdog', false);
     }
   }
 

@@ -35,8 +35,14 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
     add(...args)
       .usage('[options] <path> -- <command...>')
       .option('--id <text>', 'identifies this contender to others (default: the host name)')
-      .addOption(timeOption('--session-timeout <time>', 'time to replace a failed holder', 1, 10))
-      .option('--foreground', 'keep the terminal; the watchdog then misses child processes', false)
+      .addOption(
+        timeOption('--session-timeout <time>', 'how long until a failed holder is replaced', 1, 10),
+      )
+      .option(
+        '--foreground',
+        'let the command use the terminal; the watchdog then cannot stop its children',
+        false,
+      )
       .option(...NO_LEARN_SERVERS_OPTION)
       .exitOverride((error) => {
         // The usual exit code for invalid arguments could be mistaken for the wrapped command's.

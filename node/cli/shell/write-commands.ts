@@ -24,7 +24,9 @@ const CREATE: Command = {
   async run(context, flags) {
     const [path = '', data = null, aclText] = flags.operands;
     if (aclText !== undefined && !/^\w+:./.test(aclText)) {
-      context.err(`The word after the data is read as an ACL. ${quotingHint('create', flags)}`);
+      context.err(
+        `The argument after the data is parsed as an ACL. ${quotingHint('create', flags)}`,
+      );
     }
     const options: CreateOptions = {
       ...parseCreateMode(flags),

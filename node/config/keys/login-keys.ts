@@ -86,7 +86,7 @@ export function readProviders(settings: Settings): string[] {
     const scheme = PROVIDER_SCHEMES.get(name);
     if (scheme === undefined) {
       const reason = 'Picket does not support custom providers';
-      settings.warn(key, `has no effect: ${reason}: ACLs with their schemes match no client`);
+      settings.warn(key, `has no effect: ${reason}, so ACLs with their schemes match no client`);
     } else if (scheme === 'sasl' && settings.get(JAAS_FILE_KEY) === undefined) {
       settings.warn(key, `no client can log in with SASL; set ${JAAS_FILE_KEY}`);
     }

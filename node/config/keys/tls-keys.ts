@@ -62,7 +62,7 @@ const HANDSHAKE_TIMEOUT_MS = 5000;
 export function readTlsKeys(settings: Settings, prefix: string): TlsConfig {
   const config = readTls(settings, prefix);
   for (const { key, message } of config.problems) {
-    settings.warn(key, `${message}; until then, the ${prefix}* settings are unusable`);
+    settings.warn(key, `${message}; the ${prefix}* settings are unusable until this is fixed`);
   }
   return config;
 }

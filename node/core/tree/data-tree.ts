@@ -156,7 +156,7 @@ export class DataTree {
   }
 
   /**
-   * Writes the quorum configuration in force to the config znode. This is not a
+   * Writes the current quorum configuration to the config znode. This is not a
    * transaction, and the digest excludes that znode. `version` is the zxid of the configuration.
    */
   setConfig(text: string, version: Zxid): void {

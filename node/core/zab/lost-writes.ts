@@ -43,7 +43,7 @@ export function lastBeforeLoss(history: History, committed: Zxid): Zxid | null {
 
 /** The message that other servers report about a server with lost writes after `after`. */
 export function formatLostWrites(after: Zxid, last: Zxid): string {
-  const list = `picket log dump DATADIR --after ${formatZxid(after)} (its log has the paths)`;
+  const list = `picket log dump DATADIR --after ${formatZxid(after)} (its log names DATADIR)`;
   const held = `it holds acknowledged writes that the ensemble has lost, up to ${formatZxid(last)}`;
   return `${held}; list them on that board with: ${list}`;
 }

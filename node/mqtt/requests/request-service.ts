@@ -66,7 +66,7 @@ export class RequestService {
   /** Why requests or replies do not get through; empty if they do. */
   get problem(): string {
     const problem = this.listener?.problem ?? '';
-    return problem === '' ? '' : `the connection for requests has a problem: ${problem}`;
+    return problem === '' ? '' : `request connection: ${problem}`;
   }
 
   report(): RequestsReport {

@@ -135,7 +135,7 @@ export class RejoinBackoff {
     const { reason, recoveredInMs } = this.estimateRecovery(halt.fault, state);
     if (recoveredInMs <= 0) return this.rejoin('the board has recovered', true);
     if (othersHaveLeader() === false)
-      return this.rejoin('the other servers have no leader without it', false);
+      return this.rejoin('the other servers cannot elect a leader without this one', false);
     const remainingMs = timeouts.waitMaxMs - this.sinceHaltMs;
     if (remainingMs <= 0) return this.rejoin('the maximum wait has elapsed', false);
     this.setWait(reason, clock.nowMs() + Math.min(recoveredInMs, remainingMs));

@@ -73,7 +73,9 @@ function decryptKey(data: Buffer, secret: Buffer): Buffer {
     key[at] = key.readUInt8(at) ^ block.readUInt8(at % SHA1_BYTES);
   }
   if (sha1(secret, key).equals(data.subarray(-SHA1_BYTES))) return key;
-  throw new PasswordError("has a key whose password is not the store's (see keytool -keypasswd)");
+  throw new PasswordError(
+    'has a key whose password differs from the store password (see keytool -keypasswd)',
+  );
 }
 
 function sha1(...parts: Buffer[]): Buffer {

@@ -70,9 +70,9 @@ test('a change that makes no sense is refused', () => {
   assert.throws(() => plan({ joining: server(2) }), /member already/);
   assert.throws(() => plan({ promoted: 2 }), /voter already/);
   assert.throws(() => plan({ leaving: 1 }, { servers: [server(1)] }), /only voter/);
-  assert.throws(() => plan({ leaving: 3, joining: MOVED }), /still serves; stop it first/);
+  assert.throws(() => plan({ leaving: 3, joining: MOVED }), /is still serving; stop it first/);
   const joining = { ...server(3), electionPort: 9 };
-  assert.throws(() => plan({ leaving: 3, joining }), /still serves; stop it first/);
+  assert.throws(() => plan({ leaving: 3, joining }), /is still serving; stop it first/);
   assert.throws(() => plan({ leaving: 3, joining: server(3) }), /already has this line/);
   for (const host of ['localhost', '127.0.1.1', '0.0.0.0'])
     assert.throws(() => plan({ joining: { ...server(4), host } }), /use (the|its) host name/);

@@ -81,7 +81,7 @@ describe("the host agent's announcer", () => {
     assert.equal(log.count(/but this host agent runs on that board: check the wiring/), 1);
   });
 
-  it('sends to the members in force after a reconfiguration', async () => {
+  it('sends to the current members after a reconfiguration', async () => {
     const [own, , newcomer] = servers.map((it) => it.electionPort);
     servers.pop();
     await start(KEY);

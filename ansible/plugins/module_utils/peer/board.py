@@ -116,7 +116,7 @@ class Board:
         start = re.search(r'(?m)^\{$', done.stdout)
         if start is None:
             if self.mode() and '--json' in system.run(places.PROGRAM, 'members', '--help'):
-                raise system.Failure(f'The members in force are unknown: {done.stdout.strip()}')
+                raise system.Failure(f'The current members are unknown: {done.stdout.strip()}')
             return None
         report = json.JSONDecoder().raw_decode(done.stdout, start.start())[0]
         servers = zoo_cfg.settings_of('\n'.join(report['lines']))

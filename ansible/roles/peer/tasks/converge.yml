@@ -2,7 +2,7 @@
 - name: Prepare
   ansible.builtin.import_tasks: prepare.yml
 
-- name: Change the members in force
+- name: Change the current members
   ansible.builtin.include_tasks: change.yml
   when: peer_plan.change | default(none) is not none
 

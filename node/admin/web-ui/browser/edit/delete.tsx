@@ -50,7 +50,7 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
           {!isUndoable && (
             <p class="note warn">
               {isRestorable
-                ? 'The subtree is too large for the history. You can undo this only right away.'
+                ? 'The subtree is too large for the history. Undo works only immediately.'
                 : 'This cannot be fully undone: the subtree is too large, or you lack permission ' +
                   'to recreate all of it. Export it first to keep a copy.'}
             </p>
