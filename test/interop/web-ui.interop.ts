@@ -313,7 +313,7 @@ async function testLargeDelete(t: TestContext): Promise<void> {
   await ana.goTo('tree/firmware');
   await ana.click('Delete');
   await ana.logIn();
-  await ana.expectText('only right away');
+  await ana.expectText('only immediately');
   await ana.fill(/^Type/, '/firmware');
   await ana.click('Delete 5 znodes');
   await ana.expectText('Deleted /firmware');

@@ -102,7 +102,8 @@ async function measureAll(
     }
   } finally {
     await tree.remove().catch((error: Error) => {
-      const removeCommand = `${picketInvocation()} cli -server ${names.join(',')} deleteall ${tree.root}`;
+      const shell = `${picketInvocation()} cli -server ${names.join(',')}`;
+      const removeCommand = `${shell} deleteall ${tree.root}`;
       printError(
         `${error.message}; to remove the remaining benchmark znodes, run: ${removeCommand}`,
       );

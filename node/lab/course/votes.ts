@@ -97,7 +97,8 @@ export function createElectionDiagram(election: ElectionRecord): SequenceFigure 
     title: 'The election, vote by vote',
     caption:
       "The servers' actual messages in order of arrival, without duplicates. A vote is " +
-      `(candidate, its last zxid)${isCounterOnly ? '; only the counter of the zxid is shown' : ''}. ` +
+      '(candidate, its last zxid)' +
+      `${isCounterOnly ? '; only the counter of the zxid is shown' : ''}. ` +
       'A board that receives a better vote than its own adopts it and sends it to all others.',
     parties: boards.map((board) => `Board ${board}`),
     steps: [

@@ -145,7 +145,8 @@ function checkTrees(
   if (trees.size < 2 || size < 2) return untestedFinding('there was nothing to compare');
   return heldFinding(
     `${pluralize(size, 'znode')} are identical on ` +
-      `${pluralize(trees.size, 'board')}${journalCount > 1 ? `, and ${journalCount} journals agree` : ''}`,
+      pluralize(trees.size, 'board') +
+      (journalCount > 1 ? `, and ${journalCount} journals agree` : ''),
   );
 }
 

@@ -21,7 +21,7 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
       '        const ended = (this.ended ??= new Set()).add(sid);\n' +
       '        verifier.containsQuorum = (sids) => {\n' +
       '            const all = [...verifier.participants];\n' +
-      '            const left = all.filter((it) => !ended.has(it) || !this.disconnectedSids.has(it));\n' +
+      'const left = all.filter((it) => !ended.has(it) || !this.disconnectedSids.has(it));\n' +
       '            return all.filter((it) => sids.has(it)).length * 2 > left.length;\n' +
       '        };\n        if (this.learner?.leader === sid)',
     narrow: falseGasps,
