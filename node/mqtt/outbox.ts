@@ -155,7 +155,7 @@ export class Outbox {
     });
   }
 
-  /** An UNSUBACK also counts for earlier subscriptions, because a busy broker drops SUBACKs. */
+  /** An UNSUBACK also acknowledges every earlier SUBSCRIBE, because a busy broker drops SUBACKs. */
   private sendUnsubscribe(packet: Packet): void {
     const pendingSubscriptions = [...this.inFlight].filter(({ kind }) => kind === 'subscribe');
     packet.send(() => {

@@ -112,7 +112,7 @@ export class ProcessEnsemble implements TestEnsemble {
     if (client.state === 'closed') throw new PicketError('Closed');
     if (sessionId !== null) {
       // Closing the session from outside would be faster, but it would delete a lock's znode
-      // before the holder's signal aborts, which a real expiry never does.
+      // before its holder learns that the lock is lost, which a real expiry never does.
       const isGone = async (): Promise<boolean> => {
         if (client.sessionId === sessionId) return false;
         const dumps = await this.queryAll('dump');

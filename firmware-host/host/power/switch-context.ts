@@ -16,7 +16,7 @@ export interface SwitchContext {
   readonly ensemble: EnsembleProbe;
   readonly agents: RemoteAgents;
   readonly createLivenessProbe: (sid: number) => Promise<LivenessProbe>;
-  /** If the MQTT broker for a board's relay runs on that same board, its URL; otherwise null. */
+  /** The URL of the relay's MQTT broker if it runs on the board being switched; otherwise null. */
   readonly findBrokerOnBoard: (sid: number) => Promise<string | null>;
   /** The id of a server's latest incarnation, as known to the local server. */
   readonly incarnationOf: (sid: number) => string | null;

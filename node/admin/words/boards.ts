@@ -31,7 +31,7 @@ export interface BoardsView extends EnsembleView {
   readonly refusals?: readonly string[];
   /** The leader or learners that use a different cluster key; absent if none. */
   readonly otherKeySids?: readonly number[];
-  /** The id of the ensemble that this server's data belongs to; absent until it is final. */
+  /** The id of the ensemble that this server's data belongs to; absent until the id is final. */
   readonly ensembleId?: string;
   /** Reachable servers whose data belongs to another ensemble; absent if none. */
   readonly foreignServers?: readonly Pick<ForeignServer, 'sid' | 'ensembleId'>[];

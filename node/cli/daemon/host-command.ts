@@ -90,7 +90,7 @@ function serverCommand(file: string): readonly string[] {
   return [process.execPath, ...process.execArgv, MAIN_FILE, 'server', file];
 }
 
-/** The components that run in addition to managing the server, in start order. */
+/** The host agent's components other than the server launcher, in start order. */
 function createComponents(
   context: HostContext,
   announcer: Announcer,

@@ -94,7 +94,7 @@ function* stoppedFindings(local: LocalServer, survey: Survey): Findings {
       : 'read journalctl -u picket, then start it: sudo systemctl start picket';
   const userHint =
     user?.isGuessed && user.uid === 0
-      ? ' . If it does not run as root, examine it with --user'
+      ? ' (if the server does not run as root, run doctor again with --user)'
       : '';
   const remedy = `${exit?.remedy === undefined ? '' : `${exit.remedy}; `}${start}${userHint}`;
   const text = [`${subject} is not running`, ...reasons].join('; ');
@@ -165,8 +165,8 @@ export function* portFindings(
     if (purpose === 'election' && otherSid === sid) {
       const duplicate = `myid is ${sid}, but another server already runs with that id: ${text}`;
       const remedy =
-        `write this server's own id into ${config.dataDir}/myid. If dataDir was changed in ` +
-        'zoo.cfg, or the other server is a leftover, stop that one';
+        `write this server's own id into ${config.dataDir}/myid. If the other process is an ` +
+        'old instance of this server, such as one started before dataDir changed, stop it instead';
       yield finding('error', 'duplicate-id', duplicate, remedy);
     } else {
       const remedy = `stop that process, or change ${portKey}`;
@@ -183,7 +183,8 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
     const { role, health, reason = '', certificates = [] } = boardOf(survey, sid) ?? {};
     if (role === 'waiting' || (health === 'degraded' && role !== 'offline')) {
       const text = `server ${sid} is ${role === 'waiting' ? 'not voting' : 'degraded'}: ${reason}`;
-      const remedy = `fix the fault; picket board${isSelf ? '' : ' there'} shows the readings`;
+      const where = isSelf ? '' : ' on that board';
+      const remedy = `fix the fault; to see the readings, run picket board${where}`;
       // Use `peer-board` even for this server, so that local sensor and disk tests rank higher.
       yield finding('error', 'peer-board', text, remedy);
     }
@@ -215,7 +216,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
   }
   for (const [reason, bridgeSids] of sidsByReason) {
     const servers = formatServers(bridgeSids.sort((a, b) => a - b));
-    const remedy = 'check that the MQTT broker runs, and picket.mqtt.url, its login and its ACL';
+    const remedy = 'check that the broker runs; then check picket.mqtt.url, the login and the ACL';
     const text = `the MQTT bridge of ${servers} has a problem: ${reason}`;
     yield finding('error', 'mqtt', text, remedy);
   }

@@ -64,7 +64,7 @@ function describeVoters(config: PeerConfig, lists: readonly VoterList[]): string
     ...head,
     '',
     'The server waits for a majority of each list. If zoo.cfg is out of date, correct it.',
-    'If too many of the other servers are permanently lost: picket recover',
+    'If too many of the other servers are permanently lost, run picket recover to forget them.',
     ...DATA_LOSS_WARNING,
   ];
 }

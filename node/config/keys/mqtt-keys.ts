@@ -7,7 +7,7 @@ import { BASE_RULE, DEFAULT_BASE, isValidBaseTopic, REPLAY_BYTES_DEFAULT } from 
 import { readMqttTls } from './mqtt-tls-keys.ts';
 import { readMqttWrites, WRITABLE_KEY } from './mqtt-write-keys.ts';
 
-/** The keys below `picket.mqtt.` that have no effect without a broker, apart from those for TLS. */
+/** The keys below `picket.mqtt.` that need a broker. `readMqttTls` checks those for TLS. */
 const BRIDGE_KEYS = [
   'topic',
   'username',

@@ -1,4 +1,4 @@
-/** The keys for writing over MQTT, and the login that its requests use. */
+/** The zoo.cfg keys for MQTT writes, including the login that those writes use. */
 import { createHash } from 'node:crypto';
 import { isInSubtree } from '../../core/tree/path.ts';
 import type { MqttConfig, PeerConfig } from '../peer-config.ts';
@@ -39,7 +39,8 @@ export function checkMqttWrites(settings: Settings, config: PeerConfig): void {
     );
   }
   if (!config.extendedTypesEnabled) {
-    settings.warn(WRITABLE_KEY, 'writes with an id are refused; set extendedTypesEnabled=true');
+    const problem = 'writes with a request id are refused, because their receipts are TTL znodes';
+    settings.warn(WRITABLE_KEY, `${problem}; set extendedTypesEnabled=true`);
   }
   if (config.skipAcl) {
     settings.warn(WRITABLE_KEY, 'no ACL protects these paths from MQTT clients; remove skipACL');

@@ -28,7 +28,7 @@ function readUps(settings: Settings): UpsConfig | undefined {
   if (match !== undefined && port > 0 && port <= PORT_MAX) {
     return { name, host: host.replace(/^\[|\]$/g, ''), port };
   }
-  settings.problem(key, 'must be like ups, ups@host or ups@host:3493, as for upsc');
+  settings.problem(key, 'must be NAME[@HOST[:PORT]] as for upsc, such as myups@nas:3493');
   return undefined;
 }
 

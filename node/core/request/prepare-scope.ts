@@ -26,7 +26,7 @@ export interface PrepareContext {
   readonly timeMs: number;
   /** The session tracker's result: `ok`, `sessionExpired` or `sessionMoved`. */
   readonly sessionError: ErrorCode;
-  /** Set for a local session, which may write but cannot own ephemerals. */
+  /** The error for creating an ephemeral. Set for a local session, which cannot own one. */
   readonly ephemeralError?: ErrorCode;
 }
 

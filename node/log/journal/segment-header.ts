@@ -4,7 +4,7 @@
  * The header has the first block to itself and is flushed before the file is renamed, so an invalid
  * header means corruption, never a torn write. It records the owner's sid and the segment's layout.
  *
- * The `begin` record is written in the first batch, after that batch's `mark` record. It links to
+ * The `begin` record follows the `mark` record that starts the first batch. `begin` links to
  * the previous segment and stores the journal state at that point, so that earlier segments can be
  * purged. Anything after `previous.end` in the previous segment is ignored. The `begin` record thus
  * seals the previous segment, so switching segments needs no extra flush that would delay writes.

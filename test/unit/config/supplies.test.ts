@@ -34,7 +34,7 @@ describe('picket.ups', () => {
 
   for (const text of ['@nas', 'a b@nas', 'ups@', 'ups@nas:0', 'ups@nas:70000', 'ups@a@b']) {
     it(`rejects ${text}`, () => {
-      assert.throws(() => load(`picket.ups=${text}`), /picket\.ups=.*must be like ups, ups@host/);
+      assert.throws(() => load(`picket.ups=${text}`), /picket\.ups=.*must be NAME.*upsc/);
     });
   }
 });

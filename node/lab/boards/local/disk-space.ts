@@ -1,4 +1,4 @@
-/** Checks local free space, so that a full disk aborts the run instead of failing a guarantee. */
+/** Checks free space, so that a full disk aborts the run and is not reported as a violation. */
 import { OsDisk } from '../../../log/os-disk.ts';
 import { BoardsError, DISK_REMEDY } from '../boards.ts';
 import { runsDirectory } from '../cleanup/trust.ts';
