@@ -68,8 +68,8 @@ export const RECONFIG_BUGS: readonly Bug[] = [
     file: 'core/zab/learner/synchronization',
     from: 'configurations.propose(offered);',
     to: 'configurations.adopt(offered.text);',
-    narrow,
-    seedsMax: 30,
+    test: 'unit/core/zab/reconfiguration',
+    seedsMax: 0,
   },
   {
     name: 'snapshot-hides-a-reconfiguration',
