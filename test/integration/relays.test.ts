@@ -331,7 +331,7 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
     const problem = () => relay.isOn().then(() => undefined, String);
     assert.match(
       await until('the relay query to fail', 20_000, problem),
-      /does not receive|does not respond/,
+      /receives no data|does not respond/,
     );
   });
 

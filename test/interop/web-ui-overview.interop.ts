@@ -123,7 +123,7 @@ interopTest('the overview of the web UI', ['chromium'], async (t) => {
     await ensemble.kill(other);
     const newUser = await BrowserUser.open(t, browser, user.base, PHONE);
     await newUser.expectText(/Last seen at \d\d:\d\d:\d\d/, cardOf(other));
-    await newUser.expectText(`The quorum lacks server ${other}.`, cardOf(leader));
+    await newUser.expectText(`The quorum is already without server ${other}.`, cardOf(leader));
     await newUser.expectText(`Server ${other} went offline.`, '[aria-label="Latest events"]');
     const lane = newUser.page.getByRole('list', { name: `Server ${other} over time` });
     await lane.getByRole('listitem', { name: /^Offline from \d\d:/ }).waitFor();

@@ -451,6 +451,9 @@ describe('the keys for writing', () => {
     assert.deepEqual(load(LOGIN).warnings, []);
     assert.match(load('picket.mqtt.loginFile=login').warnings.join(), /no effect without/);
     assert.match(load(`${WRITABLE}\nskipACL=yes`).warnings.join(), /no ACL protects these paths/);
-    assert.match(load(`${WRITABLE}\nextendedTypesEnabled=false`).warnings.join(), /with an id/);
+    assert.match(
+      load(`${WRITABLE}\nextendedTypesEnabled=false`).warnings.join(),
+      /with a request id/,
+    );
   });
 });

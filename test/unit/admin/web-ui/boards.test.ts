@@ -58,7 +58,10 @@ test('a board is called safe to take down only on the word of the leader, or as 
   };
   assert.match(verdictOn({}), /^Safe.*keep the quorum/);
   assert.match(verdictOn({}, {}, 1), /^Safe.*another voter would lead/);
-  assert.match(verdictOn({ isSpare: false }, { role: 'offline' }), /^Not safe.*lacks server 3/);
+  assert.match(
+    verdictOn({ isSpare: false }, { role: 'offline' }),
+    /^Not safe.*already without server 3/,
+  );
   assert.match(verdictOn({ isSpare: false }, { isObserver: true }), /^Not safe.*too few/);
   assert.match(verdictOn({ isSpare: null }, { isSpare: null }, 3), /^May not be safe/);
   assert.match(verdictOn({ isSpare: null }), /^Not a member/);

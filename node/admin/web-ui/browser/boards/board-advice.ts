@@ -38,7 +38,7 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
     .filter((it) => it !== board && !it.isObserver && !isOnline(it))
     .map(({ sid }) => sid);
   if (absent.length === 0) return unsafe('the other voters are too few for a quorum');
-  return unsafe(`already unavailable: ${formatServers(absent)}`);
+  return unsafe(`the quorum is already without ${formatServers(absent)}`);
 }
 
 /**
