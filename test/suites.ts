@@ -144,7 +144,7 @@ const SUITES: Readonly<Record<string, Suite>> = {
     steps: [`${INSTALL} mosquitto nodeRed`, 'mqtt/node-red'],
   },
   provisioning: {
-    about: 'package and playbooks on boards that boot systemd; root, 1 hour [TRIAL --only PATTERN]',
+    about: 'package and playbooks on boards with systemd; root, 2 hours [TRIAL --only PATTERN]',
     steps: ['provisioning/main'],
   },
   arm: {
