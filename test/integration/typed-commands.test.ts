@@ -38,7 +38,8 @@ async function shell(input: string | Buffer): Promise<string> {
   const file = path.join(home.dir, 'commands');
   fs.writeFileSync(file, input);
   const command = [process.execPath, MAIN, 'cli', '-server', server];
-  return (await awaitExit(new Program('sh', ['-c', '"$@" < "$0"', file, ...command]))).output;
+  // One pipe for both streams keeps their lines in order.
+  return (await awaitExit(new Program('sh', ['-c', '"$@" < "$0" 2>&1', file, ...command]))).output;
 }
 
 function runOnTerminal(...args: string[]): Promise<string> {
