@@ -83,6 +83,8 @@ export class SteeringProxy {
     });
     socket.pipe(upstream).pipe(socket);
     upstream.on('error', () => this.drop(connection));
+    // Nothing reads the socket after this, so a late request would hide the client's close.
+    upstream.on('close', () => socket.destroySoon());
     socket.on('error', () => undefined);
     socket.on('close', () => {
       this.connections.delete(connection);
