@@ -137,9 +137,10 @@ test('a server that skips a stage stays out, and says why', async () => {
   const downsBefore = countDowns();
   await awaitWaitReason(ensemble, 3, /cannot connect to servers 1 and 2: TLS is required there/);
   assert.equal(countDowns(), downsBefore, 'a refusal is one line, not one for each retry');
-  await restartWith(ensemble, 1, stageLines('prefer'), false);
   await restartWith(ensemble, 2, stageLines('off'), false);
   await ensemble.awaitServing([2, 3]);
+  // Only now: as the leader, server 1 would dial nobody, and `prefer` accepts plain connections.
+  await restartWith(ensemble, 1, stageLines('prefer'), false);
   await awaitWaitReason(ensemble, 1, /TLS with the cluster key is not accepted there/);
   // Server 1 does not dial the election port of a server that has connected to it first.
   tls.connect(ensemble.server(2).electionPort, '127.0.0.1').on('error', () => undefined);
