@@ -74,6 +74,8 @@ const ZERO = 0x30;
 function parseV6(text: string): readonly number[] | null {
   const halves = text.split('::');
   if (halves.length > 2) return null;
+  // An embedded IPv4 address must come last.
+  if (halves.length === 2 && halves[0]?.includes('.')) return null;
   const [head, tail] = [parseGroups(halves[0] ?? ''), parseGroups(halves[1] ?? '')];
   if (head === null || tail === null) return null;
   const missing = 16 - head.length - tail.length;

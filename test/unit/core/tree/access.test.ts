@@ -81,6 +81,7 @@ for (const text of [
   '1::2::3',
   '1:2:3:4:5:6:7:8:9',
   'g::1',
+  '1.2.3.4::',
   '1:2:3:4:5:6:7::8',
 ]) {
   test(`${JSON.stringify(text)} is not a valid address`, () => {
