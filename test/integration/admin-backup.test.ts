@@ -19,6 +19,7 @@ import {
   SUPER_LOGIN,
   withLogin,
 } from '../helpers/admin/admin-port.ts';
+import { PASSWORDS, writeJaasFile } from '../helpers/clients/login-client.ts';
 import { LOAD, Writer } from '../helpers/clients/writer.ts';
 import { eventually } from '../helpers/net/ports.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -51,7 +52,8 @@ describe('a backup over HTTP', () => {
 
   before(async () => {
     const limits = ['admin.rateLimiterIntervalInMS=0', 'picket.tree.bytesMax=32000000'];
-    source = await PicketEnsemble.start(1, { config: [...ADMIN_CONFIG, ...limits] });
+    const sasl = [`picket.sasl.jaasFile=${writeJaasFile(home.dir)}`, 'letAnySaslUserDoX=staff'];
+    source = await PicketEnsemble.start(1, { config: [...ADMIN_CONFIG, ...limits, ...sasl] });
     port = await awaitAdminPort(source, 1);
     client = new ZooKeeperClient({ connectString: source.connectString });
     await client.connect();
@@ -79,6 +81,17 @@ describe('a backup over HTTP', () => {
     assert.deepEqual([await status(proxied), await status(ana)], [403, 200]);
     await client.setAcl('/', OPEN_ACL_UNSAFE);
     assert.equal(await status(ana), 401);
+  });
+
+  it('applies letAnySaslUserDoX to the znodes that a remote caller must read', async () => {
+    await client.delete('/bob');
+    const saslAcl = (id: string) => [{ perms: Perms.all, id: { scheme: 'sasl', id } }];
+    const proxied = withLogin(`ana:${PASSWORDS.ana}`, { via: 'proxy' });
+    await client.setAcl('/', [...OPEN_ACL_UNSAFE, ...saslAcl('ana')]);
+    await client.create('/staff', '', { acl: saslAcl('staff') });
+    assert.equal(await status(proxied), 200);
+    await client.create('/bob', '', { acl: saslAcl('bob') });
+    assert.equal(await status(proxied), 403);
   });
 
   it('is not imported if it is truncated, an error response, or part of a data directory', async () => {

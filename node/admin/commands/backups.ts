@@ -62,7 +62,7 @@ export class Backups {
     const { ids } = exchange.caller();
     const { config, replica } = this.runtime;
     for (const acl of replica.tree.aclLists()) {
-      if (config.skipAcl || checkAcl(acl, Perms.read, ids)) continue;
+      if (config.skipAcl || checkAcl(acl, Perms.read, ids, config.logins.anySaslUser)) continue;
       const remedy = 'download the backup from localhost';
       throw new HttpError(403, `Not authorized: you cannot read every znode; ${remedy}`);
     }
