@@ -195,16 +195,17 @@ function checkLongestPause(
     fromMs,
     ms: (times[index + 1] ?? Math.max(fromMs, settlingMs)) - fromMs,
   }));
-  const longest = pauses.reduce((a, b) => (b.ms > a.ms ? b : a));
+  const unexplained = pauses.filter(
+    ({ fromMs, ms }) => ms > limitMs && clock.stalledMs(fromMs, fromMs + ms) === 0,
+  );
+  const isBroken = unexplained.length > 0;
+  const longest = (isBroken ? unexplained : pauses).reduce((a, b) => (b.ms > a.ms ? b : a));
   const text =
     `the longest pause lasted ${formatElapsed(longest.ms)}, from ` +
     `${formatRunTime(longest.fromMs)}`;
   if (longest.ms <= limitMs) return heldFinding(text);
-  const unexplained = pauses.find(
-    ({ fromMs, ms }) => ms > limitMs && clock.stalledMs(fromMs, fromMs + ms) === 0,
-  );
-  return unexplained
-    ? brokenFinding([text], unexplained.fromMs)
+  return isBroken
+    ? brokenFinding([text], longest.fromMs)
     : untestedFinding(`${text}, but the lab itself was stalled by load on this machine`);
 }
 

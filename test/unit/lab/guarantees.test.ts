@@ -180,6 +180,14 @@ test('a fault lasts until its guarantees are met, and lab stalls break none', ()
     );
 });
 
+test('a broken pause limit describes the pause that broke it, not one during a lab stall', () => {
+  const run = createObservations(PAUSE, [write(0, 1), write(9000, 1), write(11_000, 1)]);
+  const clock = { stalledMs: (fromMs: number) => (fromMs < 9000 ? 8000 : 0) };
+  const finding = checkFaultGuarantees({ ...run, clock })[PAUSE];
+  assert.equal(finding?.atMs, 9010);
+  assert.match(finding.evidence.join(), /lasted 2(\.0+)? s/);
+});
+
 test('without a journal, the trees reveal lost, replaced and duplicated writes', () => {
   const builder = new HistoryBuilder();
   builder.addResponse(
