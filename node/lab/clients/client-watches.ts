@@ -1,10 +1,10 @@
 /** Tracks a client's watches, so that it can restore them on another connection. */
+import { ErrorCode } from '../../core/request/error-code.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import type { SetWatchesRequest } from '../../core/request/requests.ts';
+import { WatchEventType } from '../../core/tree/watches/watches.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { Operation } from './history.ts';
-
-const CHILDREN_CHANGED = 4;
 
 export class ClientWatches {
   private readonly data = new Set<string>();
@@ -17,18 +17,18 @@ export class ClientWatches {
     if (request.type === OpCode.getChildren || request.type === OpCode.getChildren2) {
       if (exists) this.child.add(request.path);
     } else if (exists) this.data.add(request.path);
-    // Only NoNode sets an exists watch; NoAuth does not.
-    else if (request.type === OpCode.exists && outcome.type === 'error' && outcome.err === -101) {
-      this.exist.add(request.path);
+    else if (request.type === OpCode.exists && outcome.type === 'error') {
+      // Only NoNode sets an exists watch; NoAuth does not.
+      if (outcome.err === ErrorCode.noNode) this.exist.add(request.path);
     }
   }
 
   onEvent(type: number, path: string): void {
-    if (type === CHILDREN_CHANGED) this.child.delete(path);
+    if (type === WatchEventType.childrenChanged) this.child.delete(path);
     else {
       this.data.delete(path);
       this.exist.delete(path);
-      if (type === 2) this.child.delete(path);
+      if (type === WatchEventType.deleted) this.child.delete(path);
     }
   }
 
