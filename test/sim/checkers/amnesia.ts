@@ -16,11 +16,18 @@ export class Amnesia implements Checker {
   /** For each board that lost its data: the first zxid proposed after UPTODATE, or null. */
   private readonly amnesicBoards = new Map<SimBoard, Zxid | null>();
   private readonly cards = new Map<SimBoard, unknown>();
+  private hasCommitted = false;
 
   onStart(board: SimBoard): void {
     const isNew = board.isCardEmpty && this.cards.get(board) !== board.drive;
     this.cards.set(board, board.drive);
+    // Before the first commit there is no data to lose, and the rule for a first start applies.
+    if (!this.hasCommitted) return;
     if (isNew || this.amnesicBoards.has(board)) this.amnesicBoards.set(board, null);
+  }
+
+  beforeApply(): void {
+    this.hasCommitted = true;
   }
 
   onZabStep(board: SimBoard, input: Input, outputs: readonly Output[]): void {
