@@ -122,12 +122,19 @@ async function install(board: BoardShell, file: string): Promise<void> {
     sync -f /etc /var/lib/picket`);
 }
 
+/** The limit is for an idle process: after load, V8 can take minutes to shrink its heap. */
 async function assertSmall(t: TestContext, unit: string): Promise<void> {
-  const usage = await arm.sh(`cat /proc/$(systemctl show --value -p MainPID ${unit})/smaps_rollup`);
-  const residentMib = readBytes(usage, 'Rss') / MIB;
-  const hugeMib = readBytes(usage, 'AnonHugePages') / MIB;
-  t.diagnostic(`${unit}: ${residentMib.toFixed(0)} MiB resident, ${hugeMib} MiB in huge pages`);
-  assert.ok(hugeMib < HUGE_PAGE_MIB && residentMib <= RESIDENT_MIB_MAX, `${unit} uses:\n${usage}`);
+  const command = `cat /proc/$(systemctl show --value -p MainPID ${unit})/smaps_rollup`;
+  let [residentMib, hugeMib] = [0, 0];
+  await until(`${unit} to use at most ${RESIDENT_MIB_MAX} MiB`, EMULATED_TIMEOUT_MS, async () => {
+    const usage = await arm.sh(command);
+    residentMib = readBytes(usage, 'Rss') / MIB;
+    hugeMib = readBytes(usage, 'AnonHugePages') / MIB;
+    assert.ok(hugeMib < HUGE_PAGE_MIB, `${unit} uses a huge page:\n${usage}`);
+    return residentMib <= RESIDENT_MIB_MAX;
+  }).finally(() => {
+    t.diagnostic(`${unit}: ${residentMib.toFixed(0)} MiB resident, ${hugeMib} MiB in huge pages`);
+  });
 }
 
 async function assertMemoryLimit(): Promise<void> {
