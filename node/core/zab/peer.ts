@@ -101,8 +101,9 @@ export class ZabPeer {
   private get electionConfig(): ElectionConfig {
     const { config, members, affiliations } = this.ctx;
     const mayElect = (sid: number): boolean => affiliations.mayElect(sid);
+    const isZooKeeperLooking = (): boolean => affiliations.isZooKeeperLooking;
     const { verifier, joinVerifier } = members;
-    const electionConfig = { ...config, verifier, joinVerifier, mayElect };
+    const electionConfig = { ...config, verifier, joinVerifier, mayElect, isZooKeeperLooking };
     return this.exchange?.adaptElection(electionConfig) ?? electionConfig;
   }
 
