@@ -54,8 +54,9 @@ process.on('exit', () => {
   killAll();
   for (const file of claims) fs.rmSync(file, { force: true });
 });
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  process.once(signal, () => {
+// The listeners stay registered, so that a second signal cannot abort the exit handlers.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  process.on(signal, () => {
     killAll();
     process.exit(1);
   });

@@ -14,15 +14,18 @@ export function runCommand(program: string, ...args: readonly string[]): string 
   throw new Error(`${program} ${args.join(' ')}: ${text}`);
 }
 
-/** Ignores failures; for cleanup. */
+/** For cleanup: ignores failures, and runs in a new session, which Ctrl-C does not reach. */
 export function tryCommand(program: string, ...args: readonly string[]): string {
-  return spawnSync(program, args, { encoding: 'utf8', timeout: TIMEOUT_MS }).stdout ?? '';
+  const command = ['--wait', program, ...args];
+  return spawnSync('setsid', command, { encoding: 'utf8', timeout: TIMEOUT_MS }).stdout ?? '';
 }
 
 /** Unmounts whatever is mounted below a directory, and removes it. */
 export function removeDisks(dir: string): void {
   for (const line of fs.readFileSync('/proc/self/mounts', 'utf8').split('\n')) {
-    const mountPoint = line.split(' ')[1] ?? '';
+    const mountPoint = (line.split(' ')[1] ?? '').replace(/\\([0-7]{3})/g, (_, octal: string) =>
+      String.fromCharCode(Number.parseInt(octal, 8)),
+    );
     if (mountPoint.startsWith(`${dir}/`)) tryCommand('umount', '-l', mountPoint);
   }
   fs.rmSync(dir, { recursive: true, force: true });
