@@ -8,6 +8,7 @@ import { formatMarkdown } from './table.ts';
 export const PAGE = 'docs/benchmarks.md';
 const END = '<!-- end -->';
 const KINDS = 3;
+const ROUNDS_MIN = 3;
 
 export function rewritePage(edit: (page: string) => string): void {
   const file = path.join(REPO_DIR, PAGE);
@@ -15,10 +16,11 @@ export function rewritePage(edit: (page: string) => string): void {
 }
 
 /** Throws unless `results` can replace a table without losing any of its figures. */
-export function expectComplete({ isPartial, kinds, problems }: Results): void {
+export function expectComplete({ isPartial, kinds, problems, rounds }: Results): void {
   const [problem] = problems;
   if (problem !== undefined) throw new Error(`--docs needs a run without failures: ${problem}`);
   if (isPartial) throw new Error('--docs needs a run of all tests: name no test');
+  if (rounds < ROUNDS_MIN) throw new Error(`--docs needs at least ${ROUNDS_MIN} rounds`);
   if (kinds.length < KINDS)
     throw new Error('--docs needs Picket, ZooKeeper and etcd: install them, and omit --servers');
 }

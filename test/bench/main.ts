@@ -9,7 +9,13 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { errorMessage } from '../../node/core/system-error.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
-import { BOARD_NAMES, boardModel, boardsMissing, DEFAULT_MIPS } from './board-model.ts';
+import {
+  BOARD_NAMES,
+  type BoardModel,
+  boardModel,
+  boardsMissing,
+  DEFAULT_MIPS,
+} from './board-model.ts';
 import { BOARD_TEST_NAMES, Campaign, RATE_FIGURE, TEST_NAMES } from './campaign.ts';
 import { renderSvg } from './chart.ts';
 import { log, parsePositive, parseRounds, print, runMain } from './command-line.ts';
@@ -48,7 +54,7 @@ function parseOptions() {
     allowPositionals: true,
     options: {
       board: { type: 'string' },
-      mips: { type: 'string', default: String(DEFAULT_MIPS) },
+      mips: { type: 'string' },
       warmup: { type: 'string' },
       node: { type: 'string' },
       quick: { type: 'boolean', default: false },
@@ -88,9 +94,21 @@ function selectKinds(build: PicketBuild, servers: string | undefined): ServerKin
   return [picketKind(PICKET_KIND, build), zookeeper, etcd].filter((kind) => {
     if (requested !== undefined && !requested.includes(kind.name.toLowerCase())) return false;
     const skipReason = kind.skipReason();
-    if (skipReason !== undefined) log(`without ${kind.name}: ${skipReason}`);
-    return skipReason === undefined;
+    if (skipReason === undefined) return true;
+    if (requested !== undefined) throw new Error(`cannot run ${kind.name}: ${skipReason}`);
+    log(`without ${kind.name}: ${skipReason}`);
+    return false;
   });
+}
+
+function selectBoard({ board, mips }: Options): BoardModel | undefined {
+  if (board === undefined) {
+    if (mips !== undefined) throw new Error('--mips needs --board');
+    return undefined;
+  }
+  const model = boardModel(board, mips === undefined ? DEFAULT_MIPS : parsePositive('mips', mips));
+  if (mips === undefined) log(`assuming --mips ${DEFAULT_MIPS}; see ${PAGE} to measure it`);
+  return model;
 }
 
 async function measure(values: Options): Promise<Results> {
@@ -99,8 +117,7 @@ async function measure(values: Options): Promise<Results> {
   const seconds = parsePositive('seconds', values.seconds ?? (values.quick ? '1.5' : '3'));
   const warmup =
     values.warmup === undefined ? {} : { warmupSeconds: parsePositive('warmup', values.warmup) };
-  const mips = parsePositive('mips', values.mips);
-  const board = values.board === undefined ? undefined : boardModel(values.board, mips);
+  const board = selectBoard(values);
   useScratchDirectory();
   const skipReason = board === undefined ? undefined : boardsMissing(board);
   if (skipReason !== undefined) throw new Error(`--board cannot be used here: ${skipReason}`);
@@ -119,7 +136,7 @@ async function measure(values: Options): Promise<Results> {
       }
     },
   });
-  if (values.docs) expectComplete(campaign.results);
+  if (values.docs) expectComplete({ ...campaign.results, rounds });
   return await campaign.run();
 }
 
@@ -135,6 +152,8 @@ function load(file: string): Results {
 function expectWritable(option: string, file: string | undefined): void {
   if (file === undefined) return;
   try {
+    if (fs.statSync(file, { throwIfNoEntry: false })?.isDirectory())
+      throw new Error('it is a directory');
     fs.accessSync(fs.existsSync(file) ? file : path.dirname(file), fs.constants.W_OK);
   } catch (error) {
     throw new Error(`--${option} cannot write ${file}: ${errorMessage(error)}`);

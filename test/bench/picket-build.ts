@@ -45,7 +45,8 @@ export class PicketBuild {
     const args = ['rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`];
     const { status, stdout, stderr } = spawnSync('git', args, { cwd: REPO_DIR, encoding: 'utf8' });
     if (status !== 0) {
-      const remedy = '--against takes a released version or a commit, and needs a full clone';
+      const versions = RELEASES.map(({ version }) => version).join(', ');
+      const remedy = `--against takes ${versions} or a commit, and needs a full clone`;
       throw new Error(`cannot find '${name}': ${remedy}\n${stderr}`.trim());
     }
     return new PicketBuild(buildReleased({ commit: stdout.trim() }).directory, this.node);

@@ -81,6 +81,9 @@ async function main(): Promise<void> {
     settleSeconds: parsePositive('settle', values.settle),
     seconds: parsePositive('idle', values.idle),
   };
+  if (idleTimes.seconds < 1) throw new Error('--idle must be at least 1 second');
+  if (values.against === '0.1.0' && parts.includes('idle'))
+    throw new Error('0.1.0 has no host agent, so only the part `load` can run');
 
   useScratchDirectory();
   const current = await PicketBuild.current(values.node);
