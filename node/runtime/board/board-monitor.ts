@@ -31,6 +31,11 @@ import {
 
 /** Keeps two hot boards from passing leadership back and forth. */
 const TRANSFER_INTERVAL_MS = 600_000;
+/**
+ * A slow flush turns a transfer into an election, which this server wins again if the others
+ * decline to lead. It then retries after this delay, doubled for each attempt.
+ */
+const TRANSFER_RETRY_MS = 30_000;
 /** Delays a leadership transfer until any other boards with the same fault have reported it. */
 const SHARED_FAULT_WINDOW_MS = 3000;
 const UNSAFE_REASON = 'the others could not tolerate another failure';
@@ -79,6 +84,8 @@ export class BoardMonitor {
   private isHaltDenied = false;
   private haltSuppressedUntilMs = Number.NEGATIVE_INFINITY;
   private readonly transferredAtMs = new Map<SignalName, number>();
+  /** The last transfer, until this server follows another one. */
+  private pendingTransfer: { signal: SignalName; atMs: number; retryMs: number } | null = null;
   private isStopped = false;
   private cancelPoll: Cancel | null = null;
 
@@ -205,6 +212,10 @@ export class BoardMonitor {
       celsius: celsiusOf(state),
       asksToGo: this.requestsHalt,
     });
+    if (this.pendingTransfer !== null && server.role === 'following') {
+      this.transferredAtMs.set(this.pendingTransfer.signal, this.pendingTransfer.atMs);
+      this.pendingTransfer = null;
+    }
     if (fault !== undefined && server.role === 'leading') this.maybeTransferLeadership(fault);
   }
 
@@ -254,7 +265,11 @@ export class BoardMonitor {
     if (nowMs - this.degradedSinceMs < SHARED_FAULT_WINDOW_MS) return;
     const lastMs = this.transferredAtMs.get(signal) ?? Number.NEGATIVE_INFINITY;
     if (nowMs - lastMs < TRANSFER_INTERVAL_MS || !this.options.boards.hasHealthyCandidate()) return;
-    this.transferredAtMs.set(signal, nowMs);
+    const pending = this.pendingTransfer;
+    if (pending !== null && nowMs - pending.atMs < pending.retryMs) return;
+    const retryMs =
+      pending === null ? TRANSFER_RETRY_MS : Math.min(2 * pending.retryMs, TRANSFER_INTERVAL_MS);
+    this.pendingTransfer = { signal, atMs: nowMs, retryMs };
     this.options.server.transferLeadership(reason);
   }
 }

@@ -157,9 +157,21 @@ describe('the board monitor', () => {
     assert.equal(fixture.transfers.length, 1);
     await fixture.poll({ signal: 'voltage' });
     assert.equal(fixture.transfers.length, 2, 'each cause has its own interval');
+    await fixture.poll({ signal: 'voltage' });
     fixture.isLeading = true;
     await fixture.poll({}, 12);
     assert.equal(fixture.transfers.length, 3);
+  });
+
+  it('retries a leadership transfer that left it the leader, at growing intervals', async () => {
+    const fixture = new Fixture();
+    const attemptSeconds: number[] = [];
+    for (let second = 0; second < 1600; second += 1) {
+      fixture.isLeading = true;
+      await fixture.poll({});
+      if (!fixture.isLeading) attemptSeconds.push(second);
+    }
+    assert.deepEqual(attemptSeconds, [3, 33, 93, 213, 453, 933, 1533]);
   });
 
   it('takes no action for a signal that is only observed', async () => {
