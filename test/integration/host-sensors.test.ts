@@ -14,12 +14,16 @@ import { systemClock } from '../../node/net/system-clock.ts';
 import { BoardPrograms } from '../helpers/boards/board-programs.ts';
 import { BoardTree } from '../helpers/boards/board-tree.ts';
 import { LinkedServer } from '../helpers/boards/linked-server.ts';
-import { MountedBoard, mountedBoardsSkipReason } from '../helpers/boards/mounted-board.ts';
+import {
+  FAKE_SIGNALS_ONLY,
+  MountedBoard,
+  mountedBoardsSkipReason,
+} from '../helpers/boards/mounted-board.ts';
 import { UpsServer } from '../helpers/boards/ups-server.ts';
 import { statusJson } from '../helpers/commands/status-command.ts';
 import { RecordingLog } from '../helpers/net/ports.ts';
-import { awaitLeader } from '../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
@@ -42,6 +46,7 @@ before(async () => {
   ensemble = await PicketEnsemble.start(3, {
     commandPrefix: (sid) => boards.get(sid)?.commandPrefix ?? [],
     env: boards.get(1)?.env ?? {},
+    config: [...STABLE_LEADER, ...FAKE_SIGNALS_ONLY],
   });
 });
 
@@ -79,7 +84,10 @@ test('a leader with a sagging power supply transfers leadership', { skip }, asyn
   const leaderSid = await awaitLeader(ensemble);
   programs.setFirmware({ volts: 4.58 });
   await withSensors(leaderSid, [], async () => {
-    await until('a new leader', WAIT_MS, async () => (await awaitLeader(ensemble)) !== leaderSid);
+    const hasNewLeader = async (): Promise<boolean> => (await awaitLeader(ensemble)) !== leaderSid;
+    await until('a new leader', WAIT_MS, hasNewLeader).catch((error: Error) =>
+      assert.fail(`${error.message}\n${logsOf(ensemble)}`),
+    );
   });
   assert.match(ensemble.log(leaderSid, 400), /the input voltage was 4\.58 V, below its limit/);
   programs.setFirmware({});

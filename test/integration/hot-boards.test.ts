@@ -6,7 +6,11 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
-import { MountedBoard, mountedBoardsSkipReason } from '../helpers/boards/mounted-board.ts';
+import {
+  FAKE_SIGNALS_ONLY,
+  MountedBoard,
+  mountedBoardsSkipReason,
+} from '../helpers/boards/mounted-board.ts';
 import { connectClient, readTree } from '../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
 import { picketStatus } from '../helpers/commands/status-command.ts';
@@ -34,6 +38,7 @@ before(async () => {
   for (const sid of SIDS) boards.set(sid, new MountedBoard());
   ensemble = await PicketEnsemble.start(3, {
     clientAddresses: true,
+    config: FAKE_SIGNALS_ONLY,
     commandPrefix: (sid) => boardOf(sid).commandPrefix,
     // All servers use board 1's runtime directory. That is safe because each server's fault record
     // has a unique name.

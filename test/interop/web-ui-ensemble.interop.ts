@@ -4,7 +4,11 @@ import { awaitAdminPort } from '../helpers/admin/admin-port.ts';
 import { openBrowser } from '../helpers/admin/browser.ts';
 import { startRegistries } from '../helpers/admin/registry.ts';
 import { connectAsAna, readText, WEB_UI_CONFIG } from '../helpers/admin/web-ui.ts';
-import { MountedBoard, mountedBoardsSkipReason } from '../helpers/boards/mounted-board.ts';
+import {
+  FAKE_SIGNALS_ONLY,
+  MountedBoard,
+  mountedBoardsSkipReason,
+} from '../helpers/boards/mounted-board.ts';
 import { until } from '../helpers/system/processes.ts';
 import { interopTest } from './harness.ts';
 import { BrowserUser, PHONE } from './web-ui-user.ts';
@@ -16,7 +20,7 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
   const third = mountedBoardsSkipReason() === undefined ? new MountedBoard() : null;
   third?.setTemperature(61);
   const { ensemble, registryOf } = await startRegistries(3, {
-    config: [...WEB_UI_CONFIG, ...RACKS],
+    config: [...WEB_UI_CONFIG, ...RACKS, ...FAKE_SIGNALS_ONLY],
     configOf: (sid) => [sid === 1 ? 'readonlymode.enabled=true' : 'picket.page=read'],
     commandPrefix: (sid) => (sid === 3 ? (third?.commandPrefix ?? []) : []),
   });

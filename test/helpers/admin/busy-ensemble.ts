@@ -4,7 +4,11 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, connect } from '../../../node/library/index.ts';
-import { MountedBoard, mountedBoardsSkipReason } from '../boards/mounted-board.ts';
+import {
+  FAKE_SIGNALS_ONLY,
+  MountedBoard,
+  mountedBoardsSkipReason,
+} from '../boards/mounted-board.ts';
 import { TestBroker } from '../mqtt/mqtt.ts';
 import { hostPort } from '../servers/ensemble.ts';
 import { type PicketEnsemble, STABLE_LEADER } from '../servers/picket.ts';
@@ -50,6 +54,7 @@ export class BusyEnsemble {
       config: [
         ...WEB_UI_CONFIG.filter((line) => !line.startsWith('admin.serverPort')),
         ...STABLE_LEADER,
+        ...FAKE_SIGNALS_ONLY,
         ...BOARDS.map(({ domains }, i) => `picket.domain.${i + 1}=${domains}`),
         `picket.mqtt.url=${broker.url}`,
       ],

@@ -21,6 +21,11 @@ const MOUNTS = [
   'exec "$@"',
 ].join('\n');
 
+/** zoo.cfg lines with which this machine's real load cannot degrade a fake board. */
+export const FAKE_SIGNALS_ONLY: readonly string[] = ['pauses', 'flushes', 'memory'].map(
+  (signal) => `picket.fault.${signal}=off`,
+);
+
 /** Returns the reason why fake boards are unavailable on this machine, or undefined. */
 export function mountedBoardsSkipReason(): string | undefined {
   const { status } = spawnSync('unshare', ['-m', 'mount', '--make-rprivate', '/']);

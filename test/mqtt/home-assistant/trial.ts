@@ -9,7 +9,11 @@ import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { MixedEnsemble, type MixedPlan } from '../../helpers/apache/mixed.ts';
-import { MountedBoard, mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
+import {
+  FAKE_SIGNALS_ONLY,
+  MountedBoard,
+  mountedBoardsSkipReason,
+} from '../../helpers/boards/mounted-board.ts';
 import { MOSQUITTO_PROGRAM, readRetained, retain } from '../../helpers/mqtt/mqtt.ts';
 import {
   awaitRetained,
@@ -173,7 +177,7 @@ describe('Home Assistant', () => {
       main: QUICK_BOARD,
       commandPrefix: (sid) => boards[sid - 1]?.commandPrefix ?? [],
       env: { RUNTIME_DIRECTORY: runDir },
-      config: [settings],
+      config: [settings, ...FAKE_SIGNALS_ONLY],
     });
   });
 

@@ -10,7 +10,11 @@ import path from 'node:path';
 import process from 'node:process';
 import { after, afterEach, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { MountedBoard, mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
+import {
+  FAKE_SIGNALS_ONLY,
+  MountedBoard,
+  mountedBoardsSkipReason,
+} from '../../helpers/boards/mounted-board.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { startMosquitto } from '../../helpers/mqtt/mqtt.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
@@ -58,8 +62,8 @@ const ensemble = await PicketEnsemble.start(3, {
     ...['secureClientPortAddress=127.0.0.1', `secureClientPort=${ports[sid + 2]}`],
     ...['ssl.clientAuth=none', `ssl.keyStore.location=${fileOf(sid, 'board.pem')}`],
     `picket.mqtt.url=${broker.url}`,
-    // A busy machine must not degrade a board.
-    ...[...STABLE_LEADER, 'picket.fault.pauses=off', 'picket.fault.flushes=off'],
+    ...STABLE_LEADER,
+    ...FAKE_SIGNALS_ONLY,
   ],
 });
 const prometheus = await Prometheus.start(dir);
