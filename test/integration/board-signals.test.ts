@@ -6,7 +6,6 @@
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { BrdsResponse } from '../../node/admin/words/boards.ts';
@@ -17,7 +16,11 @@ import { makeCard } from '../../node/lab/boards/virtual/card.ts';
 import { virtualUnavailableReason } from '../../node/lab/boards/virtual/requirements.ts';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { type BoardTree, POE_HAT, PRESSURE, UPS } from '../helpers/boards/board-tree.ts';
-import { MountedBoard, mountedBoardsSkipReason } from '../helpers/boards/mounted-board.ts';
+import {
+  MountedBoard,
+  mountedBoardsSkipReason,
+  TMPFS_DIR,
+} from '../helpers/boards/mounted-board.ts';
 import { readRetained, TestBroker } from '../helpers/mqtt/mqtt.ts';
 import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -225,7 +228,8 @@ describe('board signals on real servers', { skip: skipReason() }, () => {
   };
 
   before(async () => {
-    dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-signals-'));
+    // The disk images are in memory, so that only the test makes a flush slow.
+    dir = fs.mkdtempSync(path.join(TMPFS_DIR, 'picket-signals-'));
     process.prependListener('exit', removeAll);
     broker = await TestBroker.start();
     setDate(dir, '+0');

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { type BoardKind, BoardTree } from './board-tree.ts';
 
 /** In memory, like `/run`. */
-const TMPFS_DIR = '/dev/shm';
+export const TMPFS_DIR = '/dev/shm';
 
 /** The process needs the rest of `/proc` unchanged. */
 const MOUNTS = [
