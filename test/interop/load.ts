@@ -4,6 +4,7 @@
  * of UnderKills.java, or a step repeated in this process.
  */
 
+import assert from 'node:assert/strict';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { LeaderKiller } from '../helpers/servers/leader-killer.ts';
 import type { Program } from '../helpers/system/processes.ts';
@@ -139,16 +140,16 @@ export async function runWithLeaderKills(
   try {
     await Promise.all(loads.map((load) => load.awaitStarted()));
     const startedMs = performance.now();
-    const killer = new LeaderKiller(ensemble, { intervalMs });
+    const killer = new LeaderKiller(ensemble, { intervalMs, count });
     try {
       for (let kills = 1; kills <= count; kills += 1) {
         await killer.awaitKills(kills, LOAD_TIMEOUT_MS);
-        if (kills === count) await killer.stop();
         await Promise.all(loads.map((load) => load.awaitProgress(kills)));
       }
     } finally {
       await killer.stop();
     }
+    assert.equal(killer.kills, count, 'leader kills');
     const seconds = Math.round((performance.now() - startedMs) / 1000);
     const summaries = await Promise.all(loads.map((load) => load.finish()));
     printStatistics([

@@ -13,7 +13,8 @@ const REJOIN_TIMEOUT_MS = 60_000;
 export interface LeaderKillerOptions {
   /** Interval between kills, and delay before the first. */
   readonly intervalMs: number;
-  readonly signal?: NodeJS.Signals;
+  /** Number of kills; unlimited by default. */
+  readonly count?: number;
 }
 
 export class LeaderKiller {
@@ -59,12 +60,12 @@ export class LeaderKiller {
   }
 
   private async kill(): Promise<void> {
-    const { intervalMs, signal = 'SIGKILL' } = this.options;
+    const { intervalMs, count = Number.POSITIVE_INFINITY } = this.options;
     let startedMs = Date.now();
-    while (await this.pause(startedMs + intervalMs - Date.now())) {
+    while (this.kills < count && (await this.pause(startedMs + intervalMs - Date.now()))) {
       const victim = await awaitLeader(this.ensemble);
       startedMs = Date.now();
-      await this.ensemble.kill(victim, signal);
+      await this.ensemble.kill(victim, 'SIGKILL');
       await awaitLeader(this.ensemble, victim);
       await this.ensemble.restart(victim);
       await until(`killed server ${victim} to follow`, REJOIN_TIMEOUT_MS, async () => {
