@@ -1,5 +1,5 @@
 /** State shared by a peer's roles: configuration, history, time and the current step's outputs. */
-import type { LogFields } from '../invariant.ts';
+import { invariant, type LogFields } from '../invariant.ts';
 import { formatZxid, type Zxid } from '../zxid.ts';
 import { Affiliations } from './election/affiliations.ts';
 import { type HeartbeatConfig, Heartbeats } from './heartbeats.ts';
@@ -17,6 +17,7 @@ import type {
   Trailer,
   ZabMessage,
 } from './messages.ts';
+import { OutputRules } from './output-rules.ts';
 import type { HaltCause, Output } from './outputs.ts';
 import type { SuccessorLink } from './successor-link.ts';
 import { formatVoters, type VoterList, voterListOf } from './voter-list.ts';
@@ -121,6 +122,7 @@ export class ZabContext {
   nowMs = 0;
   hasHalted = false;
   private outputs: Output[] = [];
+  private readonly rules = new OutputRules(this);
   private lastToken = 0;
   private lastAttempt = 0;
   /** The successor of the last leadership transfer in which this peer accepted the new epoch. */
@@ -245,6 +247,7 @@ export class ZabContext {
   }
 
   send(link: number, message: ZabMessage): void {
+    this.rules.checkSend(message);
     this.outputs.push({ type: 'send', link, message });
   }
 
@@ -260,6 +263,7 @@ export class ZabContext {
     const records = this.configurations?.withMembership(contents) ?? contents;
     this.lastToken += 1;
     const token = this.lastToken;
+    this.rules.appended(records, token);
     // Appends issued at about the same time share an entry in `appends`.
     const newest = this.appends[this.appends.length - 1];
     if (newest !== undefined && this.nowMs - newest.sinceMs < COALESCE_MS) newest.token = token;
@@ -271,6 +275,7 @@ export class ZabContext {
 
   /** The append with this token and all earlier ones are durable. */
   durable(token: number): void {
+    this.rules.durable(token);
     let count = 0;
     while ((this.appends[count]?.token ?? Number.POSITIVE_INFINITY) <= token) count += 1;
     this.appends.splice(0, count);
@@ -326,7 +331,8 @@ export class ZabContext {
 
   /** Stores `epoch` as acceptedEpoch: the promise not to follow a leader of an earlier epoch. */
   promise(epoch: number, onDurable: () => void): void {
-    this.history.acceptedEpoch = Math.max(this.history.acceptedEpoch, epoch);
+    invariant(epoch > this.history.acceptedEpoch, 'an epoch is promised only once', { epoch });
+    this.history.acceptedEpoch = epoch;
     this.append([{ type: 'promise', epoch }], onDurable);
   }
 

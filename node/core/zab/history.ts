@@ -178,6 +178,10 @@ export class History {
 
   /** Replaces the whole history with a snapshot at `zxid`. */
   reset(zxid: Zxid): void {
+    invariant(zxid >= this.confirmedZxid, 'a snapshot keeps all confirmed transactions', {
+      zxid: formatZxid(zxid),
+      confirmed: formatZxid(this.confirmedZxid),
+    });
     this.window.clear();
     this.pending = [];
     this.pendingBytes = 0;

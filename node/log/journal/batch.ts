@@ -4,6 +4,7 @@
  * into one buffer, because `writev` costs several times as much as the copy, and because a long
  * buffer list is split into several writes, each with its own flush.
  */
+import { invariant } from '../../core/invariant.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import {
   type RecordBody,
@@ -79,6 +80,7 @@ export function encodeBatch(
   };
   write({ type: RecordType.mark, payload: mark });
   for (const body of bodies) write(body);
+  invariant(start + position === end, 'a batch ends where its mark says');
   bytes.fill(0, position);
   const offset = alignUp(end, alignmentOf(layout));
   return { bytes, end, chain: { seed: chain.seed, offset, lastCrc, batch } };

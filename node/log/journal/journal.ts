@@ -10,7 +10,7 @@
  */
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { assertNever, failInvariant } from '../../core/invariant.ts';
+import { assertNever, failInvariant, invariant } from '../../core/invariant.ts';
 import { type JournalRecord, membersIn } from '../../core/zab/journal-record.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { Disk, Done } from '../disk.ts';
@@ -225,6 +225,7 @@ export class Journal {
   private writeNext(): void {
     const [first] = this.queue;
     if (first === undefined) {
+      invariant(this.queuedByteCount === 0, 'an idle journal has written every append');
       this.phase = 'idle';
       if (this.onClosed !== null) this.finishClose();
       return;
@@ -274,6 +275,7 @@ export class Journal {
   }
 
   private write(): void {
+    invariant(this.phase === 'busy', 'a failed or closed journal writes no records');
     const { queuedRecords } = this;
     const startedAtMs = performance.now();
     this.lastBatchAtMs = startedAtMs;
@@ -327,6 +329,7 @@ export class Journal {
   }
 
   private finishClose(): void {
+    invariant(this.queue.length === 0, 'a journal is sealed after its last append');
     const done = this.onClosed;
     this.phase = 'closed';
     this.segments.sealForShutdown(this.written.state, (sealError) => {

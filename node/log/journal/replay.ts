@@ -3,6 +3,7 @@
  * base snapshot are streamed to a `CommittedSink`, if there is one. Only the rest are kept in
  * memory, because a journal may hold a million transactions.
  */
+import { invariant } from '../../core/invariant.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import type { Disk } from '../disk.ts';
@@ -117,7 +118,10 @@ export class Replay {
     if (this.sink === null || !this.isContiguous) return;
     const firstUncommitted = this.txns.findIndex(({ zxid }) => zxid > this.fold.committed);
     const count = firstUncommitted === -1 ? this.txns.length : firstUncommitted;
-    for (const txn of this.txns.splice(0, count)) this.sink.apply(txn);
+    for (const txn of this.txns.splice(0, count)) {
+      invariant(txn.zxid <= this.fold.committed, 'recovery applies only committed transactions');
+      this.sink.apply(txn);
+    }
   }
 
   /** Copies the retained transactions, so that they do not keep the segment's buffer alive. */

@@ -81,6 +81,8 @@ export class SegmentWriter {
   /** Whether a record was written since startup. Older data needs no seal: recovery flushed it. */
   private hasWritten = false;
   private full: FullSegment | null = null;
+  /** A batch was submitted and is not durable. This stays true if its write fails. */
+  private isWriting = false;
   private isShuttingDown = false;
   /** Number of files whose sealing write is in progress. */
   private pendingSeals = 0;
@@ -135,12 +137,16 @@ export class SegmentWriter {
     committed: Zxid,
     done: (error: Error | null, bytes: number) => void,
   ): void {
+    // Recovery relies on this to tell a torn tail from damage: see segment-reader.ts.
+    invariant(!this.isWriting, 'a batch is written only after the previous one is durable');
+    this.isWriting = true;
     const records = this.begin === null ? bodies : [this.begin, ...bodies];
     const allocate = (bytes: number) => this.allocate(bytes);
     const batch = encodeBatch(records, committed, this.chain, this.options, allocate);
     const padding = this.grow(this.chain.offset + batch.bytes.length, batch.bytes.length);
     this.file.write([batch.bytes, ...padding], this.chain.offset, (error) => {
       if (error !== null) return done(error, 0);
+      this.isWriting = false;
       this.chain = batch.chain;
       this.begin = null;
       this.hasWritten = bodies.length > 0 || this.hasWritten;
@@ -168,6 +174,8 @@ export class SegmentWriter {
       return;
     }
     const { seq } = this.openSegment;
+    invariant(!this.isWriting && !this.isEmpty, 'a segment ends with a durable batch', { seq });
+    invariant(next.seq === seq + 1, 'segments are consecutive', { seq, next: next.seq });
     const { offset: end, lastCrc: crc } = this.chain;
     this.full = { file: this.file, chain: this.chain, allocatedEnd: this.allocatedEnd };
     this.begin = beginBody({ previous: { seq, end, crc }, state });
@@ -182,6 +190,7 @@ export class SegmentWriter {
 
   /** Sets the format of future segments. One that is already being prepared keeps its version. */
   upgradeTo(version: number): void {
+    invariant(version > this.openVersion, 'the segment format only rises', { version });
     this.nextVersion = version;
   }
 
@@ -197,6 +206,8 @@ export class SegmentWriter {
     if (oldest === undefined || next === undefined || next.precedingZxid > purgeableZxid) {
       return done(null);
     }
+    // Until the open segment has a batch, only its predecessor holds the journal's state.
+    if (next === this.openSegment && this.isEmpty) return done(null);
     // Keep at most as many spare files as there are segments: that is enough until the next purge.
     this.pool.recycle(oldest.seq, this.segments.length, (error) => {
       if (error !== null) return done(error);

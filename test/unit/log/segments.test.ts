@@ -59,6 +59,18 @@ test('in steady state, files are recycled instead of created and removed', () =>
   assert.equal(recover(disk).snapshotZxid, at(1, last));
 });
 
+test('a segment is not recycled before the next one has a durable batch', () => {
+  const disk = new SimDisk();
+  const { journal } = recover(disk, { segmentBytes: 1024 });
+  // Without transactions, every segment but the open one is obsolete.
+  for (let epoch = 1; epoch <= 40; epoch += 1)
+    journal.append([{ type: 'promise', epoch }], 0, () => {});
+  while (journal.segmentCount === 1) assert.ok(disk.runNext());
+  const { pending } = disk;
+  journal.purge();
+  assert.equal(disk.pending, pending, 'a rename could overtake the write of the batch');
+});
+
 test('rolling to the next segment adds no flush to a waiting write', () => {
   const disk = new SimDisk();
   const harness = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };

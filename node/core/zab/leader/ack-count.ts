@@ -4,6 +4,7 @@
  * leader's own ACK counts once the proposal is on its disk. A pending reconfiguration also needs a
  * quorum of its new configuration.
  */
+import { invariant } from '../../invariant.ts';
 import { counterOf, type Zxid } from '../../zxid.ts';
 import type { ZabConfig, ZabContext } from '../context.ts';
 import type { Configurations } from '../membership/configurations.ts';
@@ -51,7 +52,9 @@ export class AckCount {
   isEstablished(members: MembershipMemory): boolean {
     const lists = new Map<number, readonly VoterList[]>([[this.config.sid, []]]);
     for (const { countsForEpoch, sid, rememberedVoters } of this.handlers.values()) {
-      if (countsForEpoch) lists.set(sid, rememberedVoters);
+      if (!countsForEpoch) continue;
+      invariant(!lists.has(sid), 'a server is counted on one connection', { sid });
+      lists.set(sid, rememberedVoters);
     }
     return members.isQuorum(new Set(lists.keys()), lists);
   }

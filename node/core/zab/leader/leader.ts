@@ -184,6 +184,7 @@ export class Leader {
   durable(token: number): void {
     const durable = this.ownAppends.takeDurable(token).at(-1);
     if (durable === undefined) return;
+    invariant(durable > this.acks.ownZxid, 'proposals become durable in order');
     this.acks.ownZxid = durable;
     this.tryCommit();
   }
@@ -211,6 +212,8 @@ export class Leader {
   }
 
   sync(token: number): void {
+    // The runtime may have queued this input while the previous epoch ended.
+    if (!this.isServing) return;
     this.syncs.add(token, this.lastProposed);
     this.syncs.release();
   }
@@ -426,6 +429,11 @@ export class Leader {
    */
   private synchronize(handler: LearnerHandler): void {
     const { history } = this.ctx;
+    invariant(this.phase !== 'discovery', 'synchronization follows a quorum of promises');
+    invariant(
+      handler.phase === 'epochAcked' || handler.isFromTransfer,
+      'a learner accepts the epoch before it is synchronized',
+    );
     this.ids.send(handler);
     const syncPoint = this.phase === 'broadcast' ? history.committed : history.last;
     sendDifference(this.ctx, handler, this.epoch, syncPoint);
@@ -448,11 +456,13 @@ export class Leader {
       this.transfer?.promisedBy(handler, epochOf(zxid));
       return this.advanceTransfer();
     }
-    if (zxid > this.ctx.history.last) return this.drop(handler, 'ACK of an unproposed zxid');
+    const { history } = this.ctx;
+    if (zxid > history.committed && !history.contains(zxid))
+      return this.drop(handler, 'ACK of an unproposed zxid');
     // A ZooKeeper 3.8 follower may acknowledge proposals before NEWLEADER. Those ACKs are recorded,
     // and count once it is synchronized.
     handler.acked(zxid, this.ctx.nowMs);
-    if (zxid > this.ctx.history.committed) this.tryCommit();
+    if (zxid > history.committed) this.tryCommit();
     this.advanceTransfer();
   }
 
@@ -472,6 +482,8 @@ export class Leader {
 
   private establish(): void {
     const { config, history } = this.ctx;
+    invariant(this.phase !== 'broadcast', 'an epoch is established once');
+    invariant(history.last === this.initial.lastZxid, 'a leader establishes its initial history');
     this.phase = 'broadcast';
     this.lastProposed = makeZxid(this.epoch, 0);
     this.syncs.begin(this.epoch);
@@ -491,6 +503,8 @@ export class Leader {
 
   private sendUpToDate(handler: LearnerHandler): void {
     if (handler.isUpToDate) return;
+    invariant(this.isServing, 'only an established leader sends UPTODATE');
+    invariant(handler.isForwarding, 'UPTODATE follows NEWLEADER');
     handler.isUpToDate = true;
     this.ctx.send(handler.link, { type: 'upToDate' });
   }
@@ -522,7 +536,10 @@ export class Leader {
   private commit(zxid: Zxid): void {
     const entries = this.ctx.history.commitTo(zxid);
     const { reconfiguration } = this;
-    if (reconfiguration?.configurations.pending?.configVersion === zxid)
+    invariant(entries.length > 0, 'a leader commits only pending proposals');
+    const reconfigZxid = reconfiguration?.configurations.pending?.configVersion;
+    invariant(zxid <= (reconfigZxid ?? zxid), 'a commit ends at a pending reconfiguration');
+    if (reconfiguration !== null && reconfigZxid === zxid)
       return this.commitAndActivate(reconfiguration, entries);
     for (const handler of this.handlers.values()) {
       if (handler.isForwarding) sendCommits(this.ctx, handler, entries);

@@ -3,6 +3,7 @@
  * responded. There is one handler per connection. A learner that reconnects gets a new one, so
  * nothing from an old connection is ever counted.
  */
+import { invariant } from '../../invariant.ts';
 import { APACHE_SID_MAX } from '../../tree/sessions/session-id-generator.ts';
 import type { Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
@@ -112,7 +113,7 @@ export class LearnerHandler {
     this.ensemble = info.ensemble;
     this.committedZxid = info.history?.committed ?? 0;
     this.configVersion = info.configVersion;
-    this.phase = 'known';
+    this.advance('connected', 'known');
   }
 
   /**
@@ -125,7 +126,7 @@ export class LearnerHandler {
   epochAcked({ lastZxid, currentEpoch }: AckEpochMessage): void {
     this.lastZxid = lastZxid;
     this.hasPromised = currentEpoch !== -1;
-    this.phase = 'epochAcked';
+    this.advance('informed', 'epochAcked');
   }
 
   markFromTransfer(lastZxid: Zxid): void {
@@ -155,11 +156,12 @@ export class LearnerHandler {
 
   /** Call on the ACK of NEWLEADER. No proposal ACK can precede it, so restart the ACK timeout. */
   synchronized(nowMs: number): void {
-    this.phase = 'synced';
+    this.advance('syncing', 'synced');
     if (this.waitingSinceMs !== Number.POSITIVE_INFINITY) this.waitingSinceMs = nowMs;
   }
 
   proposed(zxid: Zxid, nowMs: number): void {
+    invariant(zxid > this.lastSentZxid, 'a learner gets each proposal once, in order');
     this.lastSentZxid = zxid;
     if (this.waitingSinceMs !== Number.POSITIVE_INFINITY) return;
     this.waitingZxid = zxid;
@@ -179,6 +181,11 @@ export class LearnerHandler {
   /** When the awaited ACK will be `limitMs` overdue; Infinity if none is awaited. */
   ackDeadlineMs(limitMs: number): number {
     return this.waitingSinceMs + limitMs;
+  }
+
+  private advance(from: LearnerPhase, to: LearnerPhase): void {
+    invariant(this.phase === from, 'a learner skips no phase', { phase: this.phase, to });
+    this.phase = to;
   }
 }
 

@@ -13,6 +13,7 @@
  * Apart from heartbeats, a voter has one ping in flight at most. The syncs that arrive meanwhile
  * share the next round.
  */
+import { invariant } from '../../invariant.ts';
 import { PendingQueue } from '../../pending-queue.ts';
 import { makeZxid, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
@@ -81,6 +82,7 @@ export class PendingSyncs {
   recordPingResponse(handler: LearnerHandler, round: Zxid): void {
     if (!handler.isCounted || round > this.sentRound) return;
     handler.answeredRound = Math.max(handler.answeredRound, round);
+    invariant(handler.answeredRound <= this.sentRound, 'only a round that was sent is answered');
     this.pingVoters();
   }
 
@@ -88,6 +90,7 @@ export class PendingSyncs {
   release(): void {
     const { waiting, ctx } = this;
     for (let sync = waiting.head; sync !== undefined; sync = waiting.head) {
+      invariant(ctx.history.committed <= sync.zxid, 'no write overtakes a sync');
       if (sync.zxid > ctx.history.committed || !this.isConfirmed(sync.round)) return;
       waiting.shift();
       ctx.put({ type: 'syncDone', token: sync.token });

@@ -3,6 +3,7 @@
  * the history contains the learner's last transaction, never whether its zxid is within a range,
  * because a deposed leader's transactions can also fall in that range.
  */
+import { invariant } from '../../invariant.ts';
 import { counterOf, epochOf, formatZxid, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
 import type { History, HistoryEntry } from '../history.ts';
@@ -20,6 +21,7 @@ export type SyncPlan =
 export function planSync(history: History, lastZxid: Zxid, syncPoint: Zxid): SyncPlan {
   const common = findCommonPrefix(history, lastZxid);
   if (common === null) return { type: 'snap' };
+  invariant(history.contains(common.zxid), "the common prefix ends in the leader's history");
   // Uncommitted proposals are truncated and sent again, as a ZooKeeper leader does.
   const from = Math.min(common.zxid, syncPoint);
   if (from < common.zxid || common.mustTruncate) {

@@ -8,7 +8,7 @@
  */
 
 import { invariant } from '../../invariant.ts';
-import { formatZxid, makeZxid, type Zxid } from '../../zxid.ts';
+import { epochOf, formatZxid, makeZxid, type Zxid } from '../../zxid.ts';
 import { handleDataLoss, hasLostData } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
 import { isNext } from '../history.ts';
@@ -120,7 +120,7 @@ export class Learner {
     this.phase = 'discovery';
     this.isFromTransfer = true;
     this.monitor.awaitsSuccessor = true;
-    for (const message of messages) this.message(link, message);
+    for (const message of messages) if (this.abandonReason === null) this.message(link, message);
   }
 
   linkUp(attempt: number, link: number): void {
@@ -231,6 +231,17 @@ export class Learner {
     this.acks.durable(token, this.link, this.monitor.supportsCumulativeAcks);
   }
 
+  private advance(from: Phase, to: Phase): void {
+    const { phase, epoch } = this;
+    const { acceptedEpoch } = this.ctx.history;
+    invariant(phase === from, 'a learner skips no phase', { phase, to });
+    invariant(epoch === acceptedEpoch, 'a learner joins the epoch that it promised last', {
+      epoch,
+      acceptedEpoch,
+    });
+    this.phase = to;
+  }
+
   // Discovery
 
   private leaderInfo({ epoch, acknowledged, aheadOf }: LeaderInfoMessage): void {
@@ -264,7 +275,7 @@ export class Learner {
   }
 
   private ackEpoch(currentEpoch: number): void {
-    this.phase = 'synchronization';
+    this.advance('discovery', 'synchronization');
     // Request a snapshot by reporting zxid -1, which no history contains. That is allowed only if
     // `currentEpoch` is -1: an ACKEPOCH that counts as a promise must carry the real zxid, so that
     // the leader can detect a more recent history.
@@ -303,6 +314,7 @@ export class Learner {
       this.abandonReason = 'received DIFF after requesting a snapshot';
       return;
     }
+    if (message.type === 'snap' && this.rejectLaterEpoch(message.zxid)) return;
     if (message.type === 'trunc' && haltIfTruncatingConfirmed(this.ctx, message.zxid)) return;
     if (message.type !== 'snap' && this.ctx.mustResync)
       return this.requestSnapshot("this server's tree may be corrupt");
@@ -346,6 +358,7 @@ export class Learner {
         if (!isNext(last, zxid)) return this.handleGap(last, zxid);
         last = zxid;
       }
+      if (this.rejectLaterEpoch(last)) return;
       if (phase === 'broadcast') this.acks.proposed(entries[0]?.zxid ?? last);
       return this.acks.append(entries);
     }
@@ -355,6 +368,14 @@ export class Learner {
     }
     const rejected = entries.find((entry) => !sync.tryAppend(entry));
     if (rejected !== undefined) this.handleGap(sync.last, rejected.zxid);
+    else this.rejectLaterEpoch(sync.last);
+  }
+
+  /** A zxid beyond the leader's epoch would collide with the proposals of a later leader. */
+  private rejectLaterEpoch(zxid: Zxid): boolean {
+    if (epochOf(zxid) <= this.epoch) return false;
+    this.abandonReason = `the leader of epoch ${this.epoch} sent ${formatZxid(zxid)}`;
+    return true;
   }
 
   private handleGap(last: Zxid, next: Zxid): void {
@@ -444,7 +465,7 @@ export class Learner {
   private prepare(sync: Synchronization): void {
     const { members, identity } = this.ctx;
     if (sync.mode === 'snap' && haltIfTruncatingConfirmed(this.ctx, sync.committed)) return;
-    this.phase = 'preparing';
+    this.advance('synchronization', 'preparing');
     if (this.offeredId !== null) this.storeId(this.offeredId);
     const proceed = (): void => {
       if (sync !== this.sync) return;
@@ -480,7 +501,7 @@ export class Learner {
   /** Uncommitted proposals are logged after the epoch record and acknowledged separately. */
   private join(sync: Synchronization): void {
     const { history } = this.ctx;
-    this.phase = 'logging';
+    this.advance('preparing', 'logging');
     join(this.ctx, sync, this.epoch, () => this.joined());
     for (const entry of sync.pendingEntries()) this.acks.append([entry]);
     const reported = sync.mode === 'diff' ? (history.floor(sync.zxid) ?? 0) : sync.committed;
@@ -489,7 +510,7 @@ export class Learner {
   }
 
   private joined(): void {
-    this.phase = 'joining';
+    this.advance('logging', 'joining');
     this.ctx.send(this.link, { type: 'ack', zxid: makeZxid(this.epoch, 0) });
     if (this.isUpToDate) this.upToDate();
   }
@@ -502,7 +523,7 @@ export class Learner {
       return;
     }
     const { config, history } = this.ctx;
-    this.phase = 'broadcast';
+    this.advance('joining', 'broadcast');
     this.ctx.send(this.link, { type: 'ack', zxid: makeZxid(this.epoch, 0) });
     this.wantsSnapshot = false;
     this.ctx.mustResync = false;

@@ -27,6 +27,7 @@ export function detectSuccessor(
 
 export class Succession {
   private readonly ctx: ZabContext;
+  private isPromiseDurable = false;
 
   constructor(ctx: ZabContext) {
     this.ctx = ctx;
@@ -55,8 +56,10 @@ export class Succession {
     const { sid, epoch } = successor;
     if (epoch <= this.ctx.history.acceptedEpoch) return;
     this.ctx.successor = successor;
+    this.isPromiseDurable = false;
     this.ctx.promise(epoch, () => {
       if (this.pendingSuccessor !== successor) return;
+      this.isPromiseDurable = true;
       const sendAck = (): void => this.ctx.send(link, { type: 'ack', zxid: makeZxid(epoch, 0) });
       if (this.isSuccessor) sendAck();
       else this.ctx.successorLink = new SuccessorLink(this.ctx, sid, sendAck);
@@ -69,6 +72,8 @@ export class Succession {
    */
   complete(zxid: Zxid): Successor | null {
     const { history } = this.ctx;
+    // A correct leader waits for its successor's ACK, which follows the flush.
+    if (this.isSuccessor && !this.isPromiseDurable) return null;
     const isCaughtUp = history.last === zxid && history.committed === zxid;
     return isCaughtUp ? this.pendingSuccessor : null;
   }
