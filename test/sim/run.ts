@@ -16,6 +16,7 @@ import { Coverage, type CoverageEvent } from './checkers/coverage.ts';
 import { CriticalReadings } from './checkers/critical-readings.ts';
 import { Digests } from './checkers/digests.ts';
 import { Divergence } from './checkers/divergence.ts';
+import { DurableState } from './checkers/durable-state.ts';
 import { FailoverClients } from './checkers/failover-clients.ts';
 import { GaspRecovery } from './checkers/gasp-recovery.ts';
 import { HostAgentChecker } from './checkers/host-agent.ts';
@@ -23,6 +24,7 @@ import { Identity } from './checkers/identity.ts';
 import { Linearizable } from './checkers/linearizable.ts';
 import { MqttChecker } from './checkers/mqtt.ts';
 import { PrimaryOrder } from './checkers/primary-order.ts';
+import { Quorums } from './checkers/quorums.ts';
 import { QuotaCounts } from './checkers/quotas.ts';
 import { Reconfigurations } from './checkers/reconfigurations.ts';
 import { Recovery } from './checkers/recovery.ts';
@@ -125,6 +127,8 @@ class Run {
       { finish: () => checkAppliedOnce(history.operations, this.agreement.committed) },
       { finish: () => checkNothingLost(history.operations, this.agreement.committed) },
       new AckedDurable(scene, undefined, reconfigurations),
+      new DurableState(),
+      new Quorums(),
       new Digests(this.agreement),
       new Silence(),
       new SoftFaults(scene),

@@ -39,6 +39,8 @@ export class SimDisk implements Disk {
   operations = 0;
   /** Number of successful file flushes. */
   flushes = 0;
+  /** Number of asynchronous operations that have failed. */
+  failures = 0;
   /** No file may grow beyond its last sector. */
   isFull = false;
   /** If set, the next file flush fails and leaves the pages in this state. */
@@ -296,6 +298,7 @@ export class SimDisk implements Disk {
       } catch (error) {
         if (error instanceof SimCrash) throw error;
         if (!(error instanceof Error) || !('code' in error)) throw error;
+        this.failures += 1;
         return done(error);
       }
       done(null, value);

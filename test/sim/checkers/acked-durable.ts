@@ -13,8 +13,9 @@ import { epochOf, formatZxid, type Zxid } from '../../../node/core/zxid.ts';
 import { isWrite } from '../../../node/lab/checkers/attribution.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Operation } from '../../../node/lab/clients/history.ts';
-import { readJournal } from '../../../node/log/journal/journal-reader.ts';
+import { type JournalHistory, readJournal } from '../../../node/log/journal/journal-reader.ts';
 import type { SimBoard } from '../world/sim-board.ts';
+import type { SimDrive } from '../world/sim-drive.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'durable when acknowledged';
@@ -82,21 +83,23 @@ export function isOnAnyDrive(board: SimBoard, zxid: Zxid): boolean {
 
 /** Whether the board would recover the transaction from flushed data alone. */
 export function isDurable(board: SimBoard, zxid: Zxid, drive = board.drive): boolean {
-  const { config } = board;
-  const disk = drive.disk.durableView();
+  const history = readFlushed(board, drive);
+  if (history instanceof Error) return false;
+  return zxid <= history.snapshotZxid || history.txns.some((txn) => txn.zxid === zxid);
+}
+
+/** What the board would recover from flushed data alone, or why it would recover nothing. */
+export function readFlushed({ config }: SimBoard, { disk }: SimDrive): JournalHistory | Error {
   try {
     const reading = readJournal({
-      disk,
+      disk: disk.durableView(),
       directory: path.join(config.dataLogDir, 'journal'),
       snapshotDirectory: path.join(config.dataDir, 'snapshots'),
       sid: config.sid,
     });
-    if (reading === null) return false;
-    const { snapshotZxid, txns } = reading.history;
-    return zxid <= snapshotZxid || txns.some((txn) => txn.zxid === zxid);
+    return reading?.history ?? new Error('no journal');
   } catch (error) {
-    // Treat an unreadable journal as empty, but do not hide a violated invariant.
-    if (error instanceof InvariantError) throw error;
-    return false;
+    if (error instanceof InvariantError || !(error instanceof Error)) throw error;
+    return error;
   }
 }
