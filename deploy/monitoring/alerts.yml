@@ -15,6 +15,15 @@ groups:
           summary: The ensemble {{ $labels.job }} has no leader and accepts no writes
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#no-leader
 
+      - alert: PicketSplitBrain
+        expr: split_brain{job=~"picket.*"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The server {{ $labels.instance }} has found a second ensemble that accepts writes
+          runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#split-brain
+
       - alert: PicketServerAbsent
         expr: |
           up{job=~"picket.*"} == 0

@@ -207,10 +207,11 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
     .command('set-aside')
     .description("move a stopped server's data aside, so that it rejoins its ensemble empty")
     .argument('<file>', 'configuration file (zoo.cfg)')
+    .option('--new-ensemble', 'go ahead even if the server then starts a new ensemble', false)
     .addHelpText('after', '\nExample:\n  picket set-aside /etc/picket/zoo.cfg')
-    .action(async (file: string) => {
+    .action(async (file: string, options: { newEnsemble: boolean }) => {
       const { runSetAside } = await import('./storage/set-aside-command.ts');
-      setExitCode(await runSetAside(file));
+      setExitCode(await runSetAside(file, options.newEnsemble));
     });
 
   program.commandsGroup('Testing:');

@@ -11,7 +11,7 @@ export type FindingCode =
   | { readonly code: 'certificate-host'; readonly host: string }
   | { readonly code: 'certificate-expiry'; readonly expiresAtMs: number }
   | { readonly code: 'store-unusable' | 'port-denied' }
-  | { readonly code: 'data-in-use' | 'data-unusable' | 'myid-missing' };
+  | { readonly code: 'data-in-use' | 'data-unusable' | 'myid-missing' | 'cannot-vote' };
 
 /** The `key` of a problem that concerns the whole file. */
 export const WHOLE_FILE_KEY = 'file';

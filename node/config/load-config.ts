@@ -144,6 +144,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   };
   const config: PeerConfig = {
     file: options.file,
+    dynamicConfigFile: settings.text('dynamicConfigFile'),
     mode: isReplicated ? 'replicated' : 'standalone',
     sid,
     isObserver: readIsObserver(settings, self, isOwnLineUnknown),
@@ -249,7 +250,10 @@ function readEnsemble(
     }
   }
   if (standaloneEnabled && [...dynamic.entries()].length === 0) {
-    settings.warn('dynamicConfigFile', `${file} is empty, so this server runs standalone`);
+    settings.warn(
+      'dynamicConfigFile',
+      `${file} is empty, which is valid only for a standalone server`,
+    );
   }
   const suffix = path.extname(file).slice(1);
   const version = /^[0-9a-f]{1,13}$/i.test(suffix) ? Number.parseInt(suffix, 16) : 0;

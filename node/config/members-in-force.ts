@@ -2,14 +2,12 @@
  * Compares the server lines of zoo.cfg with the current members, which are those of the last
  * reconfiguration.
  */
-import type { StoredMembership } from '../core/zab/journal-record.ts';
 import {
   findServer,
   formatMembership,
   haveSameMembers,
   type Membership,
 } from '../core/zab/membership/configuration.ts';
-import { storedInForce } from '../core/zab/membership/configurations.ts';
 import type { PeerConfig } from './peer-config.ts';
 
 /** The configuration of a server once `members` is in force. */
@@ -49,25 +47,4 @@ export function describeOverride(file: PeerConfig, inForce: Membership): string 
 /** The lines to paste into zoo.cfg. */
 export function memberLines(members: Membership): string[] {
   return formatMembership(members).split('\n').slice(0, -1);
-}
-
-/**
- * Returns an error message if zoo.cfg would make the server ignore the membership `stored` in its
- * journal, or null if it may start. A file without server lines never conflicts, so that a
- * standalone server can run on a copy of an ensemble's data.
- */
-export function findMembershipConflict(
-  file: PeerConfig,
-  stored: StoredMembership | null,
-): string | null {
-  if (stored === null || file.servers.length === 0) return null;
-  if (file.reconfigEnabled && file.mode === 'replicated') return null;
-  const inForce = storedInForce(file, stored);
-  if (stored.pending === null && (inForce === null || haveSameMembers(file, inForce))) return null;
-  const [cause, setting] = file.reconfigEnabled
-    ? ['this server would run standalone', 'standaloneEnabled=false']
-    : ['reconfigEnabled is false', 'reconfigEnabled=true'];
-  const forget = `picket members --forget ${file.file}`;
-  const remedy = `set ${setting}, or revert to the members in the file with: ${forget}`;
-  return `a reconfiguration has replaced the members in ${file.file}, but ${cause}; ${remedy}`;
 }

@@ -170,6 +170,8 @@ export interface PeerConfig extends Membership {
   readonly journal: JournalConfig;
   /** A flush that takes longer is logged. */
   readonly fsyncWarningMs: number;
+  /** If set, the server lines are in this file instead of `file`. */
+  readonly dynamicConfigFile: string | undefined;
   /** db.autocreate: a server without data may start a new ensemble with no `initialize` file. */
   readonly mayStartEmpty: boolean;
   /** Memory limit for the tree. The leader rejects requests that would exceed it. */

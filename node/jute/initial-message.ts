@@ -14,6 +14,8 @@ const PROTOCOL_MANY_ADDRESSES = -65535;
 const ADDRESS_BYTES_MAX = 2048;
 const HEAD_BYTES = 20;
 const TLS_HANDSHAKE_START = 0x1603;
+/** The advertised host, which nobody dials, distinguishes the kinds of probe. */
+const PROBE_HOSTS = { incarnation: '0.0.0.0', ensemble: '0.0.0.1' } as const;
 
 export interface ElectionAddress {
   readonly host: string;
@@ -42,14 +44,18 @@ export function encodeInitialMessage(sid: number, address: string): Buffer {
  * earlier Picket versions treat the sender as an observer without an id or address, so the probe
  * does not replace any of their existing election connections.
  */
-export function encodeProbe(): Buffer {
-  const message = encodeInitialMessage(0, '0.0.0.0:0');
+export function encodeProbe(kind: keyof typeof PROBE_HOSTS = 'incarnation'): Buffer {
+  const message = encodeInitialMessage(0, `${PROBE_HOSTS[kind]}:0`);
   message.writeBigInt64BE(2n ** 63n - 1n, 8);
   return message;
 }
 
 export function isProbe({ sid, addresses }: InitialMessage): boolean {
   return sid === null && addresses[0]?.port === 0;
+}
+
+export function isEnsembleProbe(message: InitialMessage): boolean {
+  return isProbe(message) && message.addresses[0]?.host === PROBE_HOSTS.ensemble;
 }
 
 /** The message at the start of `bytes`, or null while more bytes are needed. */

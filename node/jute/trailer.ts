@@ -4,7 +4,7 @@
  * trailer is treated as empty.
  */
 
-import { type EnsembleId, isEnsembleIdText } from '../core/zab/identity.ts';
+import { type EnsembleId, isEnsembleIdText, withPreviousIds } from '../core/zab/identity.ts';
 import type { Trailer } from '../core/zab/messages.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
@@ -89,7 +89,7 @@ function parseEnsembleId(value: unknown): EnsembleId | null | undefined {
   const fields = toFieldMap(value);
   const [id, isSettled, epoch] = ['id', 'isSettled', 'epoch'].map((name) => fields.get(name));
   const isValid = isEnsembleIdText(id) && typeof isSettled === 'boolean' && isZxid(epoch);
-  return isValid ? { id, isSettled, epoch } : undefined;
+  return isValid ? withPreviousIds({ id, isSettled, epoch }, fields.get('previousIds')) : undefined;
 }
 
 function parseHistory(value: unknown): Trailer['history'] {
@@ -113,7 +113,7 @@ function isZxid(value: unknown): value is Zxid {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
-function decodeFields(bytes: Uint8Array): ReadonlyMap<string, unknown> {
+export function decodeFields(bytes: Uint8Array): ReadonlyMap<string, unknown> {
   if (bytes.length === 0) return new Map();
   try {
     return toFieldMap(decodeCbor(bytes));

@@ -11,12 +11,12 @@
  */
 import path from 'node:path';
 import type { Log } from '../core/log-sink.ts';
-import { type EnsembleId, isEnsembleIdText } from '../core/zab/identity.ts';
+import { type EnsembleId, isEnsembleIdText, withPreviousIds } from '../core/zab/identity.ts';
 import type { Zxid } from '../core/zxid.ts';
 import type { DataDirs } from '../log/data-dir.ts';
 import type { Disk } from '../log/disk.ts';
 import { segmentSeq } from '../log/journal/segment-header.ts';
-import { readStateLines } from './state-file.ts';
+import { fieldOf, readStateLines } from './state-file.ts';
 
 export const ENSEMBLE_FILE_NAME = 'ensemble';
 
@@ -88,7 +88,8 @@ export function readEnsembleId(
   // The previous process may have been killed between renaming the file and flushing the directory.
   // Flush now, so that a power failure cannot lose an id that this process has already used.
   disk.syncDirectorySync(dataDir);
-  return { id, isSettled: state === 'settled', epoch: Number(epoch) };
+  const ensemble = { id, isSettled: state === 'settled', epoch: Number(epoch) };
+  return withPreviousIds(ensemble, readField('previousIds').split(','));
 }
 
 /**
@@ -116,24 +117,18 @@ export function formatEnsembleFile(
   origin?: RecoveryOrigin,
 ): string {
   const { id, isSettled, epoch } = ensemble;
+  const { previousIds } = origin ?? ensemble;
   return [
     '# The ensemble to which this data belongs. To join another one: picket set-aside',
     `id=${id}`,
     `state=${isSettled ? 'settled' : 'provisional'}`,
     `epoch=${epoch}`,
+    ...(previousIds === undefined ? [] : [`previousIds=${previousIds.join()}`]),
     ...(origin === undefined ? [] : formatOrigin(origin)),
     `journal=${journalId}\n`,
   ].join('\n');
 }
 
-function formatOrigin({ previousIds, zxid, founders }: RecoveryOrigin): string[] {
-  return [
-    `previousIds=${previousIds.join()}`,
-    `recoveredZxid=0x${zxid.toString(16)}`,
-    `founders=${founders.join()}`,
-  ];
-}
-
-function fieldOf(lines: readonly string[], key: string): string {
-  return lines.find((line) => line.startsWith(`${key}=`))?.slice(key.length + 1) ?? '';
+function formatOrigin({ zxid, founders }: RecoveryOrigin): string[] {
+  return [`recoveredZxid=0x${zxid.toString(16)}`, `founders=${founders.join()}`];
 }

@@ -1,5 +1,5 @@
 /**
- * A small text file in dataDir that is replaced atomically: `voters` or `ensemble`. Lines that
+ * A small text file in dataDir that is replaced atomically, such as `ensemble`. Lines that
  * start with # are comments. If several writes are queued, only the last one is performed.
  */
 import path from 'node:path';
@@ -12,6 +12,26 @@ export function readStateLines(disk: Disk, dataDir: string, name: string): strin
   if (!disk.listSync(dataDir).includes(name)) return null;
   const lines = new TextDecoder().decode(disk.readFileSync(path.join(dataDir, name))).split('\n');
   return lines.map((line) => line.trim()).filter((line) => !/^(#|$)/.test(line));
+}
+
+/** The value of a `key=value` line, or an empty string. */
+export function fieldOf(lines: readonly string[], key: string): string {
+  return lines.find((line) => line.startsWith(`${key}=`))?.slice(key.length + 1) ?? '';
+}
+
+/** Replaces a file atomically and durably. It blocks, so a serving server uses `StateFile`. */
+export function writeStateFileSync(disk: Disk, dataDir: string, name: string, text: string): void {
+  const temporary = path.join(dataDir, `${name}${TEMPORARY_SUFFIX}`);
+  if (disk.listSync(dataDir).includes(path.basename(temporary))) disk.removeSync(temporary);
+  const file = disk.openSync(temporary, 'create');
+  try {
+    file.writeSync([new TextEncoder().encode(text)], 0);
+    file.syncSync();
+  } finally {
+    file.closeSync();
+  }
+  disk.renameSync(temporary, path.join(dataDir, name));
+  disk.syncDirectorySync(dataDir);
 }
 
 export class StateFile {

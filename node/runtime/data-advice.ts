@@ -1,7 +1,9 @@
 /** Operator advice, with ready-to-paste commands, for data that does not match the ensemble. */
+
 import path from 'node:path';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { formatServers } from '../core/boards/domains.ts';
+import type { ForeignServer } from '../core/zab/election/affiliations.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
 
@@ -24,6 +26,8 @@ export function foreignDataReason(
   const ids = [...new Set(foreignServers.map((server) => server.ensembleId))].join(' and ');
   const sids = foreignServers.map(({ sid }) => sid);
   const foreignSummary = `the data of ${formatServers(sids)} belongs to ${ids}`;
+  const recovery = foreignServers.map(explainRecovery).find((it) => it !== null);
+  if (recovery !== undefined) return `${recovery.reason}; ${recovery.remedy}`;
   // Without a majority on either side, it is unclear which server's data should be set aside.
   const remedy = zab.isOutvoted
     ? 'to archive the data and rejoin empty, stop this server and run: ' +
@@ -31,6 +35,44 @@ export function foreignDataReason(
     : 'start the other servers to see which data is misplaced, then run picket set-aside there';
   const ownEnsemble = `${zab.isOutvoted ? 'another ensemble,' : 'ensemble'} ${ensembleId?.id}`;
   return `this server's data belongs to ${ownEnsemble}, and ${foreignSummary}; ${remedy}`;
+}
+
+/** A server of another ensemble, as `brds` reports it. */
+export type RivalServer = Omit<ForeignServer, 'hasLeader'>;
+
+interface Advice {
+  readonly reason: string;
+  readonly remedy: string;
+}
+
+/** Explains a member on the other side of a recovery. Null if its data is unrelated. */
+export function explainRecovery({ sid, relation }: RivalServer): Advice | null {
+  if (relation === undefined) return null;
+  return relation === 'predecessor'
+    ? {
+        reason: `server ${sid} still has the data from before the recovery`,
+        remedy: 'stop it and run on its board: picket recover ZOO.CFG',
+      }
+    : {
+        reason: "this server's data belongs to an ensemble that a recovery has replaced",
+        remedy: 'stop this server, and see docs/failures.md, "When a lost board returns"',
+      };
+}
+
+export function explainSplitBrain(
+  ownId: string | undefined,
+  rivals: readonly RivalServer[],
+): Advice {
+  const ids = [...new Set(rivals.map(({ ensembleId }) => ensembleId))].join(' and ');
+  const servers = formatServers(rivals.map(({ sid }) => sid));
+  const related = rivals.find(({ relation }) => relation !== undefined);
+  const replacedId = related?.relation === 'successor' ? ownId : related?.ensembleId;
+  const side =
+    related === undefined ? 'one of them' : `${replacedId}, which a recovery has replaced`;
+  return {
+    reason: `split brain: ensembles ${ownId} and ${ids} (${servers}) can both accept writes`,
+    remedy: `stop the servers of ${side}, and see docs/failures.md, "Split brain"`,
+  };
 }
 
 function formatSetAsideCommand({ file }: Pick<PeerConfig, 'file'>): string {

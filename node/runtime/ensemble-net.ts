@@ -24,6 +24,7 @@ import type { Listener, ListenPolicy } from '../net/listener.ts';
 import { LogLimiter } from '../net/log-limiter.ts';
 import type { Network } from '../net/network.ts';
 import { ElectionPort } from '../net/peer/election-port.ts';
+import { EnsembleProbe, type EnsembleProbeOptions } from '../net/peer/ensemble-probe.ts';
 import { GaspPort } from '../net/peer/gasp-port.ts';
 import type { LinkStats } from '../net/peer/link-stats.ts';
 import { MemberAddresses } from '../net/peer/member-addresses.ts';
@@ -36,7 +37,7 @@ import { HaltError, startPort } from './halt.ts';
 import { KeyCheck } from './key-check.ts';
 import { UnlistedVoters } from './unlisted-voters.ts';
 
-export interface EnsembleNetOptions {
+export interface EnsembleNetOptions extends Pick<EnsembleProbeOptions, 'reportFor' | 'onCaller'> {
   readonly config: PeerConfig;
   readonly log: Log;
   readonly onInput: (input: Input) => void;
@@ -59,6 +60,7 @@ export interface EnsembleNetOptions {
 export class EnsembleNet {
   readonly keys: KeyCheck;
   readonly election: ElectionPort;
+  readonly ensembleProbe: EnsembleProbe;
   private readonly quorum: QuorumPort;
   private readonly gasps: GaspPort | null;
   private readonly security: PeerSecurity | undefined;
@@ -129,11 +131,19 @@ export class EnsembleNet {
           else if (!unlisted.rejectIfUnlisted(from, notification, options.ensembleId?.() ?? null))
             this.onInput(input);
         },
+        onEnsembleProbe: (socket) => this.ensembleProbe.answer(socket),
         onLinkUp: (sid) => this.onInput({ type: 'electionLink', sid, isUp: true }),
         onLinkDown: (sid) => this.onInput({ type: 'electionLink', sid, isUp: false }),
       },
       log,
       timers,
+      network: security?.protect(network, 'election') ?? network,
+    });
+    this.ensembleProbe = new EnsembleProbe({
+      ...options,
+      sid: config.sid,
+      peers: this.electionAddresses,
+      timeoutMs: config.cnxTimeoutMs,
       network: security?.protect(network, 'election') ?? network,
     });
     const unlisted = new UnlistedVoters(config, log, this.election);
@@ -286,6 +296,7 @@ export class EnsembleNet {
 
   async close(): Promise<void> {
     this.gasps?.close();
+    this.ensembleProbe.close();
     this.security?.close();
     await Promise.all([this.election.close(), this.quorum.closeAll()]);
   }

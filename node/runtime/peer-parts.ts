@@ -2,15 +2,14 @@
 
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
-import { findMembershipConflict } from '../config/members-in-force.ts';
-import type { PeerConfig } from '../config/peer-config.ts';
+import { formatServers } from '../core/boards/domains.ts';
 import type { Limits } from '../core/limits.ts';
 import { printable } from '../core/printable.ts';
 import type { ReconfigOptions, ReconfigState } from '../core/request/prepare-scope.ts';
-import type { EnsembleId } from '../core/zab/identity.ts';
+import { ENSEMBLE_ID_DIGITS, type EnsembleId } from '../core/zab/identity.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import type { QuorumVerifier } from '../core/zab/quorum-verifier.ts';
-import { formatVoters, type VoterList } from '../core/zab/voter-list.ts';
+import type { VoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';
 import { explainDiskError } from '../log/errors.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
@@ -20,14 +19,27 @@ import { LogLimiter } from '../net/log-limiter.ts';
 import { systemNetwork } from '../net/system-network.ts';
 import { LeaderService, type Proposer } from '../proposals/leader-service.ts';
 import { TreeLimit } from '../proposals/tree-limit.ts';
-import { hasBootstrapMarker, withBootstrapVote } from '../replica/bootstrap-marker.ts';
 import { type DivergenceActions, DivergenceGuard } from '../replica/divergence-guard.ts';
-import { readEnsembleId, readJournalId, writeJournalId } from '../replica/ensemble-file.ts';
+import {
+  ENSEMBLE_FILE_NAME,
+  formatEnsembleFile,
+  readEnsembleId,
+  readJournalId,
+  writeJournalId,
+} from '../replica/ensemble-file.ts';
 import { Quarantine } from '../replica/quarantine.ts';
 import type { Replica } from '../replica/replica.ts';
+import {
+  decideStart,
+  formatObstacle,
+  otherVoters,
+  type StartDecision,
+} from '../replica/start-decision.ts';
+import { readStartState } from '../replica/start-state.ts';
+import { writeStateFileSync } from '../replica/state-file.ts';
 import { type OpenedStore, Store } from '../replica/store.ts';
 import { TransientAges } from '../replica/transient-ages.ts';
-import { readVoters } from '../replica/voters-file.ts';
+import { VOTERS_FILE_NAME } from '../replica/voters-file.ts';
 import type { ClientService } from '../sessions/client-service.ts';
 import { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
 import { ExitCode } from './exit-codes.ts';
@@ -41,6 +53,7 @@ export interface OpenedData extends OpenedStore {
   /** The random id by which the `ensemble` file refers to this journal. */
   readonly journal: string;
   readonly isBootstrapping: boolean;
+  readonly decision: StartDecision;
   readonly quarantine: Quarantine;
   /** This server's tree has diverged, and has not yet been replaced by a leader's. */
   readonly isDiverged: boolean;
@@ -102,39 +115,48 @@ function recover(
     defer: (run) => clock.afterIteration(run),
     timers: clock,
   });
-  const conflict = findMembershipConflict(config, opened.members);
-  if (conflict !== null) throw new HaltError(ExitCode.invalidInvocation, conflict);
+  const { store, history, members } = opened;
+  const hasTransactions = (history.entries.at(-1)?.zxid ?? history.base) > 0;
+  const state = readStartState(disk, config, { ...history, hasTransactions, members });
+  const decision = decideStart(config, state);
+  if (decision.kind === 'refuse')
+    throw new HaltError(ExitCode.invalidInvocation, formatObstacle(decision));
   const journal = knownJournalId ?? writeJournalId(disk, config, incarnation);
+  const gainsVote = decision.kind !== 'wait' && decision.hasVote && !history.hasVote;
+  // No need to wait for the flush: this record becomes durable before any later epoch record.
+  if (gainsVote) store.log({ type: 'vote', hasVote: true }, history.confirmed, () => undefined);
+  const formerVoters = otherVoters(config, state);
+  if (decision.kind === 'found' && decision.isAlone && formerVoters.length > 0) {
+    log.warn(
+      `${config.file} has no server lines, so this server leaves the ensemble of ` +
+        `${formatServers(formerVoters)} and runs standalone under a new ensemble id`,
+    );
+    leaveEnsemble(disk, config.dataDir, journal, incarnation.slice(0, ENSEMBLE_ID_DIGITS));
+  }
   return {
     ...opened,
     ensemble: readEnsembleId(disk, config.dataDir, journal, log),
     journal,
-    isBootstrapping: hasBootstrapMarker(disk, config.dataDir),
-    history: withBootstrapVote(disk, config, opened),
+    isBootstrapping: state.hasBootstrapMarker,
+    decision,
+    history: gainsVote ? { ...history, hasVote: true } : history,
     quarantine,
     isDiverged,
-    voters: loadRememberedVoters(disk, config),
+    voters: state.voters,
   };
 }
 
 /**
- * Throws if zoo.cfg lists only this server but the stored voters include others: that zoo.cfg may
- * date from before the server joined an ensemble. A zoo.cfg without any server lines is accepted,
- * because a standalone server may be running on a copy of the data.
+ * Under its old id, a server that has run standalone could return with the higher epoch, win an
+ * election and erase what its ensemble has committed meanwhile.
  */
-function loadRememberedVoters(disk: Disk, config: PeerConfig): readonly VoterList[] {
-  const lists = readVoters(disk, config.dataDir);
-  const [server] = config.servers;
-  const others = lists.find((list) => list !== String(server?.sid));
-  if (config.mode === 'replicated' || server === undefined || others === undefined) return lists;
-  const otherSids = formatVoters(others);
-  const history = `this server last ran in an ensemble with other servers (${otherSids})`;
-  const lossAdvice = 'if the other servers are permanently lost, run picket recover';
-  const remedy = `update zoo.cfg if it is outdated; ${lossAdvice}`;
-  throw new HaltError(
-    ExitCode.invalidInvocation,
-    `${history}, but zoo.cfg lists only this server; ${remedy}`,
-  );
+function leaveEnsemble(disk: Disk, dataDir: string, journalId: string, id: string): void {
+  const text = formatEnsembleFile({ id, isSettled: true, epoch: 0 }, journalId);
+  writeStateFileSync(disk, dataDir, ENSEMBLE_FILE_NAME, text);
+  // Last, so that an interrupted start makes the same decision again.
+  if (disk.listSync(dataDir).includes(VOTERS_FILE_NAME))
+    disk.removeSync(path.join(dataDir, VOTERS_FILE_NAME));
+  disk.syncDirectorySync(dataDir);
 }
 
 export function newDivergenceGuard(

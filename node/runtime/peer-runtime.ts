@@ -62,6 +62,7 @@ import {
   openStore,
 } from './peer-parts.ts';
 import { RoleService } from './role-service.ts';
+import { SplitBrainGuard } from './split-brain-guard.ts';
 import { SlowFlushMonitor } from './waiting/slow-flushes.ts';
 import { WaitMonitor } from './waiting/wait-monitor.ts';
 
@@ -77,6 +78,7 @@ export class PeerRuntime {
   readonly metrics = new MetricsRegistry();
   readonly boards: BoardReports;
   readonly monitor: BoardMonitor;
+  readonly splitBrainGuard: SplitBrainGuard;
   private readonly peerMetrics: PeerMetrics;
   private readonly options: PeerRuntimeOptions;
   private readonly limits: Limits;
@@ -138,7 +140,11 @@ export class PeerRuntime {
     if (config.mode === 'standalone' && tree.get(CONFIG_PATH)?.data?.length) tree.setConfig('', 0);
     this.replica = new Replica(tree, hooks.onChange ?? null, this.metrics, this.limits);
     this.ages = newTransientAges(options, this.replica);
-    const zabConfig = buildZabConfig(config, incarnation, options.historyWindow);
+    const { decision } = opened;
+    const zabConfig = {
+      ...buildZabConfig(config, incarnation, options.historyWindow),
+      mayStartEmpty: decision.kind === 'found',
+    };
     const stored = {
       mustResync: isDiverged,
       remembered: voters,
@@ -210,12 +216,14 @@ export class PeerRuntime {
               if (input.type === 'electionLink' && !input.isUp)
                 hooks.onElectionLinkDown?.(input.sid);
               this.waitMonitor.onInput(input);
-              this.step(input);
+              this.splitBrainGuard.forward(input);
             },
             timers: clock,
             network: options.network ?? systemNetwork,
             boot: incarnation,
             ensembleId: () => this.zab.ensembleId,
+            reportFor: (sid) => this.splitBrainGuard.reportFor(sid),
+            onCaller: (report) => this.splitBrainGuard.record(report),
             clusterKey: options.clusterKey,
             security: options.peerSecurity,
             socketClosing: this.metrics.summaries.socket_closing_time,
@@ -226,6 +234,16 @@ export class PeerRuntime {
     const step = (input: Input): void => this.step(input);
     const parts = { options, limits, zab, store, net, replica, ages, clients, step };
     this.service = new RoleService(parts);
+    this.splitBrainGuard = new SplitBrainGuard({
+      ...options,
+      boot: incarnation,
+      obstacle: decision.kind === 'wait' ? decision : null,
+      zab,
+      net,
+      boards: this.boards,
+      step,
+      onStorageFailed: (error) => this.onStorageFailed(ExitCode.journalIo, error),
+    });
     this.readOnlyMode = config.readOnlyMode
       ? newReadOnlyMode(options, this.zab, this.clients)
       : null;
@@ -239,7 +257,7 @@ export class PeerRuntime {
       peer: zab,
       blockedBy: () => {
         const address = net?.pendingReason ?? null;
-        if (address === null) return this.monitor.waitReason;
+        if (address === null) return this.splitBrainGuard.waitReason ?? this.monitor.waitReason;
         return `waiting for the address of server ${config.sid} (from myid): ${address}`;
       },
       refusals: () => this.dialRefusals,
@@ -339,9 +357,11 @@ export class PeerRuntime {
     if (!this.awaitsPorts || this.isHalted) return;
     this.awaitsPorts = this.net?.isOpen === false;
     if (!this.awaitsPorts) {
-      this.monitor.join();
-      this.boards.start();
-      void this.monitor.start();
+      this.splitBrainGuard.start(() => {
+        this.monitor.join();
+        this.boards.start();
+        void this.monitor.start();
+      });
     }
     this.options.hooks.onWaiting?.();
   }
@@ -424,7 +444,9 @@ export class PeerRuntime {
 
   /** Clients must not read a tree that belongs to another ensemble. */
   private get mayServeReads(): boolean {
-    return this.zab.state === PeerState.looking && !this.zab.isOutvoted;
+    return (
+      this.zab.state === PeerState.looking && !this.zab.isOutvoted && this.splitBrainGuard.mayVote
+    );
   }
 
   private scheduleTick(): void {
@@ -552,6 +574,7 @@ export class PeerRuntime {
     this.service.enter(role, leader, epoch);
     if (role === 'following' || role === 'observing') this.onSteppedDown?.();
     this.guard.onRoleChanged(role);
+    if (role !== 'looking') this.splitBrainGuard.onServing();
     this.boards.handleRoleChange(role);
     this.options.hooks.onRole?.(role, leader, epoch);
     if (role !== 'looking' && this.hasBootstrapMarker) this.removeBootstrapMarker();
@@ -604,6 +627,7 @@ export class PeerRuntime {
 
   private stopMonitors(): void {
     this.guard.stop();
+    this.splitBrainGuard.stop();
     this.monitor.stop();
     this.boards.stop();
     this.waitMonitor.stop();

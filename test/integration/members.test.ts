@@ -35,7 +35,7 @@ test('a former ensemble member refuses to serve alone until it forgets its voter
   home.configure(clientPort, ['server.1=127.0.0.1:2888:3888'], dataDir);
   const refused = await home.runToExit();
   assert.equal(refused.code, ExitCode.invalidInvocation, refused.output);
-  assert.match(refused.output, /last ran in an ensemble with other servers \(1, 2, 3\)/);
+  assert.match(refused.output, /last ran in an ensemble with other servers \(2, 3\)/);
   const listing = runMembers(home.configFile);
   assert.equal(listing.status, ExitCode.ok, listing.stderr);
   assert.match(listing.stdout, /configured voters +1\nlast known voters +1, 2, 3\n/);

@@ -50,6 +50,7 @@ const HEALTH: Readonly<Record<Health, number>> = { sound: 0, degraded: 1, failed
 function* boardGauges({ boards: view }: ServerView): Generator<[name: string, value: number]> {
   const own = view.boards.find(({ sid }) => sid === view.askedSid);
   if (own !== undefined) yield ['has_leader', view.leaderSid === null ? 0 : 1];
+  if (own !== undefined) yield ['split_brain', view.splitBrain === undefined ? 0 : 1];
   const health = own?.health ?? null;
   if (health !== null) yield ['board_health', HEALTH[health]];
   // A timestamp, not the time left, so that an alert does not depend on this board's clock.

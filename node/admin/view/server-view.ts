@@ -115,16 +115,25 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
     },
     get boards() {
       const { members, history, ensembleId, foreignServers: foreign } = runtime.peer;
-      const foreignServers = foreign.map(({ sid, ensembleId }) => ({ sid, ensembleId }));
+      const foreignServers = foreign.map(({ hasLeader: _, ...server }) => server);
+      const { rivals, mayVote } = runtime.splitBrainGuard;
       const { waitReason: waitsFor, keyMismatchSids: otherKeySids, idConflicts } = runtime;
       const refusals = runtime.dialRefusals;
       return {
-        ...boardsView(runtime.config, runtime.boards.view(), members, history.hasVote, Date.now()),
+        ...boardsView(
+          runtime.config,
+          runtime.boards.view(),
+          members,
+          history.hasVote && mayVote,
+          Date.now(),
+        ),
         ...(waitsFor === null ? {} : { waitsFor }),
         ...(refusals.length === 0 ? {} : { refusals }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
         ...(ensembleId?.isSettled === true ? { ensembleId: ensembleId.id } : {}),
         ...(foreignServers.length === 0 ? {} : { foreignServers }),
+        ...(rivals.length === 0 ? {} : { splitBrain: rivals }),
+        ...(ensembleId?.previousIds && { previousIds: ensembleId.previousIds }),
         ...(idConflicts.length === 0 ? {} : { idConflicts }),
         ...(runtime.memberList && { reconfigurable: runtime.memberList.portsInFile }),
         ...(runtime.memberList?.reconfigured && { reconfigured: runtime.memberList.reconfigured }),

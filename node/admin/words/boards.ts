@@ -8,13 +8,13 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import { analyzeDomains, type DomainFindings } from '../../core/boards/domains.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
-import type { ForeignServer } from '../../core/zab/election/affiliations.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { IdConflict } from '../../net/peer/election-identity.ts';
 import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
+import type { RivalServer } from '../../runtime/data-advice.ts';
 
 export interface BoardsView extends EnsembleView {
   /** The time of this view, on the same clock as `sinceMs`. */
@@ -34,7 +34,11 @@ export interface BoardsView extends EnsembleView {
   /** The id of the ensemble that this server's data belongs to; absent until the id is final. */
   readonly ensembleId?: string;
   /** Reachable servers whose data belongs to another ensemble; absent if none. */
-  readonly foreignServers?: readonly Pick<ForeignServer, 'sid' | 'ensembleId'>[];
+  readonly foreignServers?: readonly RivalServer[];
+  /** The servers on the other side of a split brain; absent if there is none. */
+  readonly splitBrain?: readonly RivalServer[];
+  /** The ensembles that this one has replaced through recoveries; absent if none. */
+  readonly previousIds?: readonly string[];
   /** Server ids claimed from an address other than the configured one; absent if none. */
   readonly idConflicts?: readonly IdConflict[];
   /** The ports in this server's own line in zoo.cfg; absent without dynamic reconfiguration. */

@@ -20,7 +20,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { deviceOf } from '../board/device-of.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
 import { withPicketInvocation } from '../invocation.ts';
-import { checkData } from './data-findings.ts';
+import { checkData, checkStart } from './data-findings.ts';
 import { exposureLines, listExposures } from './exposures.ts';
 import { checkReconfigAccess, checkStoredMembers } from './member-findings.ts';
 import { checkPortNumbers, probePorts } from './port-findings.ts';
@@ -69,6 +69,7 @@ export async function runCheck(file: string, { json }: { json: boolean }): Promi
 /** Checks the file, then this machine. Throws ConfigError if the file cannot be read. */
 export async function checkConfig(file: string, names?: NameResolver): Promise<ConfigReadResult> {
   const readResult = readConfig(readConfigText(file), { file, allowsRemoteCheck: true });
+  const isFileValid = readResult.findings.problems.length === 0;
   const whitelistWarning = unknownWordsWarning(readResult.config.fourLetterWhitelist);
   if (whitelistWarning !== undefined)
     readResult.settings.warn(WHITELIST_KEY, whitelistWarning.replace(`${WHITELIST_KEY}: `, ''));
@@ -77,6 +78,7 @@ export async function checkConfig(file: string, names?: NameResolver): Promise<C
   checkReconfigAccess(readResult);
   if (readResult.ownSid === 'elsewhere') return readResult;
   const isInUse = checkData(readResult) === 'in use';
+  if (isFileValid) checkStart(readResult);
   const withStoredMembers = { ...readResult, config: checkStoredMembers(readResult) };
   await probePorts(withStoredMembers, isInUse, names);
   return withStoredMembers;

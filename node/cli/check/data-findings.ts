@@ -3,6 +3,7 @@
  * holds another server's or ZooKeeper's data, is an error. Other problems are only warnings,
  * because permissions and mounts may differ when the server starts.
  */
+
 import fs from 'node:fs';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
@@ -17,8 +18,10 @@ import { findExistingAncestor } from '../../log/file-system.ts';
 import { findJournal } from '../../log/journal/journal-files.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { formatObstacle } from '../../replica/start-decision.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { journalDirectoryOf } from '../storage/picket-data.ts';
+import { predictStart } from '../storage/start-prediction.ts';
 
 /** Records the findings in `settings`. Returns whether a server is using the directories. */
 export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in use' | 'free' {
@@ -62,4 +65,13 @@ export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in u
     }
   }
   return owner === undefined ? 'free' : 'in use';
+}
+
+/** Reports a server that would refuse to start, or wait without a vote. */
+export function checkStart({ config, settings }: ConfigReadResult): void {
+  const decision = predictStart(config);
+  if (decision.kind === 'refuse')
+    settings.problemWithTarget(decision.key, formatObstacle(decision));
+  if (decision.kind === 'wait')
+    settings.warn(decision.key, formatObstacle(decision), { code: 'cannot-vote' });
 }

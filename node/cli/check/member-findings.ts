@@ -1,11 +1,7 @@
 /** Checks who may reconfigure the ensemble, and which member list is in force. */
 import { authenticatesServers, isReconfigurable } from '../../config/config-text.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
-import {
-  describeOverride,
-  findMembershipConflict,
-  withMembers,
-} from '../../config/members-in-force.ts';
+import { describeOverride, withMembers } from '../../config/members-in-force.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
@@ -26,8 +22,6 @@ export function checkReconfigAccess({ config, settings }: ConfigReadResult): voi
 /** Returns the configuration that the server would run with. */
 export function checkStoredMembers({ config, settings }: ConfigReadResult): PeerConfig {
   const stored = config.dataDir === '' ? null : tryReadStoredMembership(config);
-  const conflict = findMembershipConflict(config, stored);
-  if (conflict !== null) settings.problemWithTarget(KEY, conflict);
   const inForce = isReconfigurable(config) ? storedInForce(config, stored) : null;
   for (const sid of config.power.keys()) {
     const [fileHost, host] = [config, inForce ?? config].map((it) => findServer(it, sid)?.host);

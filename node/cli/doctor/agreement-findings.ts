@@ -1,4 +1,5 @@
 /** Compares members, security settings, keys, data, clocks and versions across the servers. */
+
 import path from 'node:path';
 import { type SharedSettings, sharedSettings } from '../../config/config-text.ts';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
@@ -9,6 +10,7 @@ import { formatVoters } from '../../core/zab/voter-list.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
+import { explainSplitBrain } from '../../runtime/data-advice.ts';
 import { packageVersion } from '../package-files.ts';
 import { SERVING_ROLES } from '../status/ensemble-status.ts';
 import { describeSoftware } from '../status/srvr-response.ts';
@@ -184,6 +186,12 @@ function* stageFindings(reported: Values, { members, leaderView }: Survey): Find
 
 export function* ensembleIdFindings(local: LocalServer, survey: Survey): Findings {
   const { config, sid } = local;
+  for (const { ensembleId, splitBrain } of survey.views.values()) {
+    if (splitBrain === undefined) continue;
+    const { reason, remedy } = explainSplitBrain(ensembleId, splitBrain);
+    yield finding('error', 'split-brain', reason, remedy);
+    return;
+  }
   const ids = new Map<number, string>();
   for (const view of survey.views.values()) {
     for (const other of view.foreignServers ?? []) ids.set(other.sid, other.ensembleId);
@@ -197,9 +205,11 @@ export function* ensembleIdFindings(local: LocalServer, survey: Survey): Finding
   const isTied = first?.[1].length === second?.[1].length;
   // Trust the id that `picket recover` created over the leader's or the majority's: lost boards
   // that return can outnumber the survivors and elect a leader of their own.
-  const recovered = [...survey.views.values()].find(({ recovery }) => {
-    return groups.some(([id]) => recovery?.previousIds.includes(id));
-  });
+  const recovered = [...survey.views.values()].find(
+    ({ recovery, previousIds = recovery?.previousIds }) => {
+      return groups.some(([id]) => previousIds?.includes(id));
+    },
+  );
   const correctId =
     (recovered ?? survey.leaderView)?.ensembleId ?? (isTied ? undefined : first?.[0]);
   const foreign = groups.flatMap(([id, sids]) => (id === correctId ? [] : sids));
@@ -208,9 +218,14 @@ export function* ensembleIdFindings(local: LocalServer, survey: Survey): Finding
       ? 'the servers hold the data of different ensembles'
       : `the data of ${formatServers(foreign)} belongs to another ensemble`;
   const file = shellQuote(path.resolve(config.file));
+  const unrecovered = foreign.filter(
+    (it) => recovered?.recovery && recovered.boards.some((board) => board.sid === it),
+  );
   const remedy =
-    'if a card is in the wrong board, put it back. Otherwise stop the server with the foreign ' +
-    `data, and run on its board: picket set-aside ${file}`;
+    unrecovered.length > 0
+      ? `stop ${formatServers(unrecovered)}, and run there: picket recover ${file}`
+      : 'if a card is in the wrong board, put it back. Otherwise stop the server with the ' +
+        `foreign data, and run on its board: picket set-aside ${file}`;
   yield finding('error', 'foreign-data', `${subject}: the id is ${describe(ids)}`, remedy);
 }
 

@@ -144,6 +144,7 @@ function describeConfig({ config, settings }: ConfigReadResult): string {
 function describeServers({ views }: Survey, redact: (text: string) => string): string {
   const fields = [
     ...['askedSid', 'version', 'leaderSid', 'mayFail', 'timeMs', 'hasVote', 'waitsFor', 'refusals'],
+    ...['splitBrain', 'previousIds', 'relation'],
     ...['ensembleId', 'foreignServers', 'otherKeySids', 'reconfigured', 'matchesFile', 'isMember'],
     ...['voters', 'own', 'others', 'remembered', 'mqtt', 'state', 'lag', 'resyncs', 'boards'],
     ...['sid', 'host', 'role', 'health', 'reason', 'celsius', 'card', 'behind', 'clusterTls'],

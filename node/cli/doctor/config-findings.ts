@@ -63,6 +63,8 @@ function rate({ key: writtenKey, id }: ConfigProblem, config: PeerConfig): Ratin
       return ['warning', 'config'];
     case 'data-unusable':
       return ['error', 'data'];
+    case 'cannot-vote':
+      return ['error', key === 'dataDir' ? 'foreign-data' : 'config'];
     case 'port-denied':
       return ['error', 'port-in-use', 'choose a port above 1023'];
     case 'address-unavailable':

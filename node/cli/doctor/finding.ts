@@ -2,6 +2,7 @@
 
 /** A fault that can cause another is listed before it. Scripts rely on the names. */
 export const FINDING_CODES = [
+  'split-brain',
   // The disk holds myid, so its faults can look like errors in the configuration.
   'disk-read-only',
   'disk-failed',

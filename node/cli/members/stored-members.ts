@@ -1,13 +1,10 @@
 /** Shows and replaces the member list that a reconfiguration has stored in a server's journal. */
+
 import { randomInt } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { isReconfigurable } from '../../config/config-text.ts';
-import {
-  describeOverride,
-  findMembershipConflict,
-  memberLines,
-} from '../../config/members-in-force.ts';
+import { describeOverride, memberLines } from '../../config/members-in-force.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { StoredMembership } from '../../core/zab/journal-record.ts';
 import { formatMembership, type Membership } from '../../core/zab/membership/configuration.ts';
@@ -18,8 +15,10 @@ import { epochOf, makeZxid } from '../../core/zxid.ts';
 import { openDataDirs } from '../../log/data-dir.ts';
 import { recoverJournal } from '../../log/journal/recovery.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { formatObstacle } from '../../replica/start-decision.ts';
 import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.ts';
+import { predictStart } from '../storage/start-prediction.ts';
 
 export interface MembersReport {
   /** False while the server lines of zoo.cfg are in force. */
@@ -43,7 +42,8 @@ export function describeStoredMembers(config: PeerConfig, stored: StoredMembersh
   ];
   const inForce = storedInForce(config, stored) ?? config;
   const pending = parseConfiguration(stored.pending ?? '');
-  const note = findMembershipConflict(config, stored) ?? describeOverride(config, inForce);
+  const start = predictStart(config);
+  const note = 'reason' in start ? formatObstacle(start) : describeOverride(config, inForce);
   return [
     ...list('Current members', inForce),
     ...(pending === null ? [] : ['', ...list('Not known to be committed', pending)]),

@@ -5,6 +5,7 @@
  *
  * The caller must hold the lock. All functions throw StorageError or system errors.
  */
+
 import { randomBytes, randomInt } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -17,7 +18,6 @@ import { parseConfigVersion } from '../../core/zab/voter-list.ts';
 import { RECOVERY_PLAN_NAME, STAGING_NAME } from '../../log/data-dir.ts';
 import { StorageError } from '../../log/errors.ts';
 import { recoverJournal } from '../../log/journal/recovery.ts';
-import { TEMPORARY_SUFFIX } from '../../log/journal/segment-pool.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { BOOTSTRAP_MARKER } from '../../replica/bootstrap-marker.ts';
 import {
@@ -27,6 +27,8 @@ import {
   readOrigin,
   writeJournalId,
 } from '../../replica/ensemble-file.ts';
+import { writeStateFileSync } from '../../replica/state-file.ts';
+import { SUPERSEDED_FILE_NAME } from '../../replica/superseded-file.ts';
 import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.ts';
 import { findUnusedName, listDataFiles, setAside } from '../storage/set-aside-command.ts';
@@ -50,7 +52,7 @@ export function readPlan(dataDir: string): RecoveryPlan | null {
 
 export function storePlan(dataDir: string, plan: RecoveryPlan): void {
   const text = JSON.stringify({ format: PLAN_FORMAT, ...plan }, null, 2);
-  replaceDurably(path.join(dataDir, RECOVERY_PLAN_NAME), `${text}\n`);
+  writeStateFileSync(disk, dataDir, RECOVERY_PLAN_NAME, `${text}\n`);
 }
 
 export function removePlan(dataDir: string): void {
@@ -125,7 +127,7 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
     const journalId =
       knownJournalId ?? writeJournalId(disk, config, randomBytes(16).toString('hex'));
     const ensemble = formatEnsembleFile({ id, isSettled: true, epoch }, journalId, origin);
-    replaceDurably(path.join(dataDir, ENSEMBLE_FILE_NAME), ensemble);
+    writeStateFileSync(disk, dataDir, ENSEMBLE_FILE_NAME, ensemble);
     const committed = areMembersInJournal(config, plan) ? text : null;
     const records: JournalRecord[] = [
       { type: 'promise', epoch: Math.max(epoch, promisedEpoch) },
@@ -135,7 +137,7 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
       records.push({ type: 'members', members: { committed, pending: null } });
     journal.append(records, confirmed, () => journal.close(resolve));
   });
-  for (const name of [VOTERS_FILE_NAME, BOOTSTRAP_MARKER])
+  for (const name of [VOTERS_FILE_NAME, BOOTSTRAP_MARKER, SUPERSEDED_FILE_NAME])
     fs.rmSync(path.join(dataDir, name), { force: true });
   disk.syncDirectorySync(dataDir);
   return movedTo;
@@ -144,13 +146,6 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
 /** Whether the plan's members are stored in the journal. If not, those in zoo.cfg are in force. */
 export function areMembersInJournal(config: PeerConfig, { members }: RecoveryPlan): boolean {
   return config.reconfigEnabled && isReconfiguration(parseConfigVersion(members));
-}
-
-function replaceDurably(file: string, text: string): void {
-  const temporary = `${file}${TEMPORARY_SUFFIX}`;
-  fs.writeFileSync(temporary, text, { flush: true });
-  fs.renameSync(temporary, file);
-  disk.syncDirectorySync(path.dirname(file));
 }
 
 function decodePlan(text: string): RecoveryPlan | null {

@@ -53,8 +53,7 @@ export function planEdits(config: PeerConfig, members: Membership): FileEdit[] {
     if (kind !== 'server') return server === undefined && !config.reconfigEnabled;
     return server === undefined || newLines.includes(lineOf(server));
   };
-  const { entries } = parseProperties(readTextFile(config.file).text);
-  const dynamicFile = entries.findLast(({ key }) => key === 'dynamicConfigFile')?.value || null;
+  const dynamicFile = config.dynamicConfigFile ?? null;
   const settings = disablesStandalone ? ['standaloneEnabled=false'] : [];
   const edits = [
     edit(config.file, isObsolete, dynamicFile === null ? [...settings, ...newLines] : settings),

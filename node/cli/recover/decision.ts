@@ -251,7 +251,12 @@ function planSource(
     isSource: true,
     ensembleId,
     epoch,
-    origin: { previousIds: idsOf(own), zxid: own.zxid, founders },
+    // Keep the earlier ids too, because the boards that an earlier recovery lost may still return.
+    origin: {
+      previousIds: [...new Set([...idsOf(own), ...(own.previousIds ?? [])])],
+      zxid: own.zxid,
+      founders,
+    },
     members: format(servers),
     removed: format(known.servers.filter(({ sid }) => !servers.some((it) => it.sid === sid))),
   };

@@ -2,8 +2,10 @@
  * `picket recover FILE`: guides the operator through the recovery from a lost majority, on one
  * survivor after the other. decision.ts explains the procedure.
  */
+
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
+import path from 'node:path';
 import process from 'node:process';
 import { isDeepStrictEqual } from 'node:util';
 import { loadConfigFile } from '../../config/load-config.ts';
@@ -21,6 +23,8 @@ import { DataDirLockedError, StorageError } from '../../log/errors.ts';
 import { findJournal } from '../../log/journal/journal-files.ts';
 import { type DirectoryLock, lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { formatObstacle } from '../../replica/start-decision.ts';
+import { SUPERSEDED_FILE_NAME } from '../../replica/superseded-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
@@ -28,6 +32,7 @@ import { resolveTargetOrReport, type Target } from '../connection/target.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { journalDirectoryOf } from '../storage/picket-data.ts';
 import { Progress } from '../storage/progress.ts';
+import { predictStart, readLocalState } from '../storage/start-prediction.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import {
   applyToData,
@@ -45,11 +50,20 @@ import { queryServers, readKnownMembers, readLocalSurvivor } from './survey.ts';
 
 const GENERATED_FILE_ADVICE = 'If it is generated, change its source too, such as the inventory.';
 
-export interface RecoverOptions extends ConnectionOptions, ConfirmationOptions {}
+export interface RecoverOptions extends ConnectionOptions, ConfirmationOptions {
+  readonly reinstate?: boolean;
+}
 
 export function runRecover(file: string, options: RecoverOptions): Promise<number> {
   return runTool(new Progress(), async () => {
     const { config } = loadConfigFile(file);
+    const start = predictStart(config);
+    // These files hide the real members, so the survey could miss a running ensemble.
+    const hidesMembers =
+      start.kind === 'refuse' &&
+      (start.key === 'dynamicConfigFile' ||
+        (start.key === 'reconfigEnabled' && !config.reconfigEnabled));
+    if (hidesMembers && readPlan(config.dataDir) === null) return refuse(formatObstacle(start));
     if (config.servers.length === 0)
       return refuse(`${file} has no server lines, and a standalone server needs no majority.`);
     const context = { opensSession: false, board: boardAccessOf(config) };
@@ -60,16 +74,37 @@ export function runRecover(file: string, options: RecoverOptions): Promise<numbe
     try {
       lock = lockDirectories([config.dataDir, config.dataLogDir].filter(fs.existsSync));
     } catch (error) {
-      if (!(error instanceof DataDirLockedError)) throw error;
+      if (!(error instanceof DataDirLockedError) || options.reinstate) throw error;
       return await preview(config, target, error);
     }
     try {
+      if (options.reinstate) return await reinstate(config, target);
       const plan = readPlan(config.dataDir);
       return await (plan === null ? begin(config, target, options) : resume(config, target, plan));
     } finally {
       lock.release();
     }
   });
+}
+
+/** Lets a superseded server vote again, unless the ensemble that replaced it still runs. */
+async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> {
+  const { successor } = readLocalState(config);
+  if (successor === null) {
+    print(['No recovery keeps this server from voting. Nothing was changed.']);
+    return ExitCode.ok;
+  }
+  const known = readKnownMembers(config);
+  const { survivors, outsiders } = await queryServers(target, known.servers, known.onlyInFile);
+  const running = [...survivors, ...outsiders].find((it) => it.ensembleId === successor.ensembleId);
+  if (running !== undefined) {
+    const remedy = 'See docs/failures.md, "Undoing a recovery"';
+    return refuse(`server ${running.sid} still runs the recovered ensemble. ${remedy}.`);
+  }
+  fs.rmSync(path.join(config.dataDir, SUPERSEDED_FILE_NAME));
+  new OsDisk().syncDirectorySync(config.dataDir);
+  print(['This server votes again after its next start.']);
+  return ExitCode.ok;
 }
 
 /** Used while the local server is running: reports whether it is the next to stop and recover. */
@@ -93,7 +128,8 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   // Throws if the disk is that of another server.
   findJournal(new OsDisk(), journalDirectoryOf(config), config.sid);
   const known = readKnownMembers(config);
-  const own = readLocalSurvivor(config, known);
+  const local = readLocalSurvivor(config, known);
+  const own = { ...local, hasVote: local.hasVote && predictStart(config).kind !== 'wait' };
   const others = known.servers.filter(({ sid }) => sid !== config.sid);
   const survey = async (): Promise<Situation> => {
     return { own, known, ...(await queryServers(target, others, known.onlyInFile)) };

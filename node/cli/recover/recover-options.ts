@@ -15,6 +15,11 @@ export function addRecoverCommand(program: Command, setExitCode: (exitCode: numb
     .option('--off <name,...>', 'confirm that these missing boards are off', appendNames)
     .option('--yes', 'go ahead without asking; --off must name each missing board', false)
     .addOption(
+      new Option('--reinstate', 'after undoing a recovery, let this server vote again').conflicts([
+        'off',
+      ]),
+    )
+    .addOption(
       new Option(
         '--server <host:port,...>',
         'addresses of survivors whose client port is not in zoo.cfg',

@@ -24,6 +24,7 @@ import { EnsembleAccess, queryEndpoint } from '../members/ensemble-access.ts';
 import { readHistory, tryReadStoredMembership } from '../storage/picket-data.ts';
 
 export interface Survivor extends JournalView {
+  readonly previousIds?: readonly string[] | undefined;
   readonly sid: number;
   /** Null if the server has no id, or only a provisional one (core/zab/identity.ts). */
   readonly ensembleId: string | null;
@@ -112,6 +113,7 @@ export function readLocalSurvivor(config: PeerConfig, known: KnownMembers): Surv
     recovery: hasOrigin ? { ...origin, members, isPending: epoch <= ensemble.epoch } : undefined,
     promisedEpoch: history?.promisedEpoch ?? 0,
     lastWriteMs,
+    previousIds: ensemble?.previousIds,
   };
 }
 

@@ -2,6 +2,7 @@
  * Decodes the response to `brds`. The input is untrusted and may come from a later version or
  * another program: unknown values become null, and control characters are replaced.
  */
+
 import type { BrdsResponse, VotersView } from '../../admin/words/boards.ts';
 import { type BoardFacts, parseBoardFacts } from '../../core/boards/board-facts.ts';
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../../core/boards/board-report.ts';
@@ -12,6 +13,7 @@ import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts
 import { isEnsembleIdText } from '../../core/zab/identity.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import type { IdConflict } from '../../net/peer/election-identity.ts';
+import type { RivalServer } from '../../runtime/data-advice.ts';
 
 const TEXT_MAX = 300;
 /** Larger than TEXT_MAX, because a reason may list many servers. */
@@ -22,7 +24,7 @@ const PORT_MAX = 65_535;
 export function decodeBoards(text: string): BrdsResponse | null {
   const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseObject(text);
   const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
-  const { ensembleId, foreignServers } = view;
+  const { ensembleId, foreignServers, splitBrain, previousIds } = view;
   const { lethal, shared } = asObject(domains);
   const sid = decodeSid(askedSid);
   const atMs = decodeCount(timeMs);
@@ -56,16 +58,26 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...(foreignServers === undefined
       ? {}
       : { foreignServers: decodeList(foreignServers, decodeForeignServer) }),
+    ...(splitBrain === undefined
+      ? {}
+      : { splitBrain: decodeList(splitBrain, decodeForeignServer) }),
+    ...(previousIds === undefined ? {} : { previousIds: decodeIds(previousIds) }),
     ...(idConflicts === undefined
       ? {}
       : { idConflicts: decodeList(idConflicts, decodeIdConflict) }),
   };
 }
 
-function decodeForeignServer(value: unknown): { sid: number; ensembleId: string } | null {
-  const { sid, ensembleId } = asObject(value);
+function decodeForeignServer(value: unknown): RivalServer | null {
+  const { sid, ensembleId, relation } = asObject(value);
   const validSid = decodeSid(sid);
-  return validSid === null || !isEnsembleIdText(ensembleId) ? null : { sid: validSid, ensembleId };
+  if (validSid === null || !isEnsembleIdText(ensembleId)) return null;
+  const isRelated = relation === 'successor' || relation === 'predecessor';
+  return { sid: validSid, ensembleId, ...(isRelated && { relation }) };
+}
+
+function decodeIds(value: unknown): readonly string[] {
+  return decodeList(value, (id) => (isEnsembleIdText(id) ? id : null));
 }
 
 /** Replaces control characters, including those that change the text direction. */
@@ -135,7 +147,7 @@ function decodeRecovery({ recovery }: Fields): Pick<BrdsResponse, 'recovery'> {
   if (zxid === null || typeof members !== 'string') return {};
   return {
     recovery: {
-      previousIds: decodeList(previousIds, (id) => (isEnsembleIdText(id) ? id : null)),
+      previousIds: decodeIds(previousIds),
       zxid,
       founders: decodeList(founders, decodeSid),
       isPending: isPending === true,

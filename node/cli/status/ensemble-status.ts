@@ -12,6 +12,7 @@ import type { BoardRole, BoardView } from '../../core/boards/board-report.ts';
 import type { DomainFindings } from '../../core/boards/domains.ts';
 import { toleratedFailures } from '../../core/boards/spare.ts';
 import { type CertificateExpiry, isExpiring } from '../../core/certificate-expiry.ts';
+import { relationOf } from '../../core/zab/identity.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { type BridgeStatus, collectBridges } from '../mqtt/bridge-status.ts';
 import { queryServer, type StatusResponse } from './query-server.ts';
@@ -26,7 +27,13 @@ export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> 
 export interface EnsembleStatus
   extends Pick<
     BrdsResponse,
-    'waitsFor' | 'otherKeySids' | 'idConflicts' | 'ensembleId' | 'foreignServers' | 'reconfigured'
+    | 'waitsFor'
+    | 'otherKeySids'
+    | 'idConflicts'
+    | 'ensembleId'
+    | 'foreignServers'
+    | 'splitBrain'
+    | 'reconfigured'
   > {
   /** `well`: all healthy. `impaired`: serving, but a board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
@@ -83,7 +90,8 @@ export async function queryEnsembleStatus(
   const { askedSid, waitsFor, otherKeySids, idConflicts, reconfigured } = first;
   // Servers of another ensemble are normally detected by their votes. An observer that has a leader
   // receives no votes, so fall back to comparing the ensemble ids in `views`.
-  const { ensembleId, foreignServers = findForeignServers(views, ensembleId) } = view;
+  const { ensembleId, foreignServers = findForeignServers(views, view) } = view;
+  const splitBrain = views.find((it) => it.ensembleId === ensembleId && it.splitBrain)?.splitBrain;
   // The zoo.cfg of the other servers may not list the queried server.
   const isListed = view.boards.some(({ sid }) => sid === askedSid);
   const unlistedBoards = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
@@ -93,7 +101,12 @@ export async function queryEnsembleStatus(
   const leadingSid = boards.find(({ role }) => role === 'leading')?.sid;
   const leaderSid = view.leaderSid ?? leadingSid ?? null;
   return {
-    state: leaderSid === null ? 'noQuorum' : boards.every(isHealthy) ? 'well' : 'impaired',
+    state:
+      leaderSid === null
+        ? 'noQuorum'
+        : boards.every(isHealthy) && !splitBrain
+          ? 'well'
+          : 'impaired',
     toldBySid: view.askedSid,
     leaderSid,
     mayFail:
@@ -111,6 +124,7 @@ export async function queryEnsembleStatus(
     ...(otherKeySids === undefined ? {} : { otherKeySids }),
     ...(ensembleId === undefined ? {} : { ensembleId }),
     ...(foreignServers.length === 0 ? {} : { foreignServers }),
+    ...(splitBrain && { splitBrain }),
     ...(idConflicts === undefined ? {} : { idConflicts }),
     ...(first.reconfigurable === undefined ? {} : { isReconfigurable: true }),
     ...(reconfigured === undefined ? {} : { reconfigured }),
@@ -147,11 +161,13 @@ function findExpiring(
 
 function findForeignServers(
   views: readonly BrdsResponse[],
-  own: string | undefined,
+  own: BrdsResponse,
 ): NonNullable<BrdsResponse['foreignServers']> {
-  return views.flatMap(({ askedSid: sid, ensembleId }) => {
-    const isForeign = own !== undefined && ensembleId !== undefined && ensembleId !== own;
-    return isForeign ? [{ sid, ensembleId }] : [];
+  return views.flatMap((other) => {
+    const [ensembleId, ownId] = [other.ensembleId, own.ensembleId];
+    if (ownId === undefined || ensembleId === undefined || ensembleId === ownId) return [];
+    const relation = relationOf({ ...other, id: ensembleId }, { ...own, id: ownId });
+    return { sid: other.askedSid, ensembleId, ...(relation && { relation }) };
   });
 }
 
@@ -174,6 +190,8 @@ async function queryIndividually(first: BrdsResponse, server: Endpoint): Promise
     if (sid === askedSid) return false;
     // For a server that waits to rejoin, the leader knows why it halted, but not its health now.
     if (role === 'waiting') return true;
+    // The lost servers of a recovery contact only the members that they know.
+    if (first.previousIds !== undefined && role !== 'offline') return true;
     // Each server reports only its own connection to the broker.
     if (first.mqtt !== undefined && role !== 'offline') return true;
     return leaderSid === null || role === null || (health === null && role !== 'offline');

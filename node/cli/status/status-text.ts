@@ -12,6 +12,7 @@ import { formatExpiry } from '../../core/certificate-expiry.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
+import { explainRecovery, explainSplitBrain } from '../../runtime/data-advice.ts';
 import { bridgeNotes, hasBridgeProblem } from '../mqtt/bridge-status.ts';
 import { type BoardStatus, type EnsembleStatus, SERVING_ROLES } from './ensemble-status.ts';
 
@@ -44,6 +45,10 @@ export function statusLines(
 function formatHeadline(status: EnsembleStatus): string {
   const { state, leaderSid, mayFail } = status;
   const { own, others, remembered } = status.voters;
+  if (status.splitBrain !== undefined) {
+    const { reason, remedy } = explainSplitBrain(status.ensembleId, status.splitBrain);
+    return `Unhealthy. There is a ${reason}; ${remedy}.`;
+  }
   if (leaderSid === null && remembered.some((list) => list !== own)) {
     return (
       'Unhealthy. This server has no leader, and the voters in its zoo.cfg differ from its ' +
@@ -160,9 +165,15 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
     const serverPair = `between server ${askedSid} and ${formatServers(otherKeySids)}`;
     yield `Warning: the cluster key differs ${serverPair}: see picket.cluster.keyFile.`;
   }
-  for (const { sid, ensembleId } of status.foreignServers ?? []) {
+  for (const server of status.splitBrain ? [] : (status.foreignServers ?? [])) {
+    const { sid, ensembleId } = server;
     // The note on why the queried server is not serving already covers these cases.
     if (sid === askedSid || status.leaderSid === null) continue;
+    const recovery = explainRecovery(server);
+    if (recovery !== null) {
+      yield `Warning: ${recovery.reason}; ${recovery.remedy}`;
+      continue;
+    }
     const ids = `${ensembleId}, not ${status.ensembleId}`;
     const problem = `server ${sid} is ignored, because it holds the data of ensemble ${ids}`;
     const remedy = 'To keep that data and let the server join empty, stop it and run on its board';

@@ -17,7 +17,7 @@ import { DataDirLockedError, StorageError } from '../../log/errors.ts';
 import {
   type JournalHistory,
   readJournal,
-  readStoredMembership,
+  readJournalSummary,
 } from '../../log/journal/journal-reader.ts';
 import type { CommittedSink } from '../../log/journal/replay.ts';
 import { LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
@@ -56,8 +56,14 @@ export function readHistory(
 
 /** Null if no membership is stored, or if the journal is unreadable, which other checks report. */
 export function tryReadStoredMembership(directories: PicketDirectories): StoredMembership | null {
+  const directory = journalDirectoryOf(directories);
+  return unlessUnreadable(() => readJournalSummary(new OsDisk(), directory))?.members ?? null;
+}
+
+/** Returns null if `read` finds damaged data, or fails with a system error. */
+export function unlessUnreadable<T>(read: () => T): T | null {
   try {
-    return readStoredMembership(new OsDisk(), journalDirectoryOf(directories));
+    return read();
   } catch (error) {
     if (error instanceof StorageError || errorCode(error) !== '') return null;
     throw error;

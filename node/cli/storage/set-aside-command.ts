@@ -2,6 +2,7 @@
  * `picket set-aside FILE`: moves a stopped server's data into a numbered directory beside it, so
  * that the server can join its ensemble empty. Nothing is deleted or copied, and `myid` stays.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -16,19 +17,23 @@ import { lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { BOOTSTRAP_MARKER } from '../../replica/bootstrap-marker.ts';
 import { ENSEMBLE_FILE_NAME } from '../../replica/ensemble-file.ts';
+import { formatObstacle, type StartDecision } from '../../replica/start-decision.ts';
+import { SUPERSEDED_FILE_NAME } from '../../replica/superseded-file.ts';
 import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { Progress } from './progress.ts';
+import { predictStartAfter } from './start-prediction.ts';
 import { runTool } from './tool-errors.ts';
 
 /** The Ansible playbooks use the same prefix. */
 const PREFIX = 'set-aside.';
 
-export function runSetAside(file: string): Promise<number> {
+export function runSetAside(file: string, wantsNewEnsemble: boolean): Promise<number> {
   return runTool(new Progress(), async () => {
     const { config } = loadConfigFile(file);
-    const lines = describeMove(config, lockAndSetAside(config));
+    const start = predictStartAfter(config, 'empty', wantsNewEnsemble);
+    const lines = describeMove(config, lockAndSetAside(config), start);
     process.stdout.write(`${printableLines(lines.join('\n'))}\n`);
     return ExitCode.ok;
   });
@@ -71,7 +76,9 @@ export function setAside({ dataDir, dataLogDir }: PeerConfig): MovedData {
   const sources = [
     dataPath(BOOTSTRAP_MARKER),
     journal,
-    ...[ENSEMBLE_FILE_NAME, VOTERS_FILE_NAME, 'diverged', 'snapshots'].map(dataPath),
+    ...[ENSEMBLE_FILE_NAME, SUPERSEDED_FILE_NAME, VOTERS_FILE_NAME, 'diverged', 'snapshots'].map(
+      dataPath,
+    ),
   ].filter(containsData);
   const moves = sources.map((source) => ({ source, movesContentsOnly: isLinkOrMount(source) }));
   const parents = moves.map(({ source, movesContentsOnly }) =>
@@ -86,18 +93,28 @@ export function setAside({ dataDir, dataLogDir }: PeerConfig): MovedData {
   return { targets, hasJournal: sources.includes(journal) };
 }
 
-function describeMove({ dataDir, mode }: PeerConfig, { targets, hasJournal }: MovedData): string[] {
-  if (targets.length === 0) return [`There is no data to set aside in ${dataDir}.`];
+function describeMove(
+  config: PeerConfig,
+  { targets, hasJournal }: MovedData,
+  start: StartDecision,
+): string[] {
+  if (targets.length === 0) return [`There is no data to set aside in ${config.dataDir}.`];
   const isSelfContained = targets.length === 1 && hasJournal;
   return [
     `Moved the data to ${targets.join(' and ')}. Nothing was deleted.`,
     ...(isSelfContained
       ? [withPicketInvocation(`To read it: picket log dump ${shellQuote(targets[0] ?? '')}`)]
       : []),
-    mode === 'standalone'
-      ? 'This server is standalone, so it starts with an empty tree.'
-      : 'Start the server. It copies the tree from the leader of its ensemble.',
+    describeStart(config, start),
   ];
+}
+
+function describeStart({ mode }: PeerConfig, start: StartDecision): string {
+  if ('reason' in start) return `The server cannot serve yet: ${formatObstacle(start)}.`;
+  if (mode === 'standalone') return 'This server is standalone, so it starts with an empty tree.';
+  return start.kind === 'found' && start.isAlone
+    ? 'This server is the only voter, so it starts a new ensemble with an empty tree.'
+    : 'Start the server. It copies the tree from the leader of its ensemble.';
 }
 
 function containsData(source: string): boolean {

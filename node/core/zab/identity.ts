@@ -15,12 +15,36 @@ export interface EnsembleId {
   readonly isSettled: boolean;
   /** The epoch of the leader that proposed it. */
   readonly epoch: number;
+  /** The ensembles that this one has replaced through recoveries, the latest first. */
+  readonly previousIds?: readonly string[];
 }
 
 export const ENSEMBLE_ID_DIGITS = 16;
 
 export function isEnsembleIdText(text: unknown): text is string {
   return typeof text === 'string' && text.length === ENSEMBLE_ID_DIGITS && /^[0-9a-f]+$/.test(text);
+}
+
+const PREVIOUS_IDS_MAX = 16;
+
+/** Adds the valid ids among `ids`, which come from a file or a peer. */
+export function withPreviousIds(ensemble: EnsembleId, ids: unknown): EnsembleId {
+  const previousIds = Array.isArray(ids)
+    ? ids.filter(isEnsembleIdText).slice(0, PREVIOUS_IDS_MAX)
+    : [];
+  return previousIds.length === 0 ? ensemble : { ...ensemble, previousIds };
+}
+
+export type EnsembleRelation = 'successor' | 'predecessor';
+
+/** What the ensemble `other` is to `own`, if a recovery has replaced one with the other. */
+export function relationOf(
+  other: Pick<EnsembleId, 'id' | 'previousIds'> | undefined,
+  own: Pick<EnsembleId, 'id' | 'previousIds'> | null,
+): EnsembleRelation | undefined {
+  if (other === undefined || own === null) return undefined;
+  if (other.previousIds?.includes(own.id)) return 'successor';
+  return own.previousIds?.includes(other.id) ? 'predecessor' : undefined;
 }
 
 /** Whether two servers provably hold the data of different ensembles. */

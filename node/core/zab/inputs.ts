@@ -12,6 +12,8 @@ export type Input =
   | { readonly type: 'start' }
   /** Find out whether the other peers have a leader, without voting. `start` follows later. */
   | { readonly type: 'probe' }
+  /** From now on, only probe: never vote, follow or lead. */
+  | { readonly type: 'abstain' }
   /** Time has passed; sent when `deadlineMs` is reached. */
   | { readonly type: 'tick' }
   /**

@@ -80,6 +80,7 @@ export class ZabPeer {
   private readonly blockingLists = new Set<VoterList>();
   /** When this peer last served, or when it started if it has not served yet. */
   private lastServedMs = 0;
+  private isAbstaining = false;
   private isStopped = false;
 
   constructor(initial: ZabConfig, state: HistoryState, stored: StoredState = {}) {
@@ -250,6 +251,8 @@ export class ZabPeer {
         return this.startElection('started');
       case 'probe':
         return this.startProbe();
+      case 'abstain':
+        return this.abstain();
       case 'tick':
         return this.tick();
       case 'notification':
@@ -619,7 +622,17 @@ export class ZabPeer {
     this.probe.tick(this.ctx.nowMs);
   }
 
+  private abstain(): void {
+    const reason = 'this server must not vote';
+    this.isAbstaining = true;
+    this.leaveRole(reason);
+    this.ctx.closeSuccessorLink(reason);
+    this.closeEarlyLinks(reason);
+    this.startProbe();
+  }
+
   private startElection(reason: string): void {
+    if (this.isAbstaining) return this.abstain();
     this.ctx.log('info', `looking for a leader: ${reason}`);
     this.leaveRole(reason);
     this.ctx.closeSuccessorLink(reason);

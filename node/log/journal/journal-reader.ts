@@ -13,7 +13,6 @@ import { findJournal, readSegment } from './journal-files.ts';
 import { type RecordKey, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
 import { type CommittedSink, chooseBaseSnapshot, type HistoryTxn, Replay } from './replay.ts';
-import { SEGMENT_VERSION_WITH_MEMBERS } from './segment-header.ts';
 import type { FirstBatch } from './segment-image.ts';
 import {
   decodePayload,
@@ -139,19 +138,37 @@ export function readJournal(
   };
 }
 
-/** The stored membership, or null. It reads only the last segment, so a server may be running. */
-export function readStoredMembership(disk: Disk, directory: string): StoredMembership | null {
+export interface JournalSummary {
+  readonly hasVote: boolean;
+  readonly hasTransactions: boolean;
+  readonly members: StoredMembership | null;
+}
+
+/** Null if there is no journal. It reads only the last segment, so a server may be running. */
+export function readJournalSummary(disk: Disk, directory: string): JournalSummary | null {
   const lastSeq = findJournal(disk, directory, null).seqs.at(-1);
   if (lastSeq === undefined) return null;
   const last = readSegment(disk, directory, lastSeq);
-  if (last.header.version < SEGMENT_VERSION_WITH_MEMBERS) return null;
-  let members = beginOf(last).state.members;
-  for (const record of scanSegment(last, null).records) {
-    if (record.type !== RecordType.members && record.type !== RecordType.snapshot) continue;
-    members = membersIn(decodePayload(last.path, record, () => decodeRecord(record))) ?? members;
+  const { state } = beginOf(last);
+  let { hasVote, members = null } = state;
+  let lastZxid = state.pending.at(-1)?.last ?? state.committed;
+  for (const raw of scanSegment(last, null).records) {
+    if (!SUMMARIZED_TYPES.has(raw.type)) continue;
+    const record = decodePayload(last.path, raw, () => decodeRecord(raw));
+    members = membersIn(record) ?? members;
+    if (record.type === 'vote') hasVote = record.hasVote;
+    if ('zxid' in record) lastZxid = record.zxid;
   }
-  return members ?? null;
+  return { hasVote, hasTransactions: lastZxid > 0, members };
 }
+
+const SUMMARIZED_TYPES: ReadonlySet<number> = new Set([
+  RecordType.txn,
+  RecordType.truncate,
+  RecordType.snapshot,
+  RecordType.vote,
+  RecordType.members,
+]);
 
 function buildHistory(
   sid: number,

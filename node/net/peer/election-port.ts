@@ -20,7 +20,12 @@ import type { Log } from '../../core/log-sink.ts';
 import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { NO_VOTE, type Notification } from '../../core/zab/election/vote.ts';
 import { encodeLengthPrefixed } from '../../formats/frames.ts';
-import { encodeInitialMessage, type InitialMessage, isProbe } from '../../jute/initial-message.ts';
+import {
+  encodeInitialMessage,
+  type InitialMessage,
+  isEnsembleProbe,
+  isProbe,
+} from '../../jute/initial-message.ts';
 import { encodeNotification } from '../../jute/notification.ts';
 import { unmapIpv4 } from '../java-address.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
@@ -41,6 +46,8 @@ export interface ElectionHandlers {
   onNotification(from: number, notification: Notification, remoteAddress: string): void;
   onLinkUp?(sid: number): void;
   onLinkDown?(sid: number): void;
+  /** Takes over the connection: see ensemble-probe.ts. */
+  onEnsembleProbe?(socket: Socket): void;
 }
 
 export interface ElectionLimits {
@@ -343,6 +350,8 @@ export class ElectionPort {
       this.refuse(socket, mismatch);
       return;
     }
+    const { onEnsembleProbe } = this.options.handlers;
+    if (onEnsembleProbe !== undefined && isEnsembleProbe(message)) return onEnsembleProbe(socket);
     if (boot !== undefined && isProbe(message)) {
       socket.write(encodeProbeResponse(boot));
       socket.once(

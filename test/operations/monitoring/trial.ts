@@ -170,6 +170,23 @@ test('a dead server, with and without its target, and then a second one', async 
   prometheus.setTargets(SIDS.map(targetOf));
 });
 
+test('a wiped server that founds a second ensemble', async () => {
+  const file = fileOf(3, 'zoo.cfg');
+  const original = fs.readFileSync(file, 'utf8');
+  const restartEmpty = async (text: string): Promise<void> => {
+    await ensemble.kill(3);
+    fs.writeFileSync(file, text);
+    await run(process.execPath, [MAIN, 'set-aside', file, '--new-ensemble']);
+    await ensemble.restart(3);
+  };
+  await restartEmpty(
+    `${original.replace(/^(server\.[12]|picket\.mqtt\.).*\n/gm, '')}standaloneEnabled=false\n`,
+  );
+  const splitBrain = SIDS.map((sid) => `PicketSplitBrain ${sid}`);
+  await expectAlerts('PicketMemberMissing', 'PicketNoFailureTolerance', ...splitBrain);
+  await restartEmpty(original);
+});
+
 test('every alert has fired', () => {
   assert.deepEqual([...fired].sort(), ALERT_NAMES.toSorted());
 });

@@ -62,9 +62,12 @@ test('a path that is garbled by a Latin-1 comment causes a warning', () => {
   assert.match(warnings.join(), /mixes UTF-8 and Latin-1; did you mean \/küche\?/);
 });
 
-test('an empty dynamic file causes a warning that the server runs standalone', () => {
+test('an empty dynamic file causes a warning', () => {
   const file = write('zoo.cfg', `dataDir=${directory}\ndynamicConfigFile=${write('d')}`);
-  assert.match(loadConfigFile(file).warnings.join(), /is empty, so this server runs standalone/);
+  assert.match(
+    loadConfigFile(file).warnings.join(),
+    /is empty, which is valid only for a standalone/,
+  );
 });
 
 test('a secret reads the same in every encoding', () => {

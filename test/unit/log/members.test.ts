@@ -7,7 +7,7 @@ import { Prng } from '../../../node/core/prng.ts';
 import { CONFIG_PATH } from '../../../node/core/tree/special-znodes.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
 import { findJournal, readSegment } from '../../../node/log/journal/journal-files.ts';
-import { readStoredMembership } from '../../../node/log/journal/journal-reader.ts';
+import { readJournalSummary } from '../../../node/log/journal/journal-reader.ts';
 import { RecordType } from '../../../node/log/journal/record.ts';
 import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
@@ -90,7 +90,7 @@ test('the members outlive the segment of their record', () => {
   harness.recovered.journal.purge();
   harness.disk.run();
   assert.ok(segmentsOf(harness.disk).every(({ header }) => header.seq > seq));
-  assert.deepEqual(readStoredMembership(harness.disk, JOURNAL), MEMBERS);
+  assert.deepEqual(readJournalSummary(harness.disk, JOURNAL)?.members, MEMBERS);
   assert.deepEqual(recover(harness.disk).members, MEMBERS);
 });
 

@@ -28,6 +28,7 @@ const onAll = (metric: string, values: string | number): Series =>
 const HEALTHY: Series = {
   ...onAll('up', 1),
   ...onAll('has_leader', 1),
+  ...onAll('split_brain', 0),
   'quorum_size 1': 3,
   'boards_that_may_fail 1': 1,
   'boards_missing 1': 0,
@@ -56,6 +57,7 @@ const BY_MINUTE: readonly Case[] = [
     { ...NO_LEADER, ...onAll('up', 0), ...onAll('has_leader', '_') },
     { 5: ['NoLeader', 'ServerAbsent 1', 'ServerAbsent 2', 'ServerAbsent 3'] },
   ],
+  ['a split brain', { 'split_brain 2': 1 }, { 0: [], 1: ['SplitBrain 2'] }],
   ['an older version', { ...onAll('has_leader', '_'), 'leader_uptime 1': 9 }, { 30: [] }],
   [
     'a dead board',

@@ -13,7 +13,7 @@ ASIDE = 'set-aside'
 # `voters` comes first, because it is what says that the peer has served.
 NAMES = ('voters', 'ensemble', 'journal', 'snapshots', 'ages', 'diverged*', 'initialize', 'myid',
          'picket.*lock', 'picket.unfinished', 'picket-*.sock', 'picket-power.json',
-         'picket.recovery', 'fault-history', 'last-backup')
+         'picket.recovery', 'fault-history', 'last-backup', 'superseded')
 
 
 @dataclass(frozen=True)

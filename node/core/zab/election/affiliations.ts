@@ -8,7 +8,13 @@
  * because such a quorum holds every committed write and can elect one of its own members instead.
  */
 
-import { areForeign, type EnsembleId, type EnsembleIdentity } from '../identity.ts';
+import {
+  areForeign,
+  type EnsembleId,
+  type EnsembleIdentity,
+  type EnsembleRelation,
+  relationOf,
+} from '../identity.ts';
 import type { MembershipMemory } from '../membership-memory.ts';
 import type { QuorumVerifier } from '../quorum-verifier.ts';
 import { AMNESIAC_ZXID, type HistorySummary, type Notification, PeerState } from './vote.ts';
@@ -32,6 +38,7 @@ export interface ForeignServer {
   readonly ensembleId: string;
   /** The server is leading or following. */
   readonly hasLeader: boolean;
+  readonly relation?: EnsembleRelation;
 }
 
 interface LastVote {
@@ -88,13 +95,19 @@ export class Affiliations {
       .map((sid) => {
         const state = this.lastVotes.get(sid)?.notification.state;
         const hasLeader = state === PeerState.leading || state === PeerState.following;
-        return { sid, ensembleId: this.idOf(sid)?.id ?? '', hasLeader };
+        const relation = relationOf(this.idOf(sid), this.ctx.identity.current);
+        return {
+          sid,
+          ensembleId: this.idOf(sid)?.id ?? '',
+          hasLeader,
+          ...(relation && { relation }),
+        };
       });
   }
 
   /** Whether a foreign ensemble has taken over: it has a leader, or its servers form a quorum. */
   get isOutvoted(): boolean {
-    const { foreign } = this;
+    const foreign = this.foreign.filter(({ relation }) => relation !== 'predecessor');
     return foreign.some(({ ensembleId, hasLeader }) => {
       const sids = foreign.filter((other) => other.ensembleId === ensembleId).map(({ sid }) => sid);
       return hasLeader || this.ctx.config.verifier.containsQuorum(new Set(sids));

@@ -1,0 +1,149 @@
+/**
+ * An identity probe (election-identity.ts) in which two servers also exchange their ensembles.
+ * Votes cannot serve that purpose: servers with a leader send none, and a server ignores a sender
+ * whose id now belongs to another board.
+ *
+ *   caller → the probe      callee → its incarnation      caller → report      callee → report
+ *
+ * Each is one line. ZooKeeper and earlier Picket versions never send a report. With a cluster key,
+ * a report has an HMAC that covers both incarnations, so it cannot be replayed to another process.
+ * The callee signs only for a caller that has proved the key, so that connecting to a server
+ * reveals nothing derived from it.
+ */
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import { acceptedKeys, type ClusterKey } from '../../core/boards/key-forms.ts';
+import type { Timers } from '../../core/clock.ts';
+import {
+  decodeEnsembleReport,
+  type EnsembleReport,
+  encodeEnsembleReport,
+} from '../../jute/ensemble-report.ts';
+import { encodeProbe } from '../../jute/initial-message.ts';
+import type { Network, Socket } from '../network.ts';
+import type { NetAddress } from '../sockets.ts';
+import { encodeProbeResponse } from './election-identity.ts';
+
+export interface EnsembleProbeOptions {
+  readonly sid: number;
+  readonly boot: string;
+  readonly peers: ReadonlyMap<number, NetAddress>;
+  readonly clusterKey: ClusterKey | undefined;
+  readonly timeoutMs: number;
+  readonly network: Network;
+  readonly timers: Timers;
+  /** This server's report for server `to`; null while it has no settled ensemble id. */
+  readonly reportFor: (to: number) => EnsembleReport | null;
+  /** Receives the authenticated report of a caller, which need not be a member. */
+  readonly onCaller: (report: EnsembleReport) => void;
+}
+
+const CHARS_MAX = 2048;
+const CALLERS_MAX = 64;
+
+export class EnsembleProbe {
+  private readonly options: EnsembleProbeOptions;
+  private readonly callers = new Set<Socket>();
+  private readonly calls = new Set<Socket>();
+
+  constructor(options: EnsembleProbeOptions) {
+    this.options = options;
+  }
+
+  /**
+   * Asks the member `sid` at its configured address. `done` gets its authenticated report, or null.
+   */
+  ask(sid: number, done: (report: EnsembleReport | null) => void): void {
+    const { peers, network, reportFor, clusterKey } = this.options;
+    const [address, own] = [peers.get(sid), reportFor(sid)];
+    if (address === undefined || own === null) return done(null);
+    const socket = network.connect({ ...address, sid });
+    let calleeBoot: string | undefined;
+    let result: EnsembleReport | null = null;
+    socket.once('connect', () => socket.write(encodeProbe('ensemble')));
+    socket.on('close', () => done(result));
+    this.readLines(socket, this.calls, (line) => {
+      if (calleeBoot === undefined) {
+        calleeBoot = line;
+        socket.write(seal(own, calleeBoot, clusterKey));
+        return;
+      }
+      const { report, isAuthentic } = this.open(line);
+      if (isAuthentic && report?.from === sid) result = report;
+      socket.destroy();
+    });
+  }
+
+  /** Takes over a connection whose initial message was an ensemble probe. */
+  answer(socket: Socket): void {
+    const { boot, reportFor, onCaller } = this.options;
+    const [oldest] = this.callers;
+    if (oldest !== undefined && this.callers.size >= CALLERS_MAX) {
+      this.callers.delete(oldest);
+      oldest.destroy();
+    }
+    let isAnswered = false;
+    this.readLines(socket, this.callers, (line) => {
+      if (isAnswered) return;
+      isAnswered = true;
+      const { report, isAuthentic, key } = this.open(line);
+      const own = report && reportFor(report.from);
+      if (report !== null && own !== null) socket.write(seal(own, report.boot, key));
+      socket.end();
+      if (report !== null && isAuthentic) onCaller(report);
+    });
+    socket.write(encodeProbeResponse(boot));
+    socket.resume();
+  }
+
+  close(): void {
+    for (const socket of [...this.callers, ...this.calls]) socket.destroy();
+  }
+
+  private readLines(socket: Socket, open: Set<Socket>, onLine: (line: string) => void): void {
+    const { timers, timeoutMs } = this.options;
+    const cancelDeadline = timers.after(timeoutMs, () => socket.destroy());
+    let pending = '';
+    let charCount = 0;
+    open.add(socket);
+    socket.on('error', () => undefined);
+    socket.on('close', () => {
+      cancelDeadline();
+      open.delete(socket);
+    });
+    socket.on('data', (chunk) => {
+      charCount += chunk.length;
+      if (charCount > CHARS_MAX) return void socket.destroy();
+      const lines = (pending + chunk.toString('latin1')).split('\n');
+      pending = lines.pop() ?? '';
+      for (const line of lines) if (!socket.destroyed) onLine(line);
+    });
+  }
+
+  /** `key` is the key with which the sender has signed. */
+  private open(line: string): {
+    report: EnsembleReport | null;
+    isAuthentic: boolean;
+    key: ClusterKey | undefined;
+  } {
+    const { sid, boot, clusterKey } = this.options;
+    const [body = '', macText = ''] = line.split(' ');
+    const mac = Buffer.from(macText, 'base64');
+    const key = (clusterKey === undefined ? [] : acceptedKeys(clusterKey)).find((it) => {
+      const expected = sign(body, boot, it);
+      return mac.length === expected.length && timingSafeEqual(mac, expected);
+    });
+    const report = decodeEnsembleReport(Buffer.from(body, 'base64'));
+    const isAuthentic = clusterKey === undefined || key !== undefined;
+    return { report: report?.to === sid ? report : null, isAuthentic, key };
+  }
+}
+
+function seal(report: EnsembleReport, receiverBoot: string, key: ClusterKey | undefined): Buffer {
+  const body = Buffer.from(encodeEnsembleReport(report)).toString('base64');
+  const mac = key === undefined ? '' : sign(body, receiverBoot, key).toString('base64');
+  return Buffer.from(`${body} ${mac}\n`, 'latin1');
+}
+
+function sign(body: string, receiverBoot: string, key: ClusterKey): Buffer {
+  return createHmac('sha256', key).update(`picket ensemble probe ${receiverBoot} ${body}`).digest();
+}

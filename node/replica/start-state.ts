@@ -1,0 +1,28 @@
+/** Reads the stored state on which the startup decision depends. It writes nothing. */
+import type { DataDirs } from '../log/data-dir.ts';
+import type { Disk } from '../log/disk.ts';
+import type { JournalSummary } from '../log/journal/journal-reader.ts';
+import { hasBootstrapMarker } from './bootstrap-marker.ts';
+import { peekEnsembleId } from './ensemble-file.ts';
+import type { StartState } from './start-decision.ts';
+import { readSuccessor } from './superseded-file.ts';
+import { readVoters } from './voters-file.ts';
+
+/** Throws VotersFileError, unless `voters` is given. */
+export function readStartState(
+  disk: Disk,
+  directories: DataDirs,
+  { hasVote, hasTransactions, members }: JournalSummary,
+  voters = readVoters(disk, directories.dataDir),
+): StartState {
+  const { dataDir } = directories;
+  return {
+    hasVote,
+    hasTransactions,
+    members,
+    voters,
+    hasBootstrapMarker: hasBootstrapMarker(disk, dataDir),
+    hasMyId: disk.listSync(dataDir).includes('myid'),
+    successor: readSuccessor(disk, dataDir, peekEnsembleId(disk, directories)),
+  };
+}

@@ -1,0 +1,226 @@
+/**
+ * Asks absent members which ensemble they belong to (net/peer/ensemble-probe.ts).
+ *
+ * If one belongs to the successor that `picket recover` has formed, and this server has not served
+ * since it started, the server is superseded: it stops voting for good. A server that has served
+ * may hold writes that the successor lacks, and only a person can choose between the two. It keeps
+ * running, and both sides report a split brain.
+ */
+
+import type { Cancel } from '../core/clock.ts';
+import { areForeign, relationOf } from '../core/zab/identity.ts';
+import type { Input } from '../core/zab/inputs.ts';
+import type { ZabPeer } from '../core/zab/peer.ts';
+import type { EnsembleReport } from '../jute/ensemble-report.ts';
+import { explainSuccessor, formatObstacle, type Obstacle } from '../replica/start-decision.ts';
+import { writeStateFileSync } from '../replica/state-file.ts';
+import {
+  formatSupersededFile,
+  SUPERSEDED_FILE_NAME,
+  type SuccessorEnsemble,
+} from '../replica/superseded-file.ts';
+import type { BoardReports } from './board/board-reports.ts';
+import { ONLINE_ROLES } from './board/board-reports.ts';
+import { explainSplitBrain, type RivalServer } from './data-advice.ts';
+import type { EnsembleNet } from './ensemble-net.ts';
+import type { PeerRuntimeOptions } from './peer-options.ts';
+
+export interface SplitBrainGuardOptions
+  extends Pick<PeerRuntimeOptions, 'config' | 'disk' | 'clock' | 'log'> {
+  readonly boot: string;
+  /** Why the server must wait, according to the startup decision. */
+  readonly obstacle: Obstacle | null;
+  readonly zab: ZabPeer;
+  readonly net: EnsembleNet | null;
+  readonly boards: BoardReports;
+  readonly step: (input: Input) => void;
+  readonly onStorageFailed: (error: Error) => void;
+}
+
+/** The longest delay of the first vote. Only a member that does not respond causes it. */
+const START_WAIT_MS = 1000;
+const INTERVAL_MS = 5000;
+const REPORT_TTL_MS = 2 * INTERVAL_MS;
+
+export class SplitBrainGuard {
+  private readonly options: SplitBrainGuardOptions;
+  /** The latest reports from other ensembles, by sid. */
+  private readonly reports = new Map<number, { report: EnsembleReport; atMs: number }>();
+  private readonly pendingSids = new Set<number>();
+  private readonly heldVotes = new Map<number, Input>();
+  private obstacle: Obstacle | null;
+  private hasServed = false;
+  private hasLogged = false;
+  private isStopped = false;
+  private onCleared: (() => void) | null = null;
+  private cancelTimer: Cancel = () => undefined;
+
+  constructor(options: SplitBrainGuardOptions) {
+    this.options = options;
+    this.obstacle = options.obstacle;
+  }
+
+  get mayVote(): boolean {
+    return this.obstacle === null;
+  }
+
+  get waitReason(): string | null {
+    const { obstacle, successor } = this;
+    const reason = successor === null ? obstacle : explainSuccessor(this.options.config, successor);
+    return reason && formatObstacle(reason);
+  }
+
+  /** The recovered ensemble that has replaced this server's, if one of its members is reachable. */
+  private get successor(): SuccessorEnsemble | null {
+    for (const [sid, { report }] of this.reports) {
+      const { ensemble, listsReceiver: listsThisServer } = report;
+      if (relationOf(ensemble, this.options.zab.ensembleId) === 'successor')
+        return { ensembleId: ensemble.id, sid, listsThisServer };
+    }
+    return null;
+  }
+
+  /** The servers on the other side of a split brain. */
+  get rivals(): RivalServer[] {
+    const { zab } = this.options;
+    const rivals = [...this.reports.values()].flatMap(({ report }) => {
+      const relation = relationOf(report.ensemble, zab.ensembleId);
+      // A replaced ensemble that serves is a split brain even while its successor has no leader.
+      const isSplit =
+        (zab.isServing || relation === 'predecessor') &&
+        (report.isServing || relation === 'successor');
+      if (!isSplit) return [];
+      return { sid: report.from, ensembleId: report.ensemble.id, ...(relation && { relation }) };
+    });
+    return rivals.sort((a, b) => a.sid - b.sid);
+  }
+
+  /**
+   * Calls `onCleared` when the members have had the chance to report a successor. Without that
+   * wait, lost boards that start together could elect a leader first.
+   */
+  start(onCleared: () => void): void {
+    const { config, clock } = this.options;
+    this.onCleared = onCleared;
+    if (!this.mayVote) this.options.step({ type: 'abstain' });
+    this.cancelTimer = clock.after(START_WAIT_MS, () => clock.afterIteration(() => this.clear()));
+    this.probe(config.servers.map(({ sid }) => sid));
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.cancelTimer();
+  }
+
+  onServing(): void {
+    this.hasServed = true;
+  }
+
+  /** Passes a network event to the core. Votes are held until the server may respond to them. */
+  forward(input: Input): void {
+    const { step, zab } = this.options;
+    if (input.type === 'electionLink' && !input.isUp) this.heldVotes.delete(input.sid);
+    if (input.type !== 'notification') return step(input);
+    if (this.onCleared === null) step(input);
+    else this.heldVotes.set(input.from, input);
+    // A vote is not authenticated, so it only prompts a probe.
+    const { ensemble } = input.notification;
+    const isNews = this.reports.get(input.from)?.report.ensemble.id !== ensemble?.id;
+    if (isNews && areForeign(ensemble, zab.ensembleId)) this.probe([input.from]);
+  }
+
+  reportFor(to: number): EnsembleReport | null {
+    const { config, boot, zab } = this.options;
+    const { ensembleId: ensemble, isServing } = zab;
+    if (ensemble?.isSettled !== true) return null;
+    const listsReceiver = config.servers.some(({ sid }) => sid === to);
+    const { hasServed } = this;
+    return { from: config.sid, to, boot, ensemble, isServing, hasServed, listsReceiver };
+  }
+
+  record(report: EnsembleReport): void {
+    const { zab, clock, log } = this.options;
+    if (!areForeign(report.ensemble, zab.ensembleId)) return;
+    if (this.rivals.length === 0) this.hasLogged = false;
+    this.reports.set(report.from, { report, atMs: clock.nowMs() });
+    const { rivals } = this;
+    if (rivals.length === 0 || this.hasLogged) return;
+    this.hasLogged = true;
+    log.error(formatObstacle(explainSplitBrain(zab.ensembleId?.id, rivals)));
+  }
+
+  private probe(sids: readonly number[]): void {
+    const { config, net } = this.options;
+    if (net === null) return this.clear();
+    const others = config.servers.map(({ sid }) => sid).filter((sid) => sid !== config.sid);
+    const due = others.filter((sid) => sids.includes(sid) && !this.pendingSids.has(sid));
+    for (const sid of due) this.pendingSids.add(sid);
+    for (const sid of due) net.ensembleProbe.ask(sid, (report) => this.onResponse(sid, report));
+    if (this.pendingSids.size === 0) this.clear();
+  }
+
+  private onResponse(sid: number, report: EnsembleReport | null): void {
+    const own = this.options.zab.ensembleId;
+    this.pendingSids.delete(sid);
+    if (this.isStopped) return;
+    if (report !== null && own !== null) {
+      this.record(report);
+      const { ensemble, listsReceiver: listsThisServer } = report;
+      if (!this.hasServed && this.mayVote && relationOf(ensemble, own) === 'successor')
+        this.supersede(own.id, { ensembleId: ensemble.id, sid, listsThisServer });
+      // This server is rejoining an ensemble that already serves.
+      if (ensemble.id === own.id && report.isServing) this.clear();
+    }
+    if (this.pendingSids.size === 0) this.clear();
+  }
+
+  private supersede(ownId: string, successor: SuccessorEnsemble): void {
+    const { config, disk, log, step, onStorageFailed } = this.options;
+    this.obstacle = explainSuccessor(config, successor);
+    step({ type: 'abstain' });
+    try {
+      writeStateFileSync(
+        disk,
+        config.dataDir,
+        SUPERSEDED_FILE_NAME,
+        formatSupersededFile(ownId, successor),
+      );
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      return onStorageFailed(error);
+    }
+    log.error(`not voting: ${this.waitReason}`);
+  }
+
+  private clear(): void {
+    const { onCleared } = this;
+    if (onCleared === null || this.isStopped) return;
+    this.onCleared = null;
+    this.cancelTimer();
+    if (this.options.net !== null) this.schedule();
+    onCleared();
+    for (const vote of this.heldVotes.values()) this.options.step(vote);
+    this.heldVotes.clear();
+  }
+
+  private schedule(): void {
+    const { clock } = this.options;
+    const poll = (): void => {
+      this.schedule();
+      for (const [sid, { atMs }] of this.reports)
+        if (clock.nowMs() - atMs > REPORT_TTL_MS) this.reports.delete(sid);
+      this.probe([...this.absentSids(), ...this.reports.keys()]);
+    };
+    this.cancelTimer = clock.after(INTERVAL_MS, poll, 'coarse');
+  }
+
+  private absentSids(): number[] {
+    const { zab, net, boards } = this.options;
+    const absent = boards
+      .view()
+      .boards.filter(({ sid, role }) =>
+        zab.isServing ? role !== null && !ONLINE_ROLES.has(role) : net?.election.isUp(sid) !== true,
+      );
+    return absent.map(({ sid }) => sid);
+  }
+}
