@@ -102,10 +102,14 @@ export async function verifyBackup(
   };
 }
 
-/** Throws NotApacheDataError or ApacheDataDamagedError. */
+/**
+ * ACLs with `configuredSchemes` cause no warning about a missing setting. Throws NotApacheDataError
+ * or ApacheDataDamagedError.
+ */
 export async function restoreBackup(
   file: string,
   { mustMatchDigests, onProgress }: Pick<RestoreOptions, 'mustMatchDigests' | 'onProgress'>,
+  configuredSchemes: readonly string[] = [],
 ): Promise<RestoredTree> {
   const image = new TreeImage();
   const info = await readBackup(file, image, (fraction) => onProgress(file, fraction));
@@ -136,7 +140,10 @@ export async function restoreBackup(
     digestsMatched: 0,
     lastComparedZxid: digest?.zxid ?? 0,
     hasDigestMismatch,
-    warnings: [...(hasDigestMismatch ? [mismatch] : []), ...prepareToServe(tree)],
+    warnings: [
+      ...(hasDigestMismatch ? [mismatch] : []),
+      ...prepareToServe(tree, configuredSchemes),
+    ],
   };
 }
 

@@ -99,8 +99,14 @@ export async function restoreApacheTree(options: RestoreOptions): Promise<Restor
 }
 
 /** Performs the cleanup that ZooKeeper does after loading a tree. Returns warnings. */
-export function prepareToServe(tree: DataTree): string[] {
-  const warnings = [...deleteOrphanedEphemerals(tree), ...collectAclWarnings(tree)];
+export function prepareToServe(
+  tree: DataTree,
+  configuredSchemes: readonly string[] = [],
+): string[] {
+  const warnings = [
+    ...deleteOrphanedEphemerals(tree),
+    ...collectAclWarnings(tree, configuredSchemes),
+  ];
   tree.quotas.rebuild();
   return warnings;
 }
@@ -206,7 +212,7 @@ const SCHEME_SETTINGS: ReadonlyMap<string, string> = new Map([
 const NON_SHA1_LENGTHS: ReadonlySet<number> = new Set([24, 40, 44, 64, 88]);
 
 /** Warns about imported ACLs that need the operator's attention. */
-function collectAclWarnings(tree: DataTree): string[] {
+function collectAclWarnings(tree: DataTree, configuredSchemes: readonly string[]): string[] {
   const warnings: string[] = [];
   // An empty ACL allows everything. A znode whose ACL is missing from both the snapshot and the log
   // was loaded with UNKNOWN_ACL, which grants nothing.
@@ -226,13 +232,14 @@ function collectAclWarnings(tree: DataTree): string[] {
     }
   }
   for (const [scheme, setting] of SCHEME_SETTINGS) {
-    if (unknownSchemes.delete(scheme)) warnings.push(`some ACLs use ${scheme}: set ${setting}`);
+    if (unknownSchemes.delete(scheme) && !configuredSchemes.includes(scheme))
+      warnings.push(`some ACLs use ${scheme}: set ${setting}`);
   }
   if (unknownSchemes.size > 0) {
     const names = [...unknownSchemes].sort().join(' and ');
     warnings.push(`some ACLs use ${names}: Picket cannot authenticate clients with these schemes`);
   }
-  if (hasOtherHash) {
+  if (hasOtherHash && !configuredSchemes.includes('digest')) {
     const key = 'DigestAuthenticationProvider.digestAlg';
     warnings.push(`some digest ids do not use SHA-1: set ${key} to the value that ZooKeeper used`);
   }

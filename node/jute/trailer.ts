@@ -4,7 +4,7 @@
  * trailer is treated as empty.
  */
 
-import { type EnsembleId, isEnsembleIdText, withPreviousIds } from '../core/zab/identity.ts';
+import { parseEnsembleId } from '../core/zab/identity.ts';
 import type { Trailer } from '../core/zab/messages.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
@@ -82,14 +82,6 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
     ...(typeof committedConfig === 'string' ? { committedConfig } : {}),
     ...(typeof pendingConfig === 'string' ? { pendingConfig } : {}),
   };
-}
-
-function parseEnsembleId(value: unknown): EnsembleId | null | undefined {
-  if (value === null) return null;
-  const fields = toFieldMap(value);
-  const [id, isSettled, epoch] = ['id', 'isSettled', 'epoch'].map((name) => fields.get(name));
-  const isValid = isEnsembleIdText(id) && typeof isSettled === 'boolean' && isZxid(epoch);
-  return isValid ? withPreviousIds({ id, isSettled, epoch }, fields.get('previousIds')) : undefined;
 }
 
 function parseHistory(value: unknown): Trailer['history'] {

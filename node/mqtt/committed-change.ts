@@ -47,4 +47,6 @@ export interface TreeSource {
   lastChangeZxid(filter: PathFilter): Zxid;
   /** The bridge id (see bridge-id.ts). Undefined until a leader has assigned it. */
   bridgeId(): string | undefined;
+  /** The first epoch after the restore that created this ensemble, if one did. */
+  restoredEpoch?(): number | undefined;
 }

@@ -118,8 +118,10 @@ function findResyncReason(cursor: Cursor | undefined, options: StartOptions): st
 
 /** False for a cursor that was written before the ensemble was restored from a backup. */
 function belongsToThisHistory(cursor: Cursor, options: StartOptions): boolean {
-  const { ring, leadership, publishedTo, memory, filter } = options;
+  const { ring, leadership, publishedTo, memory, filter, source } = options;
   if (isTakeOver(cursor)) return false;
+  // Even at the backup's zxid the trees differ, because a restore deletes the ephemeral znodes.
+  if (cursor.epoch < (source.restoredEpoch?.() ?? 0)) return false;
   if (cursor.zxid > Math.max(leadership.zxid, publishedTo, memory.sent?.zxid ?? 0)) return false;
   // The zxid alone is not enough, because a restored ensemble soon passes it again. Also check that
   // this history has the last event that the cursor names.

@@ -11,7 +11,12 @@
  */
 import path from 'node:path';
 import type { Log } from '../core/log-sink.ts';
-import { type EnsembleId, isEnsembleIdText, withPreviousIds } from '../core/zab/identity.ts';
+import {
+  type EnsembleId,
+  isEnsembleIdText,
+  withPreviousIds,
+  withRestore,
+} from '../core/zab/identity.ts';
 import type { Zxid } from '../core/zxid.ts';
 import type { DataDirs } from '../log/data-dir.ts';
 import type { Disk } from '../log/disk.ts';
@@ -89,7 +94,8 @@ export function readEnsembleId(
   // Flush now, so that a power failure cannot lose an id that this process has already used.
   disk.syncDirectorySync(dataDir);
   const ensemble = { id, isSettled: state === 'settled', epoch: Number(epoch) };
-  return withPreviousIds(ensemble, readField('previousIds').split(','));
+  const restored = withRestore(ensemble, readField('backup'), readField('replacedIds').split(','));
+  return withPreviousIds(restored, readField('previousIds').split(','));
 }
 
 /**
@@ -116,7 +122,7 @@ export function formatEnsembleFile(
   journalId: string,
   origin?: RecoveryOrigin,
 ): string {
-  const { id, isSettled, epoch } = ensemble;
+  const { id, isSettled, epoch, restore } = ensemble;
   const { previousIds } = origin ?? ensemble;
   return [
     '# The ensemble to which this data belongs. To join another one: picket set-aside',
@@ -125,6 +131,7 @@ export function formatEnsembleFile(
     `epoch=${epoch}`,
     ...(previousIds === undefined ? [] : [`previousIds=${previousIds.join()}`]),
     ...(origin === undefined ? [] : formatOrigin(origin)),
+    ...(restore ? [`backup=${restore.backup}`, `replacedIds=${restore.replacedIds.join()}`] : []),
     `journal=${journalId}\n`,
   ].join('\n');
 }

@@ -34,6 +34,7 @@ import { explainOwnership } from '../log/errors.ts';
 import type { DirectoryLock } from '../log/lock/lock-file.ts';
 import { OsDisk, writtenBytes } from '../log/os-disk.ts';
 import type { MqttBridge } from '../mqtt/bridge.ts';
+import type { TreeSource } from '../mqtt/committed-change.ts';
 import { assignBridgeId, ChangeNumbering, treeSource } from '../mqtt/peer-bridge.ts';
 import type { ServiceManager } from '../net/local/service-manager.ts';
 import { computeConnectionLimit, openFilesMax } from '../net/open-files.ts';
@@ -168,7 +169,10 @@ async function serveLocked(
   const bridge = await newBridge(
     config,
     log,
-    () => runtime.replica.tree,
+    {
+      ...treeSource(() => runtime.replica.tree),
+      restoredEpoch: () => runtime.peer.ensembleId?.restore && runtime.peer.ensembleId.epoch,
+    },
     () => flash.wearPercent,
   );
   const hostReadings = new HostReadings(systemClock, config.supplies);
@@ -419,7 +423,7 @@ async function newClientTls(
 async function newBridge(
   config: PeerConfig,
   log: Log,
-  tree: Parameters<typeof treeSource>[0],
+  source: TreeSource,
   wearPercent: () => number | null,
 ): Promise<MqttBridge | null> {
   const { mqtt } = config;
@@ -443,7 +447,7 @@ async function newBridge(
     wearPercent,
     sid: config.sid,
     log,
-    source: treeSource(tree),
+    source,
   });
 }
 

@@ -1,6 +1,7 @@
 /** Any MQTT client can overwrite the cursor (the last published zxid), so it is not trusted. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
+import { CreateMode } from '../../node/core/request/requests.ts';
 import { FakeTree, mosquittoSkipReason, readRetained, retain } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
@@ -76,6 +77,22 @@ describe('MQTT bridge when other clients modify the cursor', {
     const { url, tree } = await startPublishing();
     await retain(url, CURSOR, JSON.stringify({ zxid: '0x100000009', epoch: 1, sid: 1 }));
     await awaitCursor(url, tree.zxid);
+  });
+
+  test("a cursor from before a restore starts a resync, even at the backup's zxid", async () => {
+    const { url } = await startTestMosquitto();
+    const server = new BridgedServer();
+    await (await server.start(url)).create('/a', 'x', { flags: CreateMode.ephemeral });
+    await awaitRetained(url, CURSOR, /^(?!.*resync).*ensemble/);
+    await awaitRetained(url, 'picket/state/a', /"x"/);
+    const args = [`${server.home.dir}/tree.backup`, '--config', server.home.configFile];
+    assert.equal((await runPicket('backup', ...args, '--allow-same-disk')).code, 0);
+    await server.process?.stop('SIGTERM');
+    assert.equal((await runPicket('restore', ...args, '--yes')).code, 0);
+    await server.start(url);
+    await until('the removal of the ephemeral znode', WAIT_MS, async () => {
+      return (await readRetained(url, 'picket/state/a')).size === 0;
+    });
   });
 
   test('picket mqtt resync restores cleared state, and fails if no leader responds', async () => {

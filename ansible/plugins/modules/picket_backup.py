@@ -27,6 +27,10 @@ options:
   checksum:
     description: The checksum of the backup to restore.
     type: str
+  min_epoch:
+    description: The lowest epoch for writes after the restore, or 0.
+    type: int
+    default: 0
 '''
 
 EXAMPLES = r'''
@@ -57,6 +61,7 @@ def main() -> None:
             'reader': {'type': 'int'},
             'sid': {'type': 'int'},
             'checksum': {'type': 'str'},
+            'min_epoch': {'type': 'int', 'default': 0},
         },
         required_if=[('step', step, needs) for step, needs in NEEDS.items()],
         supports_check_mode=True,
@@ -66,13 +71,13 @@ def main() -> None:
     system.conclude(module, lambda: take(**module.params))
 
 
-def take(step: str, reader: int, sid: int, checksum: str) -> dict:
+def take(step: str, reader: int, sid: int, checksum: str, min_epoch: int) -> dict:
     if step == 'export':
         return {'changed': True, 'holds': backups.make(Board(), reader)}
     if step == 'begin_restore':
         backups.begin_restore(Board(), checksum)
     else:
-        backups.restore(Board(), sid, checksum)
+        backups.restore(Board(), sid, checksum, min_epoch)
     return {'changed': True}
 
 

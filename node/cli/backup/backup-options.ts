@@ -1,10 +1,14 @@
 /** Defines `picket backup` and `picket restore`. */
 import type { Command } from 'commander';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import { EPOCH_MAX } from '../../core/zxid.ts';
 import { connectionOptions } from '../connection/connection-options.ts';
 import { wholeNumber } from '../whole-number.ts';
 import type { BackupOptions } from './backup-command.ts';
 import type { RestoreOptions } from './restore-command.ts';
+
+/** Leaves epochs for future elections. */
+const MIN_EPOCH_MAX = EPOCH_MAX - 10_000;
 
 const CONFIG_OPTION = [
   '--config <file>',
@@ -45,6 +49,12 @@ export function addBackupCommands(program: Command, setExitCode: (exitCode: numb
     .argument('<backup>', "a backup file; for a directory, shows each ensemble's last good backup")
     .option(...CONFIG_OPTION)
     .option('--sid <n>', "this board's server id, if it has no myid", wholeNumber(0, SID_MAX))
+    .option(
+      '--min-epoch <n>',
+      'the lowest epoch for new writes, if no former data is left',
+      wholeNumber(1, MIN_EPOCH_MAX),
+    )
+    .option('--new-ensemble', 'go ahead even if zoo.cfg omits the former members', false)
     .option('--dry-run', 'only verify the backup and show what it contains', false)
     .option('--yes', 'do not ask for confirmation', false)
     .addHelpText('after', '\nExample:\n  picket restore /mnt/backup/tree.backup')

@@ -7,37 +7,49 @@ import path from 'node:path';
 import process from 'node:process';
 import readline from 'node:readline';
 import {
+  type BackupSummary,
   isBackupFile,
   isInDataDirectory,
   restoreBackup,
   verifyBackup,
 } from '../../apache/backup-file.ts';
 import { NotApacheDataError } from '../../apache/errors.ts';
+import { offersClientTls } from '../../config/keys/secure-port-keys.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { printable, printableLines } from '../../core/printable.ts';
 import { errorCode } from '../../core/system-error.ts';
+import type { DataTree } from '../../core/tree/data-tree.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { StorageError } from '../../log/errors.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { isFile } from '../storage/config-directories.ts';
 import { describeReconfiguration } from '../storage/import-command.ts';
 import { Progress } from '../storage/progress.ts';
+import { predictStartAfter } from '../storage/start-prediction.ts';
 import { runTool, ToolError } from '../storage/tool-errors.ts';
 import { listBackups } from './backup-names.ts';
 import { describeBackup } from './backup-text.ts';
+import { readFormerData } from './former-data.ts';
 import { checkTarget, replaceData } from './restore-target.ts';
+import { endSessions, planRestoredState } from './restored-state.ts';
 
 export interface RestoreOptions {
   readonly config: string;
   readonly sid?: number;
+  readonly minEpoch?: number;
+  readonly newEnsemble: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
 }
 
 const NAME_A_BACKUP =
   'Name a backup file. To convert a data directory of ZooKeeper, use picket import';
+
+const NO_FORMER_DATA = `
+This board has no data from after the backup. If the ensemble has been restored or recovered since
+then, repeat this command with --min-epoch: see docs/backup.md, "Fencing tokens".`;
 
 export function runRestore(source: string, options: RestoreOptions): Promise<number> {
   const progress = new Progress();
@@ -50,26 +62,56 @@ export function runRestore(source: string, options: RestoreOptions): Promise<num
       // lost its data and started with an empty tree.
       throw invocationError(`${source} is a directory`, 'Name one backup, the same on every board');
     }
-    await verifyAndShow(source, progress);
+    const backup = await verifyAndShow(source, progress);
     if (options.dryRun) return ExitCode.ok;
     const config = loadOwnConfig(options);
     for (const warning of await checkTarget(config)) warn(warning);
+    predictStartAfter(config, 'restored', options.newEnsemble);
     if (!options.yes) await confirm(config);
-    const restored = await restoreBackup(source, {
-      mustMatchDigests: true,
-      onProgress: (_file, fraction) => progress.show('loading', fraction),
-    });
+    const restored = await restoreBackup(
+      source,
+      {
+        mustMatchDigests: true,
+        onProgress: (_file, fraction) => progress.show('loading', fraction),
+      },
+      listConfiguredSchemes(config),
+    );
     progress.clear();
     for (const warning of restored.warnings) warn(warning);
-    await replaceData(config, restored, print);
-    const next =
-      config.mode === 'standalone'
-        ? 'Start the server.'
-        : 'Restore the same file on every other board before you start any server.';
+    const { tree } = restored;
+    const former = readFormerData(config);
+    const state = planRestoredState(config, backup, former, options.minEpoch);
+    const next = describeNextSteps(config, tree);
+    endSessions(tree);
+    await replaceData(config, tree, state, print);
     print(`restored  ${config.dataDir}, for server ${config.sid}; read back and compared`);
-    print(['', next, ...describeReconfiguration(restored.tree)].join('\n'));
+    if (backup.sessions > 0)
+      print(`sessions  ended; without their ephemeral znodes, the digest is ${tree.digest.text}`);
+    print(`epoch     ${state.acceptedEpoch + 1} or higher for new writes`);
+    if (former.epoch < backup.epoch && options.minEpoch === undefined) print(NO_FORMER_DATA);
+    print(['', ...next, ...describeReconfiguration(tree)].join('\n'));
     return ExitCode.ok;
   });
+}
+
+function listConfiguredSchemes(config: PeerConfig): string[] {
+  return [
+    ...(config.sasl.jaasFile === undefined ? [] : ['sasl']),
+    ...(offersClientTls(config) ? ['x509'] : []),
+    ...((config.digestAlgorithm ?? 'sha1') === 'sha1' ? [] : ['digest']),
+  ];
+}
+
+function describeNextSteps(config: PeerConfig, { sessions }: DataTree): string[] {
+  let timeoutMs = config.maxSessionTimeoutMs;
+  for (const [, sessionMs] of sessions.entries()) timeoutMs = Math.max(timeoutMs, sessionMs);
+  return [
+    'Clients may still believe that they hold locks. Stop the clients, or wait until all servers',
+    `have been down for ${Math.ceil(timeoutMs / 1000)} s, the longest session timeout.`,
+    config.mode === 'standalone'
+      ? 'Then start the server.'
+      : 'Restore the same file on every other board before you start any server.',
+  ];
 }
 
 function print(text: string): void {
@@ -95,7 +137,7 @@ function requireReadable(file: string): void {
   }
 }
 
-async function verifyAndShow(file: string, progress: Progress): Promise<void> {
+async function verifyAndShow(file: string, progress: Progress): Promise<BackupSummary> {
   requireReadable(file);
   if (!isBackup(file)) throw invocationError(`${file} is not a backup`, NAME_A_BACKUP);
   if (isInDataDirectory(file))
@@ -103,6 +145,7 @@ async function verifyAndShow(file: string, progress: Progress): Promise<void> {
   const summary = await verifyBackup(file, (fraction) => progress.show('verifying', fraction));
   progress.clear();
   process.stdout.write(describeBackup(file, summary));
+  return summary;
 }
 
 function isBackup(file: string): boolean {

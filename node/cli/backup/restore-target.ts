@@ -2,15 +2,17 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import type { RestoredTree } from '../../apache/restore.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import type { DataTree } from '../../core/tree/data-tree.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import {
   DataDirLockedError,
   ImportUnfinishedError,
+  JournalMissingError,
   RecoveryUnfinishedError,
 } from '../../log/errors.ts';
 import { KERNEL_LOCK_NAME, LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
+import { ENSEMBLE_FILE_NAME } from '../../replica/ensemble-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { probePort } from '../connection/probe-port.ts';
 import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
@@ -21,7 +23,7 @@ import {
 } from '../storage/picket-data.ts';
 import { isLinkOrMount, lockAndSetAside } from '../storage/set-aside-command.ts';
 import { ToolError } from '../storage/tool-errors.ts';
-import { writePicketData } from '../storage/write-picket-data.ts';
+import { type InitialState, writePicketData } from '../storage/write-picket-data.ts';
 
 /** Changes nothing. Resolves to warnings, or rejects with the reason to refuse the restore. */
 export async function checkTarget(config: PeerConfig): Promise<string[]> {
@@ -47,7 +49,8 @@ export async function checkTarget(config: PeerConfig): Promise<string[]> {
  */
 export async function replaceData(
   config: PeerConfig,
-  restored: RestoredTree,
+  tree: DataTree,
+  state: InitialState,
   print: (line: string) => void,
 ): Promise<void> {
   const { dataDir, dataLogDir } = config;
@@ -57,12 +60,12 @@ export async function replaceData(
     // An empty folder is not set aside, and would count as existing data.
     for (const folder of foldersOf(config)) if (fs.existsSync(folder)) fs.rmdirSync(folder);
   }
-  await writePicketData(config, config.sid, restored.tree, restored);
+  await writePicketData(config, config.sid, tree, state);
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = fs.statSync(dataDir);
   const written = [
     ...newDirectories,
-    path.join(dataDir, 'myid'),
+    ...['myid', ENSEMBLE_FILE_NAME].map((name) => path.join(dataDir, name)),
     ...[dataDir, dataLogDir].map((it) => path.join(it, KERNEL_LOCK_NAME)),
     ...foldersOf(config).flatMap((folder) => [
       ...fs.readdirSync(folder).map((name) => path.join(folder, name)),
@@ -83,6 +86,8 @@ function inspect(config: PeerConfig): 'complete' | 'interrupted' {
     if (error instanceof ImportUnfinishedError) return 'interrupted';
     // An unfinished `picket recover` does not matter, because the restore replaces its data.
     if (error instanceof RecoveryUnfinishedError) return 'complete';
+    // Setting aside tells an interrupted move, which it finishes, from a disk that is not mounted.
+    if (error instanceof JournalMissingError) return 'complete';
     throw error;
   }
 }
@@ -118,7 +123,6 @@ async function checkOtherServers(config: PeerConfig): Promise<string[]> {
   }
   return running.map(
     ({ sid, host }) =>
-      `server ${sid} (${host}) is running. Unless it has been restored, stop it, or its data ` +
-      'may win the next election',
+      `server ${sid} (${host}) is running. Unless it has been restored, stop and restore it too`,
   );
 }

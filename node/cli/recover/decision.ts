@@ -11,6 +11,7 @@
  */
 import type { RecoveryView } from '../../admin/words/boards.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import { skipEpochs } from '../../core/zab/leader/epoch-choice.ts';
 import {
   findServer,
   formatMembership,
@@ -19,7 +20,7 @@ import {
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
-import { EPOCH_MAX, epochOf, makeZxid } from '../../core/zxid.ts';
+import { epochOf, makeZxid } from '../../core/zxid.ts';
 import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
 import type { KnownMembers, Responses, Survivor } from './survey.ts';
 
@@ -59,12 +60,6 @@ export type Decision =
       /** The lost servers may have committed writes that no survivor has. */
       readonly mayLoseWrites: boolean;
     };
-
-/**
- * The lost servers may have gone through elections that no survivor saw. Skipping their epochs
- * keeps zxids growing, which fencing tokens and reconnecting clients rely on.
- */
-const EPOCH_GAP = 1000;
 
 export function decide(situation: Situation, newEnsembleId: string): Decision {
   const { own, survivors, opaque, known } = situation;
@@ -237,7 +232,7 @@ function planSource(
   ensembleId: string,
 ): RecoveryPlan {
   const lastEpoch = Math.max(own.promisedEpoch ?? own.epoch, epochOf(known.version));
-  const epoch = lastEpoch + Math.min(EPOCH_GAP, Math.floor((EPOCH_MAX - lastEpoch) / 2));
+  const epoch = skipEpochs(lastEpoch);
   const servers = survivors
     .flatMap(({ sid }) => known.servers.filter((server) => server.sid === sid))
     .map((it): ServerSpec => (it.sid === own.sid ? { ...it, role: 'participant' } : it));

@@ -3,15 +3,22 @@
  * as for a snapshot from a leader: the snapshot, then the reset record, then the epochs.
  */
 
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { SEGMENT_BYTES_DEFAULT } from '../../config/keys/picket-keys.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
+import type { EnsembleId } from '../../core/zab/identity.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { loadSnapshot } from '../../log/snapshots/snapshot-reader.ts';
 import { MetricsRegistry } from '../../metrics/metrics.ts';
 import { systemTimers } from '../../net/system-clock.ts';
+import {
+  ENSEMBLE_FILE_NAME,
+  formatEnsembleFile,
+  writeJournalId,
+} from '../../replica/ensemble-file.ts';
 import { Store } from '../../replica/store.ts';
 import {
   journalDirectoryOf,
@@ -27,18 +34,23 @@ export interface Epochs {
   readonly currentEpoch: number;
 }
 
+export interface InitialState extends Epochs {
+  readonly ensemble?: EnsembleId;
+}
+
 /** Throws StorageError, for example if the directories already contain Picket data. */
 export async function writePicketData(
   directories: PicketDirectories,
   sid: number,
   tree: DataTree,
-  epochs: Epochs,
+  { ensemble, ...epochs }: InitialState,
 ): Promise<void> {
   const { dataDir, dataLogDir } = directories;
   const idFile = path.join(dataDir, 'myid');
   // Move the journal into place last: without it, a server does not start from the other files, so
   // it never uses a partial import.
   const paths = [snapshotDirectoryOf(directories), journalDirectoryOf(directories)];
+  if (ensemble !== undefined) paths.unshift(path.join(dataDir, ENSEMBLE_FILE_NAME));
   if (!fs.existsSync(idFile)) paths.unshift(idFile);
   await stageAndPublish(paths, async () => {
     const staged = {
@@ -48,6 +60,10 @@ export async function writePicketData(
     await writeStore(staged, sid, tree, epochs);
     verifyWrittenData(staged, tree);
     fs.writeFileSync(path.join(staged.dataDir, 'myid'), `${sid}\n`, { flush: true });
+    if (ensemble === undefined) return;
+    const journalId = writeJournalId(new OsDisk(), staged, randomBytes(16).toString('hex'));
+    const text = formatEnsembleFile(ensemble, journalId);
+    fs.writeFileSync(path.join(staged.dataDir, ENSEMBLE_FILE_NAME), text, { flush: true });
   });
 }
 

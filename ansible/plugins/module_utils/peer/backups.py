@@ -118,15 +118,19 @@ def begin_restore(board: Board, checksum: str) -> None:
     system.write_record(places.RESTORING, {'checksum': checksum, 'is_imported': False})
 
 
-def restore(board: Board, sid: int, checksum: str) -> None:
+def restore(board: Board, sid: int, checksum: str, min_epoch: int) -> None:
     """Into a stopped peer that the controller has found empty."""
     source = ARCHIVE if is_snapshot(ARCHIVE) else _unpack()
-    board.data.set_aside()
+    usage = system.attempt(places.PROGRAM, 'restore', '--help').stdout
     # Versions up to 0.2.0 have no `picket restore`.
-    has_restore = '--dry-run' in system.attempt(places.PROGRAM, 'restore', '--help').stdout
-    if has_restore and os.path.isfile(source):
+    can_restore = '--dry-run' in usage and os.path.isfile(source)
+    if min_epoch and not (can_restore and '--min-epoch' in usage):
+        raise system.Failure('picket_min_epoch needs a Picket version after 0.3.0, and a backup '
+                             'with one snapshot. Upgrade the package, or omit the variable.')
+    board.data.set_aside()
+    if can_restore:
         system.run(places.PROGRAM, 'restore', source, '--config', places.CONFIG, '--sid', str(sid),
-                   '--yes')
+                   '--yes', *(['--min-epoch', str(min_epoch)] if min_epoch else []))
     else:
         system.run(places.PROGRAM, 'import', source, '--to', places.CONFIG, '--sid', str(sid),
                    '--log-is-complete')

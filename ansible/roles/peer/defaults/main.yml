@@ -16,6 +16,8 @@ picket_mqtt_url: ""
 # The directory for backups, and the backup file to restore.
 picket_backups: "{{ inventory_dir }}/backups"
 picket_backup: ""
+# The lowest epoch for writes after a restore. With 0, it follows from the backup.
+picket_min_epoch: 0
 
 # Turns on scheduled backups into this directory on the board. These four can be set per board.
 picket_backup_timer_dir: ""

@@ -32,6 +32,7 @@
       picket.cluster.picket_backup:
         step: import
         sid: "{{ peer_own.sid }}"
+        min_epoch: "{{ picket_min_epoch }}"
         checksum: "{{ peer_plan.checksum }}"
 
 - name: Start

@@ -6,6 +6,9 @@
  * are ignored. A server without the id (ZooKeeper, an earlier Picket version, or imported data) may
  * or may not be a member. It may be elected only if the voters that share the id are not a quorum,
  * because such a quorum holds every committed write and can elect one of its own members instead.
+ *
+ * Freshly restored servers prefer each other in the same way. If they are a quorum, no id has been
+ * settled since the restore, so a server with one was left out, even if it began with this backup.
  */
 
 import {
@@ -13,6 +16,7 @@ import {
   type EnsembleId,
   type EnsembleIdentity,
   type EnsembleRelation,
+  isFreshRestore,
   relationOf,
 } from '../identity.ts';
 import type { MembershipMemory } from '../membership-memory.ts';
@@ -74,8 +78,14 @@ export class Affiliations {
       const ids = `${notification.ensemble?.id}, not ${identity.current?.id}`;
       this.ctx.log('warn', `ignoring server ${from}: its data belongs to ensemble ${ids}`);
     }
+    // Such a leader would send only its later transactions, to a tree that lacks their sessions.
+    const isUnrestored = isFreshRestore(identity.current) && leadsWithoutId(notification);
+    if (isUnrestored && !leadsWithoutId(this.lastVotes.get(from)?.notification)) {
+      const remedy = 'to join it, stop this server and run picket set-aside';
+      this.ctx.log('warn', `ignoring leader ${from}, which was not restored; ${remedy}`);
+    }
     this.lastVotes.set(from, { notification, atMs: nowMs });
-    return isForeign;
+    return isForeign || isUnrestored;
   }
 
   /** Stops counting the server as present. It may reconnect with different data. */
@@ -116,14 +126,15 @@ export class Affiliations {
 
   mayElect(sid: number): boolean {
     const { identity, nowMs } = this.ctx;
-    if (identity.current?.isSettled !== true || !this.lastVotes.has(sid)) return true;
+    if (!identity.knowsItsPeers || !this.lastVotes.has(sid)) return true;
     if (identity.isSharedBy(this.idOf(sid))) return true;
+    if (isFreshRestore(identity.current) && this.idOf(sid)?.restore === undefined) return false;
     return (
       !this.isForeign(sid) && !this.hasQuorumWithSameId && nowMs >= this.startedAtMs + PRESENT_MS
     );
   }
 
-  /** Whether the present voters that share this server's settled id are a quorum. */
+  /** Whether the present voters that share this server's id are a quorum. */
   get hasQuorumWithSameId(): boolean {
     const { identity, config, members, nowMs } = this.ctx;
     const present = new Set([config.sid]);
@@ -132,7 +143,7 @@ export class Affiliations {
       const isPresent = nowMs < atMs + PRESENT_MS;
       if (isVoting && isPresent && identity.isSharedBy(notification.ensemble)) present.add(sid);
     }
-    return identity.current?.isSettled === true && members.isQuorum(present);
+    return identity.knowsItsPeers && members.isQuorum(present);
   }
 
   /** A vote without an incarnation is taken to be ZooKeeper's. Disconnected servers are ignored. */
@@ -148,7 +159,7 @@ export class Affiliations {
     const { identity, nowMs } = this.ctx;
     const lastVotes = [...this.lastVotes.values()];
     const isShared = lastVotes.every((vote) => identity.isSharedBy(vote.notification.ensemble));
-    if (isShared || identity.current?.isSettled !== true) return Number.POSITIVE_INFINITY;
+    if (isShared || !identity.knowsItsPeers) return Number.POSITIVE_INFINITY;
     const expiriesMs = [this.startedAtMs, ...lastVotes.map(({ atMs }) => atMs)].map(
       (ms) => ms + PRESENT_MS,
     );
@@ -168,6 +179,10 @@ export class Affiliations {
   private idOf(sid: number): EnsembleId | undefined {
     return this.lastVotes.get(sid)?.notification.ensemble;
   }
+}
+
+function leadsWithoutId(vote: Notification | undefined): boolean {
+  return vote?.state === PeerState.leading && vote.ensemble === undefined;
 }
 
 /** A server waiting for its board to recover does not vote; it only probes for the leader. */

@@ -4,6 +4,17 @@ import { EpochQuorum, takeFirstStartRecords } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
+const EPOCH_GAP = 1000;
+
+/**
+ * The epoch to promise after a restore or recovery. Lost servers may have gone through elections
+ * after `lastKnown`. Skipping their epochs keeps zxids growing, which fencing tokens and
+ * reconnecting clients rely on.
+ */
+export function skipEpochs(lastKnown: number): number {
+  return lastKnown + Math.min(EPOCH_GAP, Math.floor((EPOCH_MAX - lastKnown) / 2));
+}
+
 /** Returns null until a quorum, including the leader, has reported its accepted epochs. */
 export function chooseEpoch(ctx: ZabContext, handlers: Iterable<LearnerHandler>): number | null {
   const reported = new EpochQuorum(ctx);

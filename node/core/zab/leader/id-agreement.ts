@@ -11,7 +11,7 @@
  * id therefore stays with the history through disk replacements and membership changes.
  */
 import type { ZabContext } from '../context.ts';
-import { areForeign, type EnsembleId } from '../identity.ts';
+import { areForeign, type EnsembleId, isFreshRestore } from '../identity.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
 export class IdAgreement {
@@ -28,10 +28,14 @@ export class IdAgreement {
     this.handlers = handlers;
   }
 
-  /** Whether a learner's settled id conflicts with this leader's id or with that of a voter. */
+  /** Whether a learner's id conflicts with this leader's id or with that of a voter. */
   conflictsWith(ensemble: EnsembleId | null | undefined): boolean {
+    const { identity, affiliations } = this.ctx;
+    if (areForeign(identity.current, ensemble)) return true;
     if (ensemble?.isSettled !== true) return false;
     if (this.offer !== null) return this.offer.id !== ensemble.id;
+    // No id has been settled since a quorum was restored, so this one is from before the restore.
+    if (isFreshRestore(identity.current) && affiliations.hasQuorumWithSameId) return true;
     const voters = [...this.handlers.values()].filter(({ isObserver }) => !isObserver);
     return voters.some((voter) => areForeign(voter.ensemble, ensemble));
   }
@@ -56,9 +60,15 @@ export class IdAgreement {
     if (this.hasProposed) return this.trySettle();
     if (!this.isQuorum([config.sid, ...this.promised.keys()])) return;
     if (identity.current !== null) reports.push(identity.current);
-    const [latest] = reports.sort((a, b) => b.epoch - a.epoch);
+    const [latest] = reports.filter((it) => !isFreshRestore(it)).sort((a, b) => b.epoch - a.epoch);
+    const restore = identity.current?.restore;
     this.hasProposed = true;
-    this.publish({ id: latest?.id ?? config.newEnsembleId, isSettled: false, epoch });
+    this.publish({
+      id: latest?.id ?? config.newEnsembleId,
+      isSettled: false,
+      epoch,
+      ...(restore && { restore }),
+    });
     identity.whenStored(() => this.stored(config.sid));
   }
 

@@ -1,0 +1,47 @@
+/**
+ * Turns a backup into the first state of a new ensemble. Clients have seen a later state, so the
+ * new one must neither repeat their zxids nor continue their sessions.
+ */
+import { createHash, randomBytes } from 'node:crypto';
+import type { BackupSummary } from '../../apache/backup-file.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { OpCode } from '../../core/request/op-code.ts';
+import type { DataTree } from '../../core/tree/data-tree.ts';
+import { ENSEMBLE_ID_DIGITS, withRestore } from '../../core/zab/identity.ts';
+import { skipEpochs } from '../../core/zab/leader/epoch-choice.ts';
+import { findServer } from '../../core/zab/membership/configuration.ts';
+import type { InitialState } from '../storage/write-picket-data.ts';
+import type { FormerData } from './former-data.ts';
+
+export function planRestoredState(
+  config: PeerConfig,
+  backup: BackupSummary,
+  former: FormerData,
+  minEpoch = 0,
+): InitialState {
+  const fingerprint = createHash('sha256')
+    .update([backup.ensembleId, backup.zxid, backup.digest].join())
+    .digest('hex')
+    .slice(0, ENSEMBLE_ID_DIGITS);
+  const id = randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex');
+  const promise = Math.max(skipEpochs(Math.max(backup.epoch, former.epoch)), minEpoch - 1);
+  // A leader ignores an observer's promise, so a higher one than the voters' would lock it out.
+  const isObserver = findServer(config, config.sid)?.role === 'observer';
+  return {
+    acceptedEpoch: isObserver ? backup.epoch : promise,
+    // Elections compare this epoch. If it were raised, the backup would beat intact data.
+    currentEpoch: backup.epoch,
+    ensemble: withRestore({ id, isSettled: false, epoch: 0 }, fingerprint, former.ensembleIds),
+  };
+}
+
+/**
+ * A client that resumed its session would believe that it still has the locks that it took after
+ * the backup. The result depends only on the tree, so it is the same on every board.
+ */
+export function endSessions(tree: DataTree): void {
+  for (const [session] of [...tree.sessions.entries()]) {
+    const header = { session, cxid: 0, zxid: tree.lastZxid, timeMs: 0 };
+    tree.applyOperation(header, { type: OpCode.closeSession, paths: null });
+  }
+}
