@@ -168,8 +168,8 @@ export class SplitBrainGuard {
       const { ensemble, listsReceiver: listsThisServer } = report;
       if (!this.hasServed && this.mayVote && relationOf(ensemble, own) === 'successor')
         this.supersede(own.id, { ensembleId: ensemble.id, sid, listsThisServer });
-      // This server is rejoining an ensemble that already serves.
-      if (ensemble.id === own.id && report.isServing) this.clear();
+      // The ensemble has been running, and may need this server for a failover.
+      if (ensemble.id === own.id && report.hasServed) this.clear();
     }
     if (this.pendingSids.size === 0) this.clear();
   }
