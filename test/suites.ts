@@ -111,6 +111,10 @@ const SUITES: Readonly<Record<string, Suite>> = {
     about: 'kills `picket lab` at every step and checks that it leaves nothing behind; root',
     steps: ['lab/killed/main', 'supervised/lab --all'],
   },
+  operator: {
+    about: 'random maintenance and mistakes on real servers; root [--minutes N --first S --seed S]',
+    steps: ['operator/main'],
+  },
   security: {
     about: 'upgrades, TLS stages and key rotations under load, and other long security tests',
     steps: [INSTALL, 'security/mixed-ensembles', 'security/rollout'],

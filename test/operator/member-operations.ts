@@ -1,0 +1,195 @@
+/** Changes of members, roles and addresses. A `stale` change leaves the boards' files outdated. */
+import { Violation } from '../../node/lab/checkers/violation.ts';
+import type { Board, CommandResult } from './board.ts';
+import { reconnect, repairAll, restartBoard } from './board-operations.ts';
+import { withClient } from './clients.ts';
+import { bringIntoService, splitWords } from './remedies.ts';
+import {
+  type Choice,
+  choice,
+  expectSuccess,
+  isQuorum,
+  lineOf,
+  linesOf,
+  type Members,
+  type Operation,
+  type Role,
+  type Site,
+  stopAll,
+  votersOf,
+} from './site.ts';
+
+export const add: Operation = (site) =>
+  outsiders(site).flatMap((board) =>
+    (['participant', 'participant', 'observer'] as const).flatMap((role) =>
+      change(site, [board.sid, role], withRole(site.members, board, role), [
+        'add',
+        lineOf(board, role),
+      ]),
+    ),
+  );
+
+export const remove: Operation = (site) =>
+  site.memberBoards.flatMap((board) =>
+    change(site, [board.sid], without(site.members, board), ['remove', `${board.sid}`]),
+  );
+
+export const replace: Operation = (site) =>
+  [...site.members].flatMap(([old, role]) =>
+    outsiders(site).flatMap((board) => {
+      const next = withRole(without(site.members, old), board, role);
+      return change(site, [old.sid, board.sid], next, [
+        'replace',
+        `${old.sid}`,
+        lineOf(board, role),
+      ]);
+    }),
+  );
+
+export const promote: Operation = (site) =>
+  site.healthy
+    .filter((board) => site.members.get(board) === 'observer')
+    .flatMap((board) =>
+      change(site, [board.sid], withRole(site.members, board, 'participant'), [
+        'promote',
+        `${board.sid}`,
+      ]),
+    );
+
+export const demote: Operation = (site) =>
+  votersOf(site.members).flatMap((board) => {
+    const command = ['replace', `${board.sid}`, lineOf(board, 'observer')];
+    return change(site, [board.sid], withRole(site.members, board, 'observer'), command);
+  });
+
+/** One board gets a new address, and the files are corrected. */
+export const move: Operation = (site) =>
+  [...site.members]
+    .filter(([board]) => !site.hasFault(board) && site.canSpare(board))
+    .map(([board, role]) =>
+      choice([board.sid], async () => {
+        const isReconfigured = (await board.view())?.reconfigured !== undefined;
+        const others = site.running.filter((it) => it !== board);
+        await board.stop();
+        await board.moveTo(site.newAddress());
+        site.members = new Map(site.members);
+        for (const each of site.memberBoards) each.setServerLines(linesOf(site.members));
+        await site.start(board);
+        if (isReconfigured) {
+          const console = others.find((it) => !site.hasFault(it)) ?? board;
+          const command = ['replace', `${board.sid}`, lineOf(board, role)];
+          await reconfigure(site, console, site.members, command);
+        } else {
+          for (const other of others) await restartBoard(site, other);
+        }
+      }),
+    );
+
+export const moveAll: Operation = (site) => [
+  choice([], async () => {
+    await stopAll(site.running);
+    for (const board of site.memberBoards) await board.moveTo(site.newAddress());
+    site.members = new Map(site.members);
+    for (const board of site.memberBoards) board.setServerLines(linesOf(site.members));
+    await site.start(...site.running);
+  }),
+];
+
+function change(site: Site, args: Choice['args'], next: Members, command: string[]): Choice[] {
+  const healthy = site.boards.filter((board) => !site.hasFault(board));
+  if (votersOf(next).length < site.votersMin || !isQuorum(next, healthy)) return [];
+  const run = async (updatesFiles: boolean): Promise<void> => {
+    for (const [board, role] of next)
+      if (!site.members.has(board)) await prepare(site, board, role);
+    await reconfigure(site, site.console, next, command);
+    const removed = site.memberBoards.filter((board) => !next.has(board));
+    site.members = next;
+    await stopAll(removed);
+    if (updatesFiles) for (const board of site.running) board.setServerLines(linesOf(next));
+  };
+  return [choice(args, () => run(true)), choice([...args, 'stale'], () => run(false))];
+}
+
+/** Starts a new member, with whatever data its earlier use has left on the board. */
+async function prepare(site: Site, board: Board, role: Role): Promise<void> {
+  const members = withRole(site.members, board, role);
+  site.lost.get(board)?.intact.delete(board);
+  site.lost.delete(board);
+  await board.stop();
+  await reconnect(site, board);
+  board.setServerLines(linesOf(members));
+  await site.start(board);
+  await bringIntoService(site, [board], members);
+}
+
+/** Runs `picket members`, which may refuse while a member has a fault, but not stop half-way. */
+async function reconfigure(
+  site: Site,
+  console: Board,
+  next: Members,
+  command: string[],
+): Promise<void> {
+  const wanted = linesOf(next).join();
+  const before = await readMembers(site, console);
+  const killAt =
+    site.takeInterruption() === undefined ? undefined : /one step is left|waiting|ed server/;
+  let result = await runMembers(site, console, command, killAt);
+  if (result.code === null) {
+    site.count('interrupted: members');
+    if ((await readMembers(site, console)) === wanted) return;
+    const rest = /run picket members (.*)/.exec(result.text)?.[1];
+    result = await runMembers(site, console, rest === undefined ? command : splitWords(rest));
+  } else if (result.code !== 0 && site.healthy.length < site.members.size) {
+    if ((await readMembers(site, console)) !== before) expectSuccess(result);
+    site.count('remedy: repair before a change');
+    await repairAll(site);
+    result = await runMembers(site, console, command);
+  }
+  expectSuccess(result);
+  const after = await readMembers(site, console);
+  if (after !== wanted) throw new Violation('command', `the members are ${after}, not ${wanted}`);
+}
+
+async function runMembers(
+  site: Site,
+  console: Board,
+  command: string[],
+  killAt?: RegExp,
+): Promise<CommandResult> {
+  const { login, config } = console.files;
+  const args = ['members', ...command, '--login-file', login, '--config', config, '--wait', '20s'];
+  const result = await console.picket(args, killAt);
+  if (!result.text.includes('add --force')) return result;
+  site.count('remedy: --force');
+  return await console.picket([...args, '--force'], killAt);
+}
+
+async function readMembers(site: Site, board: Board): Promise<string | undefined> {
+  let lines: string | undefined;
+  await site.until(
+    'availability',
+    () => `the members from server ${board.sid}`,
+    async () => {
+      const config = await withClient(board, (client) => client.getConfig({ sync: true }));
+      lines = config
+        ?.text()
+        .match(/^server\.[^;\n]*/gm)
+        ?.sort()
+        .join();
+      return lines !== undefined;
+    },
+  );
+  return lines;
+}
+
+function outsiders(site: Site): Board[] {
+  return site.boards.filter((board) => !site.members.has(board));
+}
+
+function withRole(members: Members, board: Board, role: Role): Members {
+  return new Map(members).set(board, role);
+}
+
+function without(members: Members, board: Board): Members {
+  return new Map([...members].filter(([it]) => it !== board));
+}
