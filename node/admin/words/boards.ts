@@ -42,7 +42,10 @@ export interface BoardsView extends EnsembleView {
   /** Server ids claimed from an address other than the configured one; absent if none. */
   readonly idConflicts?: readonly IdConflict[];
   /** The ports in this server's own line in zoo.cfg; absent without dynamic reconfiguration. */
-  readonly reconfigurable?: Pick<ServerSpec, 'quorumPort' | 'electionPort'>;
+  readonly reconfigurable?: Pick<ServerSpec, 'quorumPort' | 'electionPort'> & {
+    /** The host in that line, if it is this machine and has differed from the stored one. */
+    readonly host?: string;
+  };
   /** Absent while the members still come from the `server.N` lines of zoo.cfg. */
   readonly reconfigured?: ReconfiguredView;
   /** This server's MQTT bridge; absent if not configured. */

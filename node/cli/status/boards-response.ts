@@ -121,9 +121,10 @@ function decodeBridge({ mqtt }: Fields): Pick<BrdsResponse, 'mqtt'> {
 
 function decodeReconfigurable({ reconfigurable }: Fields): Pick<BrdsResponse, 'reconfigurable'> {
   if (reconfigurable === undefined) return {};
-  const { quorumPort, electionPort } = asObject(reconfigurable);
+  const { quorumPort, electionPort, host } = asObject(reconfigurable);
   const port = (value: unknown): number => decodeCount(value, 1, PORT_MAX) ?? 0;
-  return { reconfigurable: { quorumPort: port(quorumPort), electionPort: port(electionPort) } };
+  const ports = { quorumPort: port(quorumPort), electionPort: port(electionPort) };
+  return { reconfigurable: host === undefined ? ports : { ...ports, host: decodeText(host) } };
 }
 
 function decodeReconfigured({ reconfigured }: Fields): Pick<BrdsResponse, 'reconfigured'> {
