@@ -8,6 +8,7 @@ import {
   haveSameMembers,
   type Membership,
 } from '../core/zab/membership/configuration.ts';
+import { formatServerLine, type ServerSpec } from '../core/zab/membership/server-line.ts';
 import type { PeerConfig } from './peer-config.ts';
 
 /** The configuration of a server once `members` is in force. */
@@ -41,10 +42,27 @@ export function describeOverride(file: PeerConfig, inForce: Membership): string 
   if (findServer(inForce, file.sid) === undefined) {
     return `${text}; server ${file.sid} is not among them, and runs as a non-voting follower`;
   }
-  return `${text}; update the file, because it applies again after a disk replacement`;
+  const update = 'update the file, because it applies again after a disk replacement';
+  const commands = inForce.servers.flatMap(({ sid, host, role }) => {
+    const line = findServer(file, sid);
+    return line === undefined || line.host === host ? [] : replaceCommand({ ...line, role });
+  });
+  if (commands.length === 0) return `${text}; ${update}`;
+  const store = `if the file has the right addresses, store them with ${commands.join(' and ')}`;
+  return `${text}; ${store}; otherwise ${update}`;
+}
+
+/** The warning that a member is reached at its address in zoo.cfg. */
+export function describeMove(stored: ServerSpec, inFile: ServerSpec): string {
+  const fact = `server ${stored.sid} is at ${inFile.host}, as in zoo.cfg, not at ${stored.host}`;
+  return `${fact}; store the new address with ${replaceCommand(inFile)}`;
 }
 
 /** The lines to paste into zoo.cfg. */
 export function memberLines(members: Membership): string[] {
   return formatMembership(members).split('\n').slice(0, -1);
+}
+
+export function replaceCommand(server: ServerSpec): string {
+  return `picket members replace ${server.sid} 'server.${server.sid}=${formatServerLine(server)}'`;
 }

@@ -2,8 +2,14 @@
  * Applies the current ensemble configuration to a running server. It updates the server's ports,
  * the addresses of its peers, the config znode, and the `PeerConfig` that all components read.
  */
-import { describeOverride, memberLines, withMembers } from '../config/members-in-force.ts';
+import {
+  describeMove,
+  describeOverride,
+  memberLines,
+  withMembers,
+} from '../config/members-in-force.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
+import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { CONFIG_PATH } from '../core/tree/special-znodes.ts';
 import {
@@ -12,11 +18,15 @@ import {
   haveSameMembers,
 } from '../core/zab/membership/configuration.ts';
 import type { Configurations } from '../core/zab/membership/configurations.ts';
+import type { ServerSpec } from '../core/zab/membership/server-line.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import { withVersion } from '../core/zab/voter-list.ts';
 import type { ClientPort } from '../net/client/client-port.ts';
+import { isName } from '../net/listen-address.ts';
+import type { Network } from '../net/network.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { EnsembleNet } from './ensemble-net.ts';
+import { hasMovedAway, hasMovedHere, isOwnHost, listMoves, type Move } from './moved-servers.ts';
 
 export interface MemberListParts {
   /** As read from zoo.cfg. */
@@ -29,18 +39,36 @@ export interface MemberListParts {
   readonly clientPort: ClientPort;
   readonly replica: Replica;
   readonly log: Log;
+  readonly network: Network;
+  readonly timers: Timers;
 }
+
+const LOCATE_INTERVAL_MS = 1000;
 
 export class MemberList {
   private readonly parts: MemberListParts;
   /** The latest version of zoo.cfg. */
   file: PeerConfig;
-  private appliedConfiguration: Configuration;
+  private appliedConfiguration: Configuration | null;
+  /** The members that are at their address in zoo.cfg instead of the stored one. */
+  private moves: readonly Move[] = [];
+  /**
+   * The stored host under which this server last took part in the ensemble. If its id has been
+   * given another host since, it may have been replaced, and must not return at its old address.
+   */
+  private servedHost: string | undefined;
+  /** The host of this server's line in zoo.cfg, once it is known to be this machine. */
+  private ownHostInFile: string | undefined;
+  /** Null unless `locate` is scheduled or running. */
+  private cancelLocate: Cancel | null = null;
+  private isClosed = false;
 
   constructor(parts: MemberListParts) {
     this.parts = parts;
     this.file = parts.file;
     this.appliedConfiguration = parts.configurations.file;
+    const { committed, startedInSync } = parts.configurations;
+    if (startedInSync) this.servedHost = findServer(committed, parts.file.sid)?.host;
     this.update();
     this.updateZnode();
   }
@@ -57,10 +85,14 @@ export class MemberList {
     };
   }
 
-  /** The ports in this server's own line in zoo.cfg. */
-  get portsInFile(): { quorumPort: number; electionPort: number } {
-    const { quorumPort = 0, electionPort = 0 } = findServer(this.file, this.file.sid) ?? {};
-    return { quorumPort, electionPort };
+  /** The ports in this server's own line in zoo.cfg, and the host if the server can move there. */
+  get portsInFile(): { quorumPort: number; electionPort: number; host?: string } {
+    const {
+      quorumPort = 0,
+      electionPort = 0,
+      host = '',
+    } = findServer(this.file, this.file.sid) ?? {};
+    return { quorumPort, electionPort, ...(host === this.ownHostInFile && { host }) };
   }
 
   get text(): string {
@@ -68,30 +100,46 @@ export class MemberList {
   }
 
   /**
-   * Applies the failure domains from a changed zoo.cfg. Its server lines are not applied, only
-   * compared with the current configuration.
+   * Applies the failure domains from a changed zoo.cfg. Its server lines matter only where a stored
+   * address does not work.
    */
   reload(file: PeerConfig): void {
     this.file = file;
     Object.assign(this.parts.config, { domains: file.domains });
+    this.scheduleLocate(0);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.cancelLocate?.();
   }
 
   /** Call when the membership or this server's role has changed. */
   update(): void {
     const { config, zab, configurations, net, clientPort, log } = this.parts;
     const { committed } = configurations;
+    if (zab.isServing) this.servedHost = findServer(committed, config.sid)?.host;
+    const located = (server: ServerSpec): ServerSpec => {
+      const move = this.moves.find(({ stored }) => isSameHost(stored, server));
+      return move === undefined ? server : { ...move.inFile, role: server.role };
+    };
+    const servers = committed.servers.map(located);
     if (committed !== this.appliedConfiguration) {
+      const isNew = this.appliedConfiguration !== null;
       this.appliedConfiguration = committed;
-      Object.assign(config, withMembers(config, committed));
+      Object.assign(config, withMembers(config, { ...committed, servers }));
       clientPort.listener.moveTo(config.clientPortAddress ?? '', config.clientPort);
       const override = describeOverride(this.file, committed);
-      if (override !== null) log.warn(override, { lines: memberLines(committed).join(' ') });
+      if (override !== null && isNew)
+        log.warn(override, { lines: memberLines(committed).join(' ') });
+      this.scheduleLocate(0);
     }
     Object.assign(config, { isObserver: zab.isObserver });
     // A new voter may have to lead before its addition is committed, so it listens at the address
     // in the pending configuration.
     const own = configurations.knownServers(true).find(({ sid }) => sid === config.sid);
-    net.setServers(configurations.knownServers(zab.isServing), committed.servers, own);
+    const known = configurations.knownServers(zab.isServing).map(located);
+    net.setServers(known, servers, own && located(own));
   }
 
   /** Writes the current configuration to the config znode, unless a transaction already has. */
@@ -102,4 +150,66 @@ export class MemberList {
     if (isReconfigured && (tree.get(CONFIG_PATH)?.mzxid ?? 0) >= committed.configVersion) return;
     tree.setConfig(withVersion(committed.text, visibleVersion), visibleVersion);
   }
+
+  private get possibleMoves(): Move[] {
+    const { committed, isReconfigured } = this.parts.configurations;
+    return isReconfigured ? listMoves(committed.servers, this.file.servers) : [];
+  }
+
+  private scheduleLocate(delayMs: number): void {
+    if (this.isClosed || this.cancelLocate !== null) return;
+    if (this.moves.length === 0 && this.possibleMoves.length === 0) return;
+    this.cancelLocate = this.parts.timers.after(delayMs, async () => {
+      await this.locate();
+      this.cancelLocate = null;
+      this.scheduleLocate(LOCATE_INTERVAL_MS);
+    });
+  }
+
+  /** Finds out which members have moved, and applies their addresses. */
+  private async locate(): Promise<void> {
+    const { config, configurations, net, log } = this.parts;
+    const { committed } = configurations;
+    const possible = this.possibleMoves;
+    const own = possible.find(({ stored }) => stored.sid === config.sid);
+    const isFileNewer = own !== undefined && (await this.hasMoved(own));
+    const context = { ...this.parts, members: committed.servers, isFileNewer };
+    const verdicts = await Promise.all(
+      possible.map(async (move) => {
+        if (move === own) return isFileNewer;
+        const { sid } = move.stored;
+        const isInDoubt = net.election.idConflicts.some((it) => it.sid === sid);
+        const isFound = net.election.isUp(sid) && !isInDoubt;
+        if (isFound && (this.isApplied(move) || !isFileNewer)) return this.isApplied(move);
+        return await hasMovedAway(move, context);
+      }),
+    );
+    if (this.isClosed || committed !== configurations.committed) return;
+    const moves = possible.filter((_, index) => verdicts[index]);
+    const added = moves.filter((move) => !this.isApplied(move));
+    if (added.length === 0 && moves.length === this.moves.length) return;
+    for (const { stored, inFile } of added) log.warn(describeMove(stored, inFile));
+    this.moves = moves;
+    this.appliedConfiguration = null;
+    this.update();
+  }
+
+  private async hasMoved(own: Move): Promise<boolean> {
+    const { net, network } = this.parts;
+    const { stored, inFile } = own;
+    if (inFile.host !== this.ownHostInFile && (await isOwnHost(inFile.host, network)))
+      this.ownHostInFile = inFile.host;
+    if (stored.host !== this.servedHost) return false;
+    // One failed lookup must not move ports that work.
+    if (isName(stored.host) && net.isOpen && !this.isApplied(own)) return false;
+    return await hasMovedHere(own, network);
+  }
+
+  private isApplied({ stored, inFile }: Move): boolean {
+    return this.moves.some((it) => isSameHost(it.stored, stored) && isSameHost(it.inFile, inFile));
+  }
+}
+
+function isSameHost(a: ServerSpec, b: ServerSpec): boolean {
+  return a.sid === b.sid && a.host === b.host;
 }

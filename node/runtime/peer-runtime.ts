@@ -278,6 +278,8 @@ export class PeerRuntime {
         clientPort,
         replica,
         log,
+        network: options.network ?? systemNetwork,
+        timers: options.clock,
       });
   }
 
@@ -412,6 +414,7 @@ export class PeerRuntime {
     this.clients.end('this server is stopping');
     this.isHalted = true;
     this.cancelTick?.();
+    this.memberList?.close();
     await Promise.all([this.clientPort.close(), this.net?.close(), this.inProcessClients?.close()]);
     await new Promise<void>((resolve) => this.store.close(resolve));
     await new Promise<void>((resolve) => this.ages.close(resolve));
@@ -670,6 +673,7 @@ export class PeerRuntime {
     this.stopMonitors();
     this.service.leaderService?.stop();
     // Close now, so that peers see the disconnect before the last log lines are written.
+    this.memberList?.close();
     Promise.all([this.net?.close(), this.clientPort.close(), this.inProcessClients?.close()]).catch(
       (error: unknown) => {
         this.options.log.error('closing after a halt failed', { error: String(error) });

@@ -75,7 +75,10 @@ describe('picket members', { timeout: 300_000 }, () => {
       ExitCode.unreachable,
       /server 5 has the ports \d+:\d+ in its zoo.cfg, not/,
     ]);
-    // Server 3 would be removed, and then not be found.
+    await assertMembers(
+      ['replace', '3', linesOf([{ ...absent, sid: 3 }])],
+      [ExitCode.invalidInvocation, /3 is still serving; stop it first/],
+    );
     await assertMembers(
       ['replace', '3', linesOf([{ ...first.server(3), clientPort }]), '--force', '--wait', '1s'],
       [ExitCode.invalidInvocation, /if its client port changes/],

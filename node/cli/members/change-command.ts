@@ -1,18 +1,15 @@
 /** `picket members add`, `remove`, `promote` and `replace`: reconfiguration with safety checks. */
 import fs from 'node:fs';
 import process from 'node:process';
-import { setTimeout as delay } from 'node:timers/promises';
-import { formatHostPort } from '../../client/connect-string.ts';
-import type { Endpoint } from '../../client/transport.ts';
 import { readConfig, readConfigText } from '../../config/load-config.ts';
 import { memberLines } from '../../config/members-in-force.ts';
 import { normalizePunctuation } from '../../config/text-file.ts';
 import type { Domains } from '../../core/boards/domains.ts';
 import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
+import { findServer } from '../../core/zab/membership/configuration.ts';
 import { MembershipProblem, parseMembership } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { parseConfigVersion } from '../../core/zab/voter-list.ts';
-import { counterOf } from '../../core/zxid.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
@@ -20,7 +17,8 @@ import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { Failure, notify, reportingFailure } from '../script/failure.ts';
 import { findRisks, planChange } from './change-plan.ts';
-import { COMMAND, EnsembleAccess, POLL_MS, queryEndpoint, type Report } from './ensemble-access.ts';
+import { COMMAND, EnsembleAccess } from './ensemble-access.ts';
+import { awaitCaughtUp, awaitMovable, awaitServing } from './readiness.ts';
 
 export interface ChangeRequest {
   readonly leaving?: number;
@@ -40,9 +38,6 @@ export interface ChangeOptions extends ConnectionOptions {
  * epoch 0, and neither does the config znode.
  */
 const UNUSED_VERSION = 2 ** 31 - 1;
-const START_REMEDY =
-  'check its line, and start it with a zoo.cfg that lists the members and itself, and has ' +
-  'reconfigEnabled=true';
 
 const printNotice = (message: string): void => notify(COMMAND, message);
 
@@ -63,13 +58,14 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
         ExitCode.boardNeeded,
       );
     }
-    if (joining !== undefined && online.has(joining.sid)) await checkReachable(ensemble, joining);
     let version = current.configVersion;
-    for (const [index, { members, awaited, summary, command }] of steps.entries()) {
+    for (const [index, { members, awaited, moved, summary, command }] of steps.entries()) {
       // Print this before the step, so that the user also has it after a failure or Ctrl-C.
       if (index > 0) printNotice(`one step is left; if it does not complete, run ${command}`);
       if (awaited !== undefined)
         await awaitCaughtUp(ensemble, awaited, !online.has(awaited.sid), options.wait);
+      if (moved !== undefined)
+        await awaitMovable(ensemble, findServer(current, moved.sid) ?? moved, moved, options.wait);
       const change = { members: memberLines(members), version };
       // The leader may have changed during the wait, or through the previous step.
       const { leader: server } = await ensemble.findLeader();
@@ -78,6 +74,9 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
         .catch(explainRefusal);
       version = parseConfigVersion(result.text());
       printNotice(summary);
+      if (moved === undefined) continue;
+      ensemble.expectAt(moved);
+      await awaitServing(ensemble, moved, options.wait);
     }
     const lines = memberLines(steps.at(-1)?.members ?? current);
     printNotice('put these lines into zoo.cfg on every board; no restart is needed');
@@ -108,19 +107,6 @@ async function checkPermission(client: Client): Promise<void> {
   }
 }
 
-/**
- * To change the `server.N` line of a running member, the command removes the member and adds it
- * again. This checks before the removal that the member is reachable at its new address.
- */
-async function checkReachable(ensemble: EnsembleAccess, server: ServerSpec): Promise<void> {
-  const { mode, endpoint } = await ensemble.query(server);
-  if (mode !== undefined) return;
-  const remedy = 'if its client port changes, add its current address to --server';
-  throw new Failure(
-    `server ${server.sid} does not serve at ${formatHostPort(endpoint)}; ${remedy}`,
-  );
-}
-
 function ignoreBadVersion(error: unknown): void {
   if (!isError(error, 'BadVersion')) throw error;
 }
@@ -137,74 +123,6 @@ function explainRefusal(error: unknown): never {
   if (!isError(error, 'BadVersion') && !isError(error, 'ReconfigInProgress')) throw error;
   const remedy = 'run picket status, and repeat the command if it still applies';
   throw new Failure(`the members have changed meanwhile; ${remedy}`, ExitCode.conflict);
-}
-
-async function awaitCaughtUp(
-  ensemble: EnsembleAccess,
-  server: ServerSpec,
-  isNew: boolean,
-  waitMs: number,
-): Promise<void> {
-  const deadlineMs = performance.now() + waitMs;
-  let leader: Endpoint | undefined;
-  let lastReason = '';
-  for (;;) {
-    leader ??= (await ensemble.findLeader()).leader;
-    // Query the leader first. In the other order, a follower under load would always appear to lag.
-    const leaderReport = await queryEndpoint(leader);
-    if (leaderReport.mode !== 'leader') leader = undefined;
-    const report = await ensemble.query(server);
-    const mismatch = isNew ? explainMismatch(server, report) : null;
-    const reason = mismatch ?? explainLag(server, report, leaderReport);
-    if (reason === null) return;
-    if (performance.now() >= deadlineMs) {
-      const remedy = reason === IS_BEHIND ? 'give it more time with --wait' : START_REMEDY;
-      throw new Failure(`server ${server.sid} ${reason}; ${remedy}`, ExitCode.unreachable);
-    }
-    if (reason !== lastReason) printNotice(`waiting: server ${server.sid} ${reason}`);
-    lastReason = reason;
-    await delay(POLL_MS);
-    await ensemble.identifyNamedServers();
-  }
-}
-
-const IS_BEHIND = 'is behind the leader';
-
-/**
- * Returns how a new Picket server's zoo.cfg contradicts the requested line, or null. With a
- * mistyped port, the server would follow the leader and look healthy, but might be unable to take
- * part in the next election.
- */
-function explainMismatch(server: ServerSpec, { boards }: Report): string | null {
-  if (boards?.askedSid !== server.sid) return null;
-  if (boards.reconfigurable === undefined) return 'runs without dynamic reconfiguration';
-  const [inFile, inLine] = [boards.reconfigurable, server].map(
-    ({ quorumPort, electionPort }) => `${quorumPort}:${electionPort}`,
-  );
-  return inFile === inLine ? null : `has the ports ${inFile} in its zoo.cfg, not ${inLine}`;
-}
-
-/** Why the server is not ready to be added, or null. */
-function explainLag(server: ServerSpec, report: Report, leader: Report): string | null {
-  const { mode, zxid, boards } = report;
-  const address = formatHostPort(report.endpoint);
-  if (boards !== undefined) {
-    const { askedSid, ensembleId, hasVote, waitsFor } = boards;
-    if (askedSid !== server.sid) return `is not at ${address}, which has the id ${askedSid}`;
-    if (mode === undefined) return `runs, but does not serve (${waitsFor ?? 'it has no leader'})`;
-    if (ensembleId !== (leader.boards?.ensembleId ?? ensembleId))
-      return 'belongs to another ensemble';
-    // A server with a new disk has no vote until the next write (see core/zab/amnesia.ts). An
-    // observer need not wait for one, because its promotion is a write.
-    if (!hasVote && mode === 'follower') return 'has no vote yet; it gets one with the next write';
-  }
-  if (mode === undefined) return `does not serve at ${address}`;
-  if (mode !== 'follower' && (mode !== 'observer' || server.role !== 'observer'))
-    return `is not a follower: its mode is ${mode}`;
-  // Until the first write of an epoch, the leader reports a zxid with counter 0. No transaction has
-  // that zxid, so a follower that is up to date may still report a lower one.
-  const isBehind = leader.mode !== 'leader' || (counterOf(leader.zxid) > 0 && zxid < leader.zxid);
-  return isBehind ? IS_BEHIND : null;
 }
 
 function parseLine(line: string): ServerSpec {

@@ -1,8 +1,8 @@
 /**
- * Plans a membership change as a series of reconfigurations, each of which adds or removes one
- * server, and finds the risks of that change.
+ * Plans a membership change as a series of reconfigurations, each of which adds, removes or
+ * changes one server, and finds the risks of that change.
  */
-import { memberLines } from '../../config/members-in-force.ts';
+import { memberLines, replaceCommand } from '../../config/members-in-force.ts';
 import { analyzeDomains, type Domains, formatCriticalDomain } from '../../core/boards/domains.ts';
 import { toleratedFailures } from '../../core/boards/spare.ts';
 import {
@@ -25,6 +25,8 @@ export interface Step {
   readonly members: Membership;
   /** The server that must have caught up before this step. */
   readonly awaited: ServerSpec | undefined;
+  /** The member that gets another address. It may be unable to catch up before this step. */
+  readonly moved?: ServerSpec;
   readonly summary: string;
   /** The command that performs only this step, to resume an interrupted change. */
   readonly command: string;
@@ -48,14 +50,14 @@ export function planChange(
     return leaving === undefined ? [] : [remove(current, requireMember(current, leaving).sid)];
   checkJoiningServer(current, online, joining, leaving);
   if (leaving === undefined) return [add(current, joining)];
-  // Add first, to preserve fault tolerance. There are two exceptions. If the old server is down,
-  // adding first would only enlarge the quorum. If both have the same id, the new server cannot
-  // catch up until the old one is removed.
-  if (online.has(leaving) && leaving !== joining.sid) {
+  if (leaving === joining.sid) return planNewLine(current, online, joining);
+  // Add first, to preserve fault tolerance. If the old server is down, that would only enlarge the
+  // quorum.
+  if (online.has(leaving)) {
     const first = add(current, joining);
     return [first, remove(first.members, leaving)];
   }
-  const first = remove(current, leaving, leaving === joining.sid ? undefined : joining);
+  const first = remove(current, leaving, joining);
   return [first, add(first.members, joining)];
 }
 
@@ -108,14 +110,6 @@ function checkJoiningServer(
     const remedy = 'after replacing its board or disk, just start it';
     throw new Failure(`server ${sid} already has this line; ${remedy}`);
   }
-  const isMoved =
-    listed?.host !== host ||
-    listed.quorumPort !== quorumPort ||
-    listed.electionPort !== electionPort;
-  if (online.has(sid) && isMoved)
-    throw new Failure(
-      `server ${sid} is still serving; stop it first, or give the new one another id`,
-    );
   const ports = [quorumPort, electionPort];
   for (const other of current.servers) {
     const port = ports.find((it) => it === other.quorumPort || it === other.electionPort);
@@ -129,6 +123,30 @@ function checkJoiningServer(
     throw new Failure(`${host} is a wildcard address; use the host name of server ${sid}`);
   if (isLocal(host) && !current.servers.some((it) => isLocal(it.host)))
     throw new Failure(`the other servers cannot reach ${host}; use the host name of server ${sid}`);
+}
+
+/** A member stays a member while its address or role changes, so a failure cannot lose a voter. */
+function planNewLine(current: Membership, online: ReadonlySet<number>, line: ServerSpec): Step[] {
+  const { sid, role } = line;
+  const listed = requireMember(current, sid);
+  const isPromoted = listed.role === 'observer' && role !== 'observer';
+  const server = isPromoted ? { ...line, role: listed.role } : line;
+  const members = {
+    ...current,
+    servers: current.servers.map((it) => (it === listed ? server : it)),
+  };
+  if (sidsWithRole(members.servers, 'participant').length === 0)
+    throw new Failure(`server ${sid} is the only voter`);
+  const isMoved = formatServerLine({ ...listed, role }) !== formatServerLine(line);
+  const step = {
+    members,
+    awaited: undefined,
+    ...(isMoved && { moved: server }),
+    summary: isMoved ? `changed the address of server ${sid}` : `made server ${sid} an observer`,
+    command: replaceCommand(server),
+  };
+  if (!isPromoted) return [step];
+  return [...(isMoved ? [step] : []), ...planPromotion(members, online, server)];
 }
 
 /**

@@ -37,6 +37,10 @@ export class EnsembleAccess {
   private readonly target: Target;
   /** The servers that the user named, by the id that they reported. */
   private readonly named = new Map<number, Endpoint>();
+  /** The host at which a named server reaches each member. It may not be the stored one. */
+  private readonly reportedHosts = new Map<number, string>();
+  /** The new addresses of the servers that this command has moved. */
+  private readonly moved: Endpoint[] = [];
 
   constructor(target: Target) {
     this.target = target;
@@ -47,9 +51,17 @@ export class EnsembleAccess {
     await Promise.all(
       unknown.map(async (endpoint) => {
         const response = await queryServer(endpoint);
-        if (response.kind === 'boards') this.named.set(response.boards.askedSid, endpoint);
+        if (response.kind !== 'boards') return;
+        this.named.set(response.boards.askedSid, endpoint);
+        for (const { sid, host } of response.boards.boards) this.reportedHosts.set(sid, host);
       }),
     );
+  }
+
+  /** Call after changing a server's address, because the one that the user named may be gone. */
+  expectAt(server: ServerSpec): void {
+    this.moved.push(this.endpointOf(server));
+    this.reportedHosts.delete(server.sid);
   }
 
   /**
@@ -60,7 +72,7 @@ export class EnsembleAccess {
     const { servers } = await this.readConfiguration(undefined);
     const deadlineMs = performance.now() + TIMEOUT_MS;
     for (;;) {
-      const reports = servers.map((server) => this.query(server));
+      const reports = servers.map((server) => this.queryMember(server));
       // A dead server must not delay the answer.
       const leader = await Promise.any(
         reports.map(async (report) => {
@@ -85,7 +97,7 @@ export class EnsembleAccess {
    * (core/zab/amnesia.ts), because they do not count toward a quorum.
    */
   async findOnline({ servers }: Configuration): Promise<Set<number>> {
-    const reports = await Promise.all(servers.map((server) => this.query(server)));
+    const reports = await Promise.all(servers.map((server) => this.queryMember(server)));
     const online = servers.filter(({ sid }, index) => {
       const { mode, boards } = reports[index] ?? {};
       const lacksVote = mode === 'follower' && boards?.hasVote === false;
@@ -94,8 +106,39 @@ export class EnsembleAccess {
     return new Set(online.map(({ sid }) => sid));
   }
 
+  /** Queries the server that this line leads to. */
   async query(server: ServerSpec): Promise<Report> {
-    return await queryEndpoint(await this.locate(server));
+    const named = this.named.get(server.sid);
+    const listed = this.endpointOf(server);
+    const isElsewhere = named !== undefined && formatHostPort(named) !== formatHostPort(listed);
+    // Use the user's address only if the election port in the `server.N` line is reachable.
+    // Otherwise the server would appear online even if its line were wrong.
+    if (
+      isElsewhere &&
+      (await probePort({ host: server.host, port: server.electionPort })) === 'open'
+    ) {
+      const report = await queryEndpoint(named);
+      if (report.boards !== undefined) return report;
+    }
+    return await queryEndpoint(listed);
+  }
+
+  /** Queries a member at every address known for it, because its stored line may be outdated. */
+  async queryMember(server: ServerSpec, otherLines: readonly ServerSpec[] = []): Promise<Report> {
+    const { sid } = server;
+    const listed = this.endpointOf(server);
+    const host = this.reportedHosts.get(sid) ?? server.host;
+    const others = [
+      this.named.get(sid) ?? listed,
+      host === server.host ? listed : { ...listed, host },
+      ...otherLines.map((line) => this.endpointOf(line)),
+    ].filter((it) => formatHostPort(it) !== formatHostPort(listed));
+    const atListed = queryEndpoint(listed);
+    return await Promise.any(
+      [atListed, ...others.map(queryEndpoint)].map(async (report) =>
+        (await report).boards?.askedSid === sid ? report : Promise.reject(),
+      ),
+    ).catch(() => atListed);
   }
 
   /** Without `endpoint`, the session is opened on one of the servers that the user named. */
@@ -103,7 +146,9 @@ export class EnsembleAccess {
     endpoint: Endpoint | undefined,
     work: (client: Client) => Promise<T>,
   ): Promise<T> {
-    const server = (endpoint ? [endpoint] : this.target.hosts).map(formatHostPort).join();
+    const server = (endpoint ? [endpoint] : [...this.target.hosts, ...this.moved])
+      .map(formatHostPort)
+      .join();
     const client = await connectTo(COMMAND, { ...this.target, server }, TIMEOUT_MS);
     try {
       return await work(client);
@@ -126,18 +171,12 @@ export class EnsembleAccess {
    * Finds a server's client address. A `server.N` line never has the secure port and may lack the
    * plain one, so the port defaults to that of the first server that the user named.
    */
-  private async locate(server: ServerSpec): Promise<Endpoint> {
-    const { sid, host, electionPort, clientHost = '::', clientPort } = server;
+  private endpointOf(server: ServerSpec): Endpoint {
+    const { host, clientHost = '::', clientPort } = server;
     const [first = { host, port: 0 }] = this.target.hosts;
     const isAny = clientHost === '::' || clientHost === '0.0.0.0';
     const port = this.target.isSecure ? first.port : (clientPort ?? first.port);
-    const configuredEndpoint = { ...first, host: isAny ? host : clientHost, port };
-    const named = this.named.get(sid);
-    if (named === undefined || formatHostPort(named) === formatHostPort(configuredEndpoint))
-      return configuredEndpoint;
-    // Prefer the user's address only if the election port in the `server.N` line is reachable.
-    // Otherwise the server would appear online even if its line were wrong.
-    return (await probePort({ host, port: electionPort })) === 'open' ? named : configuredEndpoint;
+    return { ...first, host: isAny ? host : clientHost, port };
   }
 }
 

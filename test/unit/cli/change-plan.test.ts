@@ -32,9 +32,18 @@ test('a live server is replaced by adding first, and a dead one by removing firs
     'removed server 3 after 4',
     'added server 4 after 4',
   ]);
+});
+
+test('an address or a role changes in one step', () => {
   assert.deepEqual(plan({ leaving: 3, joining: MOVED }, { down: 3 }), [
-    'removed server 3',
-    'added server 3 after 3',
+    'changed the address of server 3',
+  ]);
+  assert.deepEqual(plan({ leaving: 3, joining: server(3, 'observer') }, { down: 3 }), [
+    'made server 3 an observer',
+  ]);
+  const servers = [...THREE, server(4, 'observer')];
+  assert.deepEqual(plan({ leaving: 4, joining: server(4) }, { servers }), [
+    'promoted server 4 after 4',
   ]);
 });
 
@@ -70,9 +79,6 @@ test('a change that makes no sense is refused', () => {
   assert.throws(() => plan({ joining: server(2) }), /member already/);
   assert.throws(() => plan({ promoted: 2 }), /voter already/);
   assert.throws(() => plan({ leaving: 1 }, { servers: [server(1)] }), /only voter/);
-  assert.throws(() => plan({ leaving: 3, joining: MOVED }), /is still serving; stop it first/);
-  const joining = { ...server(3), electionPort: 9 };
-  assert.throws(() => plan({ leaving: 3, joining }), /is still serving; stop it first/);
   assert.throws(() => plan({ leaving: 3, joining: server(3) }), /already has this line/);
   for (const host of ['localhost', '127.0.1.1', '0.0.0.0'])
     assert.throws(() => plan({ joining: { ...server(4), host } }), /use (the|its) host name/);

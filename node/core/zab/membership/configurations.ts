@@ -24,7 +24,7 @@
  * configuration is part of the epoch's initial history: a peer that has acknowledged NEWLEADER
  * keeps it until another leader synchronizes it, and passes it on if it leads.
  */
-import type { Zxid } from '../../zxid.ts';
+import { counterOf, type Zxid } from '../../zxid.ts';
 import type { HistoryEntry, HistoryState } from '../history.ts';
 import type { JournalRecord, StoredMembership } from '../journal-record.ts';
 import { parseConfigVersion } from '../voter-list.ts';
@@ -62,6 +62,8 @@ export class Configurations {
    */
   reported: Configuration | null = null;
   readonly verifier: JointVerifier;
+  /** False if the stored configuration was only adopted from a peer, without its history. */
+  readonly startedInSync: boolean;
   /** Called after each change, with the configuration that was in force before it. */
   onChange: (previous: Configuration) => void = () => undefined;
   /**
@@ -86,6 +88,10 @@ export class Configurations {
     else if (pending !== null && this.stored.isUnlogged) this.proposeUnlogged(pending);
     for (const entry of history.entries) if (entry.zxid > history.committed) this.logged(entry);
     this.commitTo(history.confirmed);
+    const { configVersion } = this.committed;
+    const lastZxid = history.entries.at(-1)?.zxid ?? history.committed;
+    // The offline commands assign a version with counter 1, which no transaction has yet.
+    this.startedInSync = configVersion <= lastZxid || counterOf(configVersion) === 1;
   }
 
   /** Whether the server lines of zoo.cfg are no longer in force. */

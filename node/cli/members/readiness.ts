@@ -1,0 +1,171 @@
+/** Waits until a server is ready for a membership change, and explains why it is not. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { formatHostPort } from '../../client/connect-string.ts';
+import type { Endpoint } from '../../client/transport.ts';
+import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { counterOf } from '../../core/zxid.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { probePort } from '../connection/probe-port.ts';
+import { Failure, notify } from '../script/failure.ts';
+import {
+  COMMAND,
+  type EnsembleAccess,
+  POLL_MS,
+  queryEndpoint,
+  type Report,
+} from './ensemble-access.ts';
+
+const IS_BEHIND = 'is behind the leader';
+const START_REMEDY =
+  'check its line, and start it with a zoo.cfg that lists the members and itself, and has ' +
+  'reconfigEnabled=true';
+
+const REMEDIES = new Map([[IS_BEHIND, 'give it more time with --wait']]);
+
+export function awaitCaughtUp(
+  ensemble: EnsembleAccess,
+  server: ServerSpec,
+  isNew: boolean,
+  waitMs: number,
+): Promise<void> {
+  return awaitReady(ensemble, server, waitMs, async (leader) => {
+    const report = await ensemble.query(server);
+    const mismatch = isNew ? explainMismatch(server, report) : null;
+    return mismatch ?? explainLag(server, report, leader);
+  });
+}
+
+/**
+ * Waits until the member with the line `listed` runs at the address of `server`, or will move there
+ * when that is stored. It need not serve: the others may still dial its old address.
+ */
+export function awaitMovable(
+  ensemble: EnsembleAccess,
+  listed: ServerSpec,
+  server: ServerSpec,
+  waitMs: number,
+): Promise<void> {
+  const { sid, host, quorumPort, electionPort } = server;
+  const keepsHost = host === listed.host;
+  const keepsPeerAddress =
+    keepsHost && quorumPort === listed.quorumPort && electionPort === listed.electionPort;
+  return awaitReady(ensemble, server, waitMs, async (leader) => {
+    const [atOld, atNew] = await Promise.all([
+      ensemble.queryMember(listed),
+      ensemble.query(server),
+    ]);
+    const absence = `does not serve at ${formatHostPort(atNew.endpoint)}`;
+    const isServing = atOld.mode !== undefined && (atOld.boards?.askedSid ?? sid) === sid;
+    if (keepsPeerAddress) {
+      if (atNew.mode !== undefined) return explainStranger(server, atNew, leader);
+      if (!isServing) return absence;
+      const remedy = 'if its client port changes, add its current address to --server';
+      throw new Failure(`server ${sid} ${absence}; ${remedy}`);
+    }
+    const hasLineInFile = (report: Report): boolean =>
+      report.boards?.askedSid === sid &&
+      explainMismatch(server, report) === null &&
+      (keepsHost || ownHosts(report).includes(host));
+    if (isServing && !hasLineInFile(atOld)) {
+      const remedy = 'stop it first, or if this board has moved, put the line into its zoo.cfg';
+      throw new Failure(`server ${sid} is still serving; ${remedy}`);
+    }
+    const report = hasLineInFile(atOld) ? atOld : atNew;
+    const problem = explainStranger(server, report, leader) ?? explainMismatch(server, report);
+    if (problem !== null || hasLineInFile(report)) return problem;
+    // A ZooKeeper server reports nothing until it serves.
+    return (await probePort({ host, port: electionPort })) === 'open' ? null : absence;
+  });
+}
+
+export function awaitServing(
+  ensemble: EnsembleAccess,
+  server: ServerSpec,
+  waitMs: number,
+): Promise<void> {
+  return awaitReady(ensemble, server, waitMs, async (leader) => {
+    const report = await ensemble.query(server);
+    return report.mode === undefined ? explainLag(server, report, leader) : null;
+  });
+}
+
+/** Polls until `explain`, which gets the leader's report, returns null. */
+async function awaitReady(
+  ensemble: EnsembleAccess,
+  { sid }: ServerSpec,
+  waitMs: number,
+  explain: (leader: Report) => Promise<string | null>,
+): Promise<void> {
+  const deadlineMs = performance.now() + waitMs;
+  let leader: Endpoint | undefined;
+  let lastReason = '';
+  for (;;) {
+    leader ??= (await ensemble.findLeader()).leader;
+    // Query the leader first. In the other order, a follower under load would always appear to lag.
+    const leaderReport = await queryEndpoint(leader);
+    if (leaderReport.mode !== 'leader') leader = undefined;
+    const reason = await explain(leaderReport);
+    if (reason === null) return;
+    if (performance.now() >= deadlineMs) {
+      const remedy = REMEDIES.get(reason) ?? START_REMEDY;
+      throw new Failure(`server ${sid} ${reason}; ${remedy}`, ExitCode.unreachable);
+    }
+    if (reason !== lastReason) notify(COMMAND, `waiting: server ${sid} ${reason}`);
+    lastReason = reason;
+    await delay(POLL_MS);
+    await ensemble.identifyNamedServers();
+  }
+}
+
+/** The host that a server uses, and the one in its zoo.cfg if it could use that. */
+function ownHosts({ boards }: Report): (string | undefined)[] {
+  const inFile: Partial<ServerSpec> = boards?.reconfigurable ?? {};
+  return [boards?.boards.find(({ sid }) => sid === boards.askedSid)?.host, inFile.host];
+}
+
+/** Why the report is not from this server of the leader's ensemble, or null. */
+function explainStranger(server: ServerSpec, report: Report, leader: Report): string | null {
+  const { askedSid = server.sid, ensembleId } = report.boards ?? {};
+  if (askedSid !== server.sid)
+    return `is not at ${formatHostPort(report.endpoint)}, which has the id ${askedSid}`;
+  const isForeign =
+    ensembleId !== undefined && ensembleId !== (leader.boards?.ensembleId ?? ensembleId);
+  return isForeign ? 'belongs to another ensemble' : null;
+}
+
+/**
+ * Returns how a new Picket server's zoo.cfg contradicts the requested line, or null. With a
+ * mistyped port, the server would follow the leader and look healthy, but might be unable to take
+ * part in the next election.
+ */
+function explainMismatch(server: ServerSpec, { boards }: Report): string | null {
+  if (boards?.askedSid !== server.sid) return null;
+  if (boards.reconfigurable === undefined) return 'runs without dynamic reconfiguration';
+  const [inFile, inLine] = [boards.reconfigurable, server].map(
+    ({ quorumPort, electionPort }) => `${quorumPort}:${electionPort}`,
+  );
+  return inFile === inLine ? null : `has the ports ${inFile} in its zoo.cfg, not ${inLine}`;
+}
+
+/** Why the server is not ready to be added, or null. */
+function explainLag(server: ServerSpec, report: Report, leader: Report): string | null {
+  const { mode, zxid, boards } = report;
+  const address = formatHostPort(report.endpoint);
+  if (boards !== undefined) {
+    const { askedSid, ensembleId, hasVote, waitsFor } = boards;
+    if (askedSid !== server.sid) return explainStranger(server, report, leader);
+    if (mode === undefined) return `runs, but does not serve (${waitsFor ?? 'it has no leader'})`;
+    if (ensembleId !== (leader.boards?.ensembleId ?? ensembleId))
+      return 'belongs to another ensemble';
+    // A server with a new disk has no vote until the next write (see core/zab/amnesia.ts). An
+    // observer need not wait for one, because its promotion is a write.
+    if (!hasVote && mode === 'follower') return 'has no vote yet; it gets one with the next write';
+  }
+  if (mode === undefined) return `does not serve at ${address}`;
+  if (mode !== 'follower' && (mode !== 'observer' || server.role !== 'observer'))
+    return `is not a follower: its mode is ${mode}`;
+  // Until the first write of an epoch, the leader reports a zxid with counter 0. No transaction has
+  // that zxid, so a follower that is up to date may still report a lower one.
+  const isBehind = leader.mode !== 'leader' || (counterOf(leader.zxid) > 0 && zxid < leader.zxid);
+  return isBehind ? IS_BEHIND : null;
+}
