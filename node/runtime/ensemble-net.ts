@@ -23,6 +23,7 @@ import type { Summary } from '../metrics/summary.ts';
 import type { Listener, ListenPolicy } from '../net/listener.ts';
 import { LogLimiter } from '../net/log-limiter.ts';
 import type { Network } from '../net/network.ts';
+import { DialCheck } from '../net/peer/dial-check.ts';
 import { ElectionPort } from '../net/peer/election-port.ts';
 import { EnsembleProbe, type EnsembleProbeOptions } from '../net/peer/ensemble-probe.ts';
 import { GaspPort } from '../net/peer/gasp-port.ts';
@@ -59,6 +60,7 @@ export interface EnsembleNetOptions extends Pick<EnsembleProbeOptions, 'reportFo
 
 export class EnsembleNet {
   readonly keys: KeyCheck;
+  readonly dialCheck: DialCheck;
   readonly election: ElectionPort;
   readonly ensembleProbe: EnsembleProbe;
   private readonly quorum: QuorumPort;
@@ -100,7 +102,14 @@ export class EnsembleNet {
       onFailed: (error) => options.onPortFailed(exitCode, error),
     });
     const electionPolicy = createPolicy(ExitCode.electionPort, config.electionPortBindRetry);
-    this.keys = new KeyCheck({ ...options, sids: this.otherSids });
+    this.dialCheck = new DialCheck({
+      ...options,
+      tickTimeMs: config.tickTimeMs,
+      addressOf: (sid, port) =>
+        port === 'election' ? this.election.addressOf(sid) : this.quorumAddresses.get(sid),
+    });
+    const refusingSids = (): number[] => this.dialCheck.otherKeySids;
+    this.keys = new KeyCheck({ ...options, sids: this.otherSids, refusingSids });
     const { intervalMs: heartbeatMs, limitMs: heartbeatLimitMs } = config.heartbeats;
     this.election = new ElectionPort({
       sid: config.sid,
@@ -297,6 +306,7 @@ export class EnsembleNet {
   async close(): Promise<void> {
     this.gasps?.close();
     this.ensembleProbe.close();
+    this.dialCheck.close();
     this.security?.close();
     await Promise.all([this.election.close(), this.quorum.closeAll()]);
   }

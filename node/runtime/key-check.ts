@@ -18,6 +18,8 @@ export interface KeyCheckOptions {
   readonly clusterKey: ClusterKey | undefined;
   /** The other servers in zoo.cfg. The keys of unlisted learners are not checked. */
   readonly sids: ReadonlySet<number>;
+  /** The servers that refused this server's key when it dialed them. */
+  readonly refusingSids?: () => readonly number[];
   readonly timers: Timers;
   readonly log: Log;
 }
@@ -38,7 +40,8 @@ export class KeyCheck {
   /** The connected servers whose key differs from this server's. */
   get mismatchedSids(): readonly number[] {
     const links = [...this.links.values()].filter(({ differs }) => differs);
-    return [...new Set(links.map(({ sid }) => sid))].sort((a, b) => a - b);
+    const sids = [...links.map(({ sid }) => sid), ...(this.options.refusingSids?.() ?? [])];
+    return [...new Set(sids)].sort((a, b) => a - b);
   }
 
   onDialed(link: number, sid: number): void {

@@ -111,8 +111,8 @@ export class LiveStreams {
 /** Omits readings such as temperature, so that they are sent only with each new sample. */
 function fingerprintBoards(view: BoardsResponse, sampleSerial: number): string {
   const { leaderSid, mayFail, tree, boards } = view;
-  const states = boards.map(({ sid, role, health, reason, isSpare, stats }) => {
-    return [sid, role, health, reason, isSpare, stats?.mqtt?.state];
+  const states = boards.map(({ sid, role, health, reason, isSpare, failoverRisk, stats }) => {
+    return [sid, role, health, reason, isSpare, failoverRisk, stats?.mqtt?.state];
   });
   return JSON.stringify([sampleSerial, leaderSid, mayFail, tree, states]);
 }

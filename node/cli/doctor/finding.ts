@@ -37,6 +37,7 @@ export const FINDING_CODES = [
   'peer-unreachable',
   'peer-down',
   'peer-absent',
+  'failover-risk',
   'slow-disk',
   'peer-board',
   'not-serving',

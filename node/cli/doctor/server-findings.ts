@@ -1,4 +1,5 @@
 /** Explains the state of the local server's process and ports, and what the servers report. */
+
 import path from 'node:path';
 import { hostLockName } from '../../../firmware-host/host/host-lock.ts';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
@@ -7,6 +8,7 @@ import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { sharedSettings } from '../../config/config-text.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import { formatFailoverRisk } from '../../core/boards/failed-dials.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { SERVER_SOCKET } from '../../net/local/host-messages.ts';
@@ -180,7 +182,15 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
   const sids = new Set([...survey.views.keys(), ...survey.members.map(({ sid }) => sid)]);
   for (const sid of sids) {
     const isSelf = sid === local.sid;
-    const { role, health, reason = '', certificates = [] } = boardOf(survey, sid) ?? {};
+    const {
+      role,
+      health,
+      reason = '',
+      certificates = [],
+      failoverRisk,
+    } = boardOf(survey, sid) ?? {};
+    if (failoverRisk)
+      yield finding('error', 'failover-risk', formatFailoverRisk(sid, failoverRisk));
     if (role === 'waiting' || (health === 'degraded' && role !== 'offline')) {
       const text = `server ${sid} is ${role === 'waiting' ? 'not voting' : 'degraded'}: ${reason}`;
       const where = isSelf ? '' : ' on that board';

@@ -2,9 +2,10 @@
  * Computes the state of an ensemble without one of its boards: the remaining voters, and the
  * failure that would then break the quorum.
  */
+import { formatFailoverRisk } from '../../core/boards/failed-dials.ts';
 import { toleratedFailures } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
-import { type EnsembleStatus, SERVING_ROLES } from '../status/ensemble-status.ts';
+import { type EnsembleStatus, isDependable, SERVING_ROLES } from '../status/ensemble-status.ts';
 
 /** Servers whose joint failure would break the quorum, and their failure domain, if shared. */
 export interface FatalFailure {
@@ -15,10 +16,14 @@ export interface FatalFailure {
 /** The field names are part of the output of `picket spare --json`. */
 export interface RemainingQuorum {
   readonly isObserver: boolean;
-  /** The remaining voters that are online. */
+  /** The remaining voters that serve, except those with a failover risk. */
   readonly left: readonly number[];
-  /** The other voters that are not online. */
+  /** The other voters that do not serve. */
   readonly missing: readonly number[];
+  /** Those of `missing` that are running; absent if none. */
+  readonly running?: readonly number[];
+  /** Why voters that serve are not in `left`; absent if all are. */
+  readonly risks?: readonly string[];
   /** The size of a majority; null for a hierarchical quorum (groups and weights). */
   readonly needed: number | null;
   /** Whether the remaining voters are a majority; null for a hierarchical quorum. */
@@ -33,9 +38,21 @@ export function computeRemainingQuorum(sid: number, status: EnsembleStatus): Rem
   const voters = status.boards.filter(({ isObserver }) => !isObserver);
   const isObserver = voters.every((board) => board.sid !== sid);
   const others = voters.filter((board) => board.sid !== sid);
-  const left = others.filter(({ role }) => SERVING_ROLES.has(role)).map((board) => board.sid);
+  const left = others.filter(isDependable).map((board) => board.sid);
   const missing = others.filter(({ role }) => !SERVING_ROLES.has(role)).map((board) => board.sid);
-  const membership = { isObserver, left, missing };
+  const running = others
+    .filter(({ role }) => role === 'looking' || role === 'waiting')
+    .map((board) => board.sid);
+  const risks = others.flatMap((it) =>
+    it.failoverRisk && !isDependable(it) ? formatFailoverRisk(it.sid, it.failoverRisk) : [],
+  );
+  const membership = {
+    isObserver,
+    left,
+    missing,
+    ...(running.length > 0 && { running }),
+    ...(risks.length > 0 && { risks }),
+  };
   if (status.hasGroups || voters.length === 0) {
     return { ...membership, needed: null, isMajority: null, mayFail: null, fatal: null };
   }

@@ -37,19 +37,29 @@ function formatNextFailure({ mayFail, fatal }: SpareAnswer): string {
 }
 
 function formatUnsafe(answer: SpareAnswer, name: string): string {
-  const { leaderSid, left, missing, needed, isMajority } = answer;
-  const verb = missing.length === 1 ? 'is' : 'are';
-  const offline =
-    missing.length === 0 ? '' : ` ${capitalize(formatServers(missing))} ${verb} offline.`;
+  const { leaderSid, left, missing, running = [], risks = [], needed, isMajority } = answer;
+  const offline = missing.filter((sid) => !running.includes(sid));
+  const causes = [
+    ...formatState(offline, 'offline'),
+    ...formatState(running, 'running, but not serving'),
+    ...risks,
+  ]
+    .map((cause) => ` ${capitalize(cause)}.`)
+    .join('');
   if (leaderSid === null) {
-    return `The ensemble has no leader, so it needs every board.${offline}`;
+    return `The ensemble has no leader, so it needs every board.${causes}`;
   }
   if (isMajority === true) {
     return `Some of the other servers are not in sync yet, and ${name} is needed until they are.`;
   }
   const remaining = left.length === 0 ? 'no server' : `only ${formatServers(left)}`;
   const count = needed === null ? 'that is not a quorum' : `${needed} are needed`;
-  return `Without ${name}, ${remaining} would be left, and ${count}.${offline}`;
+  return `Without ${name}, ${remaining} would be left, and ${count}.${causes}`;
+}
+
+function formatState(sids: readonly number[], state: string): string[] {
+  if (sids.length === 0) return [];
+  return [`${formatServers(sids)} ${sids.length === 1 ? 'is' : 'are'} ${state}`];
 }
 
 function capitalize(text: string): string {

@@ -10,6 +10,7 @@ import { parseMode } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import type { BoardRole, BoardView } from '../../core/boards/board-report.ts';
 import type { DomainFindings } from '../../core/boards/domains.ts';
+import { NO_VOTE_RISK } from '../../core/boards/failed-dials.ts';
 import { toleratedFailures } from '../../core/boards/spare.ts';
 import { type CertificateExpiry, isExpiring } from '../../core/certificate-expiry.ts';
 import { relationOf } from '../../core/zab/identity.ts';
@@ -147,6 +148,11 @@ export function endpointOf(
   return { ...server, host: board.host, port: port ?? server.port };
 }
 
+/** Whether a voter counts toward the tolerated failures. A leader needs no new connections. */
+export function isDependable({ role, failoverRisk }: BoardStatus): boolean {
+  return role === 'leading' || (SERVING_ROLES.has(role) && failoverRisk === undefined);
+}
+
 function findExpiring(
   boards: readonly BoardStatus[],
   nowMs: number,
@@ -214,9 +220,13 @@ function buildBoardStatus(
   response: StatusResponse | undefined,
 ): BoardStatus {
   if (response?.kind === 'boards') {
-    const { boards, timeMs } = response.boards;
+    const { boards, timeMs, hasVote } = response.boards;
     const own = boards.find(({ sid }) => sid === board.sid) ?? board;
-    return { ...withDuration(own, timeMs), behind: own.behind ?? board.behind };
+    // A ZooKeeper leader does not report a missing vote.
+    const lacksVote = !hasVote && own.role === 'following';
+    const failoverRisk = board.failoverRisk ?? (lacksVote ? NO_VOTE_RISK : undefined);
+    const behind = own.behind ?? board.behind;
+    return { ...withDuration(own, timeMs), behind, ...(failoverRisk && { failoverRisk }) };
   }
   const reported = withDuration(board, view.timeMs);
   if (response === undefined) return reported;
@@ -244,8 +254,8 @@ function parseRole(lines: readonly string[]): BoardRole | null {
   return lines.some((line) => line.includes('not currently serving')) ? 'looking' : null;
 }
 
-function isHealthy({ role, health }: BoardStatus): boolean {
-  return SERVING_ROLES.has(role) && (health === 'sound' || health === null);
+function isHealthy({ role, health, failoverRisk }: BoardStatus): boolean {
+  return SERVING_ROLES.has(role) && !failoverRisk && (health === 'sound' || health === null);
 }
 
 /**
@@ -257,7 +267,7 @@ function faultTolerance(boards: readonly BoardStatus[], hasGroups: boolean): num
   if (hasGroups || voters.length === 0) return null;
   const participants = voters.map(({ sid }) => sid);
   const verifier = new MajorityVerifier({ version: 0, participants, observers: [] });
-  const servingSids = voters.filter(({ role }) => SERVING_ROLES.has(role)).map(({ sid }) => sid);
+  const servingSids = voters.filter(isDependable).map(({ sid }) => sid);
   const count = toleratedFailures(verifier, new Set(servingSids));
   return count < 0 ? null : count;
 }

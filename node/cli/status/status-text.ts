@@ -8,6 +8,7 @@ import {
   formatServers,
   formatSharedDomain,
 } from '../../core/boards/domains.ts';
+import { formatFailoverRisk } from '../../core/boards/failed-dials.ts';
 import { formatExpiry } from '../../core/certificate-expiry.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
@@ -159,6 +160,9 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
       ? 'Apache ZooKeeper and earlier versions of Picket do not report it'
       : `no leader has reported it to server ${toldBySid}; use --server to query it directly`;
     if (sids.length > 0) yield `The health of ${formatServers(sids)} is unknown: ${reason}.`;
+  }
+  for (const { sid, failoverRisk } of boards) {
+    if (failoverRisk) yield `Warning: ${formatFailoverRisk(sid, failoverRisk)}.`;
   }
   yield* encryptionNotes(boards);
   if (otherKeySids !== undefined) {

@@ -1,11 +1,13 @@
 /** The stages of `picket.cluster.tls`. Servers at the same or adjacent stages interoperate. */
+
 import { type CertificateExpiry, parseCertificateExpiries } from '../certificate-expiry.ts';
+import { type FailedDial, parseFailedDials, parseReason } from './failed-dials.ts';
 
 export const CLUSTER_TLS_STAGES = ['off', 'accept', 'prefer', 'require'] as const;
 
 export type ClusterTlsStage = (typeof CLUSTER_TLS_STAGES)[number];
 
-/** What a server reports about its use of TLS. An absent field is unknown. */
+/** What is reported about a server's links and its use of TLS. An absent field is unknown. */
 export interface LinkProtection {
   /** Reported here because other servers cannot read it from the `server.N` line. */
   readonly secureClientPort?: number;
@@ -14,6 +16,10 @@ export interface LinkProtection {
   readonly isEncrypted?: boolean;
   /** From its key stores and trust stores, earliest first. */
   readonly certificates?: readonly CertificateExpiry[];
+  /** The online voters that it cannot dial; absent if none. */
+  readonly failedDials?: readonly FailedDial[];
+  /** Why the next election cannot rely on this online voter; absent if it can. */
+  readonly failoverRisk?: string;
 }
 
 /** Copies the valid fields from a report, which may be untrusted. */
@@ -22,16 +28,22 @@ export function pickLinkProtection(report: {
   readonly clusterTls?: unknown;
   readonly isEncrypted?: unknown;
   readonly certificates?: unknown;
+  readonly failedDials?: unknown;
+  readonly failoverRisk?: unknown;
 }): LinkProtection {
   const { secureClientPort: port } = report;
   const isPort = typeof port === 'number' && Number.isInteger(port) && port > 0 && port <= 65_535;
   const clusterTls = CLUSTER_TLS_STAGES.find((stage) => stage === report.clusterTls);
   const { isEncrypted } = report;
   const certificates = parseCertificateExpiries(report.certificates);
+  const failedDials = parseFailedDials(report.failedDials);
+  const failoverRisk = parseReason(report.failoverRisk);
   return {
     ...(isPort ? { secureClientPort: port } : {}),
     ...(clusterTls === undefined ? {} : { clusterTls }),
     ...(typeof isEncrypted === 'boolean' ? { isEncrypted } : {}),
     ...(certificates.length === 0 ? {} : { certificates }),
+    ...(failedDials.length === 0 ? {} : { failedDials }),
+    ...(failoverRisk === '' ? {} : { failoverRisk }),
   };
 }

@@ -203,6 +203,11 @@ export class ElectionPort {
     if (slot.cancelRecheck !== null) this.dropLink(slot);
   }
 
+  /** The election address of a listed server or a guest. */
+  addressOf(sid: number): NetAddress | undefined {
+    return this.options.peers.get(sid) ?? this.slots.get(sid)?.guestAddress;
+  }
+
   isUp(sid: number): boolean {
     return this.slots.get(sid)?.link != null;
   }

@@ -5,6 +5,7 @@
  *
  * Nothing here may affect who votes or what is committed.
  */
+
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
 import type { BoardFacts } from '../../core/boards/board-facts.ts';
 import type {
@@ -18,6 +19,11 @@ import type {
 } from '../../core/boards/board-report.ts';
 import { type LinkProtection, pickLinkProtection } from '../../core/boards/cluster-tls.ts';
 import { sharedDomainCount } from '../../core/boards/domains.ts';
+import {
+  explainFailedDials,
+  type FailedDial,
+  NO_VOTE_RISK,
+} from '../../core/boards/failed-dials.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
 import { isQuorumWithout, toleratedFailures } from '../../core/boards/spare.ts';
 import type { CertificateExpiry } from '../../core/certificate-expiry.ts';
@@ -29,6 +35,7 @@ import type { BoardsMessage, ZabMessage } from '../../core/zab/messages.ts';
 import type { Role } from '../../core/zab/outputs.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
 import { counterOf, epochOf, type Zxid } from '../../core/zxid.ts';
+import type { DialCheck } from '../../net/peer/dial-check.ts';
 import { HaltPermissions } from './halt-permissions.ts';
 import type { RejoinWait } from './rejoin-backoff.ts';
 
@@ -59,6 +66,7 @@ export interface BoardReportsOptions {
   readonly isEncrypted: () => boolean | undefined;
   readonly certificates?: (() => readonly CertificateExpiry[]) | undefined;
   readonly stats?: (() => ServerStats) | undefined;
+  readonly dialCheck?: () => DialCheck | undefined;
   readonly toLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
   readonly onChange: (view: EnsembleView) => void;
@@ -123,7 +131,7 @@ export class BoardReports {
   private leaderView: { readonly message: BoardsMessage; readonly atMs: number } | null = null;
   /** The id of each server's latest known incarnation. */
   private readonly latestIncarnations: Map<number, string>;
-  private wasEncrypted: boolean | undefined;
+  private reportedLinks = '';
   /**
    * The last known secureClientPort of each server, so that `picket status` can find the other
    * servers while there is no leader.
@@ -201,6 +209,8 @@ export class BoardReports {
     const behind = computeLag(this.options.lastZxid(), report.zxid);
     const previous = this.received.get(sid);
     this.received.set(sid, { link, report, atMs: this.nowMs, behind });
+    // `picket members add` may be about to ask whether this server has the key.
+    if (!this.options.zab.verifier.isParticipant(sid)) this.checkDials();
     this.recordHalt(sid, report);
     for (const halt of report.ends) this.recordRelayedHalt(halt);
     this.permissions.handleRequest(sid, link, report.asksToGo, this.onlineVoters());
@@ -316,7 +326,8 @@ export class BoardReports {
   }
 
   private isHealthy(sid: number): boolean {
-    return (this.received.get(sid)?.report.health ?? 'sound') === 'sound';
+    const health = this.received.get(sid)?.report.health ?? 'sound';
+    return health === 'sound' && !this.failoverRisks().has(sid);
   }
 
   private linkOf(sid: number): number | undefined {
@@ -328,11 +339,56 @@ export class BoardReports {
   }
 
   private poll(): void {
-    const isEncrypted = this.options.isEncrypted();
-    if (isEncrypted !== this.wasEncrypted) this.reportedAtMs = Number.NEGATIVE_INFINITY;
-    this.wasEncrypted = isEncrypted;
+    this.checkDials();
+    const links = `${this.options.isEncrypted()} ${this.failedDials.map(({ sid }) => sid)}`;
+    if (links !== this.reportedLinks) this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    this.reportedLinks = links;
     this.refresh();
     this.cancel = this.options.clock.after(POLL_MS, () => this.poll(), 'coarse');
+  }
+
+  /**
+   * Each voter tests the others. Only servers that report statistics are dialed: ZooKeeper and
+   * early Picket versions do not answer the probe, and a ZooKeeper follower keeps its quorum port
+   * closed.
+   */
+  private checkDials(): void {
+    const { config, zab, dialCheck } = this.options;
+    // Keep the results through an election.
+    if (!zab.isServing || (this.leaderView === null && this.received.size === 0)) return;
+    const online =
+      this.leaderView?.message.news ??
+      this.learners().flatMap(({ sid, link }) => {
+        const received = this.received.get(sid);
+        return received?.link === link ? received.report : [];
+      });
+    // The leader also tests whether servers that may become voters accept its key.
+    const testsAll = zab.leading !== null && ['prefer', 'require'].includes(config.clusterTls);
+    const servers = online
+      .filter(({ sid, stats }) => sid !== config.sid && stats !== undefined)
+      .map(({ sid, boot }) => ({ sid, boot, isVoter: zab.verifier.isParticipant(sid) }))
+      .filter(({ isVoter }) => !config.isObserver && (isVoter || testsAll));
+    dialCheck?.()?.poll(servers);
+  }
+
+  private get failedDials(): readonly FailedDial[] {
+    return this.options.dialCheck?.()?.failedDials ?? [];
+  }
+
+  /** As leader: the online voters that the next election cannot rely on, and why. */
+  private failoverRisks(): ReadonlyMap<number, string> {
+    const { config, zab } = this.options;
+    const voters = this.learners().filter(
+      (it) => !it.isObserver && zab.verifier.isParticipant(it.sid),
+    );
+    const dials = voters.map(({ sid, link }) => {
+      const received = this.received.get(sid);
+      return [sid, (received?.link === link && received.report.failedDials) || []] as const;
+    });
+    dials.push([config.sid, this.failedDials]);
+    const risks = explainFailedDials(new Map(dials.sort(([a], [b]) => a - b)));
+    for (const { sid, hasVote } of voters) if (!hasVote) risks.set(sid, NO_VOTE_RISK);
+    return risks;
   }
 
   /** Sends a report if something changed or the last one is too old. */
@@ -387,6 +443,7 @@ export class BoardReports {
       clusterTls: config.clusterTls,
       isEncrypted: isEncrypted(),
       certificates: certificates?.(),
+      failedDials: this.failedDials,
     });
   }
 
@@ -406,9 +463,11 @@ export class BoardReports {
       // health report, because older versions may never send one.
       if (this.haltNotices.get(sid)?.link !== link) this.haltNotices.delete(sid);
     }
-    const onlineVoters = this.onlineVoters();
+    const risks = this.failoverRisks();
+    const onlineVoters = this.onlineVoters(risks);
     return this.options.config.servers.map(({ sid }) => ({
       ...this.summarize(sid, learners.get(sid)),
+      ...pickLinkProtection({ failoverRisk: risks.get(sid) }),
       boot: this.latestIncarnations.get(sid) ?? null,
       isSpare: isQuorumWithout(this.options.zab.verifier, onlineVoters, sid),
     }));
@@ -492,7 +551,7 @@ export class BoardReports {
       sid,
       host,
       clientPort: server.clientPort ?? null,
-      ...pickLinkProtection({ secureClientPort }),
+      ...pickLinkProtection({ secureClientPort, failoverRisk: summary?.failoverRisk }),
       isObserver: kind === 'observer',
     };
     const toWallClock = (forMs: number | null): number | null =>
@@ -550,11 +609,14 @@ export class BoardReports {
     );
   }
 
-  /** Synchronized voters without permission to halt, including this leader. */
-  private onlineVoters(): Set<number> {
+  /**
+   * Synchronized voters without a failover risk or permission to halt. This leader always counts:
+   * while it lives, its followers need no new connection.
+   */
+  private onlineVoters(risks = this.failoverRisks()): Set<number> {
     const onlineVoters = new Set([this.options.config.sid]);
     for (const { sid, isCounted } of this.learners()) {
-      if (isCounted && !this.permissions.has(sid)) onlineVoters.add(sid);
+      if (isCounted && !this.permissions.has(sid) && !risks.has(sid)) onlineVoters.add(sid);
     }
     return onlineVoters;
   }
@@ -563,15 +625,19 @@ export class BoardReports {
     const { zab } = this.options;
     if (!zab.isServing) return null;
     if (zab.leading === null) return this.leaderView?.message.mayFail ?? null;
-    return toleratedFailures(zab.verifier, this.onlineVoters());
+    const tolerated = toleratedFailures(zab.verifier, this.onlineVoters());
+    if (tolerated >= 0) return tolerated;
+    // Voters with a failover risk still keep the current quorum.
+    return zab.verifier.containsQuorum(this.onlineVoters(new Map())) ? 0 : -1;
   }
 
   /** Calls `onChange` on any change. Returns true if more than this board's metrics changed. */
   private publishView(): boolean {
     const view = this.view();
     const { leaderSid, mayFail: tolerated, boards } = view;
-    const states = boards.map(({ sid, host, role, health, reason, isSpare, isEncrypted }) => {
-      return [sid, host, role, health, reason, isSpare, isEncrypted];
+    const states = boards.map((board) => {
+      const { sid, host, role, health, reason, isSpare, isEncrypted, failoverRisk } = board;
+      return [sid, host, role, health, reason, isSpare, isEncrypted, failoverRisk];
     });
     // A quick restart may change nothing but the incarnation, which the host agent must learn.
     const publishedState = JSON.stringify([

@@ -7,7 +7,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { assertNoPoweroff } from '../boards/no-poweroff.ts';
 import { MAIN, ServerHome } from '../servers/server-home.ts';
-import { Program } from '../system/processes.ts';
+import { Program, until } from '../system/processes.ts';
+
+const OUTPUT_TIMEOUT_MS = 40_000;
 
 /** Why network namespaces are unavailable, or undefined. */
 export function namespacesSkipReason(): string | undefined {
@@ -70,6 +72,24 @@ export class LateBoard {
   picket(args: readonly string[], env: Record<string, string> = {}): Program {
     if (args[0] === 'host') assertNoPoweroff(this.home.configFile);
     return this.start([process.execPath, MAIN, ...args], env);
+  }
+
+  /** The output of a command on one line, whatever its exit code. */
+  async output(args: readonly string[]): Promise<string> {
+    const command = ['sh', '-c', '"$@" 2>&1 || true', 'sh', process.execPath, MAIN, ...args];
+    return (await this.start(command).awaitSuccess()).replace(/\s+/g, ' ');
+  }
+
+  /** Repeats a command until its output matches. */
+  async awaitOutput(args: readonly string[], pattern: RegExp): Promise<string> {
+    let output = '';
+    await until(`${pattern}`, OUTPUT_TIMEOUT_MS, async () => {
+      output = await this.output(args);
+      return pattern.test(output);
+    }).catch((error: Error) => {
+      throw new Error(`${error.message}; last output: ${output}`);
+    });
+    return output;
   }
 
   sh(script: string): Promise<string> {

@@ -17,7 +17,7 @@ import { BASE_OPTIONS, defaultSuites } from '../../../tls/context-options.ts';
 import type { GuardedSocket } from './guarded-socket.ts';
 import { findKeyIdentity, formatKeyIdentity } from './key-identity.ts';
 import type { PeerPortName } from './peer-security.ts';
-import { encodeAlert, Refusal, SuspectedRefusal } from './refusals.ts';
+import { encodeAlert, KeyRefusal, Refusal, SuspectedRefusal } from './refusals.ts';
 import { acceptTls, type DialTarget, type TlsMethod } from './tls-method.ts';
 
 const KEY_REMEDY = 'use the same picket.cluster.keyFile on all servers';
@@ -115,7 +115,7 @@ function derivePsk(key: ClusterKey, port: PeerPortName, sid: number): Buffer {
 function explainFailedDial(error: unknown): Refusal {
   const text = `${errorCode(error)} ${errorMessage(error)}`;
   if (/unknown.psk.identity/i.test(text))
-    return new Refusal(`the cluster key differs; ${KEY_REMEDY}`);
+    return new KeyRefusal(`the cluster key differs; ${KEY_REMEDY}`);
   if (/alert.(access.denied|decrypt.error|illegal.parameter)/i.test(text)) {
     return new Refusal('another server or port answers there; check myid and the server lines');
   }

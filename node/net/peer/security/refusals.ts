@@ -27,6 +27,9 @@ export class Refusal extends Error {
 /** The peer closed the connection without a notice. It may have refused it, or just stopped. */
 export class SuspectedRefusal extends Refusal {}
 
+/** The dialed server does not have this server's cluster key. */
+export class KeyRefusal extends Refusal {}
+
 const ALERT_RECORD = 0x15;
 const ALERTS = {
   handshakeFailure: 40,

@@ -34,6 +34,8 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
       board.sid === leaderSid ? 'another voter would lead' : 'the others keep the quorum',
     );
   }
+  const atRisk = boards.filter((it) => it !== board && it.failoverRisk).map(({ sid }) => sid);
+  if (atRisk.length > 0) return unsafe(`a failover cannot rely on ${formatServers(atRisk)}`);
   const absent = boards
     .filter((it) => it !== board && !it.isObserver && !isOnline(it))
     .map(({ sid }) => sid);

@@ -1,0 +1,146 @@
+/**
+ * Tests the connections that the next election will need. While a leader serves, nobody dials a
+ * follower, so a firewall rule or a missing key would otherwise go unnoticed until the leader
+ * fails.
+ *
+ * The election port gets an identity probe, and the quorum port only the handshakes. Neither
+ * disturbs an existing connection.
+ */
+import type { FailedDial } from '../../core/boards/failed-dials.ts';
+import type { Timers } from '../../core/clock.ts';
+import type { Log } from '../../core/log-sink.ts';
+import { errorCode } from '../../core/system-error.ts';
+import { encodeProbe } from '../../jute/initial-message.ts';
+import type { Network, Socket } from '../network.ts';
+import { formatAddress, type NetAddress } from '../sockets.ts';
+import type { PeerPortName, PeerSecurity } from './security/peer-security.ts';
+import { KeyRefusal, Refusal } from './security/refusals.ts';
+
+export interface DialCheckOptions {
+  /** Undefined if the port is not to be tested. */
+  readonly addressOf: (sid: number, port: PeerPortName) => NetAddress | undefined;
+  readonly tickTimeMs: number;
+  readonly network: Network;
+  readonly security: PeerSecurity | undefined;
+  readonly timers: Timers;
+  readonly log: Log;
+}
+
+export interface CheckedServer {
+  readonly sid: number;
+  /** Its incarnation. A restart discards the earlier results. */
+  readonly boot: string | null;
+  readonly isVoter: boolean;
+}
+
+interface Check extends CheckedServer {
+  dueAtMs: number;
+  /** Consecutive failures, and the last of them. */
+  failures: number;
+  error: Error | null;
+}
+
+/** The interval grows with the ensemble, so that each server's cost stays the same. */
+const INTERVAL_TICKS_PER_SERVER = 8;
+const RETRY_MS = 5000;
+const TIMEOUT_MS = 3000;
+/** One failure may be a lost packet, or a server that is stopping. */
+const FAILURES_TO_REPORT = 2;
+
+export class DialCheck {
+  private readonly options: DialCheckOptions;
+  private checks = new Map<number, Check>();
+  private readonly sockets = new Set<Socket>();
+  private isClosed = false;
+
+  constructor(options: DialCheckOptions) {
+    this.options = options;
+  }
+
+  /** The voters that cannot be dialed. */
+  get failedDials(): FailedDial[] {
+    return [...this.checks.values()].flatMap(({ sid, isVoter, failures, error }) =>
+      isVoter && failures >= FAILURES_TO_REPORT && error ? { sid, reason: error.message } : [],
+    );
+  }
+
+  /** The servers that lack the cluster key with which this server dials. */
+  get otherKeySids(): number[] {
+    const refused = [...this.checks.values()].filter(({ error }) => error instanceof KeyRefusal);
+    return refused.map(({ sid }) => sid);
+  }
+
+  /** Sets the servers to test, and starts the tests that are due. */
+  poll(servers: readonly CheckedServer[]): void {
+    const previous = this.checks;
+    const nowMs = this.options.timers.nowMs();
+    this.checks = new Map();
+    for (const server of servers) {
+      const known = previous.get(server.sid);
+      const isSame = known && known.boot === server.boot && known.isVoter === server.isVoter;
+      const check = isSame ? known : { ...server, dueAtMs: nowMs, failures: 0, error: null };
+      this.checks.set(server.sid, check);
+      if (check.dueAtMs <= nowMs) void this.run(check);
+    }
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  private async run(check: Check): Promise<void> {
+    const { tickTimeMs, timers, log } = this.options;
+    const { sid, isVoter } = check;
+    check.dueAtMs = Number.POSITIVE_INFINITY;
+    const error = (await this.dial(sid, 'election')) ?? (await this.dial(sid, 'quorum'));
+    if (this.isClosed || this.checks.get(sid) !== check) return;
+    if (isVoter && error === null && check.failures >= FAILURES_TO_REPORT)
+      log.info(`server ${sid} accepts connections again`);
+    check.error = error;
+    check.failures = error === null ? 0 : check.failures + 1;
+    if (isVoter && error !== null && check.failures === FAILURES_TO_REPORT)
+      log.warn(`server ${sid} is online, but an election could not reach it: ${error.message}`);
+    const intervalMs = INTERVAL_TICKS_PER_SERVER * tickTimeMs * this.checks.size;
+    const retryMs = check.failures < FAILURES_TO_REPORT ? 0 : RETRY_MS;
+    check.dueAtMs = timers.nowMs() + (error === null ? Math.max(intervalMs, RETRY_MS) : retryMs);
+  }
+
+  /** Resolves to null on success. */
+  private dial(sid: number, port: PeerPortName): Promise<Error | null> {
+    const { addressOf, network, security, timers } = this.options;
+    const address = addressOf(sid, port);
+    if (address === undefined || this.isClosed) return Promise.resolve(null);
+    const socket = (security?.protect(network, port) ?? network).connect({ ...address, sid });
+    this.sockets.add(socket);
+    return new Promise((resolve) => {
+      const fail = (cause: string): void => {
+        const subject = `the ${port} port ${formatAddress(address.host, address.port)}`;
+        const remedy = `check the firewall, and server.${sid} in zoo.cfg`;
+        resolve(new Error(`${subject} is unreachable (${cause}); ${remedy}`));
+      };
+      const succeed = (): void => {
+        resolve(null);
+        socket.end();
+      };
+      const cancelDeadline = timers.after(TIMEOUT_MS, () => {
+        fail('no response');
+        socket.destroy();
+      });
+      socket.once('connect', () => (port === 'quorum' ? succeed() : socket.write(encodeProbe())));
+      socket.on('data', () => {
+        // A refusal notice has already destroyed the socket.
+        if (!socket.destroyed) succeed();
+      });
+      socket.on('error', (error) => {
+        if (error instanceof Refusal) resolve(error);
+        else fail(errorCode(error) || error.message);
+      });
+      socket.once('close', () => {
+        cancelDeadline();
+        this.sockets.delete(socket);
+        fail('connection closed');
+      });
+    });
+  }
+}

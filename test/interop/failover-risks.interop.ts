@@ -1,0 +1,107 @@
+/** The stated failure tolerance of real servers, one of which follows but cannot be dialed. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import { describe, it, type TestContext } from 'node:test';
+import { LateBoard, namespacesSkipReason } from '../helpers/net/late-boards.ts';
+import { type Program, until } from '../helpers/system/processes.ts';
+
+const WAIT_MS = 60_000;
+const SERVERS = [1, 2, 3].map((sid) => `server.${sid}=10.99.0.${sid}:2888:3888`);
+const HEALTHY = /^Healthy.* Tolerates 1 failure/;
+const skip = namespacesSkipReason() ?? false;
+
+describe('a follower that cannot be dialed', { skip, concurrency: true }, () => {
+  for (const [name, port] of [
+    ['quorum', 2888],
+    ['election', 3888],
+  ]) {
+    it(`does not count while the other follower cannot reach its ${name} port`, async (t) => {
+      const boards = await createBoards(t);
+      const servers = boards.map((board, index) => serve(board, index + 1, SERVERS));
+      const [one, two, three] = boards;
+      const leader = Number(
+        /Leader: server (\d)/.exec(await one.awaitOutput(['status'], HEALTHY))?.[1],
+      );
+      const [dialer, from] = leader === 1 ? [two, 2] : [one, 1];
+      const [target, to] = leader === 3 ? [two, 2] : [three, 3];
+      // Drop the replies, so that a dial times out as it does at a firewall.
+      const rule = `to 10.99.0.${from} ipproto tcp sport ${port} blackhole`;
+      await target.sh(`ip rule add ${rule}`);
+      const cause = `server ${to}, because server ${from} cannot connect to it: the ${name} port`;
+      await dialer.awaitOutput(['status'], new RegExp(`^Degraded.* no failures.*${cause}`));
+      assert.match(await one.output(['spare', `${leader}`]), new RegExp(`^No.*${cause}`));
+      assert.match(await one.output(['spare', `${to}`]), /^Yes/);
+      assert.match(await target.output(['doctor', target.home.configFile]), new RegExp(cause));
+      await target.sh(`ip rule delete ${rule}`);
+      await servers[from - 1]?.waitFor(/accepts connections again/);
+      await one.awaitOutput(['status'], HEALTHY);
+    });
+  }
+
+  it('does not count while it has only the old key', async (t) => {
+    const [one, two, three] = await createBoards(t);
+    const { oldOnly, swapped } = rotationLines(one);
+    serve(one, 1, [...SERVERS, ...swapped]);
+    serve(two, 2, [...SERVERS, ...swapped]);
+    const first = serve(three, 3, [...SERVERS, ...swapped]);
+    await one.awaitOutput(['status'], HEALTHY);
+    await first.stop('SIGTERM');
+    await one.awaitOutput(['status'], /Leader: server [12]/);
+    const second = serve(three, 3, [...SERVERS, ...oldOnly]);
+    await one.awaitOutput(['status'], /^Degraded.* no failures.*server 3, because .* key differs/);
+    await second.stop('SIGTERM');
+    serve(three, 3, [...SERVERS, ...swapped]);
+    await one.awaitOutput(['status'], HEALTHY);
+  });
+
+  it('is reported by the leader before it is a member, if it has only the old key', async (t) => {
+    const [one, two] = await createBoards(t);
+    const { oldOnly, swapped } = rotationLines(one);
+    const dynamic = ['reconfigEnabled=true', 'standaloneEnabled=false'];
+    serve(one, 1, [...SERVERS.slice(0, 1), ...dynamic, ...swapped]);
+    await one.awaitOutput(['status'], /^Healthy/);
+    serve(two, 2, [...SERVERS.slice(0, 2), ...dynamic, ...oldOnly]);
+    await until('the report', WAIT_MS, async () =>
+      (await one.sendFourLetterWord('brds')).includes('"otherKeySids":[2]'),
+    );
+  });
+});
+
+describe('picket spare without a leader', { skip }, () => {
+  it('distinguishes running servers from offline ones', async (t) => {
+    const [one, two] = await createBoards(t);
+    // A new ensemble waits for all its servers.
+    const servers = [serve(one, 1, SERVERS), serve(two, 2, SERVERS)];
+    await Promise.all(servers.map((server) => server.waitFor(/picket is up/)));
+    assert.match(await one.output(['spare', '1']), /Server 3 is offline\. Server 2 is running/);
+  });
+});
+
+async function createBoards(t: TestContext): Promise<readonly [LateBoard, LateBoard, LateBoard]> {
+  const one = await LateBoard.create();
+  const boards = [one, await LateBoard.create(one), await LateBoard.create(one)] as const;
+  t.after(() => Promise.all(boards.map((board) => board.remove())));
+  await Promise.all(boards.map((board, index) => board.assignAddresses(index + 1)));
+  return boards;
+}
+
+function serve(board: LateBoard, sid: number, lines: readonly string[]): Program {
+  board.configure(sid, lines);
+  return board.picket(['server', board.home.configFile]);
+}
+
+/** The zoo.cfg lines before a key rotation, and after its second step. */
+function rotationLines({ home }: LateBoard): { oldOnly: string[]; swapped: string[] } {
+  const [oldKey, newKey] = ['old.key', 'new.key'].map((name) => {
+    const file = path.join(home.dir, name);
+    fs.writeFileSync(file, randomBytes(32).toString('hex'), { mode: 0o600 });
+    return file;
+  });
+  const tls = 'picket.cluster.tls=require';
+  return {
+    oldOnly: [tls, `picket.cluster.keyFile=${oldKey}`],
+    swapped: [tls, `picket.cluster.keyFile=${newKey}`, `picket.cluster.secondKeyFile=${oldKey}`],
+  };
+}
