@@ -22,8 +22,10 @@ import {
 } from './election/election.ts';
 import { LeaderProbe } from './election/leader-probe.ts';
 import { Supporters } from './election/supporters.ts';
+import { UndialableLeaders } from './election/undialable-leaders.ts';
 import {
   AMNESIAC_ZXID,
+  isMoreRecent,
   NO_VOTE,
   type Notification,
   PeerState,
@@ -54,6 +56,9 @@ export const NOT_THE_LEADER = 'not the leader';
  */
 const BLOCKED_WARNING_MS = 3000;
 
+/** The time that the other voters get to finish discovery without this peer: see `dialDelayMs`. */
+const DISCOVERY_WAIT_MS = 1000;
+
 export class ZabPeer {
   private readonly ctx: ZabContext;
   private probe: LeaderProbe | null = null;
@@ -70,6 +75,7 @@ export class ZabPeer {
   private readonly earlyLinks = new EarlyLinks();
   /** Peers whose election connection was lost and that have sent nothing since. */
   private readonly disconnectedSids = new Set<number>();
+  private readonly undialable: UndialableLeaders;
   private readonly candidacy: Candidacy;
   private readonly incarnations: PeerIncarnations;
   /** Null unless dynamic reconfiguration is enabled. */
@@ -92,7 +98,8 @@ export class ZabPeer {
     this.exchange = configurations === null ? null : new ConfigExchange(this.ctx, configurations);
     const { config } = this.ctx;
     this.vote = this.ownVote();
-    this.candidacy = new Candidacy(this.ctx, this.disconnectedSids);
+    this.undialable = new UndialableLeaders(this.ctx);
+    this.candidacy = new Candidacy(this.ctx, this.disconnectedSids, this.undialable);
     this.incarnations = new PeerIncarnations(config);
     this.earlyVotes = new EarlyVotes(config);
     this.dialBackoff = new DialBackoff(config.tickTimeMs);
@@ -101,7 +108,8 @@ export class ZabPeer {
   /** Elections take all remembered voter lists into account. */
   private get electionConfig(): ElectionConfig {
     const { config, members, affiliations } = this.ctx;
-    const mayElect = (sid: number): boolean => affiliations.mayElect(sid);
+    const mayElect = (sid: number): boolean =>
+      affiliations.mayElect(sid) && !this.undialable.isSuspended(sid);
     const isZooKeeperLooking = (): boolean => affiliations.isZooKeeperLooking;
     const { verifier, joinVerifier } = members;
     const electionConfig = { ...config, verifier, joinVerifier, mayElect, isZooKeeperLooking };
@@ -212,7 +220,10 @@ export class ZabPeer {
     if (this.isStopped) return Number.POSITIVE_INFINITY;
     const role = this.leader ?? this.learner ?? this.election ?? this.probe;
     const roleMs = role?.deadlineMs ?? Number.POSITIVE_INFINITY;
-    const candidatesMs = this.election === null ? roleMs : this.ctx.affiliations.dueMs;
+    const candidatesMs =
+      this.election === null
+        ? roleMs
+        : Math.min(this.ctx.affiliations.dueMs, this.undialable.dueMs);
     return Math.min(roleMs, candidatesMs, this.candidacy.dueMs);
   }
 
@@ -227,8 +238,11 @@ export class ZabPeer {
 
   step(nowMs: number, input: Input): Output[] {
     if (this.isStopped) return [];
+    // Any input may be the first after a suspension has ended, and `dueMs` then skips that end.
+    const hasSuspensionEnded = this.election !== null && nowMs >= this.undialable.dueMs;
     this.ctx.nowMs = nowMs;
     this.route(input);
+    if (hasSuspensionEnded) this.tick();
     const role = this.leader ?? this.learner;
     if (role !== null && role.abandonReason !== null) {
       if (role.designatedLeader !== null) this.rejoin(role.designatedLeader, role.abandonReason);
@@ -267,7 +281,6 @@ export class ZabPeer {
         else this.ctx.close(input.link, 'the connection attempt was abandoned');
         return;
       case 'dialFailed':
-        this.ctx.successorLink?.dialFailed(input.attempt);
         return this.learner?.dialFailed(input.attempt, input.reason);
       case 'linkDown':
         this.earlyLinks.remove(input.link);
@@ -330,6 +343,7 @@ export class ZabPeer {
   }
 
   private electionLink(sid: number, isUp: boolean): void {
+    if (!isUp && !this.disconnectedSids.has(sid)) this.undialable.electionLinkLost();
     if (isUp) this.disconnectedSids.delete(sid);
     else this.markLost(sid);
     if (isUp) this.election?.resendSoon(this.ctx.nowMs);
@@ -400,6 +414,13 @@ export class ZabPeer {
     const isSameVote = notification.zxid === vote.zxid && notification.electionEpoch === voteRound;
     if (learner?.leader === from && !learner.isServing && !isSameVote) {
       return this.startElection(`the elected leader, server ${from}, is looking for a leader`);
+    }
+    // Do not confirm a leader that this peer cannot reach: its learners would take turns leading
+    // each other back to it, and never be LOOKING at the same time.
+    if (this.undialable.isRetrying) {
+      if (isSameVote || this.supporters?.has(from) !== true) return;
+      if (!this.undialable.isSuspended(vote.leader)) return;
+      return this.startElection(`server ${from} has also left leader ${vote.leader}`);
     }
     const isLearnerOrServing = leader === null || leader.isServing;
     if (
@@ -538,10 +559,16 @@ export class ZabPeer {
     );
     if (this.earlyLinks.message(link, message) || successorLink?.message(link, message) === true)
       return;
+    this.recordConnection(message);
     this.leader?.message(link, message);
     this.learner?.message(link, message);
     if (message.type !== 'activate' || this.learner?.abandonReason !== null) return;
     if (!this.learner.succession.isSuccessor) this.closeEarlyLinks('not the leader');
+  }
+
+  private recordConnection(message: ZabMessage): void {
+    if (this.learner !== null) this.undialable.connected(this.learner.leader);
+    else if (message.type === 'learnerInfo') this.undialable.connected(message.sid);
   }
 
   private closeEarlyLinks(reason: string): void {
@@ -597,11 +624,15 @@ export class ZabPeer {
 
   /** `epoch` is given only after a leadership transfer, where a quorum has already promised it. */
   private lead(epoch: number | null = null): void {
+    this.undialable.beginAttempt(this.ctx.config.sid);
     this.leader = new Leader(this.ctx);
     if (epoch !== null) this.leader.takeOver(epoch);
     for (const { link, messages } of this.earlyLinks.take()) {
       this.leader.accept(link);
-      for (const message of messages) this.leader.message(link, message);
+      for (const message of messages) {
+        this.recordConnection(message);
+        this.leader.message(link, message);
+      }
       if (epoch !== null) this.leader.admitFromTransfer(link);
     }
     if (epoch === null) this.leader.tryEpoch();
@@ -610,11 +641,26 @@ export class ZabPeer {
   private follow(leader: number, isNeededForQuorum = false): void {
     this.closeEarlyLinks('not the leader');
     const wantsSnapshot = this.wantsSnapshot || this.ctx.mustResync;
+    this.undialable.beginAttempt(leader);
     this.learner = new Learner(this.ctx, leader, wantsSnapshot, isNeededForQuorum);
     const { successorLink } = this.ctx;
     this.ctx.successorLink = null;
     if (successorLink !== null && successorLink.link !== -1) this.learner.resumeOn(successorLink);
-    else this.learner.begin(this.dialBackoff.backoffMs(leader));
+    else this.learner.begin(this.dialDelayMs(leader, isNeededForQuorum));
+  }
+
+  /**
+   * A leader steps down if it meets a more recent history during discovery. A peer that cannot take
+   * over therefore connects later. What only it holds is uncommitted if the others are a quorum.
+   */
+  private dialDelayMs(leader: number, isNeededForQuorum: boolean): number {
+    const { history, config } = this.ctx;
+    const isAhead = isMoreRecent(
+      { currentEpoch: history.currentEpoch, lastZxid: history.last },
+      { currentEpoch: this.vote.peerEpoch, lastZxid: this.vote.zxid },
+    );
+    const mustWait = isAhead && !isNeededForQuorum && this.undialable.isSuspended(config.sid);
+    return this.dialBackoff.backoffMs(leader) + (mustWait ? DISCOVERY_WAIT_MS : 0);
   }
 
   private startProbe(): void {
@@ -654,6 +700,7 @@ export class ZabPeer {
   }
 
   private leaveRole(reason: string): void {
+    this.undialable.endAttempt(this.learner?.hasDialed ?? true, this.isServing);
     if (this.isServing) {
       this.candidacy.onLeaderFound();
       this.ctx.heartbeats.resetTimeouts();

@@ -1,16 +1,18 @@
 /**
  * Decides whether this peer is a candidate in elections. It declines to lead (votes only for other
- * peers) while its tree may be corrupt or its journal is stalled. It also declines while its board
- * is degraded, while it is a new voter, and for some time after it transferred leadership. These
- * last three reasons are waived if a quorum declines to lead.
+ * peers) while its tree may be corrupt, its journal is stalled or it cannot be dialed. It also
+ * declines while its board is degraded, while it is a new voter, and for some time after it
+ * transferred leadership. These last three reasons are waived if a quorum declines to lead.
  */
 import type { ZabContext } from '../context.ts';
 import type { ElectionConfig } from './election.ts';
+import type { UndialableLeaders } from './undialable-leaders.ts';
 import { type Notification, PeerState } from './vote.ts';
 
 export class Candidacy {
   private readonly ctx: ZabContext;
   private readonly disconnectedSids: ReadonlySet<number>;
+  private readonly undialable: UndialableLeaders;
   private declinesUntilMs = 0;
   private isBoardDegraded = false;
   /** No other peer can lead, so the board's health is ignored until there is a leader. */
@@ -19,7 +21,12 @@ export class Candidacy {
   /** This peer did not vote for itself at the start of the current election. */
   isDeclining = false;
 
-  constructor(ctx: ZabContext, disconnectedSids: ReadonlySet<number>) {
+  constructor(
+    ctx: ZabContext,
+    disconnectedSids: ReadonlySet<number>,
+    undialable: UndialableLeaders,
+  ) {
+    this.undialable = undialable;
     this.ctx = ctx;
     this.disconnectedSids = disconnectedSids;
     this.declining = new DecliningPeers(ctx.config);
@@ -54,7 +61,7 @@ export class Candidacy {
     return this.isDeclining && this.mayLead;
   }
 
-  /** When the wait after a leadership transfer ends. Other reasons to decline need no timer. */
+  /** When the wait after a leadership transfer ends. */
   get dueMs(): number {
     const isWaiting = this.isDeclining && this.declinesUntilMs > this.ctx.nowMs;
     return isWaiting ? this.declinesUntilMs : Number.POSITIVE_INFINITY;
@@ -68,6 +75,7 @@ export class Candidacy {
   private get mayLead(): boolean {
     const { nowMs, stalledAtMs, mustResync, members } = this.ctx;
     if (mustResync || nowMs < this.declinesUntilMs || nowMs >= stalledAtMs) return false;
+    if (this.undialable.isSuspended(this.ctx.config.sid)) return false;
     // Servers with the old zoo.cfg ignore votes for a new voter. If the updated servers voted
     // for it, the vote could split so that no candidate gets a quorum. This does not apply to a
     // reconfiguration, which announces its new voters to all servers.

@@ -19,6 +19,10 @@ export class Supporters {
     this.sids = new Set(elected.supporters);
   }
 
+  has(sid: number): boolean {
+    return this.sids.has(sid);
+  }
+
   /**
    * Whether a quorum is still possible after the LOOKING peer `from` sent `n`. A peer's votes
    * arrive in order, so a vote for another leader or round withdraws its support. The link that

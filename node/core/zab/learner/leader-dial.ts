@@ -7,6 +7,11 @@ import type { ZabContext } from '../context.ts';
 
 const RETRY_MS = 100;
 const DIALS_MAX = 5;
+/**
+ * Assumed for a leader without heartbeats, which gives the first dial 4 s. Such a leader may be
+ * silent for initLimit, but accepts connections at once.
+ */
+const ASSUMED_HEARTBEAT_MS = 1000;
 
 export class LeaderDial {
   private readonly ctx: ZabContext;
@@ -53,9 +58,8 @@ export class LeaderDial {
     this.dials += 1;
     this.retryAtMs = Number.POSITIVE_INFINITY;
     const { heartbeats, nowMs } = this.ctx;
-    const intervalMs = heartbeats.intervalOf(this.leader);
-    if (intervalMs > 0)
-      this.responseDeadlineMs = nowMs + heartbeats.joinTimeoutMs(this.leader, intervalMs);
+    const intervalMs = heartbeats.intervalOf(this.leader) || ASSUMED_HEARTBEAT_MS;
+    this.responseDeadlineMs = nowMs + heartbeats.joinTimeoutMs(this.leader, intervalMs);
     this.ctx.put({ type: 'dial', sid: this.leader, attempt: this.attempt });
   }
 

@@ -135,16 +135,14 @@ describe('a leadership transfer to a successor', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('completes even if dialing the successor fails, because it may just be late', () => {
+  it('falls back to an election if dialing the successor fails', () => {
     const driver = announceSuccessor();
     driver.ack(20, '3.0');
     driver.durable(3);
     const outputs = driver.step({ type: 'dialFailed', attempt: 1, reason: 'refused' });
-    assert.deepEqual(outputs.slice(1), [
-      'send 20: SUCCEED 1.6',
-      'role: looking',
-      'dial 2, attempt 2',
-    ]);
+    outputs.push(...driver.advance(250));
+    assert.doesNotMatch(outputs.join(), /SUCCEED/);
+    assert.equal(driver.peer.leaderSid, -1);
   });
 
   it('drops proposals in its final phase', () => {

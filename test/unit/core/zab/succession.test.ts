@@ -119,11 +119,11 @@ describe('during a leadership transfer, a follower', () => {
     assert.equal(driver.receive(succeed('1.6')).at(-1), 'dial 3, attempt 3');
   });
 
-  it('does not keep its leader waiting if dialing the successor fails', () => {
+  it('does not report that it is ready if dialing the successor fails', () => {
     const driver = announceSuccessor(3);
     driver.durable();
     const dialFailure = { type: 'dialFailed', attempt: 2, reason: 'refused' } as const;
-    assert.deepEqual(driver.step(dialFailure), ['send 5: ACK 3.0']);
+    assert.deepEqual(driver.step(dialFailure), []);
     assert.equal(driver.receive(succeed('1.6')).at(-1), 'dial 3, attempt 3');
   });
 
