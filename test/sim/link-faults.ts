@@ -1,11 +1,12 @@
 /**
  * Faults that close no connection: network outages that leave connections silent, leaders that
- * freeze in a chosen phase, and duplicate servers. Each sets a deadline for checkers/recovery.ts.
+ * freeze in a chosen phase, blocked ports and duplicate servers. Each sets a
+ * deadline for checkers/recovery.ts.
  */
 import type { Timeline } from '../helpers/sim/virtual-time.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import type { SimLog } from './world/sim-log.ts';
-import type { SimNetwork } from './world/sim-network.ts';
+import type { PortBlock, SimNetwork } from './world/sim-network.ts';
 
 export const PHASES = [
   'election',
@@ -31,6 +32,13 @@ export type LinkFault =
     }
   /** The next leader's follower freezes during synchronization, while the third voter restarts. */
   | { readonly kind: 'freezeFollower' }
+  /** Nobody can dial a voter's quorum port for `forMs`, and the leader changes. */
+  | {
+      readonly kind: 'blockPort';
+      readonly target: number | 'leader';
+      readonly how: PortBlock;
+      readonly trigger: 'restart' | 'transfer';
+    }
   /**
    * A copy of a voter's SD card runs at another address for `forMs`; the original may be killed.
    */
@@ -49,9 +57,10 @@ const FREEZE_LIMIT_MS = 2000;
 const OUTAGE_LIMIT_MS = 3000;
 /** If the configured address does not respond, a copy must first wait for a probe. */
 const CLONE_LIMIT_MS = 4000;
+export const BLOCKED_PORT_LIMIT_MS = 10_000;
 const POLL_MS = 0.25;
 const PHASE_WAIT_MS = 1000;
-const QUORUM_PORT = 2888;
+export const QUORUM_PORT = 2888;
 
 /** The part of SimEnsemble that fault injectors use. */
 export interface FaultableEnsemble {
@@ -87,6 +96,9 @@ export class LinkFaults {
         return true;
       case 'freezeFollower':
         this.freezeFollower(leader, forMs);
+        return true;
+      case 'blockPort':
+        this.blockPort(leader, fault, forMs);
         return true;
       case 'clone': {
         const original = fault.target === 'leader' ? leader : this.ensemble.board(fault.target);
@@ -160,6 +172,23 @@ export class LinkFaults {
       });
       this.undoAfter(forMs, () => follower.thaw());
     });
+  }
+
+  private blockPort(
+    leader: SimBoard,
+    { target, how, trigger }: Extract<LinkFault, { kind: 'blockPort' }>,
+    forMs: number,
+  ): void {
+    const { sid, host } = target === 'leader' ? leader : this.ensemble.board(target);
+    const description = `the quorum port of server ${sid} was blocked (${how})`;
+    this.ensemble.log.note(0, description);
+    this.undoAfter(forMs, this.ensemble.network.blockPort(host, QUORUM_PORT, how));
+    this.addDeadline(BLOCKED_PORT_LIMIT_MS, { description });
+    if (trigger === 'transfer') leader.transferLeadership();
+    else {
+      leader.kill();
+      leader.start();
+    }
   }
 
   private clone(original: SimBoard, killsOriginal: boolean, forMs: number): void {

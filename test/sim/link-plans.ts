@@ -1,15 +1,21 @@
 /** Plans with the faults of link-faults.ts. */
 import { Prng } from '../../node/core/prng.ts';
 import { addForeignDataFaults } from './foreign-data.ts';
-import { type LinkFault, PHASES } from './link-faults.ts';
+import { BLOCKED_PORT_LIMIT_MS, type LinkFault, PHASES } from './link-faults.ts';
 import { generateLeaderPlan, generatePlan, type Plan, type TimedFault } from './plan.ts';
 import { generateSharedFaultPlan } from './shared-plans.ts';
 import { generateSyncPlan } from './sync-plans.ts';
 
-export const LINK_KINDS = ['freezeLeader', 'outage', 'freezeFollower', 'clone'] as const;
+export const LINK_KINDS = [
+  'freezeLeader',
+  'outage',
+  'freezeFollower',
+  'clone',
+  'blockPort',
+] as const;
 type LinkKind = LinkFault['kind'];
 
-/** Pause between faults; longer than any deadline. */
+/** Pause between faults; each deadline passes before the next fault. */
 const FAULT_GAP_MS = 5500;
 
 /** One fault at a time with default timeouts, so that checkers/recovery.ts applies. */
@@ -26,7 +32,7 @@ export function generateLinkPlan(
     const forMs =
       fault.kind === 'outage'
         ? 1 + prng.below(prng.pick([10, 2000, 40_000]))
-        : 4500 + prng.below(2000);
+        : (fault.kind === 'blockPort' ? BLOCKED_PORT_LIMIT_MS + 1 : 4500) + prng.below(2000);
     faults.push({ ...fault, atMs, forMs });
     atMs += forMs + FAULT_GAP_MS;
   }
@@ -35,10 +41,10 @@ export function generateLinkPlan(
 }
 
 /**
- * The plans of a default soak. One in eight is a `generateLinkPlan`, and two in eight add outages
- * and frozen leaders to the other faults. Those never include a duplicate server, which could form
- * a second quorum across a partition. Two in eight have foreign data, and a few long ones have
- * faults that hit all boards simultaneously. One in sixteen is a `generateSyncPlan`.
+ * The plans of a default soak. One in eight is a `generateLinkPlan`, and two in eight add outages,
+ * blocked ports and frozen leaders to the other faults. Those never include a duplicate server,
+ * which could form a second quorum across a partition. Two in eight have foreign data, and a few
+ * long ones have faults that hit all boards at once. One in sixteen is a `generateSyncPlan`.
  */
 export function generateSoakPlan(seed: number, durationMs: number): Plan {
   if (seed % 8 === 0) return generateLinkPlan(seed, durationMs);
@@ -50,7 +56,8 @@ export function generateSoakPlan(seed: number, durationMs: number): Plan {
   const prng = new Prng(seed ^ 0x11a5);
   const faults = [...plan.faults];
   for (let atMs = 1000; atMs < durationMs; atMs += 1000 + prng.below(8000)) {
-    const fault = generateLinkFault(prng.pick(['freezeLeader', 'outage']), prng, plan.participants);
+    const kind = prng.pick<LinkKind>(['freezeLeader', 'outage', 'blockPort']);
+    const fault = generateLinkFault(kind, prng, plan.participants);
     faults.push({ ...fault, atMs, forMs: 1 + prng.below(3000) });
   }
   return { ...plan, faults };
@@ -65,6 +72,11 @@ function generateLinkFault(kind: LinkKind, prng: Prng, participants: number): Li
       return { kind, ...timing, silences: prng.oneIn(4) ? 'quorum' : 'all' };
     case 'freezeFollower':
       return { kind };
+    case 'blockPort': {
+      const target = prng.pick(['leader', participants, 1 + prng.below(participants)] as const);
+      const how = prng.oneIn(2) ? 'dropped' : 'refused';
+      return { kind, target, how, trigger: prng.oneIn(2) ? 'restart' : 'transfer' };
+    }
     case 'clone': {
       const target = prng.oneIn(2) ? 'leader' : 1 + prng.below(participants);
       return { kind, target, killsOriginal: prng.oneIn(2) };

@@ -129,6 +129,7 @@ export class Nemesis implements Checker {
       case 'freezeLeader':
       case 'freezeFollower':
       case 'outage':
+      case 'blockPort':
       case 'clone':
         return this.ensemble.linkFaults.begin(fault, fault.forMs) ? () => undefined : null;
       case 'reconnectStorm':

@@ -24,6 +24,8 @@ export interface NetworkSettings {
   readonly lateMaxMs: number;
 }
 
+export type PortBlock = 'dropped' | 'refused';
+
 /** The kernel's SYN retransmission intervals. */
 const SYN_RETRY_MS = [1000, 2000, 4000, 8000];
 /** The ARP timeout. */
@@ -63,6 +65,8 @@ export class SimNetwork {
   private readonly sockets = new Set<SimSocket>();
   /** Cut links, as `from>to` addresses. */
   private readonly cuts = new Set<string>();
+  /** By address and port. */
+  private readonly blockedPorts = new Map<string, PortBlock>();
   private waiting: QueuedPacket[] = [];
   /** Datagram listeners, by address and port. */
   private readonly datagrams = new Map<string, DatagramListener>();
@@ -105,6 +109,13 @@ export class SimNetwork {
   /** Cuts the link in one direction. */
   cut(from: SimMachine, to: SimMachine): void {
     this.cuts.add(`${from.address}>${to.address}`);
+  }
+
+  /** Blocks new connections to a port, like a stateful firewall. Returns the undo function. */
+  blockPort(host: SimMachine, port: number, how: PortBlock): () => void {
+    const key = `${host.address}:${port}`;
+    this.blockedPorts.set(key, how);
+    return () => this.blockedPorts.delete(key);
   }
 
   isCut(from: SimMachine, to: SimMachine): boolean {
@@ -218,14 +229,15 @@ export class SimNetwork {
     };
     if (target === undefined) return fail('ENOTFOUND', 0);
     if (!target.isOn) return fail('EHOSTUNREACH', UNREACHABLE_MS);
-    if (this.isCut(socket.host, target) || this.isCut(target, socket.host)) {
+    const block = this.blockedPorts.get(`${to.host}:${to.port}`);
+    if (block === 'dropped' || this.isCut(socket.host, target) || this.isCut(target, socket.host)) {
       const retryMs = SYN_RETRY_MS[tries];
       if (retryMs === undefined) return fail('ETIMEDOUT', 0);
       this.time.at(this.time.nowMs + retryMs, () => this.syn(socket, to, tries + 1));
       return;
     }
     const server = this.servers.get(`${to.host}:${to.port}`);
-    if (server === undefined) return fail('ECONNREFUSED', this.delayMs());
+    if (server === undefined || block === 'refused') return fail('ECONNREFUSED', this.delayMs());
     this.accept(socket, server, to.port);
   }
 
