@@ -9,7 +9,7 @@ import { OsDisk } from '../../node/log/os-disk.ts';
 import { loadAges } from '../../node/log/snapshots/ages-file.ts';
 import { readVoters } from '../../node/replica/voters-file.ts';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
-import { RELEASES } from '../helpers/apache/released.ts';
+import { isBefore, RELEASES } from '../helpers/apache/released.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
 import {
   asSeenByClients,
@@ -17,8 +17,8 @@ import {
   readZnodes,
   type ServerContent,
 } from '../helpers/servers/server-content.ts';
-import { ServerHome } from '../helpers/servers/server-home.ts';
-import { claimPorts } from '../helpers/system/processes.ts';
+import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts, run } from '../helpers/system/processes.ts';
 
 const FIXTURES = path.join(REPO_DIR, 'test/fixtures');
 const folders = RELEASES.flatMap(({ version }) => {
@@ -54,7 +54,8 @@ test('the voter list and the transaction ages stored by 0.2.0 are read', () => {
   }
 });
 
-for (const { version } of RELEASES) {
+for (const release of RELEASES) {
+  const { version } = release;
   test(`a server with data from ${version} replicates it to two empty servers`, async (context) => {
     const folder = `released-${version}/after-kill`;
     const homes = [new ServerHome(), new ServerHome(), createHomeFromFixture(folder)];
@@ -76,6 +77,10 @@ for (const { version } of RELEASES) {
       const client = await connectClient(port);
       const znodes = await readZnodes(client).finally(() => client.close());
       assert.deepEqual(znodes, asSeenByClients(readExpected(folder).znodes));
+      if (isBefore(release, '0.3.0')) continue;
+      const stored = fs.readFileSync(path.join(FIXTURES, folder, 'data/ensemble'), 'utf8');
+      const [, id] = /^id=(\w+)$/m.exec(stored) ?? assert.fail(stored);
+      assert.match(await fourLetter(port, 'brds'), new RegExp(`"ensembleId":"${id}"`));
     }
   });
 }
@@ -116,6 +121,24 @@ for (const folder of folders) {
       assert.deepEqual(others, untouched);
       assert.equal(changed?.data, 'written by this version');
       await secondClient.close();
+    });
+
+    const backup = path.join(FIXTURES, folder, 'tree.backup');
+    if (!fs.existsSync(backup)) return;
+
+    test('its backup is restored, without the ephemeral znode', async (context) => {
+      const home = new ServerHome();
+      context.after(() => home.remove());
+      const [port = 0] = await claimPorts(1);
+      home.configure(port);
+      await run(process.execPath, [MAIN, 'restore', backup, '--config', home.configFile, '--yes']);
+      const server = await home.serve();
+      context.after(() => server.stop());
+      const client = await connectClient(port);
+      // Deleting the ephemeral changes the root's Stat.
+      const { '/': _root, ...restored } = await readZnodes(client).finally(() => client.close());
+      const { '/': _oldRoot, '/ephemeral': _ended, ...kept } = readExpected(folder).znodes;
+      assert.deepEqual(restored, asSeenByClients(kept));
     });
   });
 }

@@ -7,7 +7,8 @@
  * directory, `after-stop` and `after-kill`, each with that server's last state in `expected.json`.
  * The data has every kind of record: a snapshot from a leader, ACLs, containers, TTL znodes, a
  * quota, an ephemeral, a successful and a failed multi, a truncation and several epochs.
- * `standalone` has the same znodes, from a standalone server stopped with SIGTERM.
+ * `standalone` has the same znodes, from a standalone server stopped with SIGTERM. If the release
+ * has `picket backup`, each folder also gets `tree.backup`, with the same state.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -21,7 +22,7 @@ import { Perms } from '../../node/core/tree/acl/acl.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
 import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
 import { connectClient } from '../helpers/clients/client-tree.ts';
-import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../helpers/servers/picket.ts';
 import {
   asSeenByClients,
   extractContent,
@@ -42,7 +43,11 @@ const [clone = '', target = ''] = process.argv.slice(2);
 const main = path.join(clone, 'dist/node/cli/main.js');
 assert.ok(fs.existsSync(main) && target !== '', 'usage: write-data.js RELEASED_CLONE TARGET');
 
-const config = ['picket.journal.segmentBytes=65536', `maxSessionTimeout=${DAY_MS}`];
+const config = [
+  'picket.journal.segmentBytes=65536',
+  `maxSessionTimeout=${DAY_MS}`,
+  ...STABLE_LEADER,
+];
 const ensemble = await PicketEnsemble.start(3, { main, config });
 const standalone = await PicketEnsemble.start(1, { main, config, firstSid: SID });
 const dataDir = path.join(ensemble.server(SID).dir, 'data');
@@ -150,7 +155,14 @@ async function saveFixture(
   const sessions = { [sessionText(owner.sessionId)]: owner.sessionTimeoutMs };
   const dump = await fourLetter(servers.server((await servers.leader()) ?? SID).clientPort, 'dump');
   assert.deepEqual(new Set(dump.match(/0x[0-9a-f]{8,}/g)), new Set(Object.keys(sessions)));
-  const lastZxid = formatZxid((await serverReport(clientPort))?.zxid ?? 0);
+  const lastZxid = formatZxid((await until('srvr', WAIT_MS, () => serverReport(clientPort))).zxid);
+  const folder = path.join(target, name);
+  fs.rmSync(folder, { recursive: true, force: true });
+  fs.mkdirSync(folder, { recursive: true });
+  if (fs.existsSync(path.join(clone, 'node/cli/backup'))) {
+    const flags = ['--config', path.join(dir, 'zoo.cfg'), '--allow-same-disk'];
+    await run(process.execPath, [main, 'backup', path.join(folder, 'tree.backup'), ...flags]);
+  }
   await servers.kill(SID, signal);
   // Clients cannot see container and TTL markers, so read them with the release's tools.
   const tools = pathToFileURL(path.join(clone, 'dist/node/cli/storage/picket-data.js'));
@@ -162,8 +174,6 @@ async function saveFixture(
     { ...content, znodes: asSeenByClients(content.znodes) },
     { lastZxid, sessions, znodes },
   );
-  const folder = path.join(target, name);
-  fs.rmSync(folder, { recursive: true, force: true });
   // Git cannot store the socket that a killed server leaves.
   const filter = (file: string): boolean => !fs.lstatSync(file).isSocket();
   fs.cpSync(dataDir, path.join(folder, 'data'), { recursive: true, filter });

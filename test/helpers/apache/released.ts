@@ -16,7 +16,12 @@ export interface Release {
 export const RELEASES: readonly Release[] = [
   { version: '0.1.0', commit: '48c2553d3db4563df13dcd9aaeccae36e5d9dbdd' },
   { version: '0.2.0', commit: '8951c593a17daaf79ce1357a1fab7bcb7557cd76' },
+  { version: '0.3.0', commit: 'ea8973681cbe1df4ed0d30187376a84a26a6f671' },
 ];
+
+export function isBefore(release: Release, version: string): boolean {
+  return release.version.localeCompare(version, 'en', { numeric: true }) < 0;
+}
 
 /** Why the release cannot be built here, or undefined. */
 export function releaseSkipReason({ commit }: Release): string | undefined {

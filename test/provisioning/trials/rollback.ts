@@ -1,10 +1,10 @@
-/** Upgrades each released package to this version, and rolls back after `secure`. */
+/** Upgrades each released package to this version and rolls back, with cluster TLS in between. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { packageVersion } from '../../../node/cli/package-files.ts';
-import { buildReleased, RELEASES, type Release } from '../../helpers/apache/released.ts';
+import { buildReleased, isBefore, RELEASES, type Release } from '../../helpers/apache/released.ts';
 import { Load } from '../load.ts';
 import { playThroughPowerCut } from '../power-cut.ts';
 import { Site } from '../site.ts';
@@ -33,10 +33,17 @@ for (const release of RELEASES.filter(({ version }) => version !== '0.1.0')) {
     await Promise.all(site.rig.boards.map((board) => board.reflash()));
     await addReleasePackage(release);
     await install('site', release.version);
-    await site.assertRefused(/run picket.cluster.upgrade first/, 'secure');
+    const hasTls = !isBefore(release, '0.3.0');
+    if (!hasTls) await site.assertRefused(/run picket.cluster.upgrade first/, 'secure');
     const summary = await Load.runWith(site, async (load) => {
       await install('upgrade', packageVersion());
       assert.deepEqual(load.unexpectedDisconnects, []);
+      if (hasTls) {
+        await site.assertStage('require');
+        await install('upgrade', release.version);
+        await site.assertStage('require');
+        return;
+      }
       await site.assertStage('off');
       for (const stage of ['accept', 'prefer', 'require']) {
         const args = ['-e', `picket_cluster_tls=${stage}`];
