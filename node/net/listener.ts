@@ -3,11 +3,13 @@
  * or the host name does not resolve, binding is retried in the background. A name is re-resolved
  * periodically, and the port rebinds if its local address changes. Open connections are unaffected.
  */
+import net from 'node:net';
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorCode, errorMessage } from '../core/system-error.ts';
 import { findListenAddress, isName } from './listen-address.ts';
-import { type NameResolver, RESOLVE_INTERVAL_MS } from './names.ts';
+import { mdnsScope } from './mdns-scope.ts';
+import { type NameResolver, RESOLVE_INTERVAL_MS, systemResolver } from './names.ts';
 import type { ListenEndpoint, Server } from './network.ts';
 import { closeServer } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
@@ -16,6 +18,8 @@ import { systemTimers } from './system-clock.ts';
 export interface ListenPolicy {
   /** The hosts of the servers that must reach this port: see `findListenAddress`. */
   readonly peerHosts?: readonly string[];
+  /** Whether servers may join through dynamic reconfiguration. */
+  readonly isJoinable?: boolean;
   /**
    * Maximum bind attempts, one second apart, for a missing address or a port in use; 0 for no
    * limit. By default, a missing address is retried forever and a port in use fails immediately.
@@ -66,12 +70,15 @@ export class Listener {
   /** The port must be opened again, as soon as no bind is in progress. */
   private mustReopen = false;
   private hasMoved = false;
+  private isMdnsScoped = false;
 
   /** `server` may be any `net.Server` or `http.Server`. An empty host means all addresses. */
   constructor(server: Server | Bindable, options: ListenerOptions) {
     this.target = 'listen' in server ? toBindable(server, options) : server;
     this.options = options;
     this.timers = options.timers ?? systemTimers;
+    if (server instanceof net.Server && options.peerHosts !== undefined)
+      this.filterConnections(server, options.peerHosts);
   }
 
   get isOpen(): boolean {
@@ -134,6 +141,15 @@ export class Listener {
     this.tryBind().catch((error: Error) => this.fail(error));
   }
 
+  /** Hides connections outside the mDNS scope from the owner of the port. */
+  private filterConnections(server: net.Server, peerHosts: readonly string[]): void {
+    const handlers = server.listeners('connection');
+    server.removeAllListeners('connection').on('connection', (socket) => {
+      if (this.isMdnsScoped && !mdnsScope.admits(socket, peerHosts)) socket.destroy();
+      else for (const handler of handlers) handler.call(server, socket);
+    });
+  }
+
   private async tryBind(): Promise<void> {
     this.phase = 'binding';
     if (this.mustReopen) {
@@ -142,10 +158,15 @@ export class Listener {
       this.address = null;
       this.boundPort = 0;
     }
-    const { host, peerHosts, names } = this.options;
-    const listenAddress = await findListenAddress(host, peerHosts, names, this.address);
+    const { host, peerHosts = [], names = systemResolver, isJoinable } = this.options;
+    const listenAddress = await findListenAddress(host, peerHosts, names, this.address, isJoinable);
     this.cancelTimer();
     if (this.isClosed) return;
+    if (listenAddress.isAvailable) {
+      const { mdnsAddress } = listenAddress;
+      this.isMdnsScoped = mdnsAddress !== undefined;
+      if (mdnsAddress !== undefined) mdnsScope.extend(mdnsAddress, peerHosts, names);
+    }
     if (listenAddress.isAvailable && listenAddress.address !== this.address) {
       await this.open(listenAddress.address, listenAddress.warning);
     } else if (!listenAddress.isAvailable && !this.isOpen) {

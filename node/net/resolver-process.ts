@@ -58,7 +58,7 @@ export function moveLookupsToChild(idleMs = IDLE_MS): void {
 }
 
 /** Names in /etc/hosts resolve without a name server, so they do not need the child process. */
-async function isInHostsFile(host: string): Promise<boolean> {
+export async function isInHostsFile(host: string): Promise<boolean> {
   const text = await promisify(fs.readFile)('/etc/hosts', 'latin1').catch(() => '');
   return text.replace(/#.*/g, '').split(/\s+/).includes(host);
 }

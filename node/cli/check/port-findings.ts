@@ -61,7 +61,9 @@ export async function probePorts(
   const otherHosts = config.servers.filter(({ sid }) => sid !== config.sid).map(({ host }) => host);
   const addresses = new Map<string, ListenAddress>();
   for (const { purpose, port, host, portKey, hostKey } of listLocalPorts(readResult)) {
-    const resolved = addresses.get(host) ?? (await resolveListenAddress(host, otherHosts, names));
+    const isJoinable = config.reconfigEnabled && purpose === 'quorum';
+    const resolved =
+      addresses.get(host) ?? (await resolveListenAddress(host, otherHosts, isJoinable, names));
     addresses.set(host, resolved);
     if (!resolved.isAvailable) {
       const hint = hostKey === `server.${config.sid}` ? myIdHint(config) : '';
@@ -157,12 +159,13 @@ export function listLocalPorts({ config, settings, ownSid }: ConfigReadResult): 
 function resolveListenAddress(
   host: string,
   otherHosts: readonly string[],
+  isJoinable: boolean,
   names?: NameResolver,
 ): Promise<ListenAddress> {
   const reason = `no name server answers for ${host}`;
   const timedOut: ListenAddress = { isAvailable: false, reason };
   return Promise.race([
-    findListenAddress(host, otherHosts, names),
+    findListenAddress(host, otherHosts, names, null, isJoinable),
     delay(LOOKUP_TIMEOUT_MS, timedOut, { ref: false }),
   ]);
 }

@@ -9,6 +9,7 @@ import { assertNoPoweroff } from '../boards/no-poweroff.ts';
 import { MAIN, ServerHome } from '../servers/server-home.ts';
 import { Program, until } from '../system/processes.ts';
 
+export const AVAHI = '/usr/sbin/avahi-daemon';
 const OUTPUT_TIMEOUT_MS = 40_000;
 
 /** Why network namespaces are unavailable, or undefined. */
@@ -53,6 +54,25 @@ export class LateBoard {
     await this.sh(`ip address flush eth0 scope global; ip link set eth0 up
       ip address add 10.99.0.${number}/24 dev eth0
       ip address add fd99::${number}/64 dev eth0 nodad`);
+  }
+
+  /** Adds an interface on the bridge `bridge` of the first board. */
+  async addInterface(name: string, cidr: string, first: LateBoard, bridge: string): Promise<void> {
+    const { pid } = this.holder;
+    await first.sh(`ip link add ${name}${pid} type veth peer name ${name} netns ${pid}
+      ip link set ${name}${pid} master ${bridge} up`);
+    await this.sh(`ip address add ${cidr} dev ${name}; ip link set ${name} up`);
+  }
+
+  /** Publishes `NAME.local` on these interfaces, and resolves such names as Debian does. */
+  async startAvahi(name: string, interfaces: readonly string[]): Promise<void> {
+    const file = path.join(this.home.dir, 'avahi.conf');
+    const lines = [`host-name=${name}`, 'enable-dbus=no', `allow-interfaces=${interfaces}`];
+    fs.writeFileSync(file, ['[server]', ...lines, ''].join('\n'));
+    fs.writeFileSync(path.join(this.home.dir, 'nsswitch.conf'), 'hosts: files mdns4_minimal\n');
+    await this.sh('mount -t tmpfs tmpfs /run');
+    const avahi = this.start([AVAHI, '--no-drop-root', '--no-chroot', '--no-rlimits', '-f', file]);
+    await avahi.waitFor(/Server startup complete/);
   }
 
   configure(sid: number, lines: readonly string[]): void {
