@@ -26,10 +26,10 @@ export class SuccessorLink {
   readonly messages: ZabMessage[] = [];
   private bytes = 0;
 
-  private readonly onDialFinished: () => void;
+  private readonly onConnected: () => void;
 
-  constructor(ctx: LinkContext, leader: number, onDialFinished: () => void) {
-    this.onDialFinished = onDialFinished;
+  constructor(ctx: LinkContext, leader: number, onConnected: () => void) {
+    this.onConnected = onConnected;
     this.ctx = ctx;
     this.leader = leader;
     this.attempt = ctx.nextAttempt();
@@ -41,12 +41,8 @@ export class SuccessorLink {
     if (attempt !== this.attempt) return false;
     this.link = link;
     this.ctx.send(link, this.ctx.learnerInfo(this.leader));
-    this.onDialFinished();
+    this.onConnected();
     return true;
-  }
-
-  dialFailed(attempt: number): void {
-    if (attempt === this.attempt) this.onDialFinished();
   }
 
   linkDown(link: number): void {
