@@ -4,6 +4,7 @@
  */
 
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
+import { InvariantError } from '../../../node/core/invariant.ts';
 import type { Prng } from '../../../node/core/prng.ts';
 import type { RejoinTimeouts } from '../../../node/runtime/board/rejoin-backoff.ts';
 import type { PeerHooks, PeerRuntimeOptions } from '../../../node/runtime/peer-options.ts';
@@ -172,6 +173,7 @@ export class SimBoard {
       });
     } catch (error) {
       this.endProcess();
+      if (error instanceof InvariantError) throw error;
       if (error instanceof SimCrash || !(error instanceof Error)) throw error;
       this.lastHalt = { exitCode: -1, reason: error.message };
       log.note(this.sid, `does not start: ${error.message}`);
