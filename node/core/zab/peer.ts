@@ -21,6 +21,7 @@ import {
   NOTIFICATION_VERSION,
 } from './election/election.ts';
 import { LeaderProbe } from './election/leader-probe.ts';
+import { ResendLimit } from './election/resend-limit.ts';
 import { Supporters } from './election/supporters.ts';
 import { UndialableLeaders } from './election/undialable-leaders.ts';
 import {
@@ -72,6 +73,7 @@ export class ZabPeer {
   private wantsSnapshot = false;
   private readonly dialBackoff: DialBackoff;
   private readonly earlyVotes: EarlyVotes;
+  private readonly resendLimit = new ResendLimit();
   private readonly earlyLinks = new EarlyLinks();
   /** Peers whose election connection was lost and that have sent nothing since. */
   private readonly disconnectedSids = new Set<number>();
@@ -110,9 +112,11 @@ export class ZabPeer {
     const { config, members, affiliations } = this.ctx;
     const mayElect = (sid: number): boolean =>
       affiliations.mayElect(sid) && !this.undialable.isSuspended(sid);
-    const isZooKeeperLooking = (): boolean => affiliations.isZooKeeperLooking;
+    // ZooKeeper answers an observer without restarting its resend timer.
+    const tryResend = (to: number): boolean =>
+      config.isObserver || this.resendLimit.tryResend(to, this.ctx.nowMs);
     const { verifier, joinVerifier } = members;
-    const electionConfig = { ...config, verifier, joinVerifier, mayElect, isZooKeeperLooking };
+    const electionConfig = { ...config, verifier, joinVerifier, mayElect, tryResend };
     return this.exchange?.adaptElection(electionConfig) ?? electionConfig;
   }
 
@@ -353,6 +357,7 @@ export class ZabPeer {
   /** Marks a peer as unreachable, so that elections do not wait for it. */
   private markLost(sid: number): void {
     this.disconnectedSids.add(sid);
+    this.resendLimit.disconnected(sid);
     this.ctx.affiliations.disconnected(sid);
   }
 
@@ -386,6 +391,7 @@ export class ZabPeer {
   private notification(from: number, notification: Notification, isTrusted: boolean): void {
     if (this.ctx.affiliations.receive(from, notification))
       return this.handleForeignNotification(from, notification);
+    if (this.isVoter(from)) this.resendLimit.recordVote(from, notification, this.ctx.nowMs);
     this.exchangeConfigurations(from, notification, isTrusted);
     if (this.probe !== null) return this.probe.receive(from, notification, this.ctx.nowMs);
     this.disconnectedSids.delete(from);
@@ -703,6 +709,7 @@ export class ZabPeer {
     this.undialable.endAttempt(this.learner?.hasDialed ?? true, this.isServing);
     if (this.isServing) {
       this.candidacy.onLeaderFound();
+      this.resendLimit.onLeaderFound();
       this.ctx.heartbeats.resetTimeouts();
       this.lastServedMs = this.ctx.nowMs;
       this.ctx.markServed();

@@ -18,8 +18,8 @@ export interface ElectionConfig {
   readonly notificationMaxMs: number;
   /** Returns false for a candidate that this peer must not vote for now. Default: allow all. */
   readonly mayElect?: (sid: number) => boolean;
-  /** Whether the last notification of a connected ZooKeeper server had the state LOOKING. */
-  readonly isZooKeeperLooking?: () => boolean;
+  /** Returns false if a periodic resend must skip this voter: see resend-limit.ts. */
+  readonly tryResend?: (to: number) => boolean;
   /** Non-voters that may know a newer configuration. Each resend of the vote also goes to them. */
   readonly nonVoters?: readonly number[];
   /** An alternative quorum rule, used only to join a leader that the others have elected. */
@@ -43,8 +43,6 @@ export const NOTIFICATION_VERSION = 2;
 
 /** An observer's maximum resend interval, as a multiple of the initial interval. */
 const OBSERVER_RESEND_FACTOR = 10;
-/** Longer than ZooKeeper's default for `fastleader.maxNotificationInterval`. */
-const ZOOKEEPER_POLL_MAX_MS = 65_000;
 
 export class Election {
   private readonly config: ElectionConfig;
@@ -113,7 +111,7 @@ export class Election {
   tick(nowMs: number): Elected | null {
     if (nowMs >= this.finalAtMs) return this.electionResult();
     if (nowMs >= this.resendAtMs) {
-      this.broadcast();
+      this.broadcast(this.config.tryResend);
       for (const sid of this.config.nonVoters ?? []) this.send(sid);
       this.resendIntervalMs = Math.min(this.resendIntervalMs * 2, this.resendIntervalMsMax);
       this.resendAtMs = nowMs + this.resendIntervalMs;
@@ -191,17 +189,11 @@ export class Election {
   /**
    * Participants notify each other of changes. An observer, or a peer that lost its data (see
    * amnesia.ts), is not notified, so it must poll more often to learn of a new leader.
-   *
-   * However, a LOOKING ZooKeeper server resends its vote only after a period without notifications
-   * from any participant. Frequent polls would suppress that, and one missed vote would then block
-   * the election forever.
    */
   private get resendIntervalMsMax(): number {
     const { verifier, sid, notificationMinMs, notificationMaxMs } = this.config;
-    if (verifier.isParticipant(sid)) {
-      if (this.initial.zxid !== AMNESIAC_ZXID) return notificationMaxMs;
-      if (this.config.isZooKeeperLooking?.() === true) return ZOOKEEPER_POLL_MAX_MS;
-    }
+    const isVoter = verifier.isParticipant(sid) && this.initial.zxid !== AMNESIAC_ZXID;
+    if (isVoter) return notificationMaxMs;
     return Math.min(notificationMaxMs, OBSERVER_RESEND_FACTOR * notificationMinMs);
   }
 
@@ -320,9 +312,9 @@ export class Election {
     };
   }
 
-  private broadcast(): void {
+  private broadcast(includes: (sid: number) => boolean = () => true): void {
     for (const sid of this.config.verifier.participants) {
-      if (sid !== this.config.sid) this.send(sid);
+      if (sid !== this.config.sid && includes(sid)) this.send(sid);
     }
   }
 

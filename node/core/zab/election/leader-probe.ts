@@ -45,7 +45,7 @@ export class LeaderProbe {
     this.nextMs = nowMs + PROBE_INTERVAL_MS;
     const { sid, verifier, configText } = this.config;
     for (const to of verifier.participants) {
-      if (to === sid) continue;
+      if (to === sid || this.config.tryResend?.(to) === false) continue;
       this.notify(to, {
         ...this.vote,
         state: PeerState.looking,

@@ -34,27 +34,6 @@ describe('a peer without a vote', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('polls rarely while a ZooKeeper server is LOOKING, so that it resends its vote', () => {
-    const pollIntervalMs = (arrange: (driver: PeerDriver) => unknown): number => {
-      const driver = new PeerDriver({ log: '1.1-2', hasVote: false });
-      driver.start();
-      arrange(driver);
-      for (let i = 0; i < 12; i += 1) driver.advance(driver.peer.deadlineMs - driver.nowMs);
-      return driver.peer.deadlineMs - driver.nowMs;
-    };
-    const vote = { leader: 3, zxid: parseZxid('1.9'), peerEpoch: 1 };
-    assert.ok(pollIntervalMs((driver) => driver.receiveVote(3, vote)) > 60_000);
-    const others = [
-      (driver: PeerDriver) => driver.receiveVote(3, { ...vote, boot: 'picket' }),
-      (driver: PeerDriver) => driver.receiveVote(3, { ...vote, state: PeerState.leading }),
-      (driver: PeerDriver) => {
-        driver.receiveVote(3, vote);
-        driver.step({ type: 'electionLink', sid: 3, isUp: false });
-      },
-    ];
-    assert.deepEqual(others.map(pollIntervalMs), [2000, 2000, 2000]);
-  });
-
   it('does not lead on votes cast before it lost its data', () => {
     const driver = new PeerDriver({ log: '1.1-2', hasVote: false });
     driver.start();
