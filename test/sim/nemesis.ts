@@ -153,7 +153,7 @@ export class Nemesis implements Checker {
   }
 
   private injectOnBoard(
-    fault: Exclude<Extract<TimedFault, { target: Target }>, { kind: 'clone' }>,
+    fault: Exclude<Extract<TimedFault, { target: Target }>, { kind: 'clone' | 'blockPort' }>,
     board: SimBoard,
   ): (() => void) | null {
     const { network, log } = this.ensemble;
