@@ -33,6 +33,7 @@ import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.ts';
 import { findUnusedName, listDataFiles, setAside } from '../storage/set-aside-command.ts';
 import type { RecoveryPlan } from './decision.ts';
+import { closeOpenSessions } from './open-sessions.ts';
 
 const PLAN_FORMAT = 1;
 /** The recovery and the server's next start each write a segment. */
@@ -109,6 +110,7 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
   const keepsData = isSource || readOrigin(disk, dataDir)?.id === id;
   const movedTo = keepsData ? [] : [...setAside(config).targets];
   const knownJournalId = readJournalId(disk, config);
+  const closing = isSource && plan.keepsSessions !== true ? closeOpenSessions(config, epoch) : [];
   await new Promise<void>((resolve, reject) => {
     const { journal, members, promisedEpoch, confirmed } = recoverJournal(
       {
@@ -135,7 +137,7 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
     ];
     if (committed !== null || members !== null)
       records.push({ type: 'members', members: { committed, pending: null } });
-    journal.append(records, confirmed, () => journal.close(resolve));
+    journal.append([...records, ...closing], confirmed, () => journal.close(resolve));
   });
   for (const name of [VOTERS_FILE_NAME, BOOTSTRAP_MARKER, SUPERSEDED_FILE_NAME])
     fs.rmSync(path.join(dataDir, name), { force: true });

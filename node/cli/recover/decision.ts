@@ -47,6 +47,8 @@ export interface RecoveryPlan {
   readonly members: string;
   /** The known `server.N` lines of the servers that the source removes, in the same format. */
   readonly removed: string;
+  /** Set on the source if no write can be lost: see open-sessions.ts. */
+  readonly keepsSessions?: boolean;
 }
 
 export type Decision =
@@ -126,7 +128,12 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
     );
   });
   const plan = planSource(situation, [...new Set([...ranked, ...all])], newEnsembleId);
-  return { kind: 'recover', plan, missing, mayLoseWrites };
+  return {
+    kind: 'recover',
+    plan: mayLoseWrites ? plan : { ...plan, keepsSessions: true },
+    missing,
+    mayLoseWrites,
+  };
 }
 
 export function hasData({ epoch, zxid }: Survivor): boolean {

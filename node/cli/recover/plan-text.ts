@@ -58,6 +58,8 @@ export function planLines(
   const losses = [
     `Any writes after ${last}${time} will be LOST, even if they were`,
     'acknowledged. Bringing back enough of the missing servers or disks would lose nothing.',
+    'All sessions end, and with them all locks. Before you start this server, stop the clients or',
+    'let their session timeout pass.',
   ];
   const warnings = [
     'The missing boards must be off, and must stay off until their data is set aside. If they are',
