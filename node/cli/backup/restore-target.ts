@@ -40,7 +40,13 @@ export async function checkTarget(config: PeerConfig): Promise<string[]> {
       'point dataDir or dataLogDir at it';
     throw new ToolError(ExitCode.dataDir, problem, remedy);
   }
-  return config.mode === 'standalone' ? [] : await checkOtherServers(config);
+  if (config.mode === 'standalone') return [];
+  // Either the stored address of a server or the one in zoo.cfg may be outdated, so try both.
+  const stored = readMembersInForce(config)?.servers ?? [];
+  const lists = [[...config.servers, ...stored]];
+  if (stored.length > 0) lists.push([...stored, ...config.servers]);
+  const warnings = await Promise.all(lists.map((it) => checkOtherServers(config, it)));
+  return [...new Set(warnings.flat())];
 }
 
 /**
@@ -98,10 +104,12 @@ function foldersOf(config: PeerConfig): string[] {
 
 /**
  * Refuses if the ensemble is running. A restored server has a vote, so restoring it while others
- * have newer data could lose acknowledged writes.
+ * have newer data could lose acknowledged writes. Of two lines for one server, the last counts.
  */
-async function checkOtherServers(config: PeerConfig): Promise<string[]> {
-  const listed = [...config.servers, ...(readMembersInForce(config)?.servers ?? [])];
+async function checkOtherServers(
+  config: PeerConfig,
+  listed: PeerConfig['servers'],
+): Promise<string[]> {
   const servers = [...new Map(listed.map((it) => [it.sid, it])).values()];
   const ensemble = createEnsembleProbe({ ...config, servers });
   const results = await Promise.all(servers.map(({ sid }) => ensemble.probe(sid)));

@@ -172,7 +172,7 @@ async function resume(config: PeerConfig, target: Target, plan: RecoveryPlan): P
     return typeof parsed === 'string' ? [] : parsed.server;
   });
   const others = membersOf(plan.members).servers.filter(({ sid }) => sid !== config.sid);
-  const { survivors, opaque } = await queryServers(target, [...removed, ...others]);
+  const { survivors, opaque } = await queryServers(target, [...removed, ...others], config.servers);
   const returned = [...survivors, ...opaque]
     .map(({ sid }) => sid)
     .filter((sid) => removed.some((it) => it.sid === sid));
