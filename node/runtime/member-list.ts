@@ -24,6 +24,7 @@ import { withVersion } from '../core/zab/voter-list.ts';
 import type { ClientPort } from '../net/client/client-port.ts';
 import { isName } from '../net/listen-address.ts';
 import type { Network } from '../net/network.ts';
+import { formatAddress } from '../net/sockets.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { EnsembleNet } from './ensemble-net.ts';
 import { hasMovedAway, hasMovedHere, isOwnHost, listMoves, type Move } from './moved-servers.ts';
@@ -178,10 +179,15 @@ export class MemberList {
       possible.map(async (move) => {
         if (move === own) return isFileNewer;
         const { sid } = move.stored;
-        const isInDoubt = net.election.idConflicts.some((it) => it.sid === sid);
-        const isFound = net.election.isUp(sid) && !isInDoubt;
+        const conflict = net.election.idConflicts.find((it) => it.sid === sid);
+        const isFound = net.election.isUp(sid) && conflict === undefined;
         if (isFound && (this.isApplied(move) || !isFileNewer)) return this.isApplied(move);
-        return await hasMovedAway(move, context);
+        // After a swap both addresses answer. The member's own connection shows which is right.
+        const isSwapped =
+          isTaken(move, possible) &&
+          (this.isApplied(move) ||
+            conflict?.from === formatAddress(move.inFile.host, move.inFile.electionPort));
+        return await hasMovedAway(move, { ...context, isFileNewer: isFileNewer || isSwapped });
       }),
     );
     if (this.isClosed || committed !== configurations.committed) return;
@@ -192,6 +198,8 @@ export class MemberList {
     this.moves = moves;
     this.appliedConfiguration = null;
     this.update();
+    // After a swap, a link that was dialed at the stored address leads to another member.
+    for (const move of added) if (isTaken(move, possible)) net.election.disconnect(move.stored.sid);
   }
 
   private async hasMoved(own: Move): Promise<boolean> {
@@ -208,6 +216,11 @@ export class MemberList {
   private isApplied({ stored, inFile }: Move): boolean {
     return this.moves.some((it) => isSameHost(it.stored, stored) && isSameHost(it.inFile, inFile));
   }
+}
+
+/** Whether zoo.cfg gives the stored host to another member. */
+function isTaken({ stored }: Move, moves: readonly Move[]): boolean {
+  return moves.some(({ inFile }) => inFile.host === stored.host);
 }
 
 function isSameHost(a: ServerSpec, b: ServerSpec): boolean {

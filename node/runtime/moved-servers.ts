@@ -3,11 +3,14 @@
  * so the file's address is used only if it works and the stored one does not. Ids, roles and
  * weights never come from the file.
  */
+import type { PeerConfig } from '../config/peer-config.ts';
 import type { Timers } from '../core/clock.ts';
 import type { ServerSpec } from '../core/zab/membership/server-line.ts';
 import { findListenAddress } from '../net/listen-address.ts';
 import type { NameResolver } from '../net/names.ts';
 import type { Network } from '../net/network.ts';
+import { systemTimers } from '../net/system-clock.ts';
+import { systemNetwork } from '../net/system-network.ts';
 
 /** One member, with each of its two addresses. */
 export interface Move {
@@ -24,6 +27,18 @@ export function listMoves(members: readonly ServerSpec[], file: readonly ServerS
     if (line === undefined || [stored.host, '0.0.0.0', '::'].includes(line.host)) return [];
     return { stored, inFile: { ...line, role: stored.role } };
   });
+}
+
+/** For commands: the moves that a server with this file would find now. */
+export async function findMoves(file: PeerConfig, members: readonly ServerSpec[]): Promise<Move[]> {
+  const possible = listMoves(members, file.servers);
+  const own = possible.find(({ stored }) => stored.sid === file.sid);
+  const isFileNewer = own !== undefined && (await hasMovedHere(own));
+  const context = { members, isFileNewer, network: systemNetwork, timers: systemTimers };
+  const verdicts = await Promise.all(
+    possible.map((move) => (move === own ? isFileNewer : hasMovedAway(move, context))),
+  );
+  return possible.filter((_, index) => verdicts[index]);
 }
 
 /** Whether this machine has the address in the file, and not the stored one. */

@@ -174,6 +174,7 @@ export class PeerRuntime {
       facts: () => ({ ...options.facts?.(), ...describePowerSupply(this.monitor.state) }),
       certificates: options.certificates,
       stats: options.stats,
+      dialCheck: () => this.net?.dialCheck,
       toLeader: (message) => this.step({ type: 'toLeader', message }),
       send: (link, message) => this.net?.send(link, message),
       onChange: (view) => hooks.onBoards?.(view),

@@ -105,6 +105,7 @@ describe('moved boards', { skip: namespacesSkipReason(), timeout: 300_000 }, () 
   it('serves after all boards have moved, and recommends a command that works', async () => {
     await move(ALL, [31, 32, 33]);
     await awaitServing();
+    assert.doesNotMatch(await run(1, ['check', fileOf(1)]), /not an address/);
     const [, line = ''] = /members replace 3 '(.*?)'/.exec(servers.get(1)?.output ?? '') ?? [];
     await replace(3, line);
     await assertStored([1, 22, 33]);
@@ -114,5 +115,31 @@ describe('moved boards', { skip: namespacesSkipReason(), timeout: 300_000 }, () 
     await stop(ALL);
     start([1, 3]);
     await awaitServing([1, 3]);
+  });
+
+  it('stores swapped addresses together', async () => {
+    await move(ALL, [22, 1, 33]);
+    await awaitServing();
+    await replace(2, lineOf(2, 1));
+    await assertStored([22, 1, 33]);
+  });
+
+  it('does not forget the members of an ensemble that serves', async () => {
+    await stop([1]);
+    await awaitServing([2, 3]);
+    configure([22], [1]);
+    const output = await run(1, ['members', fileOf(1), '--forget'], ExitCode.notRecovered);
+    assert.match(output, /second ensemble/);
+  });
+
+  it('does not recover beside a majority at new addresses', async () => {
+    await stop([1]);
+    await move([2, 3], [22, 42, 43]);
+    await awaitServing([2, 3]);
+    const recover = ['recover', fileOf(1), '--off', 'server.2,server.3', '--yes'];
+    assert.match(await run(1, recover, ExitCode.notRecovered), /nothing to recover/);
+    configure([22, 1, 33], [1]);
+    const named = [...recover, '--server', '10.99.0.42'];
+    assert.match(await run(1, named, ExitCode.notRecovered), /nothing to recover/);
   });
 });

@@ -95,6 +95,31 @@ describe('picket members', { timeout: 300_000 }, () => {
     );
   });
 
+  it('does not add a voter that lacks the key with which the members dial', async (t) => {
+    const [oldKey, newKey] = ['a', 'b'].map((letter) => {
+      const file = path.join(first.server(1).dir, `${letter}.key`);
+      fs.writeFileSync(file, letter.repeat(64), { mode: 0o600 });
+      return file;
+    });
+    const common = [...RECONFIG_LINES, 'standaloneEnabled=false', 'picket.cluster.tls=require'];
+    const config = [
+      ...common,
+      `picket.cluster.keyFile=${newKey}`,
+      `picket.cluster.secondKeyFile=${oldKey}`,
+    ];
+    const members = await PicketEnsemble.start(2, { config, clientAddresses: true });
+    t.after(() => members.stop());
+    const newcomer = await startNewcomer(3, members.servers, {
+      config: [...common, `picket.cluster.keyFile=${oldKey}`],
+    });
+    t.after(() => newcomer.stop());
+    await assertMembers(
+      ['add', linesOf(newcomer.servers), '--wait', '2s'],
+      [ExitCode.unreachable, /3 does not have the leader's cluster keys/],
+      { servers: [members.server(1)] },
+    );
+  });
+
   it('adds an observer, promotes it and removes it', async () => {
     const observer = linesOf([fifth.server(5)]).replace(/(:participant)?;/, ':observer;');
     await assertMembers(['add', observer], [ExitCode.ok, /^server\.5=.*:observer/m]);

@@ -79,7 +79,7 @@ export async function checkConfig(file: string, names?: NameResolver): Promise<C
   if (readResult.ownSid === 'elsewhere') return readResult;
   const isInUse = checkData(readResult) === 'in use';
   if (isFileValid) checkStart(readResult);
-  const withStoredMembers = { ...readResult, config: checkStoredMembers(readResult) };
+  const withStoredMembers = { ...readResult, config: await checkStoredMembers(readResult) };
   await probePorts(withStoredMembers, isInUse, names);
   return withStoredMembers;
 }

@@ -5,6 +5,7 @@ import { describeOverride, withMembers } from '../../config/members-in-force.ts'
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
+import { findMoves } from '../../runtime/moved-servers.ts';
 import { tryReadStoredMembership } from '../storage/picket-data.ts';
 
 const KEY = 'reconfigEnabled';
@@ -20,7 +21,10 @@ export function checkReconfigAccess({ config, settings }: ConfigReadResult): voi
 }
 
 /** Returns the configuration that the server would run with. */
-export function checkStoredMembers({ config, settings }: ConfigReadResult): PeerConfig {
+export async function checkStoredMembers({
+  config,
+  settings,
+}: ConfigReadResult): Promise<PeerConfig> {
   const stored = config.dataDir === '' ? null : tryReadStoredMembership(config);
   const inForce = isReconfigurable(config) ? storedInForce(config, stored) : null;
   for (const sid of config.power.keys()) {
@@ -37,5 +41,9 @@ export function checkStoredMembers({ config, settings }: ConfigReadResult): Peer
   if (inForce === null) return config;
   const override = describeOverride(config, inForce);
   if (override !== null) settings.warn(KEY, override);
-  return withMembers(config, inForce);
+  const moves = await findMoves(config, inForce.servers);
+  const servers = inForce.servers.map(
+    (it) => moves.find((move) => move.stored === it)?.inFile ?? it,
+  );
+  return withMembers(config, { ...inForce, servers });
 }

@@ -16,9 +16,9 @@ import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { Failure, notify, reportingFailure } from '../script/failure.ts';
-import { findRisks, planChange } from './change-plan.ts';
-import { COMMAND, EnsembleAccess } from './ensemble-access.ts';
-import { awaitCaughtUp, awaitMovable, awaitServing } from './readiness.ts';
+import { findRisks, planChange, withSwappedHosts } from './change-plan.ts';
+import { COMMAND, EnsembleAccess, queryEndpoint } from './ensemble-access.ts';
+import { awaitCaughtUp, awaitDialable, awaitMovable, awaitServing } from './readiness.ts';
 
 export interface ChangeRequest {
   readonly leaving?: number;
@@ -50,8 +50,17 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     const { current, leader } = await ensemble.findLeader();
     await ensemble.withClient(leader, checkPermission);
     const online = await ensemble.findOnline(current);
-    const steps = planChange(current, online, { ...request, joining });
-    const risks = findRisks(current, online, steps, readDomains(options.config, joining));
+    const actual = (await queryEndpoint(leader)).boards?.boards ?? [];
+    const base = withSwappedHosts(
+      current,
+      joining,
+      actual.filter(({ sid }) => online.has(sid)),
+    );
+    const steps = planChange(base, online, { ...request, joining });
+    if (steps.length === 0) printNotice('this change has been made already');
+    const undialable = actual.filter((it) => it.failoverRisk).map(({ sid }) => sid);
+    const domains = readDomains(options.config, joining);
+    const risks = findRisks(current, online, steps, domains, undialable);
     if (risks.length > 0 && !options.force) {
       throw new Failure(
         `${risks.join('; ')}. To go ahead anyway, add --force`,
@@ -66,6 +75,8 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
         await awaitCaughtUp(ensemble, awaited, !online.has(awaited.sid), options.wait);
       if (moved !== undefined)
         await awaitMovable(ensemble, findServer(current, moved.sid) ?? moved, moved, options.wait);
+      const voter = awaited && findServer(steps.at(-1)?.members ?? members, awaited.sid);
+      if (voter?.role === 'participant') await awaitDialable(ensemble, voter, options.wait);
       const change = { members: memberLines(members), version };
       // The leader may have changed during the wait, or through the previous step.
       const { leader: server } = await ensemble.findLeader();

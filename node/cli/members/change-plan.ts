@@ -48,6 +48,8 @@ export function planChange(
     return planPromotion(current, online, requireMember(current, promoted, ADD_REMEDY));
   if (joining === undefined)
     return leaving === undefined ? [] : [remove(current, requireMember(current, leaving).sid)];
+  const remaining = planRemainder(current, online, joining, leaving);
+  if (remaining !== null) return remaining;
   checkJoiningServer(current, online, joining, leaving);
   if (leaving === undefined) return [add(current, joining)];
   if (leaving === joining.sid) return planNewLine(current, online, joining);
@@ -61,20 +63,58 @@ export function planChange(
   return [first, add(first.members, joining)];
 }
 
-/** The reasons to refuse the steps unless they are forced. */
+/**
+ * Boards that have swapped addresses cannot move one at a time, because no two members may share an
+ * address. Returns `current` with the other members at the hosts that the leader reaches them at.
+ */
+export function withSwappedHosts(
+  current: Membership,
+  moved: ServerSpec | undefined,
+  actual: readonly Pick<ServerSpec, 'sid' | 'host'>[],
+): Membership {
+  if (!current.servers.some(({ sid, host }) => sid !== moved?.sid && host === moved?.host))
+    return current;
+  const servers = current.servers.map((server) => {
+    const { host } = actual.find(({ sid }) => sid === server.sid && sid !== moved?.sid) ?? server;
+    return { ...server, host, ...(server.clientHost === server.host && { clientHost: host }) };
+  });
+  return { ...current, servers };
+}
+
+/** The reasons to refuse the steps unless they are forced. `undialable` voters add no tolerance. */
 export function findRisks(
   current: Membership,
   online: ReadonlySet<number>,
   steps: readonly Step[],
   domains: Domains,
+  undialable: readonly number[] = [],
 ): string[] {
   const risks = new Set<string>();
   const tolerated = toleratedFailures(verifierOf(current), online);
   const serving = new Set(online);
+  const reliable = () => new Set([...serving].filter((sid) => !undialable.includes(sid)));
+  const reliablyTolerated = toleratedFailures(verifierOf(current), reliable());
   for (const { members, awaited } of steps) {
     if (awaited !== undefined) serving.add(awaited.sid);
-    if (tolerated > 0 && toleratedFailures(verifierOf(members), serving) < 1)
+    const counted = reliablyTolerated > 0 ? reliable() : serving;
+    if (tolerated > 0 && toleratedFailures(verifierOf(members), counted) < 1)
       risks.add('the ensemble would tolerate no failure');
+  }
+  const [before = [], after = []] = [current, steps.at(-1)?.members ?? current].map((it) =>
+    sidsWithRole(it.servers, 'participant'),
+  );
+  const dead = after.find((sid) => !serving.has(sid));
+  // A fourth voter beside a dead one enlarges the quorum to every server that runs.
+  const running = after.filter((sid) => serving.has(sid));
+  if (
+    dead !== undefined &&
+    after.length > before.length &&
+    running.length <= after.length / 2 + 1
+  ) {
+    const remedy = `start it, or first run picket members remove ${dead}`;
+    risks.add(
+      `server ${dead} is offline, so the larger quorum would need every other voter; ${remedy}`,
+    );
   }
   const criticalIn = (members: Membership) => analyzeDomains(verifierOf(members), domains).lethal;
   const alreadyCritical = criticalIn(current).map(({ domain }) => domain);
@@ -84,10 +124,28 @@ export function findRisks(
   return [...risks];
 }
 
-/**
- * Throws Failure if `joining` cannot be added. After an interrupted `picket members replace`, the
- * error names the remaining step.
- */
+/** The steps that are left if an earlier run of the command took some. Null if it took none. */
+function planRemainder(
+  current: Membership,
+  online: ReadonlySet<number>,
+  joining: ServerSpec,
+  leaving = joining.sid,
+): Step[] | null {
+  const listed = findServer(current, joining.sid);
+  const isRemoved = findServer(current, leaving) === undefined;
+  if (listed === undefined) {
+    // With an odd number of voters, none seems to be missing, and the id is more likely a typo.
+    const lacksVoter = sidsWithRole(current.servers, 'participant').length % 2 === 0;
+    if (!isRemoved || (leaving !== joining.sid && !lacksVoter)) return null;
+    checkJoiningServer(current, online, joining, undefined);
+    return [add(current, joining)];
+  }
+  if (formatServerLine(listed) !== formatServerLine(joining)) return null;
+  if (!isRemoved && leaving !== joining.sid) return [remove(current, leaving, joining)];
+  return online.has(joining.sid) ? [] : null;
+}
+
+/** Throws Failure if `joining` cannot be added. */
 function checkJoiningServer(
   current: Membership,
   online: ReadonlySet<number>,
@@ -98,18 +156,13 @@ function checkJoiningServer(
   const listed = findServer(current, sid);
   const hasSameServerLine =
     listed !== undefined && formatServerLine(listed) === formatServerLine(joining);
-  if (listed !== undefined && sid !== leaving) {
-    const isRemovalPending =
-      hasSameServerLine && leaving !== undefined && findServer(current, leaving) !== undefined;
-    const finish = `, or if this replacement was interrupted, run picket members remove ${leaving}`;
-    const remedy = `use another id${isRemovalPending ? finish : ''}`;
-    throw new Failure(`server ${sid} is a member already; ${remedy}`);
-  }
-  if (leaving !== undefined) requireMember(current, leaving, ADD_REMEDY);
   if (hasSameServerLine) {
     const remedy = 'after replacing its board or disk, just start it';
     throw new Failure(`server ${sid} already has this line; ${remedy}`);
   }
+  if (listed !== undefined && sid !== leaving)
+    throw new Failure(`server ${sid} is a member already; use another id`);
+  if (leaving !== undefined) requireMember(current, leaving, ADD_REMEDY);
   const ports = [quorumPort, electionPort];
   for (const other of current.servers) {
     const port = ports.find((it) => it === other.quorumPort || it === other.electionPort);
@@ -159,7 +212,7 @@ function planPromotion(
   online: ReadonlySet<number>,
   observer: ServerSpec,
 ): Step[] {
-  if (observer.role !== 'observer') throw new Failure(`server ${observer.sid} is a voter already`);
+  if (observer.role !== 'observer') return [];
   const removal = remove(current, observer.sid, observer);
   const voter = { ...observer, role: 'participant' } as const;
   const addition = { ...add(removal.members, voter), summary: `promoted server ${voter.sid}` };

@@ -10,15 +10,20 @@ import process from 'node:process';
 import { buildQuorumVerifier } from '../../config/config-text.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { findServer } from '../../core/zab/membership/configuration.ts';
+import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { formatVoters, type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
 import { VotersFileError } from '../../log/errors.ts';
 import { lockDirectory } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { readVoters, VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { boardAccessOf } from '../connection/board-access.ts';
+import { resolveTargetOrReport, type Target } from '../connection/target.ts';
+import { queryServers } from '../recover/survey.ts';
 import { tryReadStoredMembership } from '../storage/picket-data.ts';
 import { Progress } from '../storage/progress.ts';
-import { runTool } from '../storage/tool-errors.ts';
+import { runTool, ToolError } from '../storage/tool-errors.ts';
 import { describeStoredMembers, forgetStoredMembers, reportMembers } from './stored-members.ts';
 
 export interface MembersOptions {
@@ -35,6 +40,12 @@ export function runMembers(file: string, { forget, json }: MembersOptions): Prom
   return runTool(new Progress(), async () => {
     const { config } = loadConfigFile(file);
     const stored = tryReadStoredMembership(config);
+    if (forget && config.servers.length > 0) {
+      const context = { opensSession: false, board: boardAccessOf(config) };
+      const target = await resolveTargetOrReport('members', {}, context);
+      if (target === undefined) return ExitCode.invalidInvocation;
+      await refuseSecondEnsemble(config, target);
+    }
     let lines: string[];
     if (json) lines = [JSON.stringify(reportMembers(config, stored), null, 2)];
     else if (stored === null || (stored.committed ?? stored.pending) === null)
@@ -44,6 +55,26 @@ export function runMembers(file: string, { forget, json }: MembersOptions): Prom
     process.stdout.write(`${lines.join('\n')}\n`);
     return ExitCode.ok;
   });
+}
+
+/** Throws ToolError if a known server has a leader under other voters than those in zoo.cfg. */
+async function refuseSecondEnsemble(config: PeerConfig, target: Target): Promise<void> {
+  const { committed, pending } = tryReadStoredMembership(config) ?? {};
+  const stored = [committed, pending].flatMap((it) => parseConfiguration(it ?? '')?.servers ?? []);
+  if (stored.length === 0 && tryReadStoredVoters(config)?.length === 0) return;
+  const others = [...stored, ...config.servers].filter(({ sid }) => sid !== config.sid);
+  const { survivors, opaque } = await queryServers(target, others);
+  const voters = voterListOf(buildQuorumVerifier(config));
+  const serving =
+    survivors.find(({ hasLeader, lists }) => hasLeader && lists[0] !== voters) ??
+    opaque.find(({ hasLeader, sid }) => hasLeader && findServer(config, sid) === undefined);
+  if (serving === undefined) return;
+  throw new ToolError(
+    ExitCode.notRecovered,
+    `server ${serving.sid} serves with other voters than those in ${config.file}, so forgetting ` +
+      'them could create a second ensemble',
+    "Put that ensemble's server lines into the file, and start this server",
+  );
 }
 
 function readStoredVoters({ dataDir }: PeerConfig): readonly VoterList[] {

@@ -20,7 +20,13 @@ const START_REMEDY =
   'check its line, and start it with a zoo.cfg that lists the members and itself, and has ' +
   'reconfigEnabled=true';
 
-const REMEDIES = new Map([[IS_BEHIND, 'give it more time with --wait']]);
+const HAS_OTHER_KEY = "does not have the leader's cluster keys";
+const HAS_CLOSED_PORT = 'does not accept connections on its quorum port or election port';
+const REMEDIES = new Map([
+  [IS_BEHIND, 'give it more time with --wait'],
+  [HAS_OTHER_KEY, 'give it the same keys as the members, also the second one, and restart it'],
+  [HAS_CLOSED_PORT, 'check its line and its firewall'],
+]);
 
 export function awaitCaughtUp(
   ensemble: EnsembleAccess,
@@ -89,6 +95,42 @@ export function awaitServing(
   });
 }
 
+/** A server can follow without ever being dialed, but a voter that nobody can dial cannot lead. */
+export function awaitDialable(
+  ensemble: EnsembleAccess,
+  server: ServerSpec,
+  waitMs: number,
+): Promise<void> {
+  return awaitReady(ensemble, server, waitMs, (leader) =>
+    explainUndialable(ensemble, server, leader),
+  );
+}
+
+async function explainUndialable(
+  ensemble: EnsembleAccess,
+  server: ServerSpec,
+  leader: Report,
+): Promise<string | null> {
+  const { boards, mode } = await ensemble.query(server);
+  // A ZooKeeper server opens its quorum port only while it leads.
+  if (boards === undefined || mode === 'leader') return null;
+  if (boards.otherKeySids?.length || leader.boards?.otherKeySids?.includes(server.sid))
+    return HAS_OTHER_KEY;
+  if (await arePortsOpen(server)) return null;
+  // A firewall may admit only the members, and then closes the leader's ports to this computer too.
+  const { current } = await ensemble.findLeader();
+  const leaderLine = current.servers.find(({ sid }) => sid === leader.boards?.askedSid);
+  const isComparable = leaderLine !== undefined && (await arePortsOpen(leaderLine));
+  return isComparable ? HAS_CLOSED_PORT : null;
+}
+
+async function arePortsOpen({ host, quorumPort, electionPort }: ServerSpec): Promise<boolean> {
+  const states = await Promise.all(
+    [quorumPort, electionPort].map((port) => probePort({ host, port })),
+  );
+  return states.every((state) => state === 'open');
+}
+
 /** Polls until `explain`, which gets the leader's report, returns null. */
 async function awaitReady(
   ensemble: EnsembleAccess,
@@ -119,8 +161,10 @@ async function awaitReady(
 
 /** The host that a server uses, and the one in its zoo.cfg if it could use that. */
 function ownHosts({ boards }: Report): (string | undefined)[] {
-  const inFile: Partial<ServerSpec> = boards?.reconfigurable ?? {};
-  return [boards?.boards.find(({ sid }) => sid === boards.askedSid)?.host, inFile.host];
+  return [
+    boards?.boards.find(({ sid }) => sid === boards.askedSid)?.host,
+    boards?.reconfigurable?.host,
+  ];
 }
 
 /** Why the report is not from this server of the leader's ensemble, or null. */
@@ -162,6 +206,7 @@ function explainLag(server: ServerSpec, report: Report, leader: Report): string 
     if (!hasVote && mode === 'follower') return 'has no vote yet; it gets one with the next write';
   }
   if (mode === undefined) return `does not serve at ${address}`;
+  if (mode === 'leader' && address === formatHostPort(leader.endpoint)) return null;
   if (mode !== 'follower' && (mode !== 'observer' || server.role !== 'observer'))
     return `is not a follower: its mode is ${mode}`;
   // Until the first write of an epoch, the leader reports a zxid with counter 0. No transaction has

@@ -1,4 +1,5 @@
 /** Finds out which servers have survived, and what data each has. It changes nothing. */
+import { isDeepStrictEqual } from 'node:util';
 import type { BrdsResponse, JournalView, RecoveryView } from '../../admin/words/boards.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import {
@@ -18,6 +19,7 @@ import { readEnsembleId, readJournalId, readOrigin } from '../../replica/ensembl
 import { Quarantine } from '../../replica/quarantine.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { createLogger } from '../../runtime/logger.ts';
+import { findMoves } from '../../runtime/moved-servers.ts';
 import { probePort } from '../connection/probe-port.ts';
 import type { Target } from '../connection/target.ts';
 import { EnsembleAccess, queryEndpoint } from '../members/ensemble-access.ts';
@@ -46,7 +48,7 @@ export interface KnownMembers {
   readonly inForce: Membership;
   /** The current members, the members of a pending reconfiguration, and this server. */
   readonly servers: readonly ServerSpec[];
-  /** Servers listed only in zoo.cfg: removed ones, or new ones that this journal does not know. */
+  /** Lines only in zoo.cfg: removed servers, new ones, and other addresses of members. */
   readonly onlyInFile: readonly ServerSpec[];
   /** The version of the last committed or pending reconfiguration; 0 if there is none. */
   readonly version: number;
@@ -76,10 +78,20 @@ export function readKnownMembers(config: PeerConfig): KnownMembers {
   return {
     inForce,
     servers: servers.sort((a, b) => a.sid - b.sid),
-    onlyInFile: config.servers.filter(({ sid }) => !servers.some((it) => it.sid === sid)),
+    onlyInFile: config.servers.filter((line) => !servers.some((it) => isDeepStrictEqual(it, line))),
     version: isReconfiguration(configVersion) ? configVersion : 0,
     lists: inForce === config ? [...lists, ...readVoters(new OsDisk(), config.dataDir)] : lists,
   };
+}
+
+/** Like `readKnownMembers`, but boards that have moved get their address from zoo.cfg. */
+export async function locateKnownMembers(config: PeerConfig): Promise<KnownMembers> {
+  const known = readKnownMembers(config);
+  const moves = await findMoves(config, known.servers);
+  const servers = known.servers.map(
+    (it) => moves.find(({ stored }) => stored === it)?.inFile ?? it,
+  );
+  return { ...known, servers, onlyInFile: [...known.onlyInFile, ...moves.map((it) => it.stored)] };
 }
 
 /** Reads and verifies the whole journal. The caller must hold the lock. Throws StorageError. */
@@ -118,8 +130,9 @@ export function readLocalSurvivor(config: PeerConfig, known: KnownMembers): Surv
 }
 
 /**
- * A server is missing only if neither its client port nor its election port answers. To find
- * non-members (`outsiders`), also queries `otherLines` and the servers that the user named.
+ * A server is missing only if neither its client port nor its election port answers, at its own
+ * line, at one of `otherLines`, or at an address that the user named. The last two may also lead to
+ * non-members (`outsiders`).
  */
 export async function queryServers(
   target: Target,
@@ -132,19 +145,26 @@ export async function queryServers(
   const opaque: Responses['opaque'][number][] = [];
   const refusingSids: number[] = [];
   const query = async (server: ServerSpec): Promise<void> => {
-    const { sid, host, electionPort } = server;
-    const { boards, mode } = await access.query(server);
+    const { sid } = server;
+    const lines = otherLines.filter((it) => it.sid === sid);
+    const { boards, mode } = await access.queryMember(server, lines);
     // If the server.N line has no client port, another server on the same host may respond.
     const isOtherServer = boards !== undefined && boards.askedSid !== sid;
     const hasLeader = !isOtherServer && mode !== undefined;
     if (!isOtherServer && boards?.journal) survivors.push(toSurvivor(boards, boards.journal));
     else {
-      const port =
+      const probe = ({ host, electionPort }: ServerSpec) => probePort({ host, port: electionPort });
+      // An outdated line may have the address of another member.
+      const unshared = lines.filter(
+        (line) =>
+          !servers.some((it) => it.host === line.host && it.electionPort === line.electionPort),
+      );
+      const ports =
         (!isOtherServer && boards) || hasLeader
-          ? 'open'
-          : await probePort({ host, port: electionPort });
-      if (port === 'open') opaque.push({ sid, hasLeader });
-      if (port === 'refused') refusingSids.push(sid);
+          ? ['open']
+          : await Promise.all([server, ...unshared].map(probe));
+      if (ports.includes('open')) opaque.push({ sid, hasLeader });
+      else if (ports.includes('refused')) refusingSids.push(sid);
     }
   };
   const [reports] = await Promise.all([

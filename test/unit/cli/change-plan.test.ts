@@ -76,10 +76,12 @@ test('an observer that the new quorum needs becomes a follower first', () => {
 
 test('a change that makes no sense is refused', () => {
   assert.throws(() => plan({ leaving: 9 }), /not a member; the members are 1, 2, 3/);
-  assert.throws(() => plan({ joining: server(2) }), /member already/);
-  assert.throws(() => plan({ promoted: 2 }), /voter already/);
+  assert.throws(() => plan({ joining: MOVED }), /member already/);
   assert.throws(() => plan({ leaving: 1 }, { servers: [server(1)] }), /only voter/);
-  assert.throws(() => plan({ leaving: 3, joining: server(3) }), /already has this line/);
+  assert.throws(
+    () => plan({ leaving: 3, joining: server(3) }, { down: 3 }),
+    /already has this line/,
+  );
   for (const host of ['localhost', '127.0.1.1', '0.0.0.0'])
     assert.throws(() => plan({ joining: { ...server(4), host } }), /use (the|its) host name/);
 });
@@ -92,8 +94,24 @@ test('a newcomer may have the address only of the stopped server that it replace
   assert.equal(plan({ joining: { ...joining, quorumPort: 3, electionPort: 4 } }).length, 1);
 });
 
-test('after an interrupted replacement, the refusal names the step that is left', () => {
-  assert.throws(() => plan({ leaving: 1, joining: server(3) }), /picket members remove 1$/);
+test('a fourth voter beside a dead one is a risk', () => {
+  const servers = [...THREE, server(4, 'observer')];
+  assert.equal(plan({ promoted: 4 }, { servers, down: 3 }).at(-1), 'server 3 is offline');
+  assert.equal(plan({ joining: server(4) }, { down: 3 }).at(-1), 'server 3 is offline');
+  assert.equal(plan({ joining: server(5) }, { servers: [...THREE, server(4)], down: 3 }).length, 1);
+  assert.deepEqual(plan({ promoted: 4 }, { servers: servers.toSpliced(2, 1) }), [
+    'promoted server 4 after 4',
+  ]);
+});
+
+test('a repeated command takes the steps that are left', () => {
+  const repeat = (sids: number[]) =>
+    plan({ leaving: 3, joining: server(4) }, { servers: sids.map((sid) => server(sid)) });
+  assert.deepEqual(repeat([1, 2, 3, 4]), ['removed server 3 after 4']);
+  assert.deepEqual(repeat([1, 2]), ['added server 4 after 4']);
+  assert.deepEqual(repeat([1, 2, 4]), []);
+  assert.deepEqual(plan({ promoted: 2 }), []);
+  assert.deepEqual(plan({ joining: server(2) }), []);
   assert.throws(() => plan({ leaving: 1, joining: MOVED }), /use another id$/);
   assert.throws(() => plan({ leaving: 9, joining: server(4) }), /picket members add$/);
   assert.throws(() => plan({ promoted: 4 }), /picket members add$/);
