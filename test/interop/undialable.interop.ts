@@ -6,7 +6,7 @@ import { claimMembers, PicketEnsemble } from '../helpers/servers/picket.ts';
 import { claimPorts } from '../helpers/system/processes.ts';
 import { interopTest } from './harness.ts';
 
-interopTest('a ZooKeeper server leads instead of an undialable Picket server', ['zookeeper'], async () => {
+interopTest('ZooKeeper leads instead of an undialable Picket server', ['zookeeper'], async () => {
   const [closedPort = 0] = await claimPorts(1);
   const quorumPortOf = ({ sid, quorumPort }: ServerLine) => (sid === 2 ? closedPort : quorumPort);
   // With two voters, no election can finish without the undialable one.
