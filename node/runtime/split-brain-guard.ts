@@ -100,11 +100,12 @@ export class SplitBrainGuard {
    * wait, lost boards that start together could elect a leader first.
    */
   start(onCleared: () => void): void {
-    const { config, clock } = this.options;
+    const { config, clock, zab } = this.options;
     this.onCleared = onCleared;
     if (!this.mayVote) this.options.step({ type: 'abstain' });
     this.cancelTimer = clock.after(START_WAIT_MS, () => clock.afterIteration(() => this.clear()));
-    this.probe(config.servers.map(({ sid }) => sid));
+    const known = zab.configurations?.knownServers(false) ?? config.servers;
+    this.probe(known.map(({ sid }) => sid));
   }
 
   stop(): void {
@@ -152,8 +153,9 @@ export class SplitBrainGuard {
   private probe(sids: readonly number[]): void {
     const { config, net } = this.options;
     if (net === null) return this.clear();
-    const others = config.servers.map(({ sid }) => sid).filter((sid) => sid !== config.sid);
-    const due = others.filter((sid) => sids.includes(sid) && !this.pendingSids.has(sid));
+    const due = [...new Set(sids)].filter(
+      (sid) => sid !== config.sid && !this.pendingSids.has(sid),
+    );
     for (const sid of due) this.pendingSids.add(sid);
     for (const sid of due) net.ensembleProbe.ask(sid, (report) => this.onResponse(sid, report));
     if (this.pendingSids.size === 0) this.clear();

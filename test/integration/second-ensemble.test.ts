@@ -178,7 +178,8 @@ test('lost servers that have met their successor stay out until the recovery is 
   for (const hasSurvivor of [true, false]) {
     await startAll(ensemble, [2, 3]);
     for (const sid of [2, 3]) {
-      await awaitStatus(ensemble, sid, advice);
+      const { output } = await awaitStatus(ensemble, sid, advice);
+      assert.doesNotMatch(output, /picket recover|zoo\.cfg\./);
       assert.equal(await ensemble.mode(sid), undefined);
     }
     await killAll(ensemble, [2, 3]);

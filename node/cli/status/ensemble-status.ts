@@ -173,6 +173,9 @@ function findForeignServers(
     const [ensembleId, ownId] = [other.ensembleId, own.ensembleId];
     if (ownId === undefined || ensembleId === undefined || ensembleId === ownId) return [];
     const relation = relationOf({ ...other, id: ensembleId }, { ...own, id: ownId });
+    // A lost server is not a member of the recovered ensemble, and reports its own remedy.
+    if (relation === 'predecessor' && !own.boards.some(({ sid }) => sid === other.askedSid))
+      return [];
     return { sid: other.askedSid, ensembleId, ...(relation && { relation }) };
   });
 }

@@ -150,7 +150,11 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
   if (toldBySid !== askedSid) {
     yield `The queried server ${askedSid} has no leader; this view is from server ${toldBySid}.`;
   }
-  if (waitsFor !== undefined) yield `Server ${askedSid} is not serving: ${waitsFor}.`;
+  if (waitsFor !== undefined) {
+    // A period would be copied along with a command.
+    const end = /: picket [^;]*$/.test(waitsFor) ? '' : '.';
+    yield `Server ${askedSid} is not serving: ${waitsFor}${end}`;
+  }
   const unreported = boards.filter(({ role, health }) => health === null && role !== 'offline');
   for (const isServing of [true, false]) {
     const sids = unreported

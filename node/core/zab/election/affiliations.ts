@@ -19,6 +19,7 @@ import {
   isFreshRestore,
   relationOf,
 } from '../identity.ts';
+import type { Configurations } from '../membership/configurations.ts';
 import type { MembershipMemory } from '../membership-memory.ts';
 import type { QuorumVerifier } from '../quorum-verifier.ts';
 import { AMNESIAC_ZXID, type HistorySummary, type Notification, PeerState } from './vote.ts';
@@ -33,6 +34,7 @@ interface AffiliationContext {
   readonly config: { readonly sid: number; readonly verifier: QuorumVerifier };
   readonly identity: EnsembleIdentity;
   readonly members: MembershipMemory;
+  readonly configurations: Configurations | null;
   readonly nowMs: number;
   log(level: 'warn', text: string): void;
 }
@@ -72,7 +74,10 @@ export class Affiliations {
     const { identity, config, nowMs } = this.ctx;
     const isForeign = areForeign(identity.current, notification.ensemble);
     if (!config.verifier.isParticipant(from) && !config.verifier.observers.has(from)) {
-      return isForeign;
+      // A former member that is added again finds the current members only in its zoo.cfg.
+      const isInFile = this.ctx.configurations?.file.servers.some(({ sid }) => sid === from);
+      if (this.isForeign(from) && !isForeign) this.lastVotes.delete(from);
+      if (!isForeign || !isInFile || notification.state === PeerState.looking) return isForeign;
     }
     if (isForeign && !this.isForeign(from)) {
       const ids = `${notification.ensemble?.id}, not ${identity.current?.id}`;
