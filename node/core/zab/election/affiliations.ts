@@ -151,14 +151,6 @@ export class Affiliations {
     return identity.knowsItsPeers && members.isQuorum(present);
   }
 
-  /** A vote without an incarnation is taken to be ZooKeeper's. Disconnected servers are ignored. */
-  get isZooKeeperLooking(): boolean {
-    return [...this.lastVotes.values()].some(
-      ({ notification: { state, boot }, atMs }) =>
-        state === PeerState.looking && boot === undefined && Number.isFinite(atMs),
-    );
-  }
-
   /** The next time at which `mayElect` can change without new input. */
   get dueMs(): number {
     const { identity, nowMs } = this.ctx;
