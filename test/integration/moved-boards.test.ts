@@ -136,10 +136,20 @@ describe('moved boards', { skip: namespacesSkipReason(), timeout: 300_000 }, () 
     await stop([1]);
     await move([2, 3], [22, 42, 43]);
     await awaitServing([2, 3]);
-    const recover = ['recover', fileOf(1), '--off', 'server.2,server.3', '--yes'];
+    const recover = ['recover', fileOf(1), '--off', '10.99.0.1,10.99.0.33', '--yes'];
     assert.match(await run(1, recover, ExitCode.notRecovered), /nothing to recover/);
     configure([22, 1, 33], [1]);
     const named = [...recover, '--server', '10.99.0.42'];
     assert.match(await run(1, named, ExitCode.notRecovered), /nothing to recover/);
+  });
+
+  it('recovers a moved board at its new address', async () => {
+    await stop(ALL);
+    await board(1).assignAddresses(51);
+    configure([51, 42, 43], [1]);
+    await run(1, ['recover', fileOf(1), '--off', '10.99.0.1,10.99.0.33', '--yes']);
+    assert.match(fs.readFileSync(fileOf(1), 'utf8'), /^server\.1=10\.99\.0\.51:/m);
+    start([1]);
+    await awaitServing([1]);
   });
 });

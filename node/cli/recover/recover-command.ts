@@ -46,7 +46,7 @@ import { describeEdit, isWritable, planEdits, validateEdits, writeEdit } from '.
 import { type ConfirmationOptions, confirm } from './confirmation.ts';
 import { decide, type RecoveryPlan, type Situation } from './decision.ts';
 import { nextStepLines, planLines, situationLines } from './plan-text.ts';
-import { queryServers, readKnownMembers, readLocalSurvivor } from './survey.ts';
+import { locateKnownMembers, queryServers, readLocalSurvivor } from './survey.ts';
 
 const GENERATED_FILE_ADVICE = 'If it is generated, change its source too, such as the inventory.';
 
@@ -94,7 +94,7 @@ async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> 
     print(['No recovery keeps this server from voting. Nothing was changed.']);
     return ExitCode.ok;
   }
-  const known = readKnownMembers(config);
+  const known = await locateKnownMembers(config);
   const { survivors, outsiders } = await queryServers(target, known.servers, known.onlyInFile);
   const running = [...survivors, ...outsiders].find((it) => it.ensembleId === successor.ensembleId);
   if (running !== undefined) {
@@ -109,7 +109,7 @@ async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> 
 
 /** Used while the local server is running: reports whether it is the next to stop and recover. */
 async function preview(config: PeerConfig, target: Target, locked: Error): Promise<ExitCode> {
-  const known = readKnownMembers(config);
+  const known = await locateKnownMembers(config);
   const { survivors, ...rest } = await queryServers(target, known.servers, known.onlyInFile);
   const own = survivors.find(({ sid }) => sid === config.sid);
   if (own === undefined) throw locked;
@@ -127,7 +127,7 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   inspectDataDirs(config);
   // Throws if the disk is that of another server.
   findJournal(new OsDisk(), journalDirectoryOf(config), config.sid);
-  const known = readKnownMembers(config);
+  const known = await locateKnownMembers(config);
   const local = readLocalSurvivor(config, known);
   const own = { ...local, hasVote: local.hasVote && predictStart(config).kind !== 'wait' };
   const others = known.servers.filter(({ sid }) => sid !== config.sid);

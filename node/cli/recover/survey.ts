@@ -66,7 +66,7 @@ export interface Responses {
 }
 
 /** Safe to call while the local server is running. Throws StorageError. */
-export function readKnownMembers(config: PeerConfig): KnownMembers {
+function readKnownMembers(config: PeerConfig): KnownMembers {
   const stored = config.reconfigEnabled ? tryReadStoredMembership(config) : null;
   const inForce = storedInForce(config, stored) ?? config;
   const pending = parseConfiguration(stored?.pending ?? '');
