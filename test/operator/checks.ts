@@ -6,10 +6,12 @@ import { checkJournalsAgree } from '../../node/lab/checkers/journals.ts';
 import { Violation } from '../../node/lab/checkers/violation.ts';
 import type { Board } from './board.ts';
 import { bringIntoService } from './remedies.ts';
-import { type Site, stopAll, votersOf } from './site.ts';
+import { isQuorum, type Site, stopAll, votersOf } from './site.ts';
 
 /** Each `picket status` is a new process. */
-const STATUS_POLL_MS = 800;
+const STATUS_POLL_MS = 1500;
+/** Voters test one other voter's ports every 8 ticks, so a new fault shows only after a while. */
+const DETECTION_MS = 30_000;
 
 /** Every healthy member serves, has all acknowledged writes, and the lock changes hands. */
 export async function checkService(site: Site): Promise<void> {
@@ -47,16 +49,14 @@ export async function awaitStatus(site: Site, board: Board, pattern: RegExp): Pr
 
 /** Kills as many voters as `picket status` allows: `first` or the leader, then healthy ones. */
 export async function checkTolerance(site: Site, first?: Board): Promise<void> {
-  const headline = /^\w+\. Leader: server (\d+)\. Tolerates (\w+) failures?/;
-  const [claim, leader, count] =
-    headline.exec(await awaitStatus(site, site.console, headline)) ?? [];
-  if (count === 'no') return;
+const { claim, leader, count } = await readTolerance(site);
+if (count === 0) return;
   const rank = (board: Board): number =>
-    [board === first, board.sid === Number(leader), !site.hasFault(board), true].indexOf(true);
+    [board === first, board.sid === leader, !site.hasFault(board), true].indexOf(true);
   const victims = votersOf(site.members)
     .filter((board) => board.isRunning)
     .sort((a, b) => rank(a) - rank(b))
-    .slice(0, Number(count));
+    .slice(0, count);
   await stopAll(victims, 'SIGKILL');
   const sinceMs = performance.now();
   await site.until(
@@ -79,4 +79,18 @@ export async function checkJournals(site: Site): Promise<void> {
     return [sid, { base: history.snapshotZxid, entries: history.txns }] as const;
   });
   checkJournalsAgree(new Map(journals), lastZxid);
+}
+
+/** A claim that counts on a voter with a fault is returned only once that fault should be known. */
+async function readTolerance(site: Site): Promise<{ claim: string; leader: number; count: number }> {
+  const headline = /^\w+\. Leader: server (\d+)\. Tolerates (?:no|(\d+)) failures?/;
+  const voters = votersOf(site.members).filter((board) => !site.hasFault(board));
+  const deadlineMs = performance.now() + DETECTION_MS;
+  for (;;) {
+    const text = await awaitStatus(site, site.console, headline);
+    const [claim = '', leader, count = 0] = headline.exec(text) ?? [];
+    if (isQuorum(site.members, voters.slice(Number(count))) || performance.now() > deadlineMs)
+      return { claim, leader: Number(leader), count: Number(count) };
+    await delay(STATUS_POLL_MS);
+  }
 }
