@@ -115,6 +115,10 @@ const SUITES: Readonly<Record<string, Suite>> = {
     about: 'random maintenance and mistakes on real servers; root [--minutes N --first S --seed S]',
     steps: ['operator/main'],
   },
+  'operator-bugs': {
+    about: 'removes safeguards and checks that the random operator notices; root [BUG...]',
+    steps: ['operator/bugs'],
+  },
   security: {
     about: 'upgrades, TLS stages and key rotations under load, and other long security tests',
     steps: [INSTALL, 'security/mixed-ensembles', 'security/rollout'],

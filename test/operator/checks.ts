@@ -49,8 +49,8 @@ export async function awaitStatus(site: Site, board: Board, pattern: RegExp): Pr
 
 /** Kills as many voters as `picket status` allows: `first` or the leader, then healthy ones. */
 export async function checkTolerance(site: Site, first?: Board): Promise<void> {
-const { claim, leader, count } = await readTolerance(site);
-if (count === 0) return;
+  const { claim, leader, count } = await readTolerance(site);
+  if (count === 0) return;
   const rank = (board: Board): number =>
     [board === first, board.sid === leader, !site.hasFault(board), true].indexOf(true);
   const victims = votersOf(site.members)
@@ -82,7 +82,9 @@ export async function checkJournals(site: Site): Promise<void> {
 }
 
 /** A claim that counts on a voter with a fault is returned only once that fault should be known. */
-async function readTolerance(site: Site): Promise<{ claim: string; leader: number; count: number }> {
+async function readTolerance(
+  site: Site,
+): Promise<{ claim: string; leader: number; count: number }> {
   const headline = /^\w+\. Leader: server (\d+)\. Tolerates (?:no|(\d+)) failures?/;
   const voters = votersOf(site.members).filter((board) => !site.hasFault(board));
   const deadlineMs = performance.now() + DETECTION_MS;

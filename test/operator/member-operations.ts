@@ -1,5 +1,6 @@
 /** Changes of members, roles and addresses. A `stale` change leaves the boards' files outdated. */
 import { Violation } from '../../node/lab/checkers/violation.ts';
+import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import type { Board, CommandResult } from './board.ts';
 import { reconnect, repairAll, restartBoard } from './board-operations.ts';
 import { withClient } from './clients.ts';
@@ -137,10 +138,13 @@ async function reconfigure(
   if (result.code === null) {
     site.count('interrupted: members');
     if ((await readMembers(site, console)) === wanted) return;
-    const rest = /run picket members (.*)/.exec(result.text)?.[1];
-    result = await runMembers(site, console, rest === undefined ? command : splitWords(rest));
-  } else if (result.code !== 0 && site.healthy.length < site.members.size) {
-    if ((await readMembers(site, console)) !== before) expectSuccess(result);
+    result = await runMembers(site, console, remainingStep(result) ?? command);
+    const rest = result.code === ExitCode.invalidInvocation && remainingStep(result);
+    if (rest) result = await runMembers(site, console, rest);
+  }
+  if (result.code !== 0 && site.healthy.length < site.members.size) {
+    if (killAt === undefined && (await readMembers(site, console)) !== before)
+      expectSuccess(result);
     site.count('remedy: repair before a change');
     await repairAll(site);
     result = await runMembers(site, console, command);
@@ -162,6 +166,11 @@ async function runMembers(
   if (!result.text.includes('add --force')) return result;
   site.count('remedy: --force');
   return await console.picket([...args, '--force'], killAt);
+}
+
+function remainingStep({ text }: CommandResult): string[] | undefined {
+  const command = /run picket members (.*)/.exec(text)?.[1];
+  return command === undefined ? undefined : splitWords(command);
 }
 
 async function readMembers(site: Site, board: Board): Promise<string | undefined> {
