@@ -22,10 +22,10 @@ const SLOW = [
   /^integration\/(certificates|client-tls|cluster-tls|secure-commands|authentication)/,
   /^integration\/(mqtt-stream|mqtt-restrictions|registry\.|server-exit-codes)/,
   /^integration\/(library-faults|script-locks|script-znodes|testing-ensemble)/,
-  /^manual\/commands/,
+  /^(manual\/commands|operator\/)/,
 ];
 /** The longest files start first, so that none of them runs alone at the end. */
-const START_ORDER = ['sim/', 'manual/', 'integration/', ''];
+const START_ORDER = ['sim/', 'operator/', 'manual/', 'integration/', ''];
 
 const args = process.argv.slice(2);
 const parts = args.filter((it) => it !== '--slow' && it !== '--interop');

@@ -4,7 +4,7 @@ import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import type { Board, CommandResult } from './board.ts';
 import { reconnect, repairAll, restartBoard } from './board-operations.ts';
 import { withClient } from './clients.ts';
-import { bringIntoService, splitWords } from './remedies.ts';
+import { bringIntoService, runMembers, splitWords, storeAddress } from './remedies.ts';
 import {
   type Choice,
   choice,
@@ -86,15 +86,31 @@ export const move: Operation = (site) =>
       }),
     );
 
-export const moveAll: Operation = (site) => [
-  choice([], async () => {
+/** With `stale`, the new addresses are only in the files. */
+export const moveAll: Operation = (site) => {
+  const renumber = async (): Promise<void> => {
     await stopAll(site.running);
     for (const board of site.memberBoards) await board.moveTo(site.newAddress());
     site.members = new Map(site.members);
     for (const board of site.memberBoards) board.setServerLines(linesOf(site.members));
     await site.start(...site.running);
-  }),
-];
+  };
+  return [
+    choice([], () => renumber().then(() => storeAddresses(site))),
+    choice(['stale'], renumber),
+  ];
+};
+
+/** Runs the commands that `picket check` recommends for the healthy members. */
+async function storeAddresses(site: Site): Promise<void> {
+  await bringIntoService(site, site.healthy);
+  const { text } = await site.console.picket(['check', site.console.files.config]);
+  for (const [command, sid] of text.matchAll(/(?<=picket members )replace (\d+) '.*?'/g)) {
+    if (!site.healthy.some((board) => board.sid === Number(sid))) continue;
+    site.count('remedy: members replace');
+    await reconfigure(site, site.console, site.members, splitWords(command));
+  }
+}
 
 function change(site: Site, args: Choice['args'], next: Members, command: string[]): Choice[] {
   const healthy = site.boards.filter((board) => !site.hasFault(board));
@@ -130,18 +146,26 @@ async function reconfigure(
   next: Members,
   command: string[],
 ): Promise<void> {
-  const wanted = linesOf(next).join();
+  // The stored addresses of the other members may be outdated.
+  const withoutHosts = (lines: string) => lines.replace(/=[\d.]+/g, '');
+  const isDone = (lines: string) =>
+    withoutHosts(lines) === withoutHosts(linesOf(next).join()) &&
+    lines.includes(command.find((word) => word.startsWith('server.')) ?? '');
   const before = await readMembers(site, console);
   const killAt =
-    site.takeInterruption() === undefined ? undefined : /one step is left|waiting|ed server/;
+    site.takeInterruption() === undefined
+      ? undefined
+      : /one step is left|waiting|(added|removed|promoted|made|of) server/;
   let result = await runMembers(site, console, command, killAt);
   if (result.code === null) {
     site.count('interrupted: members');
-    if ((await readMembers(site, console)) === wanted) return;
+    if (isDone(await readMembers(site, console))) return;
     result = await runMembers(site, console, remainingStep(result) ?? command);
     const rest = result.code === ExitCode.invalidInvocation && remainingStep(result);
     if (rest) result = await runMembers(site, console, rest);
   }
+  if (result.code !== 0 && (await storeAddress(site, console, result.text)))
+    result = await runMembers(site, console, command);
   if (result.code !== 0 && site.healthy.length < site.members.size) {
     if (killAt === undefined && (await readMembers(site, console)) !== before)
       expectSuccess(result);
@@ -151,21 +175,8 @@ async function reconfigure(
   }
   expectSuccess(result);
   const after = await readMembers(site, console);
-  if (after !== wanted) throw new Violation('command', `the members are ${after}, not ${wanted}`);
-}
-
-async function runMembers(
-  site: Site,
-  console: Board,
-  command: string[],
-  killAt?: RegExp,
-): Promise<CommandResult> {
-  const { login, config } = console.files;
-  const args = ['members', ...command, '--login-file', login, '--config', config, '--wait', '20s'];
-  const result = await console.picket(args, killAt);
-  if (!result.text.includes('add --force')) return result;
-  site.count('remedy: --force');
-  return await console.picket([...args, '--force'], killAt);
+  if (!isDone(after))
+    throw new Violation('command', `the members are ${after}, not ${linesOf(next)}`);
 }
 
 function remainingStep({ text }: CommandResult): string[] | undefined {
@@ -173,7 +184,7 @@ function remainingStep({ text }: CommandResult): string[] | undefined {
   return command === undefined ? undefined : splitWords(command);
 }
 
-async function readMembers(site: Site, board: Board): Promise<string | undefined> {
+async function readMembers(site: Site, board: Board): Promise<string> {
   let lines: string | undefined;
   await site.until(
     'availability',
@@ -188,7 +199,7 @@ async function readMembers(site: Site, board: Board): Promise<string | undefined
       return lines !== undefined;
     },
   );
-  return lines;
+  return lines ?? '';
 }
 
 function outsiders(site: Site): Board[] {

@@ -59,6 +59,28 @@ export async function runAsAdvised(
   return expectSuccess(result);
 }
 
+export async function runMembers(
+  site: Site,
+  console: Board,
+  command: string[],
+  killAt?: RegExp,
+): Promise<CommandResult> {
+  const { login, config } = console.files;
+  const args = ['members', ...command, '--login-file', login, '--config', config, '--wait', '20s'];
+  const result = await console.picket(args, killAt);
+  if (!result.text.includes('add --force')) return result;
+  site.count('remedy: --force');
+  return await console.picket([...args, '--force'], killAt);
+}
+
+/** Runs the `picket members replace` of a message. False if there is none, or if it fails. */
+export async function storeAddress(site: Site, console: Board, message: string): Promise<boolean> {
+  const command = /picket members (replace \d+ '.*?')/.exec(message)?.[1];
+  if (command === undefined) return false;
+  site.count('remedy: members replace');
+  return (await runMembers(site, console, splitWords(command))).code === 0;
+}
+
 /** The flags with which `picket recover` asks to be run again. */
 export function confirmationIn(text: string): string[] {
   return splitWords(/run this command with: (.*)/.exec(text)?.[1] ?? '');
@@ -93,6 +115,8 @@ async function followAdvice(
   members: Members,
   waitedMs: number,
 ): Promise<boolean> {
+  const other = site.healthy.find((it) => it !== board) ?? board;
+  if (await storeAddress(site, other, message)) return true;
   const args = splitWords(COMMAND.exec(message)?.[1] ?? '');
   const isOutdated = board.serverLines.sort().join() !== linesOf(members).join();
   // `picket members` has asked for this edit. A server that finds no member cannot know of it.
