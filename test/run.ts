@@ -19,6 +19,7 @@ const SLOW = [
   /^integration\/(released-|server-damage|zkserver-script|throttles|local-sessions)/,
   /^integration\/(power\.|relays|host-sensors|supervisor-firmware)/,
   /^integration\/(backup-restore|recover|fault-history|doctor|reconfiguration)/,
+  /^integration\/(second-ensemble|restore-safety|moved-boards|undialable-server)/,
   /^integration\/(certificates|client-tls|cluster-tls|secure-commands|authentication)/,
   /^integration\/(mqtt-stream|mqtt-restrictions|registry\.|server-exit-codes)/,
   /^integration\/(library-faults|script-locks|script-znodes|testing-ensemble)/,

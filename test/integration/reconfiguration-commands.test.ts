@@ -75,6 +75,7 @@ describe('picket members', { timeout: 300_000 }, () => {
       ExitCode.unreachable,
       /server 5 has the ports \d+:\d+ in its zoo.cfg, not/,
     ]);
+    await assertMembers(['promote', '3'], [ExitCode.invalidInvocation, /has been made already/]);
     await assertMembers(
       ['replace', '3', linesOf([{ ...absent, sid: 3 }])],
       [ExitCode.invalidInvocation, /3 is still serving; stop it first/],

@@ -57,7 +57,8 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
       actual.filter(({ sid }) => online.has(sid)),
     );
     const steps = planChange(base, online, { ...request, joining });
-    if (steps.length === 0) printNotice('this change has been made already');
+    if (steps.length === 0)
+      throw new Failure('this change has been made already; nothing is left to do');
     const undialable = actual.filter((it) => it.failoverRisk).map(({ sid }) => sid);
     const domains = readDomains(options.config, joining);
     const risks = findRisks(current, online, steps, domains, undialable);
