@@ -2,11 +2,17 @@
 import type { LinkFault } from '../link-faults.ts';
 import { generateLinkPlan } from '../link-plans.ts';
 import type { Plan } from '../plan.ts';
-import type { Bug } from './bug.ts';
+import type { Bug, Patch } from './bug.ts';
 
 function only(kind: LinkFault['kind']): (plan: Plan) => Plan {
   return ({ seed }) => generateLinkPlan(seed, 30_000, [kind]);
 }
+
+const NEVER_SUSPENDED: Patch = {
+  file: 'core/zab/election/undialable-leaders',
+  from: 'failures.count >= FAILURES_MIN || isConclusive',
+  to: 'false',
+};
 
 export const LINK_BUGS: readonly Bug[] = [
   {
@@ -47,11 +53,19 @@ export const LINK_BUGS: readonly Bug[] = [
     narrow: only('freezeFollower'),
   },
   {
+    name: 'undialable-leader-reelected',
+    description: 'a server whose quorum port is blocked wins every election',
+    ...NEVER_SUSPENDED,
+    seedsMax: 50,
+    narrow: only('blockPort'),
+  },
+  {
     name: 'copy-is-elected',
     description: 'a server that is unreachable at its configured address is elected repeatedly',
     file: 'net/peer/election-port',
     from: 'slot.cancelRecheck !== null && vote.leader === slot.sid',
     to: 'false',
+    extraPatch: NEVER_SUSPENDED,
     seedsMax: 30,
     narrow: only('clone'),
   },

@@ -41,8 +41,8 @@ export const MEMBERS_BUGS: readonly Bug[] = [
     file: 'core/zab/membership-memory',
     from: 'this.lists = [...this.lists, list];',
     to: 'this.lists = [list];',
-    test: 'unit/core/zab/membership-memory',
-    seedsMax: 0,
+    narrow: staleConfigPlan,
+    seedsMax: 5,
   },
   {
     name: 'memory-of-followers-ignored',

@@ -24,8 +24,7 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
     file: 'core/zab/leader/leader',
     from: "if (this.phase === 'broadcast')\n                this.sendUpToDate(handler);",
     to: 'this.sendUpToDate(handler); if (false) {}',
-    test: 'unit/core/zab/leader-sync',
-    seedsMax: 0,
+    seedsMax: 5,
   },
   {
     name: 'difference-compared-by-numbers',
