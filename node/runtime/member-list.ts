@@ -6,6 +6,7 @@ import {
   describeMove,
   describeOverride,
   memberLines,
+  replaceCommand,
   withMembers,
 } from '../config/members-in-force.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
@@ -60,6 +61,8 @@ export class MemberList {
   private servedHost: string | undefined;
   /** The host of this server's line in zoo.cfg, once it is known to be this machine. */
   private ownHostInFile: string | undefined;
+  /** The stored lines whose address was tested while the member's election link was up. */
+  private readonly testedLines = new WeakSet<ServerSpec>();
   /** Null unless `locate` is scheduled or running. */
   private cancelLocate: Cancel | null = null;
   private isClosed = false;
@@ -94,6 +97,13 @@ export class MemberList {
       host = '',
     } = findServer(this.file, this.file.sid) ?? {};
     return { quorumPort, electionPort, ...(host === this.ownHostInFile && { host }) };
+  }
+
+  /** The remedy if this machine has its address in zoo.cfg, but waits for the stored one. */
+  get moveAdvice(): string | null {
+    const own = this.possibleMoves.find(({ stored }) => stored.sid === this.file.sid);
+    if (own === undefined || own.inFile.host !== this.ownHostInFile) return null;
+    return `if this server has moved, run on a serving board: ${replaceCommand(own.inFile)}`;
   }
 
   get text(): string {
@@ -169,7 +179,7 @@ export class MemberList {
 
   /** Finds out which members have moved, and applies their addresses. */
   private async locate(): Promise<void> {
-    const { config, configurations, net, log } = this.parts;
+    const { config, configurations, net, zab, log } = this.parts;
     const { committed } = configurations;
     const possible = this.possibleMoves;
     const own = possible.find(({ stored }) => stored.sid === config.sid);
@@ -181,7 +191,12 @@ export class MemberList {
         const { sid } = move.stored;
         const conflict = net.election.idConflicts.find((it) => it.sid === sid);
         const isFound = net.election.isUp(sid) && conflict === undefined;
-        if (isFound && (this.isApplied(move) || !isFileNewer)) return this.isApplied(move);
+        if (isFound && this.isApplied(move)) return true;
+        // A link alone does not prove the stored address: a joining server dials the file's first.
+        if (isFound && !isFileNewer && zab.isServing) {
+          if (this.testedLines.has(move.stored)) return false;
+          this.testedLines.add(move.stored);
+        }
         // After a swap both addresses answer. The member's own connection shows which is right.
         const isSwapped =
           isTaken(move, possible) &&

@@ -259,7 +259,9 @@ export class PeerRuntime {
       blockedBy: () => {
         const address = net?.pendingReason ?? null;
         if (address === null) return this.splitBrainGuard.waitReason ?? this.monitor.waitReason;
-        return `waiting for the address of server ${config.sid} (from myid): ${address}`;
+        const reason = `waiting for the address of server ${config.sid} (from myid): ${address}`;
+        const advice = this.memberList?.moveAdvice;
+        return advice ? `${reason}; ${advice}` : reason;
       },
       refusals: () => this.dialRefusals,
       redial: () => net?.election.redial(zab.verifier.participants),

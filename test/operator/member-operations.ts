@@ -163,6 +163,8 @@ async function reconfigure(
     result = await runMembers(site, console, remainingStep(result) ?? command);
     const rest = result.code === ExitCode.invalidInvocation && remainingStep(result);
     if (rest) result = await runMembers(site, console, rest);
+    // The killed command's last request may have been committed only just now.
+    if (result.code !== 0 && isDone(await readMembers(site, console))) return;
   }
   if (result.code !== 0 && (await storeAddress(site, console, result.text)))
     result = await runMembers(site, console, command);
@@ -173,7 +175,11 @@ async function reconfigure(
     await repairAll(site);
     result = await runMembers(site, console, command);
   }
-  expectSuccess(result);
+  const printed: string[] = expectSuccess(result).match(/^server\..*/gm) ?? [];
+  for (const [board, role] of next) {
+    if (site.hasFault(board) || printed.includes(lineOf(board, role))) continue;
+    throw new Violation('advice', `the lines for zoo.cfg lack ${lineOf(board, role)}: ${printed}`);
+  }
   const after = await readMembers(site, console);
   if (!isDone(after))
     throw new Violation('command', `the members are ${after}, not ${linesOf(next)}`);

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import process from 'node:process';
 import { readConfig, readConfigText } from '../../config/load-config.ts';
-import { memberLines } from '../../config/members-in-force.ts';
+import { memberLines, replaceCommand } from '../../config/members-in-force.ts';
 import { normalizePunctuation } from '../../config/text-file.ts';
 import type { Domains } from '../../core/boards/domains.ts';
 import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
@@ -59,6 +59,16 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     const steps = planChange(base, online, { ...request, joining });
     if (steps.length === 0)
       throw new Failure('this change has been made already; nothing is left to do');
+    // A member may serve at a new address that is only in the files so far.
+    const located = (server: ServerSpec): ServerSpec => {
+      const { host } = actual.find(({ sid }) => sid === server.sid) ?? server;
+      return server.sid === joining?.sid ? server : { ...server, host };
+    };
+    const promoted = current.servers.find(({ sid }) => sid === request.promoted);
+    if (promoted !== undefined && located(promoted).host !== promoted.host) {
+      const remedy = `first store its address with ${replaceCommand(located(promoted))}`;
+      throw new Failure(`server ${promoted.sid} has moved; ${remedy}`);
+    }
     const undialable = actual.filter((it) => it.failoverRisk).map(({ sid }) => sid);
     const domains = readDomains(options.config, joining);
     const risks = findRisks(current, online, steps, domains, undialable);
@@ -90,7 +100,8 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
       ensemble.expectAt(moved);
       await awaitServing(ensemble, moved, options.wait);
     }
-    const lines = memberLines(steps.at(-1)?.members ?? current);
+    const last = steps.at(-1)?.members ?? current;
+    const lines = memberLines({ ...last, servers: last.servers.map(located) });
     printNotice('put these lines into zoo.cfg on every board; no restart is needed');
     process.stdout.write(`${lines.join('\n')}\n`);
     return ExitCode.ok;
