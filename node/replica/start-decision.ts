@@ -96,13 +96,13 @@ export function formatObstacle({ reason, remedy }: Omit<Obstacle, 'key'>): strin
 
 /** The remedy ends with a command, so that it can be copied. */
 export function explainSuccessor(config: PeerConfig, successor: SuccessorEnsemble): Obstacle {
-  const { sid, ensembleId, listsThisServer } = successor;
+  const { reportedBy, ensembleId, listsThisServer } = successor;
   const file = path.resolve(config.file);
   return {
     key: 'dataDir',
     reason:
       "this server's data belongs to an ensemble that a recovery has replaced with " +
-      `${ensembleId}, as reported by server ${sid}`,
+      `${ensembleId}, as reported by server ${reportedBy}`,
     remedy: listsThisServer
       ? `to join it, stop this server and run: picket recover ${shellQuote(file)}`
       : 'to keep the data and add this server as a new member, stop it and run: ' +

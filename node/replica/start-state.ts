@@ -23,6 +23,10 @@ export function readStartState(
     voters,
     hasBootstrapMarker: hasBootstrapMarker(disk, dataDir),
     hasMyId: disk.listSync(dataDir).includes('myid'),
-    successor: readSuccessor(disk, dataDir, peekEnsembleId(disk, directories)),
+    // The file may outlive a journal that was deleted by hand.
+    successor:
+      hasVote || hasTransactions
+        ? readSuccessor(disk, dataDir, peekEnsembleId(disk, directories))
+        : null,
   };
 }

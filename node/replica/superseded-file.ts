@@ -3,6 +3,7 @@
  * ensemble. It keeps the server from voting, so that lost boards cannot form their old quorum while
  * the survivors are unreachable. It applies only to the ensemble id that it names.
  */
+import { isEnsembleIdText } from '../core/zab/identity.ts';
 import type { Disk } from '../log/disk.ts';
 import { fieldOf, readStateLines } from './state-file.ts';
 
@@ -10,23 +11,24 @@ export const SUPERSEDED_FILE_NAME = 'superseded';
 
 export interface SuccessorEnsemble {
   readonly ensembleId: string;
-  /** The member that reported it. */
-  readonly sid: number;
+  /** The sid of the member that reported it, for messages. */
+  readonly reportedBy: string;
   /** This server is among its members, as a survivor that has not been recovered yet. */
   readonly listsThisServer: boolean;
 }
 
-/** `ownId` is this server's settled ensemble id. */
+/** `ownId` is this server's settled ensemble id. If either id is unreadable, the file applies. */
 export function readSuccessor(
   disk: Disk,
   dataDir: string,
   ownId: string | null,
 ): SuccessorEnsemble | null {
-  const lines = readStateLines(disk, dataDir, SUPERSEDED_FILE_NAME) ?? [];
-  if (fieldOf(lines, 'id') !== ownId) return null;
+  const lines = readStateLines(disk, dataDir, SUPERSEDED_FILE_NAME);
+  const id = fieldOf(lines ?? [], 'id');
+  if (lines === null || (ownId !== null && isEnsembleIdText(id) && id !== ownId)) return null;
   return {
-    ensembleId: fieldOf(lines, 'successor'),
-    sid: Number(fieldOf(lines, 'reportedBy')),
+    ensembleId: fieldOf(lines, 'successor') || 'another',
+    reportedBy: fieldOf(lines, 'reportedBy') || '?',
     listsThisServer: fieldOf(lines, 'member') === 'true',
   };
 }
@@ -36,7 +38,7 @@ export function formatSupersededFile(ownId: string, successor: SuccessorEnsemble
     '# A recovery has replaced this ensemble. After undoing it: picket recover FILE --reinstate',
     `id=${ownId}`,
     `successor=${successor.ensembleId}`,
-    `reportedBy=${successor.sid}`,
+    `reportedBy=${successor.reportedBy}`,
     `member=${successor.listsThisServer}\n`,
   ].join('\n');
 }

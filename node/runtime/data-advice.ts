@@ -32,7 +32,7 @@ export function foreignDataReason(
   const remedy = zab.isOutvoted
     ? 'to archive the data and rejoin empty, stop this server and run: ' +
       `${formatSetAsideCommand(config)}`
-    : 'start the other servers to see which data is misplaced, then run picket set-aside there';
+    : 'start any stopped servers, decide which data is misplaced, and run picket set-aside there';
   const ownEnsemble = `${zab.isOutvoted ? 'another ensemble,' : 'ensemble'} ${ensembleId?.id}`;
   return `this server's data belongs to ${ownEnsemble}, and ${foreignSummary}; ${remedy}`;
 }

@@ -75,7 +75,7 @@ export class SplitBrainGuard {
     for (const [sid, { report }] of this.reports) {
       const { ensemble, listsReceiver: listsThisServer } = report;
       if (relationOf(ensemble, this.options.zab.ensembleId) === 'successor')
-        return { ensembleId: ensemble.id, sid, listsThisServer };
+        return { ensembleId: ensemble.id, reportedBy: `${sid}`, listsThisServer };
     }
     return null;
   }
@@ -169,7 +169,7 @@ export class SplitBrainGuard {
       this.record(report);
       const { ensemble, listsReceiver: listsThisServer } = report;
       if (!this.hasServed && this.mayVote && relationOf(ensemble, own) === 'successor')
-        this.supersede(own.id, { ensembleId: ensemble.id, sid, listsThisServer });
+        this.supersede(own.id, { ensembleId: ensemble.id, reportedBy: `${sid}`, listsThisServer });
       // The ensemble has been running, and may need this server for a failover.
       if (ensemble.id === own.id && report.hasServed) this.clear();
     }

@@ -166,8 +166,7 @@ describe('restoring three voters and an observer', () => {
     await Promise.all([restore(1), restore(2), voter, observer]);
     await start(1, 2);
     await withClient(1, (client) => client.create('/new', ''));
-    await kill(2);
-    await start(1, 3, 4);
+    await start(1, 2, 3, 4);
     assert.ok(epochOf(await write(4)) >= 70_000);
     assert.deepEqual([await exists(4, '/new'), await exists(3, '/held')], [true, false]);
   });

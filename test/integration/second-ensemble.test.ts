@@ -174,6 +174,18 @@ test('lost servers that have met their successor stay out until the recovery is 
   const original = fs.readFileSync(first);
   await recoverFirst(ensemble);
   await ensemble.restart(1);
+  // A restore of the recovered ensemble must not forget which one it replaced.
+  const backup = fileOf(ensemble, 1, 'tree.backup');
+  assertExit(
+    await picket('backup', backup, '--config', first, '--allow-same-disk'),
+    ok,
+    /verified/,
+  );
+  await ensemble.kill(1);
+  assertExit(await picket('restore', backup, '--config', first, '--yes'), ok, /restored/);
+  await ensemble.restart(1);
+  await writeTo(ensemble, [1], '/all');
+  const { epoch = 0 } = (await awaitBoards(ensemble, 1)).journal ?? {};
   const advice = /a recovery has replaced with .* set-aside/;
   for (const hasSurvivor of [true, false]) {
     await startAll(ensemble, [2, 3]);
@@ -190,8 +202,11 @@ test('lost servers that have met their successor stay out until the recovery is 
   assertExit(await picket('check', second), ok, advice);
   await awaitFirstFinding({ file: second }, 'foreign-data', advice);
 
+  assertExit(await recover(second), notRecovered, /server 1 has already recovered/);
+  fs.writeFileSync(fileOf(ensemble, 3, 'data/superseded'), '');
+
   fs.writeFileSync(first, original);
-  assertExit(await picket('set-aside', first), ok, /set-aside\.2/);
+  assertExit(await picket('set-aside', first), ok, /set-aside\.3/);
   fs.cpSync(fileOf(ensemble, 1, 'data/set-aside.1'), fileOf(ensemble, 1, 'data'), {
     recursive: true,
   });
@@ -199,7 +214,11 @@ test('lost servers that have met their successor stay out until the recovery is 
   assertExit(await recover(second, ['--reinstate']), ok, /votes again/);
   await ensemble.restart(2);
   assert.deepEqual(await listRoot(ensemble, 1), ['all']);
-  assert.equal(await ensemble.mode(3), undefined);
+  assert.match((await awaitBoards(ensemble, 3)).waitsFor ?? '', /a recovery has replaced/);
+
+  await recoverFirst(ensemble);
+  await ensemble.restart(1);
+  assert.ok(((await awaitBoards(ensemble, 1)).journal?.epoch ?? 0) > epoch);
 });
 
 test('a successor without the cluster key stops nobody', async (t) => {

@@ -69,10 +69,7 @@ describe('an SD card from another ensemble', () => {
     for (const board of [one, three]) board.start();
     await boards.runFor(2000);
     for (const { peer } of [one, three]) {
-      assert.match(
-        peer?.waitReason ?? '',
-        /start the other servers to see which data is misplaced/,
-      );
+      assert.match(peer?.waitReason ?? '', /decide which data is misplaced/);
     }
   });
 

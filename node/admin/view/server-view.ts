@@ -3,6 +3,7 @@
  * `four-letter.ts` and `prometheus.ts`. It must never modify the server, expose a secret, or block
  * clients with a long response.
  */
+
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -11,6 +12,7 @@ import { configText, sharedSettings } from '../../config/config-text.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
+import { isFreshRestore } from '../../core/zab/identity.ts';
 import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { openFilesMax } from '../../net/open-files.ts';
 import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
@@ -150,7 +152,12 @@ function recoveryView(
   context: ViewContext,
 ): Pick<BoardsView, 'journal' | 'recovery'> {
   const { history, ensembleId, mustResync } = peer;
-  const journal = { epoch: history.currentEpoch, zxid: history.last, isDiverged: mustResync };
+  const journal = {
+    epoch: history.currentEpoch,
+    zxid: history.last,
+    isDiverged: mustResync,
+    ...(isFreshRestore(ensembleId) && { isRestored: true }),
+  };
   if (!context.origin || context.origin.id !== ensembleId?.id) return { journal };
   const { id: _, ...origin } = context.origin;
   const isPending = history.currentEpoch <= ensembleId.epoch;

@@ -64,6 +64,8 @@ export interface JournalView {
   readonly zxid: Zxid;
   /** This server's tree differed from the quorum's, and has not been replaced yet. */
   readonly isDiverged: boolean;
+  /** Present while the data comes from `picket restore`, and has had no leader since. */
+  readonly isRestored?: boolean;
 }
 
 export interface RecoveryView extends RecoveryOrigin {

@@ -25,13 +25,13 @@ import { shellQuote } from '../../formats/shell-quote.ts';
 import { StorageError } from '../../log/errors.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { isFile } from '../storage/config-directories.ts';
+import { readFormerData } from '../storage/former-data.ts';
 import { describeReconfiguration } from '../storage/import-command.ts';
 import { Progress } from '../storage/progress.ts';
 import { predictStartAfter } from '../storage/start-prediction.ts';
 import { runTool, ToolError } from '../storage/tool-errors.ts';
 import { listBackups } from './backup-names.ts';
 import { describeBackup } from './backup-text.ts';
-import { readFormerData } from './former-data.ts';
 import { checkTarget, replaceData } from './restore-target.ts';
 import { endSessions, planRestoredState } from './restored-state.ts';
 

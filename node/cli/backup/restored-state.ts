@@ -7,11 +7,11 @@ import type { BackupSummary } from '../../apache/backup-file.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
-import { ENSEMBLE_ID_DIGITS, withRestore } from '../../core/zab/identity.ts';
+import { ENSEMBLE_ID_DIGITS, withPreviousIds, withRestore } from '../../core/zab/identity.ts';
 import { skipEpochs } from '../../core/zab/leader/epoch-choice.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
+import type { FormerData } from '../storage/former-data.ts';
 import type { InitialState } from '../storage/write-picket-data.ts';
-import type { FormerData } from './former-data.ts';
 
 export function planRestoredState(
   config: PeerConfig,
@@ -24,6 +24,7 @@ export function planRestoredState(
     .digest('hex')
     .slice(0, ENSEMBLE_ID_DIGITS);
   const id = randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex');
+  const placeholder = withPreviousIds({ id, isSettled: false, epoch: 0 }, former.previousIds);
   const promise = Math.max(skipEpochs(Math.max(backup.epoch, former.epoch)), minEpoch - 1);
   // A leader ignores an observer's promise, so a higher one than the voters' would lock it out.
   const isObserver = findServer(config, config.sid)?.role === 'observer';
@@ -31,7 +32,7 @@ export function planRestoredState(
     acceptedEpoch: isObserver ? backup.epoch : promise,
     // Elections compare this epoch. If it were raised, the backup would beat intact data.
     currentEpoch: backup.epoch,
-    ensemble: withRestore({ id, isSettled: false, epoch: 0 }, fingerprint, former.ensembleIds),
+    ensemble: withRestore(placeholder, fingerprint, former.ensembleIds),
   };
 }
 

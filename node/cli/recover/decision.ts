@@ -78,6 +78,13 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
       NOTHING_TO_RECOVER,
     );
 
+  const restored = all.filter((it) => it.isRestored).map(({ sid }) => sid);
+  if (restored.length > 0 && all.some((it) => it.ensembleId !== null)) {
+    const servers = formatServers(restored);
+    const remedy = `Restore it on the others too, or run picket set-aside on ${servers} and retry`;
+    return refuse(`a backup was restored only on ${servers}`, remedy);
+  }
+
   // If this server is recovered, ignore the voter lists and votes of unrecovered survivors.
   const isPending = own.recovery?.isPending === true;
   const peers = isPending ? related.filter((it) => it.ensembleId === own.ensembleId) : related;

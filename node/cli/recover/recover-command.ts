@@ -145,6 +145,15 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   const members = membersOf(plan.members);
   const edits = planEdits(config, members);
   print(planLines(situation, decision, members, edits));
+  const { successor } = readLocalState(config);
+  if (successor !== null && plan.isSource) {
+    const warning = `server ${successor.reportedBy} has already recovered this ensemble.`;
+    print([
+      `Warning: ${warning}`,
+      'Continue only if the recovered ensemble is lost too, with all its writes.',
+      '',
+    ]);
+  }
   validateEdits(config, edits);
   const readOnly = edits.find((edit) => !isWritable(edit));
   if (readOnly !== undefined && !areMembersInJournal(config, plan)) {

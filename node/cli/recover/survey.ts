@@ -1,7 +1,9 @@
 /** Finds out which servers have survived, and what data each has. It changes nothing. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { BrdsResponse, JournalView, RecoveryView } from '../../admin/words/boards.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { isFreshRestore } from '../../core/zab/identity.ts';
 import {
   findServer,
   formatMembership,
@@ -23,6 +25,7 @@ import { findMoves } from '../../runtime/moved-servers.ts';
 import { probePort } from '../connection/probe-port.ts';
 import type { Target } from '../connection/target.ts';
 import { EnsembleAccess, queryEndpoint } from '../members/ensemble-access.ts';
+import { readFormerData } from '../storage/former-data.ts';
 import { readHistory, tryReadStoredMembership } from '../storage/picket-data.ts';
 
 export interface Survivor extends JournalView {
@@ -37,7 +40,7 @@ export interface Survivor extends JournalView {
   /** The server's current and remembered voter lists. It needs a quorum of each one. */
   readonly lists: readonly VoterList[];
   readonly recovery?: RecoveryView | undefined;
-  /** The server's acceptedEpoch. Known only for a stopped local server. */
+  /** The highest promise, also in set-aside data. Known only for a stopped local server. */
   readonly promisedEpoch?: number;
   /** When its last transaction was proposed. Known only for a stopped local server. */
   readonly lastWriteMs?: number | undefined;
@@ -123,7 +126,8 @@ export function readLocalSurvivor(config: PeerConfig, known: KnownMembers): Surv
     version: known.version,
     lists: known.lists,
     recovery: hasOrigin ? { ...origin, members, isPending: epoch <= ensemble.epoch } : undefined,
-    promisedEpoch: history?.promisedEpoch ?? 0,
+    promisedEpoch: Math.max(history?.promisedEpoch ?? 0, readFormerData(config).epoch),
+    ...(isFreshRestore(ensemble) && { isRestored: true }),
     lastWriteMs,
     previousIds: ensemble?.previousIds,
   };

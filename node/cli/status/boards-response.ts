@@ -136,10 +136,17 @@ function decodeReconfigured({ reconfigured }: Fields): Pick<BrdsResponse, 'recon
 }
 
 function decodeJournal({ journal }: Fields): Pick<BrdsResponse, 'journal'> {
-  const { epoch: rawEpoch, zxid: rawZxid, isDiverged } = asObject(journal);
+  const { epoch: rawEpoch, zxid: rawZxid, isDiverged, isRestored } = asObject(journal);
   const [epoch, zxid] = [decodeCount(rawEpoch), decodeCount(rawZxid)];
   if (epoch === null || zxid === null) return {};
-  return { journal: { epoch, zxid, isDiverged: isDiverged === true } };
+  return {
+    journal: {
+      epoch,
+      zxid,
+      isDiverged: isDiverged === true,
+      ...(isRestored === true && { isRestored }),
+    },
+  };
 }
 
 function decodeRecovery({ recovery }: Fields): Pick<BrdsResponse, 'recovery'> {

@@ -90,6 +90,15 @@ test('the source has the highest epoch, then the highest zxid, of the usable dat
   assert.match(reasonOf(decideFor(5, [{ sid: 1 }, informed])), /more recent list/);
 });
 
+test('a freshly restored server is no part of the old quorum', () => {
+  const restored = { sid: 3, ensembleId: null, isRestored: true };
+  for (const servers of [
+    [{ sid: 1 }, restored],
+    [restored, { sid: 1 }],
+  ])
+    assert.match(reasonOf(decideFor(3, servers)), /set-aside on server 3/);
+});
+
 test('the founders are the smallest quorum with the source, and empty servers come last', () => {
   const servers = [{ sid: 5 }, ...[1, 2, 3].map((sid) => ({ sid, ...EMPTY })), { sid: 4 }];
   const { plan, missing } = accepted(decideFor(5, servers));

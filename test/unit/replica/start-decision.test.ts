@@ -37,7 +37,7 @@ const STATES: StartState[] = product({
   voters: [[], ['1'], ['1:2:3'], ['1:2:3', '1']],
   hasBootstrapMarker: BOTH,
   hasMyId: BOTH,
-  successor: [null, { ensembleId: '0123456789abcdef', sid: 2, listsThisServer: false }],
+  successor: [null, { ensembleId: '0123456789abcdef', reportedBy: '2', listsThisServer: false }],
 });
 
 const CASES = product({

@@ -11,7 +11,7 @@
  * id therefore stays with the history through disk replacements and membership changes.
  */
 import type { ZabContext } from '../context.ts';
-import { areForeign, type EnsembleId, isFreshRestore } from '../identity.ts';
+import { areForeign, type EnsembleId, isFreshRestore, withPreviousIds } from '../identity.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
 export class IdAgreement {
@@ -63,12 +63,14 @@ export class IdAgreement {
     const [latest] = reports.filter((it) => !isFreshRestore(it)).sort((a, b) => b.epoch - a.epoch);
     const restore = identity.current?.restore;
     this.hasProposed = true;
-    this.publish({
+    const previousIds = new Set(reports.flatMap((it) => it.previousIds ?? []));
+    const proposal = {
       id: latest?.id ?? config.newEnsembleId,
       isSettled: false,
       epoch,
       ...(restore && { restore }),
-    });
+    };
+    this.publish(withPreviousIds(proposal, [...previousIds]));
     identity.whenStored(() => this.stored(config.sid));
   }
 

@@ -308,7 +308,10 @@ export class Leader {
       // The learner promised a later epoch to a leader that failed, and cannot follow an earlier
       // one. It can only rejoin the ensemble in a new epoch.
       this.abandonReason = `server ${info.sid} has promised epoch ${info.acceptedEpoch}`;
-      if (handler.isObserver && info.acceptedEpoch > this.ctx.history.acceptedEpoch)
+      // The next quorum may form without this learner. After a restore, it can be thousands of
+      // epochs ahead, and would cause an election for each of them.
+      const isFarAhead = info.ensemble != null && info.acceptedEpoch > this.epoch + 1;
+      if ((handler.isObserver || isFarAhead) && info.acceptedEpoch > this.ctx.history.acceptedEpoch)
         this.ctx.promise(info.acceptedEpoch, () => undefined);
     } else this.sendLeaderInfo(handler);
   }

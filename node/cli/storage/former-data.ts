@@ -1,6 +1,6 @@
 /**
- * Finds the epochs and ensemble ids of the data that a board had before a restore. That data is
- * often damaged, so each file is read on its own, and an unreadable one is skipped.
+ * Finds the epochs and ensemble ids of the data that a board had before a restore or recovery. That
+ * data is often damaged, so each file is read on its own, and an unreadable one is skipped.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -15,13 +15,15 @@ import { OsDisk } from '../../log/os-disk.ts';
 import { snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
 import { ENSEMBLE_FILE_NAME } from '../../replica/ensemble-file.ts';
 import { fieldOf, readStateLines } from '../../replica/state-file.ts';
-import { type PicketDirectories, unlessUnreadable } from '../storage/picket-data.ts';
+import { type PicketDirectories, unlessUnreadable } from './picket-data.ts';
 
 export interface FormerData {
   /** The highest epoch found; 0 if there is no data. */
   readonly epoch: number;
   /** The latest first. */
   readonly ensembleIds: readonly string[];
+  /** What recoveries have replaced. Set-aside data may be of an undone one, and does not count. */
+  readonly previousIds: readonly string[];
 }
 
 const DATA_FOLDER = /^(journal|snapshots|set-aside\.\d+)$/;
@@ -40,7 +42,9 @@ export function readFormerData({ dataDir, dataLogDir }: PicketDirectories): Form
     ...folders.map(readPromisedEpoch),
   ];
   const ensembleIds = [...new Set(ensembles.flatMap(({ ids }) => ids))];
-  return { epoch: Math.max(0, ...epochs), ensembleIds };
+  const current = unlessUnreadable(() => readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME)) ?? [];
+  const previousIds = fieldOf(current, 'previousIds').split(',').filter(isEnsembleIdText);
+  return { epoch: Math.max(0, ...epochs), ensembleIds, previousIds };
 }
 
 function findFolders(directory: string, depth = FOLDER_DEPTH): string[] {
