@@ -34,12 +34,7 @@ export const kill = onSpareBoard(async (site, board) => {
 export const restart: Operation = (site) =>
   site.running.map((board) => choice([board.sid], () => restartBoard(site, board)));
 
-export const killAll: Operation = (site) => [
-  choice([], async () => {
-    await stopAll(site.running, 'SIGKILL');
-    await site.start(...site.running);
-  }),
-];
+export const killAll: Operation = (site) => [choice([], () => killAndStartAll(site))];
 
 export const wipe = onSpareBoard(async (site, board) => {
   await board.stop('SIGKILL');
@@ -73,7 +68,10 @@ export const emptyFile = onSpareBoard(async (site, board) => {
 export const block: Operation = (site) =>
   spareBoards(site).flatMap((board) =>
     (['quorum', 'quorum', 'election'] as const).map((port) =>
-      choice([board.sid, port], () => board.block(PORTS[port])),
+      choice([board.sid, port], async () => {
+        await board.block(PORTS[port]);
+        await electIfFavored(site, board);
+      }),
     ),
   );
 
@@ -90,6 +88,7 @@ export const rotateKey: Operation = (site) =>
           }
           await bringIntoService(site, site.healthy);
         }
+        if (skipped !== undefined) await electIfFavored(site, skipped);
       }),
     ),
   );
@@ -131,6 +130,19 @@ export async function restartBoard(site: Site, board: Board): Promise<void> {
 
 export function spareBoards(site: Site): Board[] {
   return site.running.filter((board) => site.canSpare(board));
+}
+
+/** The highest id wins among equal histories, so a fault there is tested with an election. */
+async function electIfFavored(site: Site, board: Board): Promise<void> {
+  const favored = site.running.findLast((it) => site.members.get(it) === 'participant');
+  if (board !== favored || !site.hasFault(board)) return;
+  await bringIntoService(site, site.healthy);
+  await killAndStartAll(site);
+}
+
+async function killAndStartAll(site: Site): Promise<void> {
+  await stopAll(site.running, 'SIGKILL');
+  await site.start(...site.running);
 }
 
 function onSpareBoard(run: (site: Site, board: Board) => Promise<void>): Operation {

@@ -13,7 +13,7 @@ const SEQUENCES = {
     'found:3:dynamic:tls add:4:observer move-all:stale add:5:participant promote:4 wipe:1',
 };
 
-describe('a random operator', { skip: virtualUnavailableReason() ?? false }, () => {
+describe('a random operator', { concurrency: 2, skip: virtualUnavailableReason() ?? false }, () => {
   for (const seed of SEEDS) {
     it(`keeps one ensemble, every write and one lock holder with seed ${seed}`, async () => {
       const outcome = await runTrial({ steps: { seed, length: LENGTH } });
