@@ -19,8 +19,7 @@ import {
   SUPERSEDED_FILE_NAME,
   type SuccessorEnsemble,
 } from '../replica/superseded-file.ts';
-import type { BoardReports } from './board/board-reports.ts';
-import { ONLINE_ROLES } from './board/board-reports.ts';
+import { type BoardReports, ONLINE_ROLES } from './board/board-reports.ts';
 import { explainSplitBrain, type RivalServer } from './data-advice.ts';
 import type { EnsembleNet } from './ensemble-net.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
