@@ -303,6 +303,11 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     else this.handshake.connect(client, frame);
   }
 
+  /**
+   * Must run before a write of a closed connection is applied, even if the socket has not reported
+   * the close yet. The write would otherwise become an orphan afterward, and take the result of a
+   * later write with the same xid, which would then be resent and applied twice.
+   */
   onClose(connection: ClientConnection): void {
     const client = this.clients.get(connection.id);
     if (client === undefined) return;
@@ -340,10 +345,12 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   applied(applied: AppliedTxn): boolean {
     const { header, txn, result } = applied;
     this.audit?.onApplied(applied);
+    const client = this.bySession.get(header.session);
+    const isClosing = client?.session.isDisconnected === true;
+    if (isClosing) this.onClose(client.session.connection);
     const isOrphan = this.admission.applied(header.session, header.cxid);
     if (txn.type === OpCode.createSession) this.localSessions?.completeUpgrade(header.session);
-    const client = this.bySession.get(header.session);
-    if (client === undefined) return isOrphan;
+    if (client === undefined || isClosing) return isOrphan;
     if (txn.type === OpCode.createSession) {
       if (client.connect !== null) this.handshake.accept(client, header.session);
       return true;

@@ -59,6 +59,7 @@ export interface HandshakeHost {
   localSessionsFor(connection: ClientConnection): LocalSessions | null;
   readonly epoch: number;
   readonly throttle: ConnectionThrottle;
+  onClose(connection: ClientConnection): void;
   nowMs(): number;
   wallMsAt(nowMs: number): number;
   recordLatency(latencyMs: number, isUpdate: boolean): void;
@@ -234,8 +235,11 @@ export class Handshake {
       this.refuse(client);
       return;
     }
-    const previousClient = this.bySession.get(session);
-    previousClient?.session.connection.close('its session was resumed on another connection');
+    const previous = this.bySession.get(session)?.session.connection;
+    if (previous !== undefined) {
+      previous.close('its session was resumed on another connection');
+      this.host.onClose(previous);
+    }
     client.requestedSession = session;
     this.bySession.set(session, client);
     const isLocal = localSessions?.touch(session, client.timeoutMs) === true;

@@ -212,6 +212,21 @@ test('a client that restarts its xids on a new connection gets no mismatched rep
   assert.equal(third.isOpen, false, 'the history cannot distinguish the two writes');
 });
 
+test('a write that is applied while its connection closes does not hide a later one', () => {
+  const harness = new ClientServiceHarness();
+  const first = harness.client();
+  first.send(1, SET);
+  // A real socket reports its close in a later event-loop iteration.
+  const finishClose = first.socket.destroy.bind(first.socket);
+  Object.assign(first.socket, { destroy: () => undefined });
+  const reconnected = harness.resume(first);
+  harness.commitSetData(first, 1, 1);
+  finishClose();
+  reconnected.send(1, SET);
+  harness.commitSetData(first, 1, 2);
+  assert.deepEqual(reconnected.replies(), ['1@4']);
+});
+
 test('handshakes wait, and their session requests are resent', () => {
   const harness = new ClientServiceHarness();
   const [lost, committed, late] = [harness.connect(), harness.connect(), harness.connect()];
