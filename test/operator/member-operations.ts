@@ -160,8 +160,11 @@ async function reconfigure(
   if (result.code === null) {
     site.count('interrupted: members');
     if (isDone(await readMembers(site, console))) return;
+    const announced = /after this one is: picket members (.*)/.exec(result.text)?.[1];
     result = await runMembers(site, console, remainingStep(result) ?? command);
-    const rest = result.code === ExitCode.invalidInvocation && remainingStep(result);
+    const rest =
+      result.code === ExitCode.invalidInvocation &&
+      (remainingStep(result) ?? (announced && splitWords(announced)));
     if (rest) result = await runMembers(site, console, rest);
     // The killed command's last request may have been committed only just now.
     if (result.code !== 0 && isDone(await readMembers(site, console))) return;

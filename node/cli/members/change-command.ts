@@ -88,6 +88,10 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
         await awaitMovable(ensemble, findServer(current, moved.sid) ?? moved, moved, options.wait);
       const voter = awaited && findServer(steps.at(-1)?.members ?? members, awaited.sid);
       if (voter?.role === 'participant') await awaitDialable(ensemble, voter, options.wait);
+      // An interruption can come between the commit and its report. A removed observer's line is
+      // then known nowhere else.
+      const next = steps[index + 1];
+      if (next !== undefined) printNotice(`the step after this one is: ${next.command}`);
       const change = { members: memberLines(members), version };
       // The leader may have changed during the wait, or through the previous step.
       const { leader: server } = await ensemble.findLeader();
