@@ -6,6 +6,7 @@ import { QUORUM_PORT } from './link-faults.ts';
 import type { PortBlock } from './world/sim-network.ts';
 
 const LIMIT_MS = 10_000;
+const ELECTION_PORT = 3888;
 
 async function start(size: number, how: PortBlock, blocked: readonly number[]): Promise<Boards> {
   const boards = new Boards(size);
@@ -93,3 +94,13 @@ for (const how of ['dropped', 'refused'] as const) {
     await assertAllServe(boards);
   });
 }
+
+it('a restarted server joins although it cannot hear one follower of its leader', async () => {
+  const boards = await start(3, 'dropped', []);
+  const { ensemble } = boards;
+  ensemble.network.blockPort(ensemble.board(2).host, ELECTION_PORT, 'dropped');
+  ensemble.board(1).kill();
+  await boards.runFor(1000);
+  ensemble.board(1).start();
+  await assertAllServe(boards);
+});

@@ -43,6 +43,8 @@ export const NOTIFICATION_VERSION = 2;
 
 /** An observer's maximum resend interval, as a multiple of the initial interval. */
 const OBSERVER_RESEND_FACTOR = 10;
+/** How long a peer waits for a quorum of other servers to confirm an existing leader. */
+const FOLLOWERS_WAIT_MS = 2000;
 
 export class Election {
   private readonly config: ElectionConfig;
@@ -50,6 +52,7 @@ export class Election {
   /** Disconnected participants, which cannot vote until they reconnect. */
   private readonly disconnectedSids: ReadonlySet<number>;
   private readonly notify: (to: number, notification: Notification) => void;
+  private readonly countsSelfAtMs: number;
   private round: number;
   private proposal: Vote;
   /** Votes of this round. */
@@ -75,6 +78,7 @@ export class Election {
     notify: (to: number, notification: Notification) => void,
   ) {
     this.config = config;
+    this.countsSelfAtMs = nowMs + FOLLOWERS_WAIT_MS;
     this.round = round;
     this.initial = own;
     this.proposal = own;
@@ -154,7 +158,7 @@ export class Election {
         return this.receiveLooking(from, n, nowMs);
       case PeerState.following:
       case PeerState.leading:
-        return this.receiveOutOfElection(from, n);
+        return this.receiveOutOfElection(from, n, nowMs);
       default:
         return null;
     }
@@ -212,7 +216,7 @@ export class Election {
   }
 
   /** Handles a FOLLOWING or LEADING sender: joins its leader if a quorum and the leader confirm. */
-  private receiveOutOfElection(from: number, n: Notification): Elected | null {
+  private receiveOutOfElection(from: number, n: Notification, nowMs: number): Elected | null {
     const vote = toReceivedVote(n);
     if (n.electionEpoch === this.round) {
       this.received.set(from, vote);
@@ -221,8 +225,12 @@ export class Election {
       }
     }
     this.outOfElection.set(from, vote);
+    // Some followers may be unable to answer, so after a while this peer counts itself too.
+    const supporters = supportersOf(this.outOfElection, vote);
+    if (nowMs >= this.countsSelfAtMs && this.initial.zxid !== AMNESIAC_ZXID)
+      supporters.add(this.config.sid);
     const hasQuorum =
-      this.isSupported(this.outOfElection, vote) ||
+      this.config.verifier.containsQuorum(supporters) ||
       this.config.joinVerifier?.containsQuorum(supportersOf(this.outOfElection, vote)) === true;
     if (hasQuorum && this.isConfirmedByLeader(this.outOfElection, vote)) {
       this.round = n.electionEpoch;
