@@ -62,6 +62,13 @@ export function peekEnsembleId(disk: Disk, { dataDir, dataLogDir }: DataDirs): s
   return isValid && lines.includes('state=settled') && isEnsembleIdText(id) ? id : null;
 }
 
+/** Whether the data was recovered, or was restored and has no settled id yet. */
+export function isRestoredOrRecovered(disk: Disk, dataDir: string): boolean {
+  const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME) ?? [];
+  const isRestored = lines.some((line) => line.startsWith('replacedIds='));
+  return (isRestored && lines.includes('state=provisional')) || readOrigin(disk, dataDir) !== null;
+}
+
 /** Durably creates the marker for a new journal id, which is 32 random hexadecimal digits. */
 export function writeJournalId(disk: Disk, { dataLogDir }: DataDirs, id: string): string {
   const directory = path.join(dataLogDir, 'journal');

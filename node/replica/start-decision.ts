@@ -23,6 +23,8 @@ export interface StartState {
   readonly voters: readonly VoterList[];
   readonly hasBootstrapMarker: boolean;
   readonly hasMyId: boolean;
+  /** Such data remembers no voters until it has served. */
+  readonly isRestoredOrRecovered: boolean;
   /** The recovered ensemble that has replaced this server's. */
   readonly successor: SuccessorEnsemble | null;
 }
@@ -53,6 +55,7 @@ export const EMPTY_START_STATE: StartState = {
   voters: [],
   hasBootstrapMarker: false,
   hasMyId: true,
+  isRestoredOrRecovered: false,
   successor: null,
 };
 
@@ -160,8 +163,9 @@ function findLostServerLines(config: PeerConfig, state: StartState): Obstacle | 
         'permanently lost, run picket recover',
     };
   }
-  // A standalone server needs no myid, so a new disk that has one was prepared for a member.
-  const isNewMember = state.hasMyId && !state.hasVote && !state.hasBootstrapMarker;
+  // A standalone server needs no myid, so new data that has one was prepared for a member.
+  const isNewData = !state.hasVote || state.isRestoredOrRecovered;
+  const isNewMember = state.hasMyId && isNewData && !state.hasBootstrapMarker;
   if (dynamicConfigFile === undefined || (others.length === 0 && !isNewMember)) return null;
   const evidence = others.length > 0 ? history : 'this server has a myid';
   return {

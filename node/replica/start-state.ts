@@ -3,7 +3,7 @@ import type { DataDirs } from '../log/data-dir.ts';
 import type { Disk } from '../log/disk.ts';
 import type { JournalSummary } from '../log/journal/journal-reader.ts';
 import { hasBootstrapMarker } from './bootstrap-marker.ts';
-import { peekEnsembleId } from './ensemble-file.ts';
+import { isRestoredOrRecovered, peekEnsembleId } from './ensemble-file.ts';
 import type { StartState } from './start-decision.ts';
 import { readSuccessor } from './superseded-file.ts';
 import { readVoters } from './voters-file.ts';
@@ -23,6 +23,7 @@ export function readStartState(
     voters,
     hasBootstrapMarker: hasBootstrapMarker(disk, dataDir),
     hasMyId: disk.listSync(dataDir).includes('myid'),
+    isRestoredOrRecovered: isRestoredOrRecovered(disk, dataDir),
     // The file may outlive a journal that was deleted by hand.
     successor:
       hasVote || hasTransactions

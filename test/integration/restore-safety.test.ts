@@ -157,6 +157,15 @@ describe('restoring three voters and an observer', () => {
     await restore(1, '--config', file, '--new-ensemble');
   });
 
+  it('a restored member does not run standalone from an empty dynamic file', async () => {
+    await restore(2);
+    const [file, dynamic] = [fileOf(2, 'emptied.cfg'), fileOf(2, 'members')];
+    const text = fs.readFileSync(fileOf(2, 'zoo.cfg'), 'utf8').replace(/^server\..*/gm, '');
+    fs.writeFileSync(file, `${text}dynamicConfigFile=${dynamic}\n`);
+    fs.writeFileSync(dynamic, '');
+    await assert.rejects(picket('check', file), /members is empty, but/);
+  });
+
   it('servers that start late join, whatever epochs they had', async () => {
     await kill(1, 2, 3);
     const [voter, observer] = [

@@ -37,6 +37,7 @@ const STATES: StartState[] = product({
   voters: [[], ['1'], ['1:2:3'], ['1:2:3', '1']],
   hasBootstrapMarker: BOTH,
   hasMyId: BOTH,
+  isRestoredOrRecovered: BOTH,
   successor: [null, { ensembleId: '0123456789abcdef', reportedBy: '2', listsThisServer: false }],
 });
 
@@ -118,7 +119,8 @@ rule(
 );
 rule(
   'a standalone server keeps its data with any file of its own',
-  (it) => it.isStandalone && it.hasVote && !it.knowsOthers && !it.successor,
+  (it) =>
+    it.isStandalone && it.hasVote && !it.isRestoredOrRecovered && !it.knowsOthers && !it.successor,
   'join with a vote',
 );
 rule(
@@ -197,4 +199,14 @@ rule(
   (it) => !it.isStandalone && it.reconfigEnabled && !!it.members?.committed && !it.successor,
   'join',
   'join with a vote',
+);
+rule(
+  'a restored member that has not served yet is refused with an empty dynamic file',
+  (it) =>
+    it.lines === '' &&
+    it.isDynamic &&
+    it.isRestoredOrRecovered &&
+    it.hasMyId &&
+    !it.hasBootstrapMarker,
+  'refuse',
 );
