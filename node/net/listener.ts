@@ -16,8 +16,8 @@ import { systemTimers } from './system-clock.ts';
 
 /** Listening options that the owner of a port can set. */
 export interface ListenPolicy {
-  /** The hosts of the servers that must reach this port: see `findListenAddress`. */
-  readonly peerHosts?: readonly string[];
+  /** The hosts of the servers that must now reach this port at `host`: see `findListenAddress`. */
+  readonly peerHosts?: (host: string) => readonly string[];
   /** Whether servers may join through dynamic reconfiguration. */
   readonly isJoinable?: boolean;
   /**
@@ -78,7 +78,7 @@ export class Listener {
     this.options = options;
     this.timers = options.timers ?? systemTimers;
     if (server instanceof net.Server && options.peerHosts !== undefined)
-      this.filterConnections(server, options.peerHosts);
+      this.filterConnections(server);
   }
 
   get isOpen(): boolean {
@@ -141,11 +141,15 @@ export class Listener {
     this.tryBind().catch((error: Error) => this.fail(error));
   }
 
+  private get peerHosts(): readonly string[] {
+    return this.options.peerHosts?.(this.options.host) ?? [];
+  }
+
   /** Hides connections outside the mDNS scope from the owner of the port. */
-  private filterConnections(server: net.Server, peerHosts: readonly string[]): void {
+  private filterConnections(server: net.Server): void {
     const handlers = server.listeners('connection');
     server.removeAllListeners('connection').on('connection', (socket) => {
-      if (this.isMdnsScoped && !mdnsScope.admits(socket, peerHosts)) socket.destroy();
+      if (this.isMdnsScoped && !mdnsScope.admits(socket, this.peerHosts)) socket.destroy();
       else for (const handler of handlers) handler.call(server, socket);
     });
   }
@@ -158,7 +162,8 @@ export class Listener {
       this.address = null;
       this.boundPort = 0;
     }
-    const { host, peerHosts = [], names = systemResolver, isJoinable } = this.options;
+    const { host, names = systemResolver, isJoinable } = this.options;
+    const { peerHosts } = this;
     const listenAddress = await findListenAddress(host, peerHosts, names, this.address, isJoinable);
     this.cancelTimer();
     if (this.isClosed) return;

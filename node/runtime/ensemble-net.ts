@@ -73,7 +73,7 @@ export class EnsembleNet {
   private readonly electionAddresses: Map<number, NetAddress>;
   private readonly quorumAddresses: Map<number, NetAddress>;
   private readonly gaspAddresses: Map<number, NetAddress>;
-  private readonly peerHosts: string[];
+  private peerHosts: readonly string[];
   private readonly otherSids: Set<number>;
   private readonly memberAddresses: MemberAddresses;
   /** Outgoing links that are not up yet, mapped to the core's attempt number. */
@@ -98,7 +98,7 @@ export class EnsembleNet {
     const listenHost = config.quorumListenOnAllIps ? '' : ownServer.host;
     this.peerHosts = others.map(({ host }) => host);
     const createPolicy = (exitCode: ExitCode, attemptsMax?: number): ListenPolicy => ({
-      peerHosts: this.peerHosts,
+      peerHosts: () => this.peerHosts,
       isJoinable: config.reconfigEnabled,
       attemptsMax,
       onChange: () => this.onPortChanged(options),
@@ -221,7 +221,7 @@ export class EnsembleNet {
     const moved = replaceAddresses(this.electionAddresses, others, (it) => it.electionPort);
     replaceAddresses(this.quorumAddresses, others, (it) => it.quorumPort);
     this.memberAddresses.setHosts(known.map(({ host }) => host));
-    this.peerHosts.splice(0, this.peerHosts.length, ...others.map(({ host }) => host));
+    this.peerHosts = others.map(({ host }) => host);
     this.otherSids.clear();
     for (const { sid } of members.filter(isOther)) this.otherSids.add(sid);
     if (security !== undefined) security.refusals.sids = this.otherSids;

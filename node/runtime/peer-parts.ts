@@ -194,15 +194,13 @@ export function newClientPort(
   onFailed: (error: Error) => void,
 ): ClientPort {
   const { config, log, hooks, clock, fourLetterWords } = options;
+  // If a client port uses the host of the server line, it must be reachable from the same machines
+  // as the quorum port. A reconfiguration changes `config.servers`.
+  const peerHosts = (address: string): string[] =>
+    config.servers.some(({ sid, host }) => sid === config.sid && host === address)
+      ? config.servers.filter(({ sid }) => sid !== config.sid).map(({ host }) => host)
+      : [];
   const endpoint = (listenPort: number, address: string | undefined, policy: ListenPolicy) => {
-    // If a client port uses the host of the server line, it must be reachable from the same
-    // machines as the quorum port.
-    const usesServerHost = config.servers.some(
-      ({ sid, host }) => sid === config.sid && host === address,
-    );
-    const peerHosts = config.servers
-      .filter(({ sid }) => usesServerHost && sid !== config.sid)
-      .map(({ host }) => host);
     const listenPolicy = { ...policy, peerHosts, onChange: () => hooks.onWaiting?.() };
     return { listenHost: address ?? '', listenPort, listenPolicy };
   };

@@ -65,16 +65,22 @@ describe("a board's own name", { skip, concurrency: true }, () => {
     assert.ok(two);
     one.setHosts(['127.0.1.1 board1', '10.99.0.2 board2']);
     two.setHosts(['127.0.1.1 board2', '10.99.0.1 board1']);
-    const alone = ['server.1=board1:2888:3888;2181', 'standaloneEnabled=false'];
+    const alone = ['server.1=board1:2888:3888;board1:2181', 'standaloneEnabled=false'];
     const fixed = serve(one, 1, alone);
-    await one.awaitOutput(['status'], /^Healthy/);
+    await one.awaitOutput(['status', '--server', 'board1'], /^Healthy/);
     assert.match(await one.sh('ss -Hltn sport 3888'), /127\.0\.1\.1:3888/);
     await fixed.stop('SIGTERM');
-    const dynamic = [...alone, 'reconfigEnabled=true'];
+    const dynamic = [...alone, 'reconfigEnabled=true', 'skipACL=yes'];
+    const line = 'server.2=board2:2888:3888;2181';
     serve(one, 1, dynamic);
-    serve(two, 2, [...dynamic, 'server.2=board2:2888:3888;2181']);
+    serve(two, 2, [...dynamic, line]);
     await until('server 2 to follow', WAIT_MS, async () =>
       (await two.sendFourLetterWord('srvr')).includes('Mode: follower'),
+    );
+    assert.equal(await two.sendFourLetterWord('srvr', '10.99.0.1'), '');
+    await one.picket(['members', 'add', line, '--server', 'board1']).awaitSuccess(WAIT_MS);
+    await until('the client port to leave loopback', WAIT_MS, async () =>
+      (await two.sendFourLetterWord('srvr', '10.99.0.1')).includes('Mode: '),
     );
   });
 });

@@ -86,7 +86,7 @@ export class PowerControl implements HostComponent {
             key,
             listenHost: config.quorumListenOnAllIps ? '' : ownHost,
             listenPort: port,
-            listenPolicy: { peerHosts: [...others.values()].map(({ host }) => host) },
+            listenPolicy: { peerHosts: () => [...others.values()].map(({ host }) => host) },
             timers: clock,
             log,
             execute: (command, report) => dispatcher.execute(command, 'host', report),
