@@ -135,6 +135,9 @@ async function run(dir: string, names: readonly string[]): Promise<void> {
   }
 }
 
+// Outside those namespaces, the pages would change this machine's network and mounts.
+if (process.pid !== 1) throw new Error('run this with: npm test -- manual/commands');
+
 const [dir = '', ...names] = process.argv.slice(2);
 try {
   await run(dir, names);
