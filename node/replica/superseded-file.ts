@@ -11,6 +11,8 @@ export const SUPERSEDED_FILE_NAME = 'superseded';
 
 export interface SuccessorEnsemble {
   readonly ensembleId: string;
+  /** The epoch in which it began; 0 if unknown. A later recovery or restore must skip beyond it. */
+  readonly epoch: number;
   /** The sid of the member that reported it, for messages. */
   readonly reportedBy: string;
   /** This server is among its members, as a survivor that has not been recovered yet. */
@@ -26,8 +28,10 @@ export function readSuccessor(
   const lines = readStateLines(disk, dataDir, SUPERSEDED_FILE_NAME);
   const id = fieldOf(lines ?? [], 'id');
   if (lines === null || (ownId !== null && isEnsembleIdText(id) && id !== ownId)) return null;
+  const epoch = fieldOf(lines, 'epoch');
   return {
     ensembleId: fieldOf(lines, 'successor') || 'another',
+    epoch: /^\d{1,7}$/.test(epoch) ? Number(epoch) : 0,
     reportedBy: fieldOf(lines, 'reportedBy') || '?',
     listsThisServer: fieldOf(lines, 'member') === 'true',
   };
@@ -38,6 +42,7 @@ export function formatSupersededFile(ownId: string, successor: SuccessorEnsemble
     '# A recovery has replaced this ensemble. After undoing it: picket recover FILE --reinstate',
     `id=${ownId}`,
     `successor=${successor.ensembleId}`,
+    `epoch=${successor.epoch}`,
     `reportedBy=${successor.reportedBy}`,
     `member=${successor.listsThisServer}\n`,
   ].join('\n');

@@ -71,10 +71,9 @@ export class SplitBrainGuard {
 
   /** The recovered ensemble that has replaced this server's, if one of its members is reachable. */
   private get successor(): SuccessorEnsemble | null {
-    for (const [sid, { report }] of this.reports) {
-      const { ensemble, listsReceiver: listsThisServer } = report;
-      if (relationOf(ensemble, this.options.zab.ensembleId) === 'successor')
-        return { ensembleId: ensemble.id, reportedBy: `${sid}`, listsThisServer };
+    for (const { report } of this.reports.values()) {
+      if (relationOf(report.ensemble, this.options.zab.ensembleId) === 'successor')
+        return toSuccessor(report);
     }
     return null;
   }
@@ -166,9 +165,9 @@ export class SplitBrainGuard {
     if (this.isStopped) return;
     if (report !== null && own !== null) {
       this.record(report);
-      const { ensemble, listsReceiver: listsThisServer } = report;
+      const { ensemble } = report;
       if (!this.hasServed && this.mayVote && relationOf(ensemble, own) === 'successor')
-        this.supersede(own.id, { ensembleId: ensemble.id, reportedBy: `${sid}`, listsThisServer });
+        this.supersede(own.id, toSuccessor(report));
       // The ensemble has been running, and may need this server for a failover.
       if (ensemble.id === own.id && report.hasServed) this.clear();
     }
@@ -224,4 +223,9 @@ export class SplitBrainGuard {
       );
     return absent.map(({ sid }) => sid);
   }
+}
+
+function toSuccessor({ ensemble, from, listsReceiver }: EnsembleReport): SuccessorEnsemble {
+  const { id: ensembleId, epoch } = ensemble;
+  return { ensembleId, epoch, reportedBy: `${from}`, listsThisServer: listsReceiver };
 }

@@ -202,7 +202,6 @@ test('lost servers that have met their successor stay out until the recovery is 
   assertExit(await picket('check', second), ok, advice);
   await awaitFirstFinding({ file: second }, 'foreign-data', advice);
 
-  assertExit(await recover(second), notRecovered, /server 1 has already recovered/);
   fs.writeFileSync(fileOf(ensemble, 3, 'data/superseded'), '');
 
   fs.writeFileSync(first, original);
@@ -219,6 +218,22 @@ test('lost servers that have met their successor stay out until the recovery is 
   await recoverFirst(ensemble);
   await ensemble.restart(1);
   assert.ok(((await awaitBoards(ensemble, 1)).journal?.epoch ?? 0) > epoch);
+});
+
+test('fencing tokens rise if a lost server is recovered after its successor is lost too', async (t) => {
+  const ensemble = await start(t);
+  const epochOn = async (sid: number) => (await awaitBoards(ensemble, sid)).journal?.epoch ?? 0;
+  await recoverFirst(ensemble);
+  await ensemble.restart(1);
+  const lostEpoch = await epochOn(1);
+  await startAll(ensemble, [2]);
+  await until('the mark', WAIT_MS, () => fs.existsSync(fileOf(ensemble, 2, 'data/superseded')));
+  await killAll(ensemble, [1, 2]);
+  const result = await recover(fileOf(ensemble, 2), ['--off', 'server.1,server.3', '--yes']);
+  assertExit(result, ok, /server 1 has already recovered/);
+  assert.doesNotMatch(result.output, /lose nothing/);
+  await ensemble.restart(2);
+  assert.ok((await epochOn(2)) > lostEpoch, 'the epoch of the lost successor is used again');
 });
 
 test('a successor without the cluster key stops nobody', async (t) => {

@@ -127,13 +127,14 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
     return refuse(`server ${withNewerList.sid} knows a more recent list of members`, remedy);
   }
   const intact = ranked.filter((it) => it.hasVote).map(({ sid }) => sid);
-  const mayLoseWrites = lists.some((list) => {
+  const isQuorumLost = lists.some((list) => {
     const participants = [...(parseVoterList(list)?.participants ?? [])];
     return isQuorum(
       list,
       participants.filter((sid) => !intact.includes(sid)),
     );
   });
+  const mayLoseWrites = isQuorumLost || own.successor != null;
   const plan = planSource(situation, [...new Set([...ranked, ...all])], newEnsembleId);
   return {
     kind: 'recover',

@@ -53,11 +53,16 @@ export function planLines(
     const warning = `This server's writes after ${last} remain only in the data that is set aside.`;
     return mayLoseWrites ? [...lines, warning, ''] : lines;
   }
-  const { lastWriteMs } = own;
+  const { lastWriteMs, successor = null } = own;
   const time = lastWriteMs === undefined ? '' : ` (${formatTime(lastWriteMs)})`;
+  const alternative =
+    successor === null
+      ? 'Bringing back enough of the missing servers or disks would lose nothing.'
+      : `Warning: server ${successor.reportedBy} has already recovered this ensemble.`;
   const losses = [
     `Any writes after ${last}${time} will be LOST, even if they were`,
-    'acknowledged. Bringing back enough of the missing servers or disks would lose nothing.',
+    `acknowledged. ${alternative}`,
+    ...(successor ? ['Continue only if the recovered ensemble is lost too.'] : []),
     'All sessions end, and with them all locks. Before you start this server, stop the clients or',
     'let their session timeout pass.',
   ];
@@ -90,11 +95,12 @@ export function nextStepLines(members: Membership, waiting: readonly number[]): 
 }
 
 function describeData(survivor: Survivor): string {
-  const { epoch, zxid, isDiverged, ensembleId, recovery } = survivor;
+  const { epoch, zxid, isDiverged, isRestored, ensembleId, recovery } = survivor;
+  const missingId = isRestored ? 'restored from a backup' : 'without an ensemble id';
   return [
     hasData(survivor) ? `epoch ${epoch}, zxid ${formatZxid(zxid)}` : 'empty',
     ...(isDiverged ? ['diverged'] : []),
-    ...(hasData(survivor) && ensembleId === null ? ['without an ensemble id'] : []),
+    ...(hasData(survivor) && ensembleId === null ? [missingId] : []),
     ...(recovery?.isPending ? ['recovered'] : []),
   ].join(', ');
 }

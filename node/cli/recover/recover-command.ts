@@ -129,7 +129,8 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   findJournal(new OsDisk(), journalDirectoryOf(config), config.sid);
   const known = await locateKnownMembers(config);
   const local = readLocalSurvivor(config, known);
-  const own = { ...local, hasVote: local.hasVote && predictStart(config).kind !== 'wait' };
+  const hasVote = local.hasVote && predictStart(config).kind !== 'wait';
+  const own = { ...local, hasVote, successor: readLocalState(config).successor };
   const others = known.servers.filter(({ sid }) => sid !== config.sid);
   const survey = async (): Promise<Situation> => {
     return { own, known, ...(await queryServers(target, others, known.onlyInFile)) };
@@ -145,15 +146,6 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   const members = membersOf(plan.members);
   const edits = planEdits(config, members);
   print(planLines(situation, decision, members, edits));
-  const { successor } = readLocalState(config);
-  if (successor !== null && plan.isSource) {
-    const warning = `server ${successor.reportedBy} has already recovered this ensemble.`;
-    print([
-      `Warning: ${warning}`,
-      'Continue only if the recovered ensemble is lost too, with all its writes.',
-      '',
-    ]);
-  }
   validateEdits(config, edits);
   const readOnly = edits.find((edit) => !isWritable(edit));
   if (readOnly !== undefined && !areMembersInJournal(config, plan)) {

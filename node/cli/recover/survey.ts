@@ -19,6 +19,7 @@ import { decodeTxn } from '../../jute/txns.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { readEnsembleId, readJournalId, readOrigin } from '../../replica/ensemble-file.ts';
 import { Quarantine } from '../../replica/quarantine.ts';
+import type { SuccessorEnsemble } from '../../replica/superseded-file.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { createLogger } from '../../runtime/logger.ts';
 import { findMoves } from '../../runtime/moved-servers.ts';
@@ -42,6 +43,8 @@ export interface Survivor extends JournalView {
   readonly recovery?: RecoveryView | undefined;
   /** The highest promise, also in set-aside data. Known only for a stopped local server. */
   readonly promisedEpoch?: number;
+  /** The ensemble that has replaced its own. Known only for a stopped local server. */
+  readonly successor?: SuccessorEnsemble | null;
   /** When its last transaction was proposed. Known only for a stopped local server. */
   readonly lastWriteMs?: number | undefined;
 }

@@ -15,6 +15,7 @@ import { OsDisk } from '../../log/os-disk.ts';
 import { snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
 import { ENSEMBLE_FILE_NAME } from '../../replica/ensemble-file.ts';
 import { fieldOf, readStateLines } from '../../replica/state-file.ts';
+import { readSuccessor } from '../../replica/superseded-file.ts';
 import { type PicketDirectories, unlessUnreadable } from './picket-data.ts';
 
 export interface FormerData {
@@ -40,6 +41,7 @@ export function readFormerData({ dataDir, dataLogDir }: PicketDirectories): Form
     ...ensembles.map(({ epoch }) => epoch),
     ...folders.flatMap(list).map((name) => epochOf(snapshotZxid(name) ?? 0)),
     ...folders.map(readPromisedEpoch),
+    ...folders.map((it) => unlessUnreadable(() => readSuccessor(disk, it, null))?.epoch ?? 0),
   ];
   const ensembleIds = [...new Set(ensembles.flatMap(({ ids }) => ids))];
   const current = unlessUnreadable(() => readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME)) ?? [];

@@ -90,6 +90,17 @@ test('the source has the highest epoch, then the highest zxid, of the usable dat
   assert.match(reasonOf(decideFor(5, [{ sid: 1 }, informed])), /more recent list/);
 });
 
+test("a known successor's writes count as lost, even if every old quorum has a survivor", () => {
+  const successor = { ensembleId: NEW_ID, epoch: 1002, reportedBy: '4', listsThisServer: false };
+  const survivors = (own: Partial<Survivor>) => [
+    { sid: 1, hasVote: false, ...own },
+    { sid: 2 },
+    { sid: 3 },
+  ];
+  assert.equal(accepted(decideFor(4, survivors({}))).plan.keepsSessions, true);
+  assert.equal(accepted(decideFor(4, survivors({ successor }))).plan.keepsSessions, undefined);
+});
+
 test('a freshly restored server is no part of the old quorum', () => {
   const restored = { sid: 3, ensembleId: null, isRestored: true };
   for (const servers of [

@@ -38,7 +38,10 @@ const STATES: StartState[] = product({
   hasBootstrapMarker: BOTH,
   hasMyId: BOTH,
   isRestoredOrRecovered: BOTH,
-  successor: [null, { ensembleId: '0123456789abcdef', reportedBy: '2', listsThisServer: false }],
+  successor: [
+    null,
+    { ensembleId: '0123456789abcdef', epoch: 1001, reportedBy: '2', listsThisServer: false },
+  ],
 });
 
 const CASES = product({
