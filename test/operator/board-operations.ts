@@ -5,18 +5,20 @@ import { awaitStatus, checkTolerance } from './checks.ts';
 import { bringIntoService, runAsAdvised } from './remedies.ts';
 import { choice, linesOf, type Operation, type Site, stopAll, votersOf } from './site.ts';
 
-/** Founds the ensemble. Three voters are listed twice, to make them the usual case. */
+/** Founds the ensemble. Two of three runs use TLS. */
 export const found: Operation = (site) =>
-  ['3:dynamic', '3:dynamic', '3:inline', '5:dynamic', '1:inline'].flatMap((layout) =>
+  ['3:dynamic', '3:static', '3:inline', '5:dynamic', '1:inline'].flatMap((layout) =>
     ['tls', 'tls', 'plain'].map((links) =>
       choice([layout, links], async () => {
         const isDynamic = layout.endsWith('dynamic');
         const founders = site.boards.slice(0, Number.parseInt(layout, 10));
         site.members = new Map(founders.map((board) => [board, 'participant']));
         site.votersMin = isDynamic ? 2 : 1;
+        site.isStatic = layout.endsWith('static');
         for (const board of site.boards) {
           board.install(isDynamic, {
             'picket.cluster.tls': links === 'tls' ? 'require' : 'off',
+            reconfigEnabled: !site.isStatic,
             ...(!isDynamic && { standaloneEnabled: false }),
           });
           board.setServerLines(linesOf(site.members));

@@ -31,7 +31,6 @@ const SETTINGS = {
   syncLimit: 5,
   maxSessionTimeout: SESSION_TIMEOUT_MS,
   clientPort: PORTS.client,
-  reconfigEnabled: true,
   'admin.enableServer': false,
   '4lw.commands.whitelist': '*',
   'DigestAuthenticationProvider.superDigest': digestUser(LOGIN),

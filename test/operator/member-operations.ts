@@ -115,7 +115,12 @@ async function storeAddresses(site: Site): Promise<void> {
 function change(site: Site, args: Choice['args'], next: Members, command: string[]): Choice[] {
   const healthy = site.boards.filter((board) => !site.hasFault(board));
   if (votersOf(next).length < site.votersMin || !isQuorum(next, healthy)) return [];
+  const addsOrRemoves = next.size !== site.members.size;
+  const staying = site.healthy.filter((board) => next.has(board));
+  if (site.isStatic && addsOrRemoves && [site.members, next].every((it) => isQuorum(it, staying)))
+    return [choice(args, () => changeByRestart(site, next))];
   const run = async (updatesFiles: boolean): Promise<void> => {
+    if (site.isStatic) await enableReconfiguration(site);
     for (const [board, role] of next)
       if (!site.members.has(board)) await prepare(site, board, role);
     await reconfigure(site, site.console, next, command);
@@ -127,13 +132,42 @@ function change(site: Site, args: Choice['args'], next: Members, command: string
   return [choice(args, () => run(true)), choice([...args, 'stale'], () => run(false))];
 }
 
-/** Starts a new member, with whatever data its earlier use has left on the board. */
-async function prepare(site: Site, board: Board, role: Role): Promise<void> {
-  const members = withRole(site.members, board, role);
+/** The manual's steps without dynamic reconfiguration. Boards that are down keep their files. */
+async function changeByRestart(site: Site, next: Members): Promise<void> {
+  await stopAll(site.memberBoards.filter((board) => !next.has(board)));
+  await bringIntoService(
+    site,
+    site.healthy.filter((board) => next.has(board)),
+  );
+  for (const board of next.keys()) if (!site.members.has(board)) await reuse(site, board);
+  site.members = next;
+  for (const board of site.running) board.setServerLines(linesOf(next));
+  await stopAll(site.running);
+  await site.start(...site.running);
+}
+
+async function enableReconfiguration(site: Site): Promise<void> {
+  await repairAll(site);
+  site.isStatic = false;
+  for (const board of site.boards) board.configure({ reconfigEnabled: true });
+  for (const board of site.memberBoards) {
+    await restartBoard(site, board);
+    await bringIntoService(site, site.memberBoards);
+  }
+}
+
+/** Stops and connects a board, with whatever data its earlier use has left on it. */
+async function reuse(site: Site, board: Board): Promise<void> {
   site.lost.get(board)?.intact.delete(board);
   site.lost.delete(board);
   await board.stop();
   await reconnect(site, board);
+}
+
+/** Starts a new member. */
+async function prepare(site: Site, board: Board, role: Role): Promise<void> {
+  const members = withRole(site.members, board, role);
+  await reuse(site, board);
   board.setServerLines(linesOf(members));
   await site.start(board);
   await bringIntoService(site, [board], members);

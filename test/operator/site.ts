@@ -51,6 +51,8 @@ export class Site {
   backup: Backup | undefined;
   keyStep = 0;
   votersMin = 2;
+  /** Dynamic reconfiguration is off, as it is by default. */
+  isStatic = false;
   /** Where to interrupt the present step's command, until that has happened. */
   interruptAt: number | undefined;
   private addressCount = 0;
