@@ -1,4 +1,4 @@
-/** The stated failure tolerance of real servers, one of which follows but cannot be dialed. */
+/** The stated failure tolerance of real servers, which follow but could not elect a leader. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
@@ -56,6 +56,18 @@ describe('a follower that cannot be dialed', { skip, concurrency: true }, () => 
     await one.awaitOutput(['status'], HEALTHY);
   });
 
+  it('may be taken down for repair although the other follower is undialable too', async (t) => {
+    const boards = await createBoards(t);
+    for (const [index, board] of boards.entries()) serve(board, index + 1, SERVERS);
+    const [one] = boards;
+    const leader = /Leader: server (\d)/.exec(await one.awaitOutput(['status'], HEALTHY))?.[1];
+    for (const [index, board] of boards.entries())
+      if (`${index + 1}` !== leader) await board.sh('ip rule add ipproto tcp sport 2888 blackhole');
+    await one.awaitOutput(['status'], /(because servers \d and \d cannot connect to it.*){2}/);
+    for (const sid of ['1', '2', '3'])
+      assert.match(await one.output(['spare', sid]), sid === leader ? /^No/ : /^Yes/);
+  });
+
   it('is reported by the leader before it is a member, if it has only the old key', async (t) => {
     const [one, two] = await createBoards(t);
     const { oldOnly, swapped } = rotationLines(one);
@@ -66,6 +78,35 @@ describe('a follower that cannot be dialed', { skip, concurrency: true }, () => 
     await until('the report', WAIT_MS, async () =>
       (await one.sendFourLetterWord('brds')).includes('"otherKeySids":[2]'),
     );
+  });
+});
+
+describe('followers with an outdated zoo.cfg', { skip }, () => {
+  it('do not count, and may be restarted to correct it', async (t) => {
+    const boards = await createBoards(t);
+    const servers = boards.map((board, index) => serve(board, index + 1, SERVERS));
+    const status = await boards[0].awaitOutput(['status'], HEALTHY);
+    const leaderSid = Number(/Leader: server (\d)/.exec(status)?.[1]);
+    const leader = boards[leaderSid - 1] ?? assert.fail();
+    const followers = [1, 2, 3].filter((sid) => sid !== leaderSid);
+    const restart = async (sid: number, lines: readonly string[]): Promise<void> => {
+      await servers[sid - 1]?.stop('SIGTERM');
+      servers[sid - 1] = serve(boards[sid - 1] ?? assert.fail(), sid, lines);
+    };
+    const riskOf = (sid: number) => `rely on server ${sid}, because its zoo.cfg`;
+    for (const sid of followers) {
+      await restart(
+        sid,
+        SERVERS.filter((_, index) => [sid, leaderSid].includes(index + 1)),
+      );
+      await leader.awaitOutput(['status'], new RegExp(`^Degraded.* no failures.*${riskOf(sid)}`));
+    }
+    assert.match(await leader.output(['spare', `${leaderSid}`]), /^No/);
+    for (const sid of followers) {
+      await leader.awaitOutput(['spare', `${sid}`], /^Yes\. Servers \d and \d continue/);
+      await restart(sid, SERVERS);
+    }
+    await leader.awaitOutput(['status'], HEALTHY);
   });
 });
 

@@ -112,6 +112,14 @@ export async function repairAll(site: Site): Promise<void> {
     await site.start(board);
   }
   await bringIntoService(site, site.memberBoards);
+  const text = await awaitStatus(site, site.console, /^Healthy|correct the outdated file/);
+  if (text.startsWith('Healthy')) return;
+  for (const board of site.memberBoards) {
+    site.count('remedy: update the file');
+    board.setServerLines(linesOf(site.members));
+    await restartBoard(site, board);
+    await bringIntoService(site, site.memberBoards);
+  }
   await awaitStatus(site, site.console, /^Healthy/);
 }
 

@@ -8,7 +8,7 @@ import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { sharedSettings } from '../../config/config-text.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import { formatServers } from '../../core/boards/domains.ts';
-import { formatFailoverRisk } from '../../core/boards/failed-dials.ts';
+import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { SERVER_SOCKET } from '../../net/local/host-messages.ts';

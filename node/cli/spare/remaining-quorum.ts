@@ -2,7 +2,7 @@
  * Computes the state of an ensemble without one of its boards: the remaining voters, and the
  * failure that would then break the quorum.
  */
-import { formatFailoverRisk } from '../../core/boards/failed-dials.ts';
+import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
 import { toleratedFailures } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { type EnsembleStatus, isDependable, SERVING_ROLES } from '../status/ensemble-status.ts';
@@ -16,7 +16,7 @@ export interface FatalFailure {
 /** The field names are part of the output of `picket spare --json`. */
 export interface RemainingQuorum {
   readonly isObserver: boolean;
-  /** The remaining voters that serve, except those with a failover risk. */
+  /** The remaining voters that serve. Those with a failover risk count only if the leader agrees. */
   readonly left: readonly number[];
   /** The other voters that do not serve. */
   readonly missing: readonly number[];
@@ -34,17 +34,23 @@ export interface RemainingQuorum {
   readonly fatal: FatalFailure | null;
 }
 
-export function computeRemainingQuorum(sid: number, status: EnsembleStatus): RemainingQuorum {
+export function computeRemainingQuorum(
+  sid: number,
+  status: EnsembleStatus,
+  isConfirmedSpare = false,
+): RemainingQuorum {
   const voters = status.boards.filter(({ isObserver }) => !isObserver);
   const isObserver = voters.every((board) => board.sid !== sid);
   const others = voters.filter((board) => board.sid !== sid);
-  const left = others.filter(isDependable).map((board) => board.sid);
+  const dependable = others.filter(isDependable).map((board) => board.sid);
+  const serving = others.filter(({ role }) => SERVING_ROLES.has(role)).map((board) => board.sid);
+  const left = isConfirmedSpare ? serving : dependable;
   const missing = others.filter(({ role }) => !SERVING_ROLES.has(role)).map((board) => board.sid);
   const running = others
     .filter(({ role }) => role === 'looking' || role === 'waiting')
     .map((board) => board.sid);
   const risks = others.flatMap((it) =>
-    it.failoverRisk && !isDependable(it) ? formatFailoverRisk(it.sid, it.failoverRisk) : [],
+    it.failoverRisk && !left.includes(it.sid) ? formatFailoverRisk(it.sid, it.failoverRisk) : [],
   );
   const membership = {
     isObserver,
@@ -58,13 +64,18 @@ export function computeRemainingQuorum(sid: number, status: EnsembleStatus): Rem
   }
   const participants = voters.map((board) => board.sid);
   const verifier = new MajorityVerifier({ version: 0, participants, observers: [] });
-  const tolerated = toleratedFailures(verifier, new Set(left));
+  const tolerated = verifier.containsQuorum(new Set(left))
+    ? Math.max(0, toleratedFailures(verifier, new Set(dependable)))
+    : -1;
   return {
     ...membership,
     needed: Math.floor(voters.length / 2) + 1,
     isMajority: tolerated >= 0,
     mayFail: tolerated < 0 ? null : tolerated,
-    fatal: tolerated < 0 ? null : findFatalFailure(left, tolerated, status),
+    fatal:
+      tolerated < 0
+        ? null
+        : findFatalFailure(tolerated === 0 ? left : dependable, tolerated, status),
   };
 }
 

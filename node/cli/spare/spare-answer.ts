@@ -75,8 +75,8 @@ async function fetchLatestView(server: Endpoint, first: BrdsResponse): Promise<E
 function decide(board: BoardStatus, response: BrdsResponse, status: EnsembleStatus): SpareAnswer {
   const { sid, host, role } = board;
   const { leaderSid } = status;
-  const remaining = computeRemainingQuorum(sid, status);
   const reported = response.boards.find((each) => each.sid === sid)?.isSpare ?? null;
+  const remaining = computeRemainingQuorum(sid, status, reported === true);
   const isSpare = leaderSid !== null && (reported ?? remaining.isMajority === true);
   return { sid, host, isSpare, role, leaderSid, ...remaining };
 }

@@ -10,7 +10,7 @@ import { parseMode } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import type { BoardRole, BoardView } from '../../core/boards/board-report.ts';
 import type { DomainFindings } from '../../core/boards/domains.ts';
-import { NO_VOTE_RISK } from '../../core/boards/failed-dials.ts';
+import { NO_VOTE_RISK } from '../../core/boards/failover-risks.ts';
 import { toleratedFailures } from '../../core/boards/spare.ts';
 import { type CertificateExpiry, isExpiring } from '../../core/certificate-expiry.ts';
 import { relationOf } from '../../core/zab/identity.ts';

@@ -8,7 +8,7 @@ import {
   formatServers,
   formatSharedDomain,
 } from '../../core/boards/domains.ts';
-import { formatFailoverRisk } from '../../core/boards/failed-dials.ts';
+import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
 import { formatExpiry } from '../../core/certificate-expiry.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';

@@ -1,7 +1,7 @@
 /** The stages of `picket.cluster.tls`. Servers at the same or adjacent stages interoperate. */
 
 import { type CertificateExpiry, parseCertificateExpiries } from '../certificate-expiry.ts';
-import { type FailedDial, parseFailedDials, parseReason } from './failed-dials.ts';
+import { type FailedDial, parseFailedDials, parseReason } from './failover-risks.ts';
 
 export const CLUSTER_TLS_STAGES = ['off', 'accept', 'prefer', 'require'] as const;
 

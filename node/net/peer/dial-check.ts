@@ -6,7 +6,7 @@
  * The election port gets an identity probe, and the quorum port only the handshakes. Neither
  * disturbs an existing connection.
  */
-import type { FailedDial } from '../../core/boards/failed-dials.ts';
+import type { FailedDial } from '../../core/boards/failover-risks.ts';
 import type { Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { errorCode } from '../../core/system-error.ts';

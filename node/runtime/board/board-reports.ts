@@ -21,9 +21,10 @@ import { type LinkProtection, pickLinkProtection } from '../../core/boards/clust
 import { sharedDomainCount } from '../../core/boards/domains.ts';
 import {
   explainFailedDials,
+  explainOtherVoters,
   type FailedDial,
   NO_VOTE_RISK,
-} from '../../core/boards/failed-dials.ts';
+} from '../../core/boards/failover-risks.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
 import { isQuorumWithout, toleratedFailures } from '../../core/boards/spare.ts';
 import type { CertificateExpiry } from '../../core/certificate-expiry.ts';
@@ -54,7 +55,10 @@ export interface BoardReportsOptions {
     PeerConfig,
     'sid' | 'servers' | 'isObserver' | 'clientPort' | 'domains' | 'clusterTls' | 'secureClientPort'
   >;
-  readonly zab: Pick<ZabPeer, 'verifier' | 'leading' | 'leaderSid' | 'isServing'>;
+  readonly zab: Pick<
+    ZabPeer,
+    'configurations' | 'verifier' | 'leading' | 'leaderSid' | 'isServing'
+  >;
   /** The id of this incarnation. */
   readonly boot: string;
   readonly clock: Clock;
@@ -376,7 +380,25 @@ export class BoardReports {
   }
 
   /** As leader: the online voters that the next election cannot rely on, and why. */
-  private failoverRisks(): ReadonlyMap<number, string> {
+  private failoverRisks(linkRisks = this.linkRisks()): ReadonlyMap<number, string> {
+    return new Map([...this.voterListRisks(), ...linkRisks]);
+  }
+
+  /** With `lostSid`, only the risks that matter if that server alone fails. */
+  private voterListRisks(lostSid?: number): [number, string][] {
+    const { config, zab } = this.options;
+    // After a reconfiguration, all servers use the stored members.
+    if (zab.configurations?.isReconfigured === true) return [];
+    const learners = this.learners();
+    const online = [config.sid, ...learners.map(({ sid }) => sid)];
+    return learners.flatMap(({ sid, isObserver, voters }) => {
+      const risk =
+        !isObserver && voters && explainOtherVoters(zab.verifier, voters, online, lostSid);
+      return risk ? [[sid, risk]] : [];
+    });
+  }
+
+  private linkRisks(): ReadonlyMap<number, string> {
     const { config, zab } = this.options;
     const voters = this.learners().filter(
       (it) => !it.isObserver && zab.verifier.isParticipant(it.sid),
@@ -463,14 +485,24 @@ export class BoardReports {
       // health report, because older versions may never send one.
       if (this.haltNotices.get(sid)?.link !== link) this.haltNotices.delete(sid);
     }
-    const risks = this.failoverRisks();
-    const onlineVoters = this.onlineVoters(risks);
+    const linkRisks = this.linkRisks();
+    const risks = this.failoverRisks(linkRisks);
     return this.options.config.servers.map(({ sid }) => ({
       ...this.summarize(sid, learners.get(sid)),
       ...pickLinkProtection({ failoverRisk: risks.get(sid) }),
       boot: this.latestIncarnations.get(sid) ?? null,
-      isSpare: isQuorumWithout(this.options.zab.verifier, onlineVoters, sid),
+      isSpare: this.isSpare(sid, linkRisks),
     }));
+  }
+
+  private isSpare(sid: number, linkRisks: ReadonlyMap<number, string>): boolean {
+    const { config, zab } = this.options;
+    let risks = linkRisks;
+    // Voter lists matter only in an election, and differ during each rolling change of members.
+    if (sid === config.sid) risks = new Map([...linkRisks, ...this.voterListRisks(sid)]);
+    // Two undialable followers must not keep each other from being repaired.
+    else if (linkRisks.has(sid)) risks = new Map();
+    return isQuorumWithout(zab.verifier, this.onlineVoters(risks), sid);
   }
 
   private summarize(sid: number, learner: LearnerHandler | undefined): ReportedSummary {

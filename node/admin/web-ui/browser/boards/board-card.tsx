@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact';
 import { formatAge } from '../../../../core/boards/board-format.ts';
-import { formatFailoverRisk } from '../../../../core/boards/failed-dials.ts';
+import { formatFailoverRisk } from '../../../../core/boards/failover-risks.ts';
 import { printable } from '../../../../core/printable.ts';
 import type { Board, BoardsResponse } from '../../api-types.ts';
 import { serverColor } from '../charts/metrics.ts';

@@ -1,8 +1,8 @@
-/**
- * Decides which server is at fault when one cannot dial another. Such a server may follow the
- * current leader, but the others cannot rely on it in the next election.
- */
+/** Explains why the next election cannot rely on a voter that follows the current leader. */
+import type { QuorumVerifier } from '../zab/quorum-verifier.ts';
+import { formatVoters, parseVoterList, type VoterList, voterListOf } from '../zab/voter-list.ts';
 import { formatServers } from './domains.ts';
+import { isQuorumWithout, toleratedFailures } from './spare.ts';
 
 export interface FailedDial {
   /** The dialed server. */
@@ -32,6 +32,32 @@ export function explainFailedDials(
     else texts.set(sid, `${formatServers(dialers)} cannot connect to it: ${reason}`);
   }
   return texts;
+}
+
+/**
+ * A follower elects with the voters in its own zoo.cfg. Null if that `list` tolerates as many
+ * failures as the leader's, or, if `lostSid` is given, the failure of that server.
+ */
+export function explainOtherVoters(
+  leader: QuorumVerifier,
+  list: VoterList,
+  onlineSids: readonly number[],
+  lostSid?: number,
+): string | null {
+  const follower = list === voterListOf(leader) ? null : parseVoterList(list);
+  if (follower === null) return null;
+  const voters = onlineSids.filter((sid) => leader.isParticipant(sid));
+  // The follower needs a quorum of both lists, so a new server cannot replace an omitted voter.
+  const usable = voters.every((sid) => follower.isParticipant(sid)) ? onlineSids : voters;
+  const isTolerant =
+    lostSid === undefined
+      ? toleratedFailures(follower, new Set(usable)) >= toleratedFailures(leader, new Set(voters))
+      : isQuorumWithout(follower, new Set(usable), lostSid);
+  if (isTolerant) return null;
+  return (
+    `its zoo.cfg has the voters ${formatVoters(list)}, and the leader's has ` +
+    `${formatVoters(voterListOf(leader))}; correct the outdated file, and restart that server`
+  );
 }
 
 /** Returns a sentence without a final period. */
