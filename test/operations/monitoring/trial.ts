@@ -171,7 +171,7 @@ test('a dead server, with and without its target, and then a second one', async 
 });
 
 test('a wiped server that founds a second ensemble', async () => {
-  const file = fileOf(3, 'zoo.cfg');
+  const file = path.join(ensemble.server(3).dir, 'zoo.cfg');
   const original = fs.readFileSync(file, 'utf8');
   const restartEmpty = async (text: string): Promise<void> => {
     await ensemble.kill(3);
