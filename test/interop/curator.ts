@@ -34,7 +34,8 @@ async function compile(): Promise<string> {
     .filter((name) => name.endsWith('.java'))
     .map((name) => path.join(SOURCES_DIR, name));
   const classPath = CURATOR_CLASS_PATH.join(path.delimiter);
-  await run('javac', ['-nowarn', '-cp', classPath, '-d', dir, ...sources], {
+  const flags = ['-J-XX:+UseSerialGC', '-J-XX:TieredStopAtLevel=1', '-nowarn'];
+  await run('javac', [...flags, '-cp', classPath, '-d', dir, ...sources], {
     timeoutMs: COMPILE_TIMEOUT_MS,
   });
   return dir;

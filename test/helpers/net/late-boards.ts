@@ -11,6 +11,8 @@ import { Program, until } from '../system/processes.ts';
 
 export const AVAHI = '/usr/sbin/avahi-daemon';
 const OUTPUT_TIMEOUT_MS = 40_000;
+/** Each poll starts a process. */
+const OUTPUT_POLL_MS = 750;
 
 /** Why network namespaces are unavailable, or undefined. */
 export function namespacesSkipReason(): string | undefined {
@@ -103,10 +105,11 @@ export class LateBoard {
   /** Repeats a command until its output matches. */
   async awaitOutput(args: readonly string[], pattern: RegExp): Promise<string> {
     let output = '';
-    await until(`${pattern}`, OUTPUT_TIMEOUT_MS, async () => {
+    const matches = async (): Promise<boolean> => {
       output = await this.output(args);
       return pattern.test(output);
-    }).catch((error: Error) => {
+    };
+    await until(`${pattern}`, OUTPUT_TIMEOUT_MS, matches, OUTPUT_POLL_MS).catch((error: Error) => {
       throw new Error(`${error.message}; last output: ${output}`);
     });
     return output;
