@@ -11,6 +11,9 @@ const WALL_START_MS = Date.UTC(2026, 0, 1);
 
 /** Tolerance for floating-point error when a timer fires. */
 const EPSILON_MS = 1e-6;
+/** Slower than any healthy crystal. */
+const FAULTY_RATE = 0.99;
+const RECHECK_MS = 10;
 
 /** A board's oscillator, shared by all its processes. Its rate can change. */
 export class Crystal {
@@ -75,7 +78,10 @@ export class SimClock implements Clock {
     let isCancelled = false;
     const dueMs = this.monotonicMs() + Math.max(0, delayMs);
     const wait = (ms: number): void => {
-      this.host.schedule(ms / this.crystal.rate, () => {
+      const { rate } = this.crystal;
+      // A slow crystal may recover at any time, and its timers must then be on time again.
+      const limitMs = rate < FAULTY_RATE ? Math.max(ms, RECHECK_MS) : Number.POSITIVE_INFINITY;
+      this.host.schedule(Math.min(ms / rate, limitMs), () => {
         if (isCancelled) return;
         // The crystal may have slowed down meanwhile.
         const remainingMs = dueMs - this.monotonicMs();
