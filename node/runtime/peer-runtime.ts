@@ -175,6 +175,7 @@ export class PeerRuntime {
       certificates: options.certificates,
       stats: options.stats,
       dialCheck: () => this.net?.dialCheck,
+      transferLeadership: (reason) => this.transferLeadership(reason),
       toLeader: (message) => this.step({ type: 'toLeader', message }),
       send: (link, message) => this.net?.send(link, message),
       onChange: (view) => hooks.onBoards?.(view),

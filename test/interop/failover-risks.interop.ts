@@ -81,6 +81,29 @@ describe('a follower that cannot be dialed', { skip, concurrency: true }, () => 
   });
 });
 
+describe('a leader that cannot be dialed', { skip }, () => {
+  it('transfers leadership once it keeps a restarted member out', async (t) => {
+    const boards = await createBoards(t);
+    const [one, two, three] = boards;
+    const servers = boards.map((board, index) => serve(board, index + 1, SERVERS));
+    // The server with the higher id dials the election connection, so server 3 must not lead.
+    if ((await one.awaitOutput(['status'], HEALTHY)).includes('Leader: server 3'))
+      process.kill(servers[2]?.pid ?? assert.fail(), 'SIGUSR2');
+    const status = await one.awaitOutput(['status'], /^Healthy. Leader: server [12]/);
+    const [leader, sid] = status.includes('Leader: server 1') ? [one, 1] : [two, 2];
+    await leader.sh('ip rule add ipproto tcp sport 3888 blackhole');
+    await leader.awaitOutput(
+      ['status'],
+      new RegExp(`Leader: server ${sid}.* rely on server ${sid}`),
+    );
+    await servers[2]?.stop('SIGTERM');
+    serve(three, 3, SERVERS);
+    await until('server 3 to serve', WAIT_MS, async () =>
+      (await three.sendFourLetterWord('srvr')).includes('Mode: '),
+    );
+  });
+});
+
 describe('followers with an outdated zoo.cfg', { skip }, () => {
   it('do not count, and may be restarted to correct it', async (t) => {
     const boards = await createBoards(t);

@@ -167,6 +167,9 @@ async function reuse(site: Site, board: Board): Promise<void> {
 /** Starts a new member. */
 async function prepare(site: Site, board: Board, role: Role): Promise<void> {
   const members = withRole(site.members, board, role);
+  const leaderSid = (await site.console.view())?.leaderSid;
+  // A leader that cannot be dialed makes way only for members.
+  if (site.boards.some((it) => it.sid === leaderSid && site.hasFault(it))) await repairAll(site);
   await reuse(site, board);
   board.setServerLines(linesOf(members));
   await site.start(board);

@@ -71,6 +71,7 @@ export interface BoardReportsOptions {
   readonly certificates?: (() => readonly CertificateExpiry[]) | undefined;
   readonly stats?: (() => ServerStats) | undefined;
   readonly dialCheck?: () => DialCheck | undefined;
+  readonly transferLeadership?: (reason: string) => void;
   readonly toLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
   readonly onChange: (view: EnsembleView) => void;
@@ -88,6 +89,8 @@ export const ONLINE_ROLES: ReadonlySet<BoardRole | null> = new Set([
   'following',
   'observing',
 ]);
+/** Long enough for a failed dial to be retried, so that an outdated result causes no transfer. */
+const LOCKOUT_MS = 7000;
 /** The maximum assumed delay of a message. */
 const MESSAGE_DELAY_MS_MAX = 1000;
 /** Exceeds any count of shared failure domains, so that degraded boards rank last. */
@@ -136,6 +139,8 @@ export class BoardReports {
   /** The id of each server's latest known incarnation. */
   private readonly latestIncarnations: Map<number, string>;
   private reportedLinks = '';
+  /** As leader: since when it may be keeping a member out. */
+  private lockoutSinceMs: number | null = null;
   /**
    * The last known secureClientPort of each server, so that `picket status` can find the other
    * servers while there is no leader.
@@ -344,6 +349,7 @@ export class BoardReports {
 
   private poll(): void {
     this.checkDials();
+    this.endLockout();
     const links = `${this.options.isEncrypted()} ${this.failedDials.map(({ sid }) => sid)}`;
     if (links !== this.reportedLinks) this.reportedAtMs = Number.NEGATIVE_INFINITY;
     this.reportedLinks = links;
@@ -373,6 +379,26 @@ export class BoardReports {
       .map(({ sid, boot }) => ({ sid, boot, isVoter: zab.verifier.isParticipant(sid) }))
       .filter(({ isVoter }) => !config.isObserver && (isVoter || testsAll));
     dialCheck?.()?.poll(servers);
+  }
+
+  /**
+   * No member can join a leader that it cannot dial. While all have joined, that leader stays,
+   * because as a follower it would lower the failure tolerance.
+   */
+  private endLockout(): void {
+    const { config, zab, transferLeadership } = this.options;
+    const risk = zab.leading === null ? undefined : this.linkRisks().get(config.sid);
+    const isAbsent = ({ sid }: ServerSpec): boolean =>
+      sid !== config.sid && !this.learners().some((it) => it.sid === sid);
+    // A server that cannot dial the others could not follow them.
+    if (risk === undefined || this.failedDials.length > 0 || !config.servers.some(isAbsent)) {
+      this.lockoutSinceMs = null;
+      return;
+    }
+    this.lockoutSinceMs ??= this.nowMs;
+    if (this.nowMs - this.lockoutSinceMs < LOCKOUT_MS || !this.hasHealthyCandidate()) return;
+    this.lockoutSinceMs = null;
+    transferLeadership?.(risk);
   }
 
   private get failedDials(): readonly FailedDial[] {
