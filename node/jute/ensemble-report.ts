@@ -15,6 +15,8 @@ export interface EnsembleReport {
   readonly hasServed: boolean;
   /** The receiver's sid is among the sender's members. */
   readonly listsReceiver: boolean;
+  /** The receiver's host in the sender's committed configuration, and that one's version. */
+  readonly stored?: { readonly host: string; readonly version: number };
 }
 
 export function encodeEnsembleReport(report: EnsembleReport): Uint8Array {
@@ -26,7 +28,8 @@ export function decodeEnsembleReport(bytes: Uint8Array): EnsembleReport | null {
   const { boot, ensemble } = decodeTrailer(bytes);
   const fields = decodeFields(bytes);
   const [from, to] = [fields.get('from'), fields.get('to')];
-  if (boot === undefined || ensemble?.isSettled !== true || !isSid(from) || !isSid(to)) return null;
+  if (boot === undefined || !ensemble || !isSid(from) || !isSid(to)) return null;
+  const { host, version }: Record<string, unknown> = Object(fields.get('stored'));
   return {
     from,
     to,
@@ -35,6 +38,7 @@ export function decodeEnsembleReport(bytes: Uint8Array): EnsembleReport | null {
     isServing: fields.get('isServing') === true,
     hasServed: fields.get('hasServed') === true,
     listsReceiver: fields.get('listsReceiver') === true,
+    ...(typeof host === 'string' && typeof version === 'number' && { stored: { host, version } }),
   };
 }
 

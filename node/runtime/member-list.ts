@@ -65,6 +65,7 @@ export class MemberList {
   private readonly testedLines = new WeakSet<ServerSpec>();
   /** Null unless `locate` is scheduled or running. */
   private cancelLocate: Cancel | null = null;
+  private askedCount = 0;
   private isClosed = false;
 
   constructor(parts: MemberListParts) {
@@ -222,10 +223,28 @@ export class MemberList {
     const { stored, inFile } = own;
     if (inFile.host !== this.ownHostInFile && (await isOwnHost(inFile.host, network)))
       this.ownHostInFile = inFile.host;
-    if (stored.host !== this.servedHost) return false;
+    if (stored.host !== this.servedHost) {
+      if (!net.isOpen && inFile.host === this.ownHostInFile) this.askWhetherStored(own);
+      return false;
+    }
     // One failed lookup must not move ports that work.
     if (isName(stored.host) && net.isOpen && !this.isApplied(own)) return false;
     return await hasMovedHere(own, network);
+  }
+
+  /**
+   * A server without ports receives no votes, and so misses the reconfiguration that stores its new
+   * address. It asks the members in turn.
+   */
+  private askWhetherStored({ stored, inFile }: Move): void {
+    const { net, configurations } = this.parts;
+    const others = configurations.knownServers(false).filter(({ sid }) => sid !== stored.sid);
+    const member = others[this.askedCount++ % others.length];
+    if (member === undefined) return;
+    net.ensembleProbe.askStoredHost(member.sid, (answer) => {
+      if (answer?.host === inFile.host && answer.version > configurations.committed.configVersion)
+        this.servedHost = stored.host;
+    });
   }
 
   private isApplied({ stored, inFile }: Move): boolean {

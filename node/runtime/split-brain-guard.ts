@@ -134,7 +134,10 @@ export class SplitBrainGuard {
     if (ensemble?.isSettled !== true) return null;
     const listsReceiver = config.servers.some(({ sid }) => sid === to);
     const { hasServed } = this;
-    return { from: config.sid, to, boot, ensemble, isServing, hasServed, listsReceiver };
+    const report = { from: config.sid, to, boot, ensemble, isServing, hasServed, listsReceiver };
+    const { servers = [], configVersion: version = 0 } = zab.configurations?.committed ?? {};
+    const host = servers.find(({ sid }) => sid === to)?.host;
+    return host === undefined ? report : { ...report, stored: { host, version } };
   }
 
   record(report: EnsembleReport): void {

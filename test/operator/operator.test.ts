@@ -11,6 +11,8 @@ const SEQUENCES = {
     'found:1:inline:tls replace:1:3 replace:3:2 backup:2 restore:all add:1:participant',
   'adds, promotes and wipes servers while their new addresses are only in the files':
     'found:3:dynamic:tls add:4:observer move-all:stale add:5:participant promote:4 wipe:1',
+  'stores the new address of a server that has missed the reconfigurations':
+    'found:5:dynamic:tls remove:4:stale rotate-key:2:without2 move-all repair',
 };
 
 describe('a random operator', { concurrency: 2, skip: virtualUnavailableReason() ?? false }, () => {

@@ -13,6 +13,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { acceptedKeys, type ClusterKey } from '../../core/boards/key-forms.ts';
 import type { Timers } from '../../core/clock.ts';
+import { ENSEMBLE_ID_DIGITS } from '../../core/zab/identity.ts';
 import {
   decodeEnsembleReport,
   type EnsembleReport,
@@ -39,6 +40,7 @@ export interface EnsembleProbeOptions {
 
 const CHARS_MAX = 2048;
 const CALLERS_MAX = 64;
+const NO_ID = { id: '0'.repeat(ENSEMBLE_ID_DIGITS), isSettled: false, epoch: 0 };
 
 export class EnsembleProbe {
   private readonly options: EnsembleProbeOptions;
@@ -53,8 +55,23 @@ export class EnsembleProbe {
    * Asks the member `sid` at its configured address. `done` gets its authenticated report, or null.
    */
   ask(sid: number, done: (report: EnsembleReport | null) => void): void {
-    const { peers, network, reportFor, clusterKey } = this.options;
-    const [address, own] = [peers.get(sid), reportFor(sid)];
+    this.call(sid, this.options.reportFor(sid), done);
+  }
+
+  /** Asks where a member expects this server. It needs neither an open port nor an ensemble id. */
+  askStoredHost(to: number, done: (stored: EnsembleReport['stored']) => void): void {
+    const { sid: from, boot } = this.options;
+    const state = { ensemble: NO_ID, isServing: false, hasServed: false, listsReceiver: true };
+    this.call(to, { from, to, boot, ...state }, (report) => done(report?.stored));
+  }
+
+  private call(
+    sid: number,
+    own: EnsembleReport | null,
+    done: (report: EnsembleReport | null) => void,
+  ): void {
+    const { peers, network, clusterKey } = this.options;
+    const address = peers.get(sid);
     if (address === undefined || own === null) return done(null);
     const socket = network.connect({ ...address, sid });
     let calleeBoot: string | undefined;
@@ -68,7 +85,7 @@ export class EnsembleProbe {
         return;
       }
       const { report, isAuthentic } = this.open(line);
-      if (isAuthentic && report?.from === sid) result = report;
+      if (isAuthentic && report?.from === sid && report.ensemble.isSettled) result = report;
       socket.destroy();
     });
   }
@@ -89,7 +106,7 @@ export class EnsembleProbe {
       const own = report && reportFor(report.from);
       if (report !== null && own !== null) socket.write(seal(own, report.boot, key));
       socket.end();
-      if (report !== null && isAuthentic) onCaller(report);
+      if (report?.ensemble.isSettled && isAuthentic) onCaller(report);
     });
     socket.write(encodeProbeResponse(boot));
     socket.resume();
