@@ -46,7 +46,7 @@ export class SplitBrainGuard {
   /** The latest reports from other ensembles, by sid. */
   private readonly reports = new Map<number, { report: EnsembleReport; atMs: number }>();
   private readonly pendingSids = new Set<number>();
-  private readonly heldVotes = new Map<number, Input>();
+  private readonly heldVotes = new Map<number, Extract<Input, { type: 'notification' }>>();
   private obstacle: Obstacle | null;
   private hasServed = false;
   private hasLogged = false;
@@ -202,7 +202,14 @@ export class SplitBrainGuard {
     this.cancelTimer();
     if (this.options.net !== null) this.schedule();
     onCleared();
-    for (const vote of this.heldVotes.values()) this.options.step(vote);
+    const { zab, step } = this.options;
+    const knownSids = () => zab.configurations?.knownServers(false).map(({ sid }) => sid) ?? [];
+    const knownOnArrival = knownSids();
+    for (const [sid, vote] of this.heldVotes) {
+      // An earlier vote may have brought a configuration without this sender.
+      const isRemoved = knownOnArrival.includes(sid) && !knownSids().includes(sid);
+      step(isRemoved ? { ...vote, isTrusted: false } : vote);
+    }
     this.heldVotes.clear();
   }
 
