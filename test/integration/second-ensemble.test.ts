@@ -202,6 +202,7 @@ test('lost servers that have met their successor stay out until the recovery is 
   assertExit(await picket('check', second), ok, advice);
   await awaitFirstFinding({ file: second }, 'foreign-data', advice);
 
+  assertExit(await recover(second), notRecovered, /server 1 has already recovered/);
   fs.writeFileSync(fileOf(ensemble, 3, 'data/superseded'), '');
 
   fs.writeFileSync(first, original);
