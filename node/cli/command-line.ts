@@ -14,6 +14,8 @@ import { addBackupCommands } from './backup/backup-options.ts';
 import type { BenchOptions } from './bench/bench-command.ts';
 import type { BoardCommandOptions } from './board/board-command.ts';
 import { addCertsCommand } from './certs/certs-options.ts';
+import { durationParser } from './common/duration.ts';
+import { wholeNumber } from './common/whole-number.ts';
 import {
   addConnectionOptions,
   type ConnectionOptions,
@@ -24,7 +26,6 @@ import { addLabCommands } from './lab/lab-options.ts';
 import { addMembersCommand } from './members/members-options.ts';
 import type { MqttOptions } from './mqtt/mqtt-command.ts';
 import { packageVersion } from './package-files.ts';
-import { durationParser } from './power/duration.ts';
 import type { PowerCliAction, PowerCommandOptions } from './power/power-command.ts';
 import { addRecoverCommand } from './recover/recover-options.ts';
 import { addScriptCommands } from './script/script-options.ts';
@@ -39,7 +40,6 @@ import {
   SERVERS_MAX,
 } from './up/plan.ts';
 import type { UpArguments } from './up/up-command.ts';
-import { wholeNumber } from './whole-number.ts';
 
 /**
  * `name` is the command as the user types it. `setExitCode` receives the subcommand's exit code.

@@ -9,14 +9,14 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import type { PeerEvent } from '../admin/web-ui/api-types.ts';
 import {
   type DecodedHistory,
   decodeHistory,
   encodeHistory,
   HISTORY_BYTES_MAX,
-} from '../admin/web-ui/history/event-format.ts';
-import type { EventLog } from '../admin/web-ui/history/event-log.ts';
+} from '../admin/events/event-format.ts';
+import type { EventLog } from '../admin/events/event-log.ts';
+import type { PeerEvent } from '../admin/web-ui/api-types.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';

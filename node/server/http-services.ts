@@ -1,9 +1,9 @@
 /** The services behind a server's HTTP ports, and the logins and host names that they share. */
 import { AdminSite } from '../admin/admin-site.ts';
 import { CommandSite } from '../admin/commands/command-site.ts';
+import type { EventLog } from '../admin/events/event-log.ts';
 import type { ServerControl, ServerView } from '../admin/view/view-types.ts';
 import type { ChangeLog } from '../admin/web-ui/history/change-log.ts';
-import type { EventLog } from '../admin/web-ui/history/event-log.ts';
 import type { AdminConfig } from '../config/keys/http-keys.ts';
 import { localNames } from '../config/local-names.ts';
 import type { Log } from '../core/log-sink.ts';

@@ -9,7 +9,7 @@ import dgram from 'node:dgram';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { encodeHistory } from '../../node/admin/web-ui/history/event-format.ts';
+import { encodeHistory } from '../../node/admin/events/event-format.ts';
 import type { DoctorReport } from '../../node/cli/doctor/examination.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';

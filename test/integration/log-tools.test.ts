@@ -4,8 +4,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { dumpJournal } from '../../node/cli/log/dump.ts';
-import { readPicketData } from '../../node/cli/storage/picket-data.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { readPicketData } from '../../node/offline/picket-data.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
 import {

@@ -8,7 +8,7 @@ import net from 'node:net';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { openRelay } from '../../firmware-host/relays/open-relay.ts';
 import { runPower } from '../../node/cli/power/power-command.ts';
-import { querySpare } from '../../node/cli/spare/spare-answer.ts';
+import { querySpare } from '../../node/ensemble/spare-answer.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { PlugRelay, type PlugRelayOptions } from '../helpers/boards/plug-relay.ts';
 import { FAST_CLOCK, type HostOptions, KEY, PowerBoards } from '../helpers/boards/power-boards.ts';

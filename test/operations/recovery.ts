@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
-import { readPicketData } from '../../node/cli/storage/picket-data.ts';
 import { shellQuote } from '../../node/formats/shell-quote.ts';
 import { isInstalled } from '../../node/lab/boards/commands.ts';
+import { readPicketData } from '../../node/offline/picket-data.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import {
   assertExit,

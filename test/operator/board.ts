@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { BrdsResponse } from '../../node/admin/words/boards.ts';
-import { queryServer } from '../../node/cli/status/query-server.ts';
+import { queryServer } from '../../node/ensemble/query-server.ts';
 import type { GuardedRun } from '../../node/lab/boards/cleanup/guarded-run.ts';
 import { type Command, programFile, shellCommand } from '../../node/lab/boards/commands.ts';
 import { type BoardFiles, boardFiles } from '../../node/lab/boards/local/board-files.ts';

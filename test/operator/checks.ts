@@ -1,9 +1,9 @@
 /** The checks between steps and at the end of a run. */
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { readHistory } from '../../node/cli/storage/picket-data.ts';
 import { checkJournalsAgree } from '../../node/lab/checkers/journals.ts';
 import { Violation } from '../../node/lab/checkers/violation.ts';
+import { readHistory } from '../../node/offline/picket-data.ts';
 import type { Board } from './board.ts';
 import { bringIntoService } from './remedies.ts';
 import { isQuorum, type Site, stopAll, votersOf } from './site.ts';

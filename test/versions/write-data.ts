@@ -165,8 +165,8 @@ async function saveFixture(
   }
   await servers.kill(SID, signal);
   // Clients cannot see container and TTL markers, so read them with the release's tools.
-  const tools = pathToFileURL(path.join(clone, 'dist/node/cli/storage/picket-data.js'));
-  const { readPicketData }: typeof import('../../node/cli/storage/picket-data.ts') = await import(
+  const tools = pathToFileURL(path.join(clone, 'dist/node/offline/picket-data.js'));
+  const { readPicketData }: typeof import('../../node/offline/picket-data.ts') = await import(
     tools.href
   );
   const content = extractContent(readPicketData({ dataDir, dataLogDir: dataDir }).tree);

@@ -1,9 +1,9 @@
 /** The web UI's dependencies. */
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { InProcessClients } from '../../sessions/in-process-clients.ts';
+import type { EventLog } from '../events/event-log.ts';
 import type { ServerView } from '../view/view-types.ts';
 import type { ChangeLog } from './history/change-log.ts';
-import type { EventLog } from './history/event-log.ts';
 import type { SampleLog } from './history/sample-log.ts';
 
 export interface WebUiDependencies {

@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { EPOCH_MAX } from '../../core/zxid.ts';
+import { wholeNumber } from '../common/whole-number.ts';
 import { connectionOptions } from '../connection/connection-options.ts';
-import { wholeNumber } from '../whole-number.ts';
 import type { BackupOptions } from './backup-command.ts';
 import type { RestoreOptions } from './restore-command.ts';
 

@@ -2,12 +2,12 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
-import { ExitCode } from '../../runtime/exit-codes.ts';
 import {
   journalDirectoryOf,
   type PicketDirectories,
   snapshotDirectoryOf,
-} from '../storage/picket-data.ts';
+} from '../../offline/picket-data.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
 import { ToolError } from '../storage/tool-errors.ts';
 import { BACKUP_SUFFIX } from './backup-names.ts';
 

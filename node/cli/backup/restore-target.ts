@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
+import { probePort } from '../../ensemble/probe-port.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import {
   DataDirLockedError,
@@ -11,17 +12,16 @@ import {
   RecoveryUnfinishedError,
 } from '../../log/errors.ts';
 import { LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
-import { ExitCode } from '../../runtime/exit-codes.ts';
-import { probePort } from '../connection/probe-port.ts';
-import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 import {
   journalDirectoryOf,
   readMembersInForce,
   snapshotDirectoryOf,
-} from '../storage/picket-data.ts';
+} from '../../offline/picket-data.ts';
+import { type InitialState, writePicketData } from '../../offline/write-picket-data.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 import { isLinkOrMount, lockAndSetAside } from '../storage/set-aside-command.ts';
 import { ToolError } from '../storage/tool-errors.ts';
-import { type InitialState, writePicketData } from '../storage/write-picket-data.ts';
 
 /** Changes nothing. Resolves to warnings, or rejects with the reason to refuse the restore. */
 export async function checkTarget(config: PeerConfig): Promise<string[]> {

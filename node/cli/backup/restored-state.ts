@@ -10,8 +10,8 @@ import type { DataTree } from '../../core/tree/data-tree.ts';
 import { ENSEMBLE_ID_DIGITS, withPreviousIds, withRestore } from '../../core/zab/identity.ts';
 import { skipEpochs } from '../../core/zab/leader/epoch-choice.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
-import type { FormerData } from '../storage/former-data.ts';
-import type { InitialState } from '../storage/write-picket-data.ts';
+import type { FormerData } from '../../offline/former-data.ts';
+import type { InitialState } from '../../offline/write-picket-data.ts';
 
 export function planRestoredState(
   config: PeerConfig,

@@ -5,8 +5,8 @@ import type { Reading } from '../../../firmware-host/signals/signal.ts';
 import { formatAction } from '../../../firmware-host/signals/signal-format.ts';
 import { formatAge } from '../../core/boards/board-format.ts';
 import { printable } from '../../core/printable.ts';
+import { formatTable } from '../common/table-lines.ts';
 import type { BoardInspection } from './board-inspection.ts';
-import { formatTable } from './table-lines.ts';
 
 export function formatBoardReport(report: BoardInspection): string[] {
   const rows = Object.entries(report.signals).map(([signal, reading]) => {

@@ -7,7 +7,7 @@ import {
 } from '../../../firmware-host/signals/sources/host-readings.ts';
 import type { SupplyConfig } from '../../config/peer-config.ts';
 import { systemClock } from '../../net/system-clock.ts';
-import { formatTable } from './table-lines.ts';
+import { formatTable } from '../common/table-lines.ts';
 
 /** Wraps the action at word boundaries, to the 37 columns left on an 80-column terminal. */
 const ACTION_LINE_PATTERN = /\S.{0,36}(?= |$)/g;

@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { escapePropertyValue } from '../../formats/property-value.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import { formatTable } from '../board/table-lines.ts';
+import { formatTable } from '../common/table-lines.ts';
 import { displayPath, picketInvocation } from '../invocation.ts';
 import {
   BUNDLE_FILE,

@@ -19,9 +19,9 @@ import { findJournal } from '../../log/journal/journal-files.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { findVolatileData } from '../../log/volatile-data.ts';
+import { journalDirectoryOf } from '../../offline/picket-data.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { readVoters } from '../../replica/voters-file.ts';
-import { journalDirectoryOf } from '../storage/picket-data.ts';
 import { predictStart } from '../storage/start-prediction.ts';
 
 /** Records the findings in `settings`. Returns whether a server is using the directories. */

@@ -5,8 +5,8 @@ import { describeOverride, withMembers } from '../../config/members-in-force.ts'
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
+import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { findMoves } from '../../runtime/moved-servers.ts';
-import { tryReadStoredMembership } from '../storage/picket-data.ts';
 
 const KEY = 'reconfigEnabled';
 

@@ -16,11 +16,11 @@ import { shellQuote } from '../../formats/shell-quote.ts';
 import { listAncestors, PICKET_DIRECTORIES } from '../../log/denied-access.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
 import { KERNEL_LOCK_NAME } from '../../log/lock/lock-file.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../../offline/picket-data.ts';
 import { keyStoreFiles } from '../../tls/stores/split-store.ts';
 import { isWorldReadable, listExposures } from '../check/exposures.ts';
 import { listTlsConfigs } from '../check/store-findings.ts';
 import { SettingsError } from '../connection/client-properties.ts';
-import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.ts';
 import { type Finding, type Findings, finding } from './finding.ts';
 import { type LocalServer, nameOfUser, outputOf, type ServerUser, statOf } from './local-server.ts';
 

@@ -2,19 +2,19 @@
 
 import path from 'node:path';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
+import { describeSoftware } from '../../client/srvr-response.ts';
 import { NOT_SET, SET, type SharedSettings, sharedSettings } from '../../config/config-text.ts';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import { formatAge } from '../../core/boards/board-format.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { formatVoters } from '../../core/zab/voter-list.ts';
+import { SERVING_ROLES } from '../../ensemble/ensemble-status.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { explainSplitBrain } from '../../runtime/data-advice.ts';
 import { packageVersion } from '../package-files.ts';
-import { SERVING_ROLES } from '../status/ensemble-status.ts';
-import { describeSoftware } from '../status/srvr-response.ts';
 import { type Findings, finding } from './finding.ts';
 import { type LocalServer, statOf } from './local-server.ts';
 import {

@@ -5,7 +5,7 @@ import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
-import { journalDirectoryOf } from '../storage/picket-data.ts';
+import { journalDirectoryOf } from '../../offline/picket-data.ts';
 import { type Findings, finding } from './finding.ts';
 import { statOf } from './local-server.ts';
 

@@ -4,9 +4,9 @@ import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import { SERVING_ROLES } from '../../ensemble/ensemble-status.ts';
 import { isLoopback } from '../../net/names.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
-import { SERVING_ROLES } from '../status/ensemble-status.ts';
 import { type Findings, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';
 import {

@@ -1,7 +1,7 @@
 /** The text output of `picket doctor`: the findings, and then what was measured. */
 import { printable } from '../../core/printable.ts';
 import { formatReading } from '../board/board-text.ts';
-import { formatTable } from '../board/table-lines.ts';
+import { formatTable } from '../common/table-lines.ts';
 import type { SensorSource } from './board-findings.ts';
 import type { DoctorReport } from './examination.ts';
 import type { Finding } from './finding.ts';

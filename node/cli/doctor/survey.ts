@@ -11,10 +11,10 @@ import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import type { ServerSpec } from '../../config/peer-config.ts';
 import type { BoardView } from '../../core/boards/board-report.ts';
 import { parseServerLine } from '../../core/zab/membership/server-line.ts';
+import { SERVING_ROLES } from '../../ensemble/ensemble-status.ts';
+import { type PortState, probePort } from '../../ensemble/probe-port.ts';
+import { queryServer, type StatusResponse } from '../../ensemble/query-server.ts';
 import { isLoopback, systemResolver } from '../../net/names.ts';
-import { type PortState, probePort } from '../connection/probe-port.ts';
-import { SERVING_ROLES } from '../status/ensemble-status.ts';
-import { queryServer, type StatusResponse } from '../status/query-server.ts';
 import type { LocalServer } from './local-server.ts';
 import { findServerOn } from './processes.ts';
 

@@ -24,7 +24,7 @@ import {
 } from '../../lab/scenario/read-scenario.ts';
 import type { Scenario } from '../../lab/scenario/scenario.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { formatTable } from '../board/table-lines.ts';
+import { formatTable } from '../common/table-lines.ts';
 import { SettingsError } from '../connection/client-properties.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { picketInvocation } from '../invocation.ts';

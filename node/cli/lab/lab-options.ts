@@ -1,8 +1,8 @@
 /** Command-line definition of `picket lab` and its subcommands. */
 import { type Command, Option } from 'commander';
+import { durationParser } from '../common/duration.ts';
+import { wholeNumber } from '../common/whole-number.ts';
 import { addConnectionOptions } from '../connection/connection-options.ts';
-import { durationParser } from '../power/duration.ts';
-import { wholeNumber } from '../whole-number.ts';
 import type { LabRunOptions } from './run-options.ts';
 
 export function addLabCommands(program: Command, setExitCode: (exitCode: number) => void): void {

@@ -38,7 +38,7 @@ import {
   journalDirectoryOf,
   type PicketDirectories,
   snapshotDirectoryOf,
-} from '../storage/picket-data.ts';
+} from '../../offline/picket-data.ts';
 import type { DumpFields } from './fields.ts';
 
 export type FileState = 'whole' | 'torn' | 'damaged';

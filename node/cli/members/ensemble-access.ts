@@ -11,13 +11,13 @@ import type { Endpoint } from '../../client/transport.ts';
 import type { Configuration } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { probePort } from '../../ensemble/probe-port.ts';
+import { queryServer } from '../../ensemble/query-server.ts';
 import type { Client } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { probePort } from '../connection/probe-port.ts';
 import type { Target } from '../connection/target.ts';
 import { Failure } from '../script/failure.ts';
 import { connectTo } from '../script/session.ts';
-import { queryServer } from '../status/query-server.ts';
 
 export interface Report {
   readonly endpoint: Endpoint;

@@ -16,13 +16,13 @@ import { formatVoters, type VoterList, voterListOf } from '../../core/zab/voter-
 import { VotersFileError } from '../../log/errors.ts';
 import { lockDirectory } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { readVoters, VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { Progress } from '../common/progress.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import { resolveTargetOrReport, type Target } from '../connection/target.ts';
 import { queryServers } from '../recover/survey.ts';
-import { tryReadStoredMembership } from '../storage/picket-data.ts';
-import { Progress } from '../storage/progress.ts';
 import { runTool, ToolError } from '../storage/tool-errors.ts';
 import { describeStoredMembers, forgetStoredMembers, reportMembers } from './stored-members.ts';
 

@@ -1,9 +1,9 @@
 /** Defines `picket members` and its subcommands. */
 import { type Command, Option } from 'commander';
 import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import { durationParser } from '../common/duration.ts';
+import { wholeNumber } from '../common/whole-number.ts';
 import { addConnectionOptions, serverOption } from '../connection/connection-options.ts';
-import { durationParser } from '../power/duration.ts';
-import { wholeNumber } from '../whole-number.ts';
 import type { ChangeOptions, ChangeRequest } from './change-command.ts';
 import type { MembersOptions } from './members-command.ts';
 

@@ -4,8 +4,8 @@ import { formatHostPort } from '../../client/connect-string.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { counterOf } from '../../core/zxid.ts';
+import { probePort } from '../../ensemble/probe-port.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { probePort } from '../connection/probe-port.ts';
 import { Failure, notify } from '../script/failure.ts';
 import {
   COMMAND,

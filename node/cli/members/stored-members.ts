@@ -15,9 +15,9 @@ import { epochOf, makeZxid } from '../../core/zxid.ts';
 import { openDataDirs } from '../../log/data-dir.ts';
 import { recoverJournal } from '../../log/journal/recovery.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../../offline/picket-data.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
-import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.ts';
 import { predictStart } from '../storage/start-prediction.ts';
 
 export interface MembersReport {

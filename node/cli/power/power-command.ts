@@ -19,10 +19,10 @@ import { resolveBoardName } from '../../core/boards/board-name.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { readMembersInForce } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { formatTable } from '../board/table-lines.ts';
+import { formatTable } from '../common/table-lines.ts';
 import { withPicketInvocation } from '../invocation.ts';
-import { readMembersInForce } from '../storage/picket-data.ts';
 import { sendToLocalAgent } from './local-agent.ts';
 import { loadLocalConfig, PermissionDeniedError } from './own-config.ts';
 

@@ -19,6 +19,7 @@ import { RECOVERY_PLAN_NAME, STAGING_NAME } from '../../log/data-dir.ts';
 import { StorageError } from '../../log/errors.ts';
 import { recoverJournal } from '../../log/journal/recovery.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../../offline/picket-data.ts';
 import { BOOTSTRAP_MARKER } from '../../replica/bootstrap-marker.ts';
 import {
   ENSEMBLE_FILE_NAME,
@@ -30,7 +31,6 @@ import {
 import { writeStateFileSync } from '../../replica/state-file.ts';
 import { SUPERSEDED_FILE_NAME } from '../../replica/superseded-file.ts';
 import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
-import { journalDirectoryOf, snapshotDirectoryOf } from '../storage/picket-data.ts';
 import { findUnusedName, listDataFiles, setAside } from '../storage/set-aside-command.ts';
 import type { RecoveryPlan } from './decision.ts';
 import { closeOpenSessions } from './open-sessions.ts';

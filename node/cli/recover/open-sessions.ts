@@ -8,12 +8,12 @@ import { makeZxid } from '../../core/zxid.ts';
 import { encodeTxn } from '../../jute/txns.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import { OsDisk } from '../../log/os-disk.ts';
-import { RecoveredTree } from '../../replica/recovered-tree.ts';
 import {
   type PicketDirectories,
   readHistory,
   snapshotDirectoryOf,
-} from '../storage/picket-data.ts';
+} from '../../offline/picket-data.ts';
+import { RecoveredTree } from '../../replica/recovered-tree.ts';
 
 /**
  * Returns the records to append; after an interruption, only the remaining ones. No leader ever has

@@ -3,7 +3,7 @@ import { formatServers } from '../../core/boards/domains.ts';
 import { findServer, type Membership } from '../../core/zab/membership/configuration.ts';
 import { parseVoterList } from '../../core/zab/voter-list.ts';
 import { formatZxid } from '../../core/zxid.ts';
-import { formatTable } from '../board/table-lines.ts';
+import { formatTable } from '../common/table-lines.ts';
 import { describeEdit, type FileEdit } from './config-edit.ts';
 import { type Decision, hasData, type Situation } from './decision.ts';
 import type { Survivor } from './survey.ts';

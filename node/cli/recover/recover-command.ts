@@ -23,15 +23,15 @@ import { DataDirLockedError, StorageError } from '../../log/errors.ts';
 import { findJournal } from '../../log/journal/journal-files.ts';
 import { type DirectoryLock, lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { journalDirectoryOf } from '../../offline/picket-data.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { SUPERSEDED_FILE_NAME } from '../../replica/superseded-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { Progress } from '../common/progress.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTargetOrReport, type Target } from '../connection/target.ts';
 import { withPicketInvocation } from '../invocation.ts';
-import { journalDirectoryOf } from '../storage/picket-data.ts';
-import { Progress } from '../storage/progress.ts';
 import { predictStart, readLocalState } from '../storage/start-prediction.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import {

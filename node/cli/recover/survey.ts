@@ -15,19 +15,19 @@ import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
+import { probePort } from '../../ensemble/probe-port.ts';
 import { decodeTxn } from '../../jute/txns.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { readFormerData } from '../../offline/former-data.ts';
+import { readHistory, tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { readEnsembleId, readJournalId, readOrigin } from '../../replica/ensemble-file.ts';
 import { Quarantine } from '../../replica/quarantine.ts';
 import type { SuccessorEnsemble } from '../../replica/superseded-file.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { createLogger } from '../../runtime/logger.ts';
 import { findMoves } from '../../runtime/moved-servers.ts';
-import { probePort } from '../connection/probe-port.ts';
 import type { Target } from '../connection/target.ts';
 import { EnsembleAccess, queryEndpoint } from '../members/ensemble-access.ts';
-import { readFormerData } from '../storage/former-data.ts';
-import { readHistory, tryReadStoredMembership } from '../storage/picket-data.ts';
 
 export interface Survivor extends JournalView {
   readonly previousIds?: readonly string[] | undefined;

@@ -2,8 +2,8 @@
 import process from 'node:process';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { wholeNumber } from '../common/whole-number.ts';
 import { addConnectionOptions, serverOption } from '../connection/connection-options.ts';
-import { wholeNumber } from '../whole-number.ts';
 import type { ElectOptions, LockOptions } from './lock-command.ts';
 import type { WatchOptions } from './watch-command.ts';
 import type { ListOptions, RemoveOptions, SetOptions, ZnodeOptions } from './znode-command.ts';

@@ -8,13 +8,13 @@ import type { Endpoint } from '../../client/transport.ts';
 import { isReconfigurable } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
+import { queryEnsembleStatus, SERVING_ROLES } from '../../ensemble/ensemble-status.ts';
+import { queryAny } from '../../ensemble/query-any.ts';
+import { queryServer } from '../../ensemble/query-server.ts';
+import { querySpare } from '../../ensemble/spare-answer.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import { SettingsError } from '../connection/client-properties.ts';
 import { resolveTarget } from '../connection/target.ts';
-import { queryEnsembleStatus, SERVING_ROLES } from '../status/ensemble-status.ts';
-import { queryAny } from '../status/query-any.ts';
-import { queryServer } from '../status/query-server.ts';
-import { querySpare } from './spare-answer.ts';
 import { formatSpareAnswer } from './spare-text.ts';
 
 type Addresses = ReadonlyMap<number, Endpoint>;

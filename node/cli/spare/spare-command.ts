@@ -5,11 +5,11 @@
 
 import { formatHostPort } from '../../client/connect-string.ts';
 import { printableLines } from '../../core/printable.ts';
+import { noResponseText } from '../../ensemble/query-any.ts';
+import { querySpare } from '../../ensemble/spare-answer.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTargetOrReport } from '../connection/target.ts';
-import { noResponseText } from '../status/query-any.ts';
-import { querySpare } from './spare-answer.ts';
 import { formatAdvice, formatSpareAnswer } from './spare-text.ts';
 
 export interface SpareOptions extends ConnectionOptions {

@@ -1,6 +1,6 @@
 /** The text output of `picket spare`. */
 import { formatServers } from '../../core/boards/domains.ts';
-import type { SpareAnswer } from './spare-answer.ts';
+import type { SpareAnswer } from '../../ensemble/spare-answer.ts';
 
 /** What to do before unplugging the board; empty if nothing is needed. */
 export function formatAdvice({ isSpare, leaderSid, sid }: SpareAnswer): string {

@@ -3,24 +3,24 @@
  * specified and the local server is down, it reads the local server's history from disk.
  */
 import process from 'node:process';
-import type { PeerEvent } from '../../admin/web-ui/api-types.ts';
 import {
   type DecodedHistory,
   decodeHistory,
   HISTORY_BYTES_MAX,
-} from '../../admin/web-ui/history/event-format.ts';
+} from '../../admin/events/event-format.ts';
+import type { PeerEvent } from '../../admin/web-ui/api-types.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
+import { noResponseText } from '../../ensemble/query-any.ts';
+import { queryServer } from '../../ensemble/query-server.ts';
+import { isFile, readConfiguredDirectories } from '../../offline/config-directories.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { readLocalHistory } from '../../server/fault-history.ts';
 import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { isFile, readConfiguredDirectories } from '../storage/config-directories.ts';
-import { noResponseText } from './query-any.ts';
-import { queryServer } from './query-server.ts';
 
 interface ServerHistory extends Pick<DecodedHistory, 'sid' | 'events'> {
   /** The server's address, or its data directory. */

@@ -4,12 +4,12 @@
  */
 
 import { formatHostPort } from '../../client/connect-string.ts';
+import { srvrStatusLines } from '../../client/srvr-response.ts';
+import { type EnsembleStatus, queryEnsembleStatus } from '../../ensemble/ensemble-status.ts';
+import { noResponseText, queryAny } from '../../ensemble/query-any.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTargetOrReport } from '../connection/target.ts';
-import { type EnsembleStatus, queryEnsembleStatus } from './ensemble-status.ts';
-import { noResponseText, queryAny } from './query-any.ts';
-import { srvrStatusLines } from './srvr-response.ts';
 import { statusLines } from './status-text.ts';
 
 export interface StatusOptions extends ConnectionOptions {

@@ -12,10 +12,14 @@ import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
 import { formatExpiry } from '../../core/certificate-expiry.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
+import { bridgeNotes, hasBridgeProblem } from '../../ensemble/bridge-status.ts';
+import {
+  type BoardStatus,
+  type EnsembleStatus,
+  SERVING_ROLES,
+} from '../../ensemble/ensemble-status.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
 import { explainRecovery, explainSplitBrain } from '../../runtime/data-advice.ts';
-import { bridgeNotes, hasBridgeProblem } from '../mqtt/bridge-status.ts';
-import { type BoardStatus, type EnsembleStatus, SERVING_ROLES } from './ensemble-status.ts';
 
 const COLUMNS_MAX = 80;
 const GAP = '  ';

@@ -18,7 +18,7 @@ import {
   type ConfiguredDirectories,
   isFile,
   readConfiguredDirectories,
-} from './config-directories.ts';
+} from '../../offline/config-directories.ts';
 
 export interface ApacheSource {
   readonly dataDir: string;

@@ -16,14 +16,14 @@ import { parseConfiguration } from '../../core/zab/membership/parse-membership.t
 import { epochOf, formatZxid } from '../../core/zxid.ts';
 import type { JournalHistory } from '../../log/journal/journal-reader.ts';
 import { makePrivateDirectory, writePrivateFile } from '../../log/private-files.ts';
+import { resolvePicketDirectories } from '../../offline/config-directories.ts';
+import { readPicketData } from '../../offline/picket-data.ts';
+import { stageAndPublish, stagingDirectoryOf, TargetExistsError } from '../../offline/staging.ts';
+import { TreeCheck } from '../../offline/tree-check.ts';
+import type { Epochs } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { resolvePicketDirectories } from './config-directories.ts';
-import { readPicketData } from './picket-data.ts';
-import { Progress } from './progress.ts';
-import { stageAndPublish, stagingDirectoryOf, TargetExistsError } from './staging.ts';
+import { Progress } from '../common/progress.ts';
 import { runTool } from './tool-errors.ts';
-import { TreeCheck } from './tree-check.ts';
-import type { Epochs } from './write-picket-data.ts';
 
 export interface ExportOptions {
   readonly to: string;

@@ -18,19 +18,23 @@ import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { isReconfiguration } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { formatZxid } from '../../core/zxid.ts';
+import {
+  isFile,
+  listsServers,
+  resolvePicketDirectories,
+} from '../../offline/config-directories.ts';
+import type { PicketDirectories } from '../../offline/picket-data.ts';
+import { writePicketData } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { Progress } from '../common/progress.ts';
 import {
   type ApacheSource,
   expectNoLogElsewhere,
   resolveApacheSource,
   withLocationHints,
 } from './apache-source.ts';
-import { isFile, listsServers, resolvePicketDirectories } from './config-directories.ts';
-import type { PicketDirectories } from './picket-data.ts';
-import { Progress } from './progress.ts';
 import { findServerPid } from './running-server.ts';
 import { runTool } from './tool-errors.ts';
-import { writePicketData } from './write-picket-data.ts';
 
 export interface ImportOptions {
   readonly to?: string;

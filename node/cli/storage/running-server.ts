@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { listOrEmpty } from '../../apache/files.ts';
-import { readConfiguredDirectories } from './config-directories.ts';
+import { readConfiguredDirectories } from '../../offline/config-directories.ts';
 
 const MAIN_CLASS =
   /^org\.apache\.zookeeper\.server\.(?:quorum\.QuorumPeerMain|ZooKeeperServerMain)$/;

@@ -21,8 +21,8 @@ import { formatObstacle, type StartDecision } from '../../replica/start-decision
 import { SUPERSEDED_FILE_NAME } from '../../replica/superseded-file.ts';
 import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { Progress } from '../common/progress.ts';
 import { withPicketInvocation } from '../invocation.ts';
-import { Progress } from './progress.ts';
 import { predictStartAfter } from './start-prediction.ts';
 import { runTool } from './tool-errors.ts';
 

@@ -8,6 +8,7 @@ import { findServer } from '../../core/zab/membership/configuration.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { readJournalSummary } from '../../log/journal/journal-reader.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { journalDirectoryOf, unlessUnreadable } from '../../offline/picket-data.ts';
 import {
   decideStart,
   EMPTY_START_STATE,
@@ -19,7 +20,6 @@ import {
 import { readStartState } from '../../replica/start-state.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { journalDirectoryOf, unlessUnreadable } from './picket-data.ts';
 import { ToolError } from './tool-errors.ts';
 
 export function predictStart(config: PeerConfig): StartDecision {

@@ -1,8 +1,8 @@
 /** Defines the commands that read and write data directories. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import { wholeNumber } from '../common/whole-number.ts';
 import type { LogOptions } from '../log/log-command.ts';
-import { wholeNumber } from '../whole-number.ts';
 import type { ExportOptions } from './export-command.ts';
 import type { ImportOptions } from './import-command.ts';
 

@@ -9,12 +9,12 @@ import { ConfigError } from '../../config/config-error.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { explainDiskError, LOCKED_REMEDY, StorageError } from '../../log/errors.ts';
+import { NotPicketDataError } from '../../offline/picket-data.ts';
+import { TargetExistsError } from '../../offline/staging.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
+import type { Progress } from '../common/progress.ts';
 import { withPicketInvocation } from '../invocation.ts';
-import { NotPicketDataError } from './picket-data.ts';
-import type { Progress } from './progress.ts';
-import { TargetExistsError } from './staging.ts';
 
 /** A failure of a command, with its exit code. */
 export class ToolError extends StorageError {

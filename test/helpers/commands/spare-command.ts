@@ -1,5 +1,5 @@
 /** Runs `picket spare` as a process and captures its output. */
-import type { SpareAnswer } from '../../../node/cli/spare/spare-answer.ts';
+import type { SpareAnswer } from '../../../node/ensemble/spare-answer.ts';
 import { REPO_DIR } from '../servers/picket.ts';
 import { Program } from '../system/processes.ts';
 import type { StatusOutput } from './status-command.ts';

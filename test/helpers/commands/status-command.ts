@@ -1,5 +1,5 @@
 /** Runs `picket status` as a subprocess and parses its output. */
-import type { EnsembleStatus } from '../../../node/cli/status/ensemble-status.ts';
+import type { EnsembleStatus } from '../../../node/ensemble/ensemble-status.ts';
 import { REPO_DIR } from '../servers/picket.ts';
 import { Program } from '../system/processes.ts';
 

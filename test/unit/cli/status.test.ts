@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { decodeBoards } from '../../../node/cli/status/boards-response.ts';
-import type { BoardStatus, EnsembleStatus } from '../../../node/cli/status/ensemble-status.ts';
-import { isSrvrResponse, srvrStatusLines } from '../../../node/cli/status/srvr-response.ts';
 import { statusLines } from '../../../node/cli/status/status-text.ts';
+import { isSrvrResponse, srvrStatusLines } from '../../../node/client/srvr-response.ts';
 import { formatAge } from '../../../node/core/boards/board-format.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
+import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
+import type { BoardStatus, EnsembleStatus } from '../../../node/ensemble/ensemble-status.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 const MINUTE_MS = 60_000;

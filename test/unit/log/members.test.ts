@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { readPicketData } from '../../../node/cli/storage/picket-data.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { CONFIG_PATH } from '../../../node/core/tree/special-znodes.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
@@ -10,6 +9,7 @@ import { findJournal, readSegment } from '../../../node/log/journal/journal-file
 import { readJournalSummary } from '../../../node/log/journal/journal-reader.ts';
 import { RecordType } from '../../../node/log/journal/record.ts';
 import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
+import { readPicketData } from '../../../node/offline/picket-data.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import {
   appendNow,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EventLog } from '../../../node/admin/web-ui/history/event-log.ts';
+import { EventLog } from '../../../node/admin/events/event-log.ts';
 import { systemTimers } from '../../../node/net/system-clock.ts';
 import { createQuotaWarner } from '../../../node/proposals/quota-warnings.ts';
 import { RecordingLog } from '../../helpers/net/ports.ts';

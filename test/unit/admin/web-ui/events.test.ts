@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EventLog } from '../../../../node/admin/web-ui/history/event-log.ts';
+import { EventLog } from '../../../../node/admin/events/event-log.ts';
 import type { ServerSpec } from '../../../../node/config/peer-config.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
 import { countRefusal } from '../../../../node/core/log-sink.ts';

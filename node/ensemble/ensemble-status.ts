@@ -4,18 +4,18 @@
  * is no leader.
  */
 
-import type { BrdsResponse, VotersView } from '../../admin/words/boards.ts';
-import { formatHostPort } from '../../client/connect-string.ts';
-import { parseMode } from '../../client/four-letter-word.ts';
-import type { Endpoint } from '../../client/transport.ts';
-import type { BoardRole, BoardView } from '../../core/boards/board-report.ts';
-import type { DomainFindings } from '../../core/boards/domains.ts';
-import { NO_VOTE_RISK } from '../../core/boards/failover-risks.ts';
-import { toleratedFailures } from '../../core/boards/spare.ts';
-import { type CertificateExpiry, isExpiring } from '../../core/certificate-expiry.ts';
-import { relationOf } from '../../core/zab/identity.ts';
-import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
-import { type BridgeStatus, collectBridges } from '../mqtt/bridge-status.ts';
+import type { BrdsResponse, VotersView } from '../admin/words/boards.ts';
+import { formatHostPort } from '../client/connect-string.ts';
+import { parseMode } from '../client/four-letter-word.ts';
+import type { Endpoint } from '../client/transport.ts';
+import type { BoardRole, BoardView } from '../core/boards/board-report.ts';
+import type { DomainFindings } from '../core/boards/domains.ts';
+import { NO_VOTE_RISK } from '../core/boards/failover-risks.ts';
+import { toleratedFailures } from '../core/boards/spare.ts';
+import { type CertificateExpiry, isExpiring } from '../core/certificate-expiry.ts';
+import { relationOf } from '../core/zab/identity.ts';
+import { MajorityVerifier } from '../core/zab/quorum-verifier.ts';
+import { type BridgeStatus, collectBridges } from './bridge-status.ts';
 import { queryServer, type StatusResponse } from './query-server.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {

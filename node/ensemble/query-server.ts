@@ -1,11 +1,11 @@
 /** Queries one server for board status with `brds`, falling back to `srvr`. */
-import type { BrdsResponse } from '../../admin/words/boards.ts';
-import { TlsError } from '../../client/client-error.ts';
-import { sendFourLetterWord } from '../../client/four-letter-word.ts';
-import type { Endpoint } from '../../client/transport.ts';
-import { errorCode } from '../../core/system-error.ts';
+import type { BrdsResponse } from '../admin/words/boards.ts';
+import { TlsError } from '../client/client-error.ts';
+import { sendFourLetterWord } from '../client/four-letter-word.ts';
+import { isSrvrResponse } from '../client/srvr-response.ts';
+import type { Endpoint } from '../client/transport.ts';
+import { errorCode } from '../core/system-error.ts';
 import { decodeBoards, replaceControlCharacters } from './boards-response.ts';
-import { isSrvrResponse } from './srvr-response.ts';
 
 export type StatusResponse =
   | { readonly kind: 'boards'; readonly boards: BrdsResponse }

@@ -2,10 +2,10 @@
  * Computes the state of an ensemble without one of its boards: the remaining voters, and the
  * failure that would then break the quorum.
  */
-import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
-import { toleratedFailures } from '../../core/boards/spare.ts';
-import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
-import { type EnsembleStatus, isDependable, SERVING_ROLES } from '../status/ensemble-status.ts';
+import { formatFailoverRisk } from '../core/boards/failover-risks.ts';
+import { toleratedFailures } from '../core/boards/spare.ts';
+import { MajorityVerifier } from '../core/zab/quorum-verifier.ts';
+import { type EnsembleStatus, isDependable, SERVING_ROLES } from './ensemble-status.ts';
 
 /** Servers whose joint failure would break the quorum, and their failure domain, if shared. */
 export interface FatalFailure {

@@ -1,6 +1,6 @@
 /** Queries several servers in parallel for board status and picks the most informative response. */
-import { formatHostPort } from '../../client/connect-string.ts';
-import type { Endpoint } from '../../client/transport.ts';
+import { formatHostPort } from '../client/connect-string.ts';
+import type { Endpoint } from '../client/transport.ts';
 import { queryServer, type StatusResponse } from './query-server.ts';
 
 export interface ServerResponse {

@@ -4,10 +4,10 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { ConfigError, WHOLE_FILE_KEY } from '../../config/config-error.ts';
-import { parseProperties } from '../../config/properties.ts';
-import { decodeText } from '../../config/text-file.ts';
-import { explainDirectoryError } from '../../log/errors.ts';
+import { ConfigError, WHOLE_FILE_KEY } from '../config/config-error.ts';
+import { parseProperties } from '../config/properties.ts';
+import { decodeText } from '../config/text-file.ts';
+import { explainDirectoryError } from '../log/errors.ts';
 import type { PicketDirectories } from './picket-data.ts';
 
 /** A larger file is not a configuration; it may be a log. */

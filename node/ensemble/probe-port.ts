@@ -1,7 +1,7 @@
 /** Finds out whether something listens on a port. */
-import type { HostPort } from '../../client/connect-string.ts';
-import { errorCode } from '../../core/system-error.ts';
-import { dial } from '../../net/names.ts';
+import type { HostPort } from '../client/connect-string.ts';
+import { errorCode } from '../core/system-error.ts';
+import { dial } from '../net/names.ts';
 
 /** `silent`: no answer in time, or no route. */
 export type PortState = 'open' | 'refused' | 'silent';

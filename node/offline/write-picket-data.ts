@@ -6,21 +6,21 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { SEGMENT_BYTES_DEFAULT } from '../../config/keys/picket-keys.ts';
-import type { DataTree } from '../../core/tree/data-tree.ts';
-import type { EnsembleId } from '../../core/zab/identity.ts';
-import type { JournalRecord } from '../../core/zab/journal-record.ts';
-import { OsDisk } from '../../log/os-disk.ts';
-import { writePrivateFile } from '../../log/private-files.ts';
-import { loadSnapshot } from '../../log/snapshots/snapshot-reader.ts';
-import { MetricsRegistry } from '../../metrics/metrics.ts';
-import { systemTimers } from '../../net/system-clock.ts';
+import { SEGMENT_BYTES_DEFAULT } from '../config/keys/picket-keys.ts';
+import type { DataTree } from '../core/tree/data-tree.ts';
+import type { EnsembleId } from '../core/zab/identity.ts';
+import type { JournalRecord } from '../core/zab/journal-record.ts';
+import { OsDisk } from '../log/os-disk.ts';
+import { writePrivateFile } from '../log/private-files.ts';
+import { loadSnapshot } from '../log/snapshots/snapshot-reader.ts';
+import { MetricsRegistry } from '../metrics/metrics.ts';
+import { systemTimers } from '../net/system-clock.ts';
 import {
   ENSEMBLE_FILE_NAME,
   formatEnsembleFile,
   writeJournalId,
-} from '../../replica/ensemble-file.ts';
-import { Store } from '../../replica/store.ts';
+} from '../replica/ensemble-file.ts';
+import { Store } from '../replica/store.ts';
 import {
   journalDirectoryOf,
   type PicketDirectories,

@@ -3,8 +3,8 @@
  * leader's view is the main source. It is missing without a quorum or under a ZooKeeper leader, and
  * can miss a quick restart, so this server's own election connections fill the gaps.
  */
-import type { BoardView } from '../../../core/boards/board-report.ts';
-import type { Cancel, Timers } from '../../../core/clock.ts';
+import type { BoardView } from '../../core/boards/board-report.ts';
+import type { Cancel, Timers } from '../../core/clock.ts';
 
 /** How long a live server may take to reconnect after losing its election connection. */
 const RECONNECT_GRACE_MS = 2000;

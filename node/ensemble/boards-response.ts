@@ -3,17 +3,17 @@
  * another program: unknown values become null, and control characters are replaced.
  */
 
-import type { BrdsResponse, VotersView } from '../../admin/words/boards.ts';
-import { type BoardFacts, parseBoardFacts } from '../../core/boards/board-facts.ts';
-import { BOARD_ROLES, type BoardView, HEALTHS } from '../../core/boards/board-report.ts';
-import { pickLinkProtection } from '../../core/boards/cluster-tls.ts';
-import type { CriticalDomain } from '../../core/boards/domains.ts';
-import { BRIDGE_STATES } from '../../core/bridge-report.ts';
-import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
-import { isEnsembleIdText } from '../../core/zab/identity.ts';
-import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
-import type { IdConflict } from '../../net/peer/election-identity.ts';
-import type { RivalServer } from '../../runtime/data-advice.ts';
+import type { BrdsResponse, VotersView } from '../admin/words/boards.ts';
+import { type BoardFacts, parseBoardFacts } from '../core/boards/board-facts.ts';
+import { BOARD_ROLES, type BoardView, HEALTHS } from '../core/boards/board-report.ts';
+import { pickLinkProtection } from '../core/boards/cluster-tls.ts';
+import type { CriticalDomain } from '../core/boards/domains.ts';
+import { BRIDGE_STATES } from '../core/bridge-report.ts';
+import { APACHE_SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
+import { isEnsembleIdText } from '../core/zab/identity.ts';
+import { parseVoterList, type VoterList } from '../core/zab/voter-list.ts';
+import type { IdConflict } from '../net/peer/election-identity.ts';
+import type { RivalServer } from '../runtime/data-advice.ts';
 
 const TEXT_MAX = 300;
 /** Larger than TEXT_MAX, because a reason may list many servers. */

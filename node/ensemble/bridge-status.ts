@@ -1,7 +1,7 @@
 /** The MQTT section of `picket status`, built from each server's bridge report. */
-import { formatServers } from '../../core/boards/domains.ts';
-import type { BridgeReport } from '../../core/bridge-report.ts';
-import type { StatusResponse } from '../status/query-server.ts';
+import { formatServers } from '../core/boards/domains.ts';
+import type { BridgeReport } from '../core/bridge-report.ts';
+import type { StatusResponse } from './query-server.ts';
 
 export interface BridgeStatus extends BridgeReport {
   readonly sid: number;

@@ -2,9 +2,9 @@
  * Aggregates refused logins and connections. Anyone on the network can cause them, so each cause
  * has its own bounded list of sources, and a flood with one cause cannot evict those of another.
  */
-import type { RefusalCause, RefusedAttempt } from '../../../core/log-sink.ts';
-import type { RefusalGroup, RefusalSource } from '../api-types.ts';
-import { WEB_UI_LIMITS } from '../limits.ts';
+import type { RefusalCause, RefusedAttempt } from '../../core/log-sink.ts';
+import type { RefusalGroup, RefusalSource } from '../web-ui/api-types.ts';
+import { WEB_UI_LIMITS } from '../web-ui/limits.ts';
 
 const USER_CHARS_MAX = 64;
 const REASON_CHARS_MAX = 300;

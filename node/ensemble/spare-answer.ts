@@ -3,18 +3,18 @@
  * Normally the leader supplies the answer. If the leader runs ZooKeeper or an earlier Picket, each
  * server is queried individually, and unreachable servers do not count toward the quorum.
  */
-import type { BrdsResponse } from '../../admin/words/boards.ts';
-import type { Endpoint } from '../../client/transport.ts';
-import { resolveBoardName } from '../../core/boards/board-name.ts';
-import type { BoardRole } from '../../core/boards/board-report.ts';
+import type { BrdsResponse } from '../admin/words/boards.ts';
+import type { Endpoint } from '../client/transport.ts';
+import { resolveBoardName } from '../core/boards/board-name.ts';
+import type { BoardRole } from '../core/boards/board-report.ts';
 import {
   type BoardStatus,
   type EnsembleStatus,
   endpointOf,
   queryEnsembleStatus,
-} from '../status/ensemble-status.ts';
-import { queryAny } from '../status/query-any.ts';
-import { queryServer } from '../status/query-server.ts';
+} from './ensemble-status.ts';
+import { queryAny } from './query-any.ts';
+import { queryServer } from './query-server.ts';
 import { computeRemainingQuorum, type RemainingQuorum } from './remaining-quorum.ts';
 
 export interface SpareAnswer extends RemainingQuorum {

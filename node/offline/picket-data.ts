@@ -4,26 +4,26 @@
  * ZooKeeper does.
  */
 import path from 'node:path';
-import { isReconfigurable } from '../../config/config-text.ts';
-import type { PeerConfig } from '../../config/peer-config.ts';
-import { errorCode } from '../../core/system-error.ts';
-import type { DataTree } from '../../core/tree/data-tree.ts';
-import type { StoredMembership } from '../../core/zab/journal-record.ts';
-import type { Configuration } from '../../core/zab/membership/configuration.ts';
-import { storedInForce } from '../../core/zab/membership/configurations.ts';
-import { formatZxid } from '../../core/zxid.ts';
-import { decodeTxn } from '../../jute/txns.ts';
-import { DataDirLockedError, StorageError } from '../../log/errors.ts';
+import { isReconfigurable } from '../config/config-text.ts';
+import type { PeerConfig } from '../config/peer-config.ts';
+import { errorCode } from '../core/system-error.ts';
+import type { DataTree } from '../core/tree/data-tree.ts';
+import type { StoredMembership } from '../core/zab/journal-record.ts';
+import type { Configuration } from '../core/zab/membership/configuration.ts';
+import { storedInForce } from '../core/zab/membership/configurations.ts';
+import { formatZxid } from '../core/zxid.ts';
+import { decodeTxn } from '../jute/txns.ts';
+import { DataDirLockedError, StorageError } from '../log/errors.ts';
 import {
   type JournalHistory,
   readJournal,
   readJournalSummary,
-} from '../../log/journal/journal-reader.ts';
-import type { CommittedSink } from '../../log/journal/replay.ts';
-import { LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
-import { OsDisk } from '../../log/os-disk.ts';
-import { Quarantine } from '../../replica/quarantine.ts';
-import { RecoveredTree } from '../../replica/recovered-tree.ts';
+} from '../log/journal/journal-reader.ts';
+import type { CommittedSink } from '../log/journal/replay.ts';
+import { LOCK_NAME, lockOwner } from '../log/lock/lock-file.ts';
+import { OsDisk } from '../log/os-disk.ts';
+import { Quarantine } from '../replica/quarantine.ts';
+import { RecoveredTree } from '../replica/recovered-tree.ts';
 
 export interface PicketDirectories {
   readonly dataDir: string;

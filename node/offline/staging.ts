@@ -8,14 +8,14 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
-import { formatVolatileStorage } from '../../core/boards/board-format.ts';
-import { printable } from '../../core/printable.ts';
-import { makeDirectory, STAGING_NAME } from '../../log/data-dir.ts';
-import { StorageError } from '../../log/errors.ts';
-import { detectVolatileStorage } from '../../log/file-system.ts';
-import { lockDirectories } from '../../log/lock/lock-file.ts';
-import { OsDisk } from '../../log/os-disk.ts';
-import { writePrivateFile } from '../../log/private-files.ts';
+import { formatVolatileStorage } from '../core/boards/board-format.ts';
+import { printable } from '../core/printable.ts';
+import { makeDirectory, STAGING_NAME } from '../log/data-dir.ts';
+import { StorageError } from '../log/errors.ts';
+import { detectVolatileStorage } from '../log/file-system.ts';
+import { lockDirectories } from '../log/lock/lock-file.ts';
+import { OsDisk } from '../log/os-disk.ts';
+import { writePrivateFile } from '../log/private-files.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /**

@@ -3,10 +3,10 @@
  * in memory. Comparing digests would not be enough: they cover neither ACLs nor sessions.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { SessionId } from '../../core/session-id.ts';
-import type { DataTree } from '../../core/tree/data-tree.ts';
-import { recordOf, type ZnodeRecord } from '../../core/tree/table/znode.ts';
-import { StorageError } from '../../log/errors.ts';
+import type { SessionId } from '../core/session-id.ts';
+import type { DataTree } from '../core/tree/data-tree.ts';
+import { recordOf, type ZnodeRecord } from '../core/tree/table/znode.ts';
+import { StorageError } from '../log/errors.ts';
 
 export class TreeCheck {
   private readonly tree: DataTree;

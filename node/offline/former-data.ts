@@ -4,18 +4,18 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { isEnsembleIdText } from '../../core/zab/identity.ts';
-import { epochOf } from '../../core/zxid.ts';
-import { readSegment } from '../../log/journal/journal-files.ts';
-import { RecordType } from '../../log/journal/record.ts';
-import { decodeRecord } from '../../log/journal/record-body.ts';
-import { segmentSeq } from '../../log/journal/segment-header.ts';
-import { decodePayload, scanSegment } from '../../log/journal/segment-reader.ts';
-import { OsDisk } from '../../log/os-disk.ts';
-import { snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
-import { ENSEMBLE_FILE_NAME } from '../../replica/ensemble-file.ts';
-import { fieldOf, readStateLines } from '../../replica/state-file.ts';
-import { readSuccessor } from '../../replica/superseded-file.ts';
+import { isEnsembleIdText } from '../core/zab/identity.ts';
+import { epochOf } from '../core/zxid.ts';
+import { readSegment } from '../log/journal/journal-files.ts';
+import { RecordType } from '../log/journal/record.ts';
+import { decodeRecord } from '../log/journal/record-body.ts';
+import { segmentSeq } from '../log/journal/segment-header.ts';
+import { decodePayload, scanSegment } from '../log/journal/segment-reader.ts';
+import { OsDisk } from '../log/os-disk.ts';
+import { snapshotZxid } from '../log/snapshots/snapshot-format.ts';
+import { ENSEMBLE_FILE_NAME } from '../replica/ensemble-file.ts';
+import { fieldOf, readStateLines } from '../replica/state-file.ts';
+import { readSuccessor } from '../replica/superseded-file.ts';
 import { type PicketDirectories, unlessUnreadable } from './picket-data.ts';
 
 export interface FormerData {

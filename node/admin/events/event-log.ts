@@ -5,12 +5,12 @@
  * fields. If the message contains the znode path from the `path` field, that path is redacted.
  * Faults and elections, but not warnings, survive a restart: see server/fault-history.ts.
  */
-import type { ServerSpec } from '../../../config/peer-config.ts';
-import type { EnsembleView } from '../../../core/boards/board-report.ts';
-import type { Timers } from '../../../core/clock.ts';
-import type { Log } from '../../../core/log-sink.ts';
-import type { EventType, PeerEvent } from '../api-types.ts';
-import { WEB_UI_LIMITS } from '../limits.ts';
+import type { ServerSpec } from '../../config/peer-config.ts';
+import type { EnsembleView } from '../../core/boards/board-report.ts';
+import type { Timers } from '../../core/clock.ts';
+import type { Log } from '../../core/log-sink.ts';
+import type { EventType, PeerEvent } from '../web-ui/api-types.ts';
+import { WEB_UI_LIMITS } from '../web-ui/limits.ts';
 import { EVENT_KINDS } from './event-format.ts';
 import { RefusalCounts } from './refusal-counts.ts';
 import { ServerTracker, type StateChange } from './server-tracker.ts';

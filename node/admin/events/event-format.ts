@@ -3,8 +3,8 @@
  * `hist`: a header, then one event per line, oldest first. Each line is a JSON object, so
  * corruption affects only the damaged lines.
  */
-import type { EventType, PeerEvent } from '../api-types.ts';
-import { WEB_UI_LIMITS } from '../limits.ts';
+import type { EventType, PeerEvent } from '../web-ui/api-types.ts';
+import { WEB_UI_LIMITS } from '../web-ui/limits.ts';
 
 export const EVENT_KINDS: Readonly<Record<EventType, PeerEvent['kind']>> = {
   started: 'recovery',
