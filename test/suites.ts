@@ -17,7 +17,7 @@ interface Suite {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-const INSTALL = 'interop/install';
+const INSTALL = 'helpers/interop/install';
 
 const SUITES: Readonly<Record<string, Suite>> = {
   slow: {
@@ -57,19 +57,19 @@ const SUITES: Readonly<Record<string, Suite>> = {
   },
   recovery: {
     about: '`picket recover` with several survivors, after reconfigurations, and with new disks',
-    steps: ['operations/recovery'],
+    steps: ['integration/membership/recover.long'],
   },
   'interrupted-recovery': {
     about: '`picket recover`, killed before each of its file operations',
-    steps: ['operations/interrupted-recovery'],
+    steps: ['integration/membership/interrupted-recovery.long'],
   },
   doctor: {
     about: 'picket doctor on broken boards in network namespaces (needs root, iptables, faketime)',
-    steps: ['operations/doctor'],
+    steps: ['integration/cli/doctor.long'],
   },
   durability: {
     about: '100,000 acknowledged writes while the leader is killed three times',
-    steps: ['run integration/ensemble-writes'],
+    steps: ['run replication/writes'],
     env: { PICKET_WRITES: '100000' },
   },
   long: {
@@ -87,7 +87,7 @@ const SUITES: Readonly<Record<string, Suite>> = {
       `sim/bugs/main applied-when-proposed applied-wrongly-on-one-peer digests-not-compared
         amnesiac-acknowledges list-guards-only-after-its-commit uncommitted-tail-recovered
         container-deleted-over-a-create requests-prepared-against-the-past`,
-      'run sim/failover integration/ensemble-writes',
+      'run sim/failover replication/writes',
     ],
     env: { PICKET_FAILOVER_SEEDS: '6', PICKET_WRITES: '8000' },
   },
@@ -97,11 +97,11 @@ const SUITES: Readonly<Record<string, Suite>> = {
   },
   'recipe-bugs': {
     about: "seeds bugs in the library and checks that the recipes' checkers find them [BUG...]",
-    steps: ['recipes/bugs'],
+    steps: ['integration/library/recipes/bugs'],
   },
   lab: {
     about: 'servers in network namespaces under random faults; root [--minutes N --seed S --gap N]',
-    steps: ['lab/main'],
+    steps: ['integration/lab/random-faults/main'],
   },
   'lab-bugs': {
     about: 'injects seeded bugs into real servers and checks that `picket lab` reports them',
@@ -109,47 +109,54 @@ const SUITES: Readonly<Record<string, Suite>> = {
   },
   'lab-kills': {
     about: 'kills `picket lab` at every step and checks that it leaves nothing behind; root',
-    steps: ['lab/killed/main', 'supervised/lab --all'],
+    steps: ['integration/lab/killed/kills.long', 'integration/boards/supervised/lab --all'],
   },
   operator: {
     about: 'random maintenance and mistakes on real servers; root [--minutes N --first S --seed S]',
-    steps: ['operator/main'],
+    steps: ['integration/operator/main'],
   },
   'operator-bugs': {
     about: 'removes safeguards and checks that the random operator notices; root [BUG...]',
-    steps: ['operator/bugs'],
+    steps: ['integration/operator/bugs'],
   },
   security: {
     about: 'upgrades, TLS stages and key rotations under load, and other long security tests',
-    steps: [INSTALL, 'security/mixed-ensembles', 'security/rollout'],
+    steps: [
+      INSTALL,
+      'integration/security/mixed-ensembles.long',
+      'integration/security/key-rotation.long',
+    ],
   },
   'home-assistant': {
     about: "discovery and the manual's recipes in Home Assistant; root, micromamba, 10 minutes",
-    steps: [`${INSTALL} homeAssistant mosquitto zookeeper`, 'mqtt/home-assistant/trial'],
+    steps: [
+      `${INSTALL} homeAssistant mosquitto zookeeper`,
+      'integration/mqtt/home-assistant/discovery.long',
+    ],
   },
   reconfig: {
     about: 'reconfiguration under load, with other software, and in the simulator [--minutes N]',
     steps: [
       `${INSTALL} zookeeper kazoo curator`,
-      ...programsIn('reconfig'),
+      ...programsIn('integration/membership'),
       'sim/main --reconfig --seeds 200 --seconds 20',
     ],
   },
   supervised: {
     about: 'random faults of servers, host agents and the supervisor [--faults N --seed S]',
-    steps: ['supervised/faults'],
+    steps: ['integration/boards/supervised/faults'],
   },
   mqtt: {
     about: "long MQTT tests, Node-RED, conda-forge's Mosquitto and MQTT 3.1.1; needs micromamba",
-    steps: ['suites node-red', `${INSTALL} mosquitto condaMosquitto`, 'mqtt/brokers'],
+    steps: ['suites node-red', `${INSTALL} mosquitto condaMosquitto`, 'integration/mqtt/brokers'],
   },
   'mqtt-chaos': {
     about: 'MQTT while leaders are killed and the broker restarts [--minutes 10 --seed S]',
-    steps: [`${INSTALL} mosquitto`, 'mqtt/chaos/main'],
+    steps: [`${INSTALL} mosquitto`, 'integration/mqtt/chaos/main'],
   },
   'node-red': {
     about: "the manual's flow in Node-RED",
-    steps: [`${INSTALL} mosquitto nodeRed`, 'mqtt/node-red'],
+    steps: [`${INSTALL} mosquitto nodeRed`, 'integration/mqtt/node-red.long'],
   },
   provisioning: {
     about: 'package and playbooks on boards with systemd; root, 2 hours [TRIAL --only PATTERN]',
@@ -161,23 +168,34 @@ const SUITES: Readonly<Record<string, Suite>> = {
   },
   containers: {
     about: 'the container image and its Compose files under podman; root, 10 minutes',
-    steps: [`${INSTALL} podman zookeeper packaging`, 'operations/containers/trial'],
+    steps: [
+      `${INSTALL} podman zookeeper packaging`,
+      'integration/packaging/containers/podman.long',
+    ],
   },
   alerts: {
     about: 'the alert rules and the dashboard in Prometheus, with injected faults; root',
-    steps: [`${INSTALL} prometheus mosquitto`, 'run alert-rules', 'operations/monitoring/trial'],
+    steps: [
+      `${INSTALL} prometheus mosquitto`,
+      'run alert-rules',
+      'integration/http/monitoring/alerts.long',
+    ],
   },
   packages: {
     about: 'npm installs from git, and the three Debian packages under lintian and emulation',
-    steps: [INSTALL, 'interop/git-install', 'interop/debian-release'],
+    steps: [
+      INSTALL,
+      'integration/packaging/git-install.long',
+      'integration/packaging/debian-release.long',
+    ],
   },
   versions: {
     about: "unit and scenario tests and the library's guide on Node.js 20, 22 and 24 [PART...]",
-    steps: ['versions/run'],
+    steps: ['integration/packaging/versions/run'],
   },
   windows: {
     about: 'the Windows commands; on Linux under Wine [PATH/node.exe]',
-    steps: ['windows/main'],
+    steps: ['integration/packaging/windows/main'],
   },
   'bench-regression': {
     about: 'CPU and memory beside the last release',
@@ -185,7 +203,10 @@ const SUITES: Readonly<Record<string, Suite>> = {
   },
   'bench-observers': { about: 'read throughput with observers; root', steps: ['bench/observers'] },
   'bench-failover': { about: 'write outage when the leader fails', steps: ['bench/failover'] },
-  'bench-unplug': { about: 'the same with host agents and supervisor', steps: ['supervised/gaps'] },
+  'bench-unplug': {
+    about: 'the same with host agents and supervisor',
+    steps: ['integration/boards/supervised/gaps'],
+  },
   'bench-tls': { about: 'cost of TLS between servers [--against COMMIT]', steps: ['bench/tls'] },
   'bench-waits': { about: 'latency caused by other clients', steps: ['bench/waits'] },
   'bench-endurance': { about: 'memory use under long, steady load', steps: ['bench/endurance'] },
@@ -193,12 +214,20 @@ const SUITES: Readonly<Record<string, Suite>> = {
   'bench-library': { about: 'the library beside other clients', steps: ['bench/library'] },
   'bench-page': { about: 'load time and cost of the web UI', steps: ['bench/page'] },
   'bench-mqtt': { about: 'speed and cost of the MQTT bridge', steps: ['bench/mqtt'] },
-  screenshot: { about: 'redraws docs/web-ui.png [MINUTES]', steps: ['interop/screenshot'] },
-  screenshots: { about: 'pictures of the web UI, for review', steps: ['interop/screenshots'] },
+  screenshot: {
+    about: 'redraws docs/web-ui.png [MINUTES]',
+    steps: ['integration/http/screenshot'],
+  },
+  screenshots: {
+    about: 'pictures of the web UI, for review',
+    steps: ['integration/http/screenshots'],
+  },
 };
 
 function programsIn(folder: string): string[] {
-  const files = fs.readdirSync(path.join(TESTS_DIR, folder)).filter((it) => it.endsWith('.js'));
+  const files = fs
+    .readdirSync(path.join(TESTS_DIR, folder))
+    .filter((it) => /^reconfig.*long\.js$/.test(it));
   return files.sort().map((file) => `${folder}/${path.basename(file, '.js')}`);
 }
 

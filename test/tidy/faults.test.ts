@@ -5,8 +5,8 @@ import { KNOWN_MODELS, parseBoardModel } from '../../firmware-host/signals/board
 import { DEFAULT_FAULT_RULES } from '../../firmware-host/signals/fault-rules.ts';
 import { buildFaultTable } from '../../firmware-host/signals/fault-table.ts';
 import { formatPolicyRow } from '../../firmware-host/signals/signal-format.ts';
-import { codesIn, rowsOf } from '../manual/pages.ts';
-import { readFile } from './source-files.ts';
+import { codesIn, rowsOf } from '../helpers/repository/pages.ts';
+import { readFile } from '../helpers/repository/source-files.ts';
 
 const { text } = readFile('docs/sensors.md');
 

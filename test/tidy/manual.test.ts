@@ -1,7 +1,7 @@
 /**
  * Checks the manual against the product: the tables of keys, exit codes and four-letter words are
  * exact, links resolve, and messages refer to existing sections. Metrics are checked in
- * test/unit/metrics/metric-names.test.ts, and commands in test/manual.
+ * test/unit/metrics/metric-names.test.ts, and commands in test/tidy/manual.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -18,8 +18,8 @@ import {
   linksOf,
   pages,
   rowsOf,
-} from '../manual/pages.ts';
-import { filesIn, ROOT, readFile, type SourceFile } from './source-files.ts';
+} from '../helpers/repository/pages.ts';
+import { filesIn, ROOT, readFile, type SourceFile } from '../helpers/repository/source-files.ts';
 
 const INDEX = 'docs/README.md';
 const README_LINES_MAX = 120;

@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
-import { TESTS_DIR, testFiles } from '../helpers/runner/test-files.ts';
 import {
   codeOf,
   filesDirectlyIn,
@@ -14,7 +13,8 @@ import {
   importsOf,
   readFile,
   type SourceFile,
-} from './source-files.ts';
+} from '../helpers/repository/source-files.ts';
+import { TESTS_DIR, testFiles } from '../helpers/runner/test-files.ts';
 
 const LINE_MAX = 100;
 
@@ -234,7 +234,7 @@ describe('npm test', () => {
 
 describe('source files', () => {
   it('start with a header comment', () => {
-    const files = [...sources, ...hardware].filter(({ name }) => !name.endsWith('.test.ts'));
+    const files = [...sources, ...hardware].filter(({ name }) => !/\.(test|slow)\.ts$/.test(name));
     const headless = findings(files, ({ text }) => (hasHeader(text) ? [] : ['no header']));
     assert.deepEqual(headless, []);
     assert.equal(hasHeader("import a from 'a';\n/** x */\n"), false);

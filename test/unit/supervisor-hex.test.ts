@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { describe, it } from 'node:test';
 import { buildProgram, supervisorSkipReason } from '../helpers/boards/supervisor-programs.ts';
-import { readFile } from '../tidy/source-files.ts';
+import { readFile } from '../helpers/repository/source-files.ts';
 
 /** Debian 12's version. Other versions generate different code. */
 const COMPILER_VERSION = '5.4.0';

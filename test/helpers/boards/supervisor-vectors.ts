@@ -1,5 +1,5 @@
 /** Test vectors of the supervisor protocol, shared by the firmware and host agent tests. */
-import { readFile } from '../../tidy/source-files.ts';
+import { readFile } from '../repository/source-files.ts';
 
 interface Vectors {
   readonly messages: { readonly about: string; readonly items: number[]; readonly frame: string }[];

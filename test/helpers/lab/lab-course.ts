@@ -6,7 +6,7 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import type { RunRecord } from '../../../node/lab/record.ts';
-import { ROOT, readFile } from '../../tidy/source-files.ts';
+import { ROOT, readFile } from '../repository/source-files.ts';
 
 export interface CourseRun extends RunRecord {
   readonly html: string;

@@ -1,7 +1,7 @@
 /** Runs the subscriber's rule exactly as docs/mqtt.md prints it. */
 import { Script } from 'node:vm';
-import { blocksOf } from '../../manual/pages.ts';
-import { readFile } from '../../tidy/source-files.ts';
+import { blocksOf } from '../repository/pages.ts';
+import { readFile } from '../repository/source-files.ts';
 import type { ReceivedEvent } from './mqtt.ts';
 
 /** The part of an MQTT.js client that the rule uses. */

@@ -1,8 +1,8 @@
 /** Runs a trial from another test, and checks whether this machine can run trials. */
 import path from 'node:path';
 import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
+import { softwareMissing } from '../../helpers/interop/software.ts';
 import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
-import { softwareMissing } from '../../interop/software.ts';
 
 const MAIN = path.join(import.meta.dirname, '../main.js');
 const TRIAL_TIMEOUT_MS = 60 * 60_000;

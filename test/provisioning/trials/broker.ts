@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connectAsync } from 'mqtt';
 import { Perms, READ_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
+import { MOSQUITTO_SUB } from '../../helpers/interop/software.ts';
 import { run, until } from '../../helpers/system/processes.ts';
-import { MOSQUITTO_SUB } from '../../interop/software.ts';
 import { Site, WAIT_MS } from '../site.ts';
 
 const site = await Site.start({ boards: 2 });

@@ -155,7 +155,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     from: 'isPrivate || data === null',
     to: 'data === null',
     extraPatch: { file: 'mqtt/outbox', from: 'redacted?.() ?? ', to: '' },
-    test: 'unit/mqtt/selection',
+    test: 'unit/mqtt/selection.test',
     seedsMax: 0,
   },
   {
@@ -173,7 +173,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     file: 'mqtt/publisher',
     from: 'if (this.unackedCount === 0 || this.hasNotifiedSuccessor)',
     to: 'if (true)',
-    test: 'unit/mqtt/former-leader',
+    test: 'unit/mqtt/former-leader.test',
     seedsMax: 0,
   },
   {
@@ -182,7 +182,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     file: 'mqtt/change-ring',
     from: 'while (this.firstSeq < this.endSeq && this.at(this.firstSeq)?.zxid === zxid)\n',
     to: '',
-    test: 'unit/mqtt/change-ring',
+    test: 'unit/mqtt/change-ring.test',
     seedsMax: 0,
   },
   {
@@ -191,7 +191,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     file: 'mqtt/orphan-sweep',
     from: '!this.exists(orphan.path)',
     to: 'true',
-    test: 'unit/mqtt/orphan-sweep',
+    test: 'unit/mqtt/orphan-sweep.test',
     seedsMax: 0,
   },
 ];

@@ -19,7 +19,7 @@ export interface Bug extends Patch {
   readonly extraPatch?: Patch | readonly Patch[];
   /** The bug must be found within this many seeds; 0 if only `test` finds it. */
   readonly seedsMax: number;
-  /** The test that finds it, relative to dist/test and without `.test.js`. */
+  /** The test that finds it, relative to dist/test and without `.js`. */
   readonly test?: string;
   /** Narrows a seed's random plan to the conditions that trigger the bug. */
   readonly narrow?: (plan: Plan) => Plan;

@@ -59,7 +59,7 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
     file: 'core/zab/incarnations',
     from: 'return this.bySid.get(sid) === boot && this.bySid.delete(sid);',
     to: 'return this.bySid.delete(sid);',
-    test: 'unit/core/zab/fail-stop',
+    test: 'unit/core/zab/fail-stop.test',
     seedsMax: 0,
   },
 ];

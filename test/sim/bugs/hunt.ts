@@ -43,7 +43,7 @@ export async function searchForBug(bug: Bug): Promise<BugDetection | null> {
 
 /** The test must fail with the bug and pass without it. */
 async function findByTest(bug: Bug, test: string): Promise<BugDetection | null> {
-  const originalTest = fileURLToPath(new URL(`../../${test}.test.js`, import.meta.url));
+  const originalTest = fileURLToPath(new URL(`../../${test}.js`, import.meta.url));
   if (!(await passes(originalTest)))
     throw new Error(`${test} fails without the bug "${bug.name}", too`);
   const mutant = makeMutant(bug);

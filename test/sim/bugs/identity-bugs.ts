@@ -40,7 +40,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     file: 'core/zab/leader/id-agreement',
     from: 'b.epoch - a.epoch',
     to: 'a.epoch - b.epoch',
-    test: 'unit/core/zab/identity',
+    test: 'unit/core/zab/identity.test',
     seedsMax: 0,
   },
   {
@@ -49,7 +49,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     file: 'core/zab/leader/id-agreement',
     from: 'isVoter && handler.ensemble !== undefined',
     to: 'isVoter',
-    test: 'unit/core/zab/identity',
+    test: 'unit/core/zab/identity.test',
     seedsMax: 0,
   },
   {
@@ -58,7 +58,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     file: 'core/zab/leader/leader',
     from: 'handler.isAhead = this.isAhead(info);',
     to: '',
-    test: 'sim/foreign-data',
+    test: 'sim/foreign-data.slow',
     seedsMax: 0,
   },
   {
@@ -67,7 +67,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     file: 'core/zab/election/affiliations',
     from: ' && !this.hasQuorumWithSameId',
     to: ' || !this.isForeign(sid)',
-    test: 'sim/foreign-data',
+    test: 'sim/foreign-data.slow',
     seedsMax: 0,
   },
   {
@@ -77,7 +77,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     file: 'core/zab/leader/leader',
     from: '!this.refuseLostWrites(handler)',
     to: 'true',
-    test: 'sim/foreign-data',
+    test: 'sim/foreign-data.slow',
     seedsMax: 0,
   },
 ];

@@ -50,7 +50,7 @@ export const MEMBERS_BUGS: readonly Bug[] = [
     file: 'core/zab/membership-memory',
     from: '(others.get(sid) ?? [])',
     to: '[]',
-    test: 'unit/core/zab/membership-memory',
+    test: 'unit/core/zab/membership-memory.test',
     seedsMax: 0,
   },
 ];

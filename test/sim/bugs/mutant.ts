@@ -7,7 +7,7 @@ import type { Bug, Patch } from './bug.ts';
 
 /** The build directory, which contains node/ and test/. */
 const DIST = fileURLToPath(new URL('../../../', import.meta.url));
-const PARTS = ['node', 'firmware-host', 'test/sim', 'test/helpers', 'test/manual', 'test/tidy'];
+const PARTS = ['node', 'firmware-host', 'test/sim', 'test/helpers'];
 /** Also copied for bugs that a test finds. */
 const TEST_PARTS = ['test/unit', 'test/scenario'];
 
@@ -45,7 +45,7 @@ export function makeMutant(bug: Bug, buildDir = DIST): Mutant {
   return {
     main: path.join(dist, 'node/cli/main.js'),
     worker: path.join(dist, 'test/sim/campaign/worker.js'),
-    testFile: (name) => path.join(dist, 'test', `${name}.test.js`),
+    testFile: (name) => path.join(dist, 'test', `${name}.js`),
     remove: () => fs.rmSync(root, { recursive: true, force: true }),
   };
 }

@@ -68,7 +68,7 @@ export const RECONFIG_BUGS: readonly Bug[] = [
     file: 'core/zab/learner/synchronization',
     from: 'configurations.propose(offered);',
     to: 'configurations.adopt(offered.text);',
-    test: 'unit/core/zab/reconfiguration',
+    test: 'unit/core/zab/reconfiguration.test',
     seedsMax: 0,
   },
   {

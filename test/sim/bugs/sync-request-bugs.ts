@@ -42,7 +42,7 @@ export const SYNC_REQUEST_BUGS: readonly Bug[] = [
     file: 'proposals/leader-service',
     from: 'this.closeIfExpired(session);\n',
     to: '\n',
-    test: 'scenario/sessions',
+    test: 'scenario/sessions.test',
     seedsMax: 0,
   },
   {

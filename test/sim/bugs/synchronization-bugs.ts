@@ -32,7 +32,7 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
     file: 'core/zab/learner/synchronization',
     from: 'return entries.some((entry) => entry.zxid === zxid);',
     to: 'return this.last >= zxid;',
-    test: 'unit/core/zab/learner-sync',
+    test: 'unit/core/zab/learner-sync.test',
     seedsMax: 0,
   },
   {
@@ -43,7 +43,7 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
     to: 'return this.pendingSuccessor;',
     // This needs a unit test with a faulty leader: a correct leader announces the transfer after
     // the last COMMIT, so its followers lack nothing.
-    test: 'unit/core/zab/succession',
+    test: 'unit/core/zab/succession.test',
     seedsMax: 0,
   },
 ];

@@ -24,7 +24,7 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
     from: 'return this.byPath.has(path);',
     to: 'return false;',
     // The simulator finds it too, but only with one seed in a hundred.
-    test: 'unit/core/request/prepare-overlay',
+    test: 'unit/core/request/prepare-overlay.test',
     seedsMax: 0,
   },
   {
@@ -76,7 +76,7 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
       'parent.numChildren - 1 });\n    overlay.set(context.zxid, path, null);\n    ' +
       'return { type: OpCode.deleteContainer',
     to: 'overlay.set(context.zxid, path, null);\n    return { type: OpCode.deleteContainer',
-    test: 'unit/core/request/prepare-overlay',
+    test: 'unit/core/request/prepare-overlay.test',
     seedsMax: 0,
   },
 ];

@@ -6,8 +6,8 @@ import { FINDING_CODES, finding, rankFindings } from '../../../node/cli/doctor/f
 import { flushFindings } from '../../../node/cli/doctor/flush-test.ts';
 import { sharedSettings } from '../../../node/config/config-text.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
-import { codesIn, rowsOf } from '../../manual/pages.ts';
-import { readFile } from '../../tidy/source-files.ts';
+import { codesIn, rowsOf } from '../../helpers/repository/pages.ts';
+import { readFile } from '../../helpers/repository/source-files.ts';
 
 describe('the findings of picket doctor', () => {
   it('are ranked by severity, then by cause, without repeats', () => {

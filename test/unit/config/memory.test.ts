@@ -8,7 +8,7 @@ import { availableMemory } from '../../../node/config/available-memory.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import { checkLimits, limitsFor } from '../../../node/core/limits.ts';
 import { defaultTreeBytes } from '../../../node/core/memory-budget.ts';
-import { readFile } from '../../tidy/source-files.ts';
+import { readFile } from '../../helpers/repository/source-files.ts';
 
 const MIB = 1024 * 1024;
 const FRAME_BYTES = 0xfffff;

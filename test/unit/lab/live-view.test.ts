@@ -5,7 +5,7 @@ import type { RunListener } from '../../../node/lab/record.ts';
 import { createLiveView } from '../../../node/lab/report/live-view.ts';
 import type { Screen } from '../../../node/lab/report/terminal.ts';
 import { sampleRecord } from '../../helpers/lab/lab-record.ts';
-import { renderScreen } from '../../interop/screen.ts';
+import { renderScreen } from '../../interop/clients/screen.ts';
 
 Object.assign(process.env, { TERM: 'xterm' });
 

@@ -20,8 +20,8 @@ import type { FaultStep } from '../../../node/lab/scenario/scenario.ts';
 import { STEP_EXAMPLES } from '../../../node/lab/scenario/sentences.ts';
 import { resolveTarget } from '../../../node/lab/scenario/targets.ts';
 import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
-import { blocksOf, codesIn, pages, rowsOf } from '../../manual/pages.ts';
-import { ROOT, readFile } from '../../tidy/source-files.ts';
+import { blocksOf, codesIn, pages, rowsOf } from '../../helpers/repository/pages.ts';
+import { ROOT, readFile } from '../../helpers/repository/source-files.ts';
 
 const BUNDLED = path.join(ROOT, 'deploy/lab');
 

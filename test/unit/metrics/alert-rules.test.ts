@@ -7,10 +7,10 @@ import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { stringify } from 'yaml';
+import { codesIn, rowsOf } from '../../helpers/repository/pages.ts';
+import { ROOT, readFile } from '../../helpers/repository/source-files.ts';
 import { run } from '../../helpers/system/processes.ts';
-import { codesIn, rowsOf } from '../../manual/pages.ts';
-import { ALERT_NAMES, DASHBOARD_QUERIES, RULES } from '../../operations/monitoring/rules.ts';
-import { ROOT, readFile } from '../../tidy/source-files.ts';
+import { ALERT_NAMES, DASHBOARD_QUERIES, RULES } from '../../integration/http/monitoring/rules.ts';
 
 const DIR = path.join(ROOT, 'deploy/monitoring');
 const DAY = 86_400;

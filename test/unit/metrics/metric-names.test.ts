@@ -23,8 +23,8 @@ import { LEADER } from '../../helpers/admin/server-view.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 import { FakeBoardSource } from '../../helpers/boards/fake-board.ts';
 import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { codesIn, rowsOf } from '../../helpers/repository/pages.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
-import { codesIn, rowsOf } from '../../manual/pages.ts';
 
 const ROOT = new URL('../../../../', import.meta.url);
 

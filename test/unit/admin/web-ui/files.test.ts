@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { BROWSER_FILES } from '../../../../node/admin/web-ui/browser-files.js';
 import { API_ROUTES } from '../../../../node/admin/web-ui/calls/routes.ts';
-import { filesIn, readFile } from '../../../tidy/source-files.ts';
+import { filesIn, readFile } from '../../../helpers/repository/source-files.ts';
 
 test('the web UI is at most 60 KB compressed, and 80 KB with the charts that load later', () => {
   const sizeOf = (files: typeof BROWSER_FILES): number =>

@@ -1,4 +1,4 @@
-/** The limits and ACLs of the lock view. test/interop/shared-recipes covers the real recipes. */
+/** The limits and ACLs of the lock view. shared-recipes.interop.ts covers the real recipes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AccessChecker } from '../../../../node/admin/web-ui/queries/access-checker.ts';

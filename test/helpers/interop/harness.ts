@@ -1,0 +1,121 @@
+/**
+ * The interop test harness. It skips a test if software is missing (or fails it, with
+ * PICKET_REQUIRE_INTEROP=1), starts the ensemble, and appends the server logs to failures.
+ * PICKET_INTEROP_ON=apache runs the scenarios on Apache ZooKeeper only: a failure there is a bug in
+ * the test.
+ */
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { ApacheEnsemble, type ApacheOptions } from '../apache/apache.ts';
+import { KAZOO_ENV } from '../apache/versions.ts';
+import { type Ensemble, logsOf } from '../servers/ensemble.ts';
+import { PicketEnsemble, picketSkipReason, REPO_DIR } from '../servers/picket.ts';
+import { killAll, Program } from '../system/processes.ts';
+import { PYTHON, type SoftwareName, softwareMissing } from './software.ts';
+
+const { PICKET_INTEROP_ON, PICKET_REQUIRE_INTEROP } = process.env;
+
+/** True if the scenarios run on ZooKeeper, to validate the scenarios themselves. */
+export const onApache = PICKET_INTEROP_ON === 'apache';
+
+export const PROGRAMS_DIR = path.join(REPO_DIR, 'test/interop/programs');
+
+const TIMEOUT_MS = 400_000;
+
+const isRequired = PICKET_REQUIRE_INTEROP === '1';
+
+/** Declares a test that needs third-party software. */
+export function interopTest(
+  name: string,
+  needs: readonly SoftwareName[],
+  body: (t: TestContext) => Promise<void>,
+  timeoutMs = TIMEOUT_MS,
+): void {
+  const all: SoftwareName[] = onApache ? [...needs, 'zookeeper'] : [...needs];
+  const missing = softwareMissing(all) ?? (onApache ? undefined : picketSkipReason());
+  const skip = missing !== undefined && !isRequired ? missing : false;
+  test(onApache ? `${name} (on ZooKeeper)` : name, { skip, timeout: timeoutMs }, async (t) => {
+    if (missing !== undefined) throw new Error(`PICKET_REQUIRE_INTEROP=1, but ${missing}`);
+    try {
+      await body(t);
+    } finally {
+      killAll();
+    }
+  });
+}
+
+/** Starts three Picket servers, or three ZooKeeper servers with PICKET_INTEROP_ON=apache. */
+export function startThree(options: EnsembleOptions = {}): Promise<Ensemble> {
+  return onApache ? ApacheEnsemble.start(3, options) : PicketEnsemble.start(3, options);
+}
+
+/** Options for both kinds of ensemble; Picket ignores the JVM flags. */
+export type EnsembleOptions = Pick<
+  ApacheOptions,
+  'tickTimeMs' | 'clientAddresses' | 'config' | 'jvmFlags'
+>;
+
+/** The targets of a client test, smallest first; CONTROL runs last. */
+const TARGETS: readonly [name: string, start: (options: EnsembleOptions) => Promise<Ensemble>][] = [
+  ['one server', (options) => PicketEnsemble.start(1, options)],
+  ['three servers', (options) => PicketEnsemble.start(3, options)],
+];
+const CONTROL = [
+  'one ZooKeeper server',
+  (options: EnsembleOptions): Promise<Ensemble> =>
+    ApacheEnsemble.start(1, {
+      jvmFlags: ['-Dzookeeper.extendedTypesEnabled=true'],
+      ...options,
+    }),
+] as const;
+
+/**
+ * Runs a test on one Picket server, on three, and on ZooKeeper. A failure on ZooKeeper is a bug in
+ * the test or the client.
+ */
+export function interopTestOnEach(
+  name: string,
+  needs: readonly SoftwareName[],
+  body: (ensemble: Ensemble) => Promise<void>,
+  options: EnsembleOptions = {},
+): void {
+  for (const [target, start] of onApache ? [CONTROL] : [...TARGETS, CONTROL]) {
+    const all: SoftwareName[] = target === CONTROL[0] ? [...needs, 'zookeeper'] : [...needs];
+    interopTest(`${name}: ${target}`, all, () => withEnsemble(start(options), body));
+  }
+}
+
+/** Runs `body` on an ensemble that is stopped afterwards; a failure carries the servers' logs. */
+export async function withEnsemble(
+  pendingEnsemble: Promise<Ensemble>,
+  body: (ensemble: Ensemble) => Promise<void>,
+): Promise<void> {
+  const ensemble = await pendingEnsemble;
+  try {
+    await body(ensemble);
+  } catch (error) {
+    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    throw new Error(`${text}\n${logsOf(ensemble)}`);
+  } finally {
+    await ensemble.stop();
+  }
+}
+
+/** Runs one of the kazoo programs of the programs folder. */
+export function startKazoo(program: string, ...args: string[]): Program {
+  return new Program(PYTHON, ['-u', path.join(PROGRAMS_DIR, program), ...args], {
+    env: { ...KAZOO_ENV, PYTHONDONTWRITEBYTECODE: '1' },
+  });
+}
+
+/** Runs `body` with a temporary directory that is removed afterwards. */
+export async function withTempDir<T>(body: (dir: string) => Promise<T>): Promise<T> {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-interop-'));
+  try {
+    return await body(dir);
+  } finally {
+    fs.rmSync(dir, { recursive: true, force: true });
+  }
+}

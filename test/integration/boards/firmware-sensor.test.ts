@@ -1,0 +1,52 @@
+/**
+ * The host agent's readings from `vcgencmd` as a real process: output, timeout, and missing
+ * program.
+ */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { afterEach, beforeEach, test } from 'node:test';
+import { findFirmwareSensor } from '../../../firmware-host/host/sensors/host-sensors.ts';
+import { runProgram } from '../../../firmware-host/host/sensors/run-program.ts';
+import { BoardPrograms, setPath } from '../../helpers/boards/board-programs.ts';
+import { BoardTree } from '../../helpers/boards/board-tree.ts';
+
+let programs: BoardPrograms;
+let tree: BoardTree;
+
+beforeEach(() => {
+  programs = new BoardPrograms();
+  programs.install();
+  tree = new BoardTree('pi5');
+});
+afterEach(() => {
+  programs.remove();
+  tree.remove();
+});
+
+async function readingTexts(): Promise<string[]> {
+  const poll = await findFirmwareSensor(tree.root, runProgram);
+  return (await poll()).map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
+}
+
+test('reads the input voltage and the throttling state', async () => {
+  programs.setFirmware({ volts: 4.62, throttled: 0x50005 });
+  assert.deepEqual(await readingTexts(), [
+    'inputVoltage known: 4.62 V',
+    'throttling known: throttled',
+  ]);
+});
+
+test('a hung vcgencmd is killed, and the readings are unknown', async () => {
+  programs.hang();
+  const timedOut = 'unknown: vcgencmd does not respond';
+  assert.deepEqual(await readingTexts(), [`inputVoltage ${timedOut}`, `throttling ${timedOut}`]);
+  assert.ok(programs.hungPid > 0);
+  assert.equal(fs.existsSync(`/proc/${programs.hungPid}`), false);
+});
+
+test('a missing vcgencmd is reported with the remedy', async () => {
+  setPath('/nowhere');
+  const remedy = 'vcgencmd is not installed: apt-get install raspi-utils';
+  const missing = `unsupported: ${remedy}`;
+  assert.deepEqual(await readingTexts(), [`inputVoltage ${missing}`, `throttling ${missing}`]);
+});

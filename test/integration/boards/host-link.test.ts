@@ -1,0 +1,116 @@
+/** Connections between host agents that stall without closing, as after a router reboot. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import net from 'node:net';
+import { it, type TestContext } from 'node:test';
+import { AgentPort } from '../../../firmware-host/host/power/agent-port.ts';
+import { signCommand } from '../../../firmware-host/host/power/authentication.ts';
+import {
+  createCommand,
+  HEARTBEAT_TIMEOUT_MS,
+  outcome,
+  type PowerCommand,
+  type PowerOutcome,
+} from '../../../firmware-host/host/power/protocol.ts';
+import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
+import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { claimPorts } from '../../helpers/system/processes.ts';
+
+const key = Buffer.from('the key of these two boards');
+const OFF: PowerCommand = { ...createCommand('off', 3), forMs: 60_000 };
+const host = '127.0.0.1';
+
+/** Starts the host agent of board 2. An `off` command runs until `finish` is called. */
+async function startAgent(test: TestContext) {
+  const [port = 0] = await claimPorts(1);
+  const actions: string[] = [];
+  let finish = (_: PowerOutcome): void => undefined;
+  const finished = new Promise<PowerOutcome>((resolve) => {
+    finish = resolve;
+  });
+  const agentPort = new AgentPort({
+    sid: 2,
+    key,
+    listenHost: host,
+    listenPort: port,
+    timers: new ManualTimers(),
+    log: new RecordingLog(),
+    execute: async ({ deed }, report) => {
+      actions.push(deed);
+      if (deed !== 'off') return outcome('done', '');
+      report('Started.');
+      return await finished;
+    },
+  });
+  await agentPort.start();
+  test.after(() => agentPort.stop());
+  return { port, actions, finish };
+}
+
+/** Forwards connections to `port`, and can stop forwarding without notifying either side. */
+async function startProxy(test: TestContext, port: number) {
+  const sockets: net.Socket[] = [];
+  const route = { port };
+  const server = net.createServer((inbound) => {
+    const outbound = net.connect(route.port, host);
+    for (const socket of [inbound, outbound]) sockets.push(socket.on('error', () => undefined));
+    inbound.pipe(outbound).pipe(inbound);
+  });
+  const [proxyPort = 0] = await claimPorts(1);
+  await once(server.listen(proxyPort, host), 'listening');
+  test.after(() => {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  const stopForwarding = (): void => {
+    for (const socket of sockets) socket.unpipe();
+  };
+  return { port: proxyPort, route, forget: stopForwarding };
+}
+
+function createSender(port: number, timers = new ManualTimers()): RemoteAgents {
+  return new RemoteAgents({ sid: 1, key, addresses: new Map([[2, { host, port }]]), timers });
+}
+
+/** Sends an `off`, and makes the router drop its connection while the command runs. */
+async function startInterruptedCommand(test: TestContext, port: number, nextPort = port) {
+  const proxy = await startProxy(test, port);
+  const timers = new ManualTimers();
+  const lines: string[] = [];
+  const result = createSender(proxy.port, timers).execute(2, OFF, (text) => lines.push(text));
+  await eventually('the first step', () => lines.length === 1);
+  proxy.forget();
+  proxy.route.port = nextPort;
+  timers.advance(HEARTBEAT_TIMEOUT_MS);
+  await eventually('the timeout', () => /Reconnecting/.test(lines.join()));
+  timers.advance(1000);
+  return { result };
+}
+
+it('reconnects after a timeout and resumes the command without repeating it', async (test) => {
+  const { port, actions, finish } = await startAgent(test);
+  const { result } = await startInterruptedCommand(test, port);
+  finish(outcome('done', 'Board 3 is off.'));
+  assert.equal((await result).text, 'Board 3 is off.');
+  assert.deepEqual(actions, ['off']);
+});
+
+it('reports the timeout if the agent cannot resume the command, as in 0.2.0', async (test) => {
+  const [first, second] = [await startAgent(test), await startAgent(test)];
+  const { result } = await startInterruptedCommand(test, first.port, second.port);
+  await assert.rejects(result, { mayHaveStarted: true, message: /has stopped responding/ });
+  assert.deepEqual(second.actions, ['busy']);
+});
+
+it('frees the slots of senders that never close their connections', async (test) => {
+  const { port } = await startAgent(test);
+  for (let count = 0; count < 9; count += 1) {
+    const socket = net.connect({ host, port, allowHalfOpen: true });
+    test.after(() => socket.destroy());
+    const [challenge] = await once(socket, 'data');
+    socket.write(signCommand(createCommand('status'), [1, 2], challenge, key).frame);
+    await once(socket.resume(), 'end');
+  }
+  const { end, text } = await createSender(port).request(2, createCommand('status'));
+  assert.equal(end, 'done', text);
+});

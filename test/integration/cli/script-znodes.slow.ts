@@ -1,0 +1,193 @@
+/** `picket get`, `set`, `ls`, `rm` and `watch`, called from a shell. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import http from 'node:http';
+import path from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
+import { ScriptFixture } from '../../helpers/commands/script-commands.ts';
+import { claimPorts } from '../../helpers/system/processes.ts';
+
+const hasScript = /util-linux/.test(`${spawnSync('script', ['--version']).stdout}`);
+
+describe('znode commands for scripts', { concurrency: 3, timeout: 600_000 }, () => {
+  let fixture: ScriptFixture;
+  before(async () => {
+    fixture = await ScriptFixture.start();
+  });
+  after(() => fixture.stop());
+
+  async function prints(script: string, stdout: string): Promise<void> {
+    assert.deepEqual(await fixture.sh(script), { code: 0, stdout, stderr: '' });
+  }
+
+  async function fails(script: string, code: number, message: RegExp): Promise<string> {
+    const { stderr, ...result } = await fixture.sh(script);
+    assert.deepEqual(result, { code, stdout: '' }, `${script}: ${stderr}`);
+    assert.match(stderr, message);
+    assert.equal(stderr.trimEnd().split('\n').length, 1, stderr);
+    return stderr;
+  }
+
+  it('set creates parents, and get returns the exact bytes', async () => {
+    await prints(
+      `printf '\\377\\000\\033a\\n\\n' | picket set /bytes/a/b; picket get /bytes/a/b`,
+      '\xff\0\x1ba\n\n',
+    );
+    const { data, encoding, stat } = JSON.parse(
+      (await fixture.sh('picket get --json /bytes/a/b')).stdout,
+    );
+    assert.deepEqual([data, encoding, stat.dataLength], ['/wAbYQoK', 'base64', 6]);
+  });
+
+  it('set stores values that are empty or look like options', async () => {
+    await prints(`picket set /dash/a -- --json; echo x | picket set /dash/b ''`, '');
+    await prints('picket set /dash/c -- -; picket ls --data /dash', 'a\t--json\nb\t\nc\t-\n');
+  });
+
+  it('set refuses what it would store wrongly', async () => {
+    await fails('echo x | picket set /refused -', 2, /omit the value/);
+    await fails(`picket set /refused "$(printf 'K\\374che')"`, 2, /not valid UTF-8/);
+    await fails('picket set /refused < /dev/zero', 2, /larger than 1048575 bytes/);
+    await fails('picket set /refused < .', 2, /is a directory/);
+    assert.equal(await fixture.client.get('/refused'), null);
+  });
+
+  it('ls lists names, descendants and data, one per line', async () => {
+    await fixture.client.create('/list/b/c', 'x\ty\n', { parents: true });
+    await fixture.client.create('/list/a b');
+    await prints('picket ls /list; picket ls --json /list', 'a b\nb\n["a b","b"]\n');
+    await prints('picket ls -r --data /list', '/list/a b\t\n/list/b\t\n/list/b/c\tx\\ty\\n\n');
+  });
+
+  it('ls prints what it may read, and names the rest', async () => {
+    const acl = [{ scheme: 'world', id: 'anyone', perms: 'cd' }];
+    await fixture.client.create('/mixed/b/c', 'x', { parents: true });
+    await fixture.client.create('/mixed/a', '', { acl });
+    const outputs = {
+      '-r': '/mixed/a\n/mixed/b\n/mixed/b/c\n',
+      '-r --data': '/mixed/b\t\n/mixed/b/c\tx\n',
+    };
+    for (const [options, expected] of Object.entries(outputs)) {
+      const { code, stdout, stderr } = await fixture.sh(`picket ls ${options} /mixed`);
+      assert.deepEqual([code, stdout], [41, expected]);
+      assert.match(stderr, /^picket ls: NoAuth for "\/mixed\/a": .*--login-file.*\)\n$/);
+    }
+  });
+
+  it('names a missing chroot, and an HTTP port', async (t) => {
+    await fails('picket get / --server "$PICKET_SERVER/app"', 39, /chroot "\/app" does not exist/);
+    const [port] = await claimPorts(1);
+    const server = http.createServer().listen(port, '127.0.0.1');
+    t.after(() => server.close());
+    await once(server, 'listening');
+    await fails(`picket ls / --server 127.0.0.1:${port} --timeout 3`, 42, /not a client port/);
+  });
+
+  it('rm needs -r for children and -f for a missing znode', async () => {
+    await fixture.client.create('/remove/a', '', { parents: true });
+    await fails('picket rm /remove', 40, /add -r/);
+    await prints('picket rm -r /remove', '');
+    await fails('picket rm /remove', 39, /does not exist/);
+    await prints('picket rm -f --json /remove', '{"path":"/remove","deleted":false}\n');
+  });
+
+  it('rm -r says that it has deleted a part of the subtree', async () => {
+    const acl = [{ scheme: 'world', id: 'anyone', perms: 'cr' }];
+    await fixture.client.create('/partly/a', '', { parents: true });
+    await fixture.client.create('/partly/b/kept', '', { parents: true, acl });
+    await fails(
+      'picket rm -r /partly',
+      43,
+      /login \(--login-file, --sasl.*\); some znodes were deleted/,
+    );
+    assert.deepEqual(await fixture.client.children('/partly', { sync: true }), ['b']);
+    await fails('picket rm -r /partly', 41, /login \(--login-file, --sasl.*\)\n?$/);
+  });
+
+  it('--if-version writes only over that version', async () => {
+    await fixture.client.create('/version', 'a');
+    await prints('picket set --if-version 0 /version b', '');
+    await fails('picket set --if-version 0 /version c', 40, /BadVersion/);
+    await fails('picket rm --if-version 0 /version', 40, /BadVersion/);
+    assert.equal((await fixture.client.get('/version'))?.text(), 'b');
+  });
+
+  it('each kind of failure has its exit code', async (t) => {
+    const [port] = await claimPorts(1);
+    await fails('picket get /missing', 39, /"\/missing": the znode does not exist/);
+    await fails('picket get missing', 2, /must start with/);
+    await fails(`picket ls / --server 127.0.0.1:${port} --timeout 1`, 42, /PICKET_SERVER/);
+    await fixture.client.create('/unanswered');
+    const muted = await fixture.proxy(t, (frame) => frame.readInt32BE(0) > 0);
+    await fails(`picket set /unanswered x --server ${muted} --timeout 4`, 43, /may have taken/);
+  });
+
+  it('logs in from a file, and never prints the password', async () => {
+    const id = `ann:${createHash('sha1').update('ann:s3:cret').digest('base64')}`;
+    await fixture.client.create('/private', 'x', { acl: [{ scheme: 'digest', id, perms: 'r' }] });
+    const forms = encodeInAllForms('ann:s3:cret\n');
+    fs.writeFileSync(path.join(fixture.dir, 'bom'), forms.get('UTF-8 with a mark') ?? '');
+    fs.writeFileSync(path.join(fixture.dir, 'utf16'), forms.get('UTF-16') ?? '');
+    await prints('picket get --login-file bom /private', 'x');
+    await prints('export PICKET_LOGIN_FILE=utf16; picket get /private', 'x');
+    const messages = [
+      await fails('picket get /private', 41, /--login-file/),
+      await fails('echo cret > bare; picket get --login-file bare /', 2, /must be user:password/),
+      await fails('picket get --login-file ann:s3:cret /', 2, /not the login itself/),
+      await fails('picket get --server ann:cret@localhost /', 2, /use --login-file/),
+    ];
+    assert.doesNotMatch(messages.join(), /cret/);
+  });
+
+  it('escapes control characters on a terminal', { skip: !hasScript }, async () => {
+    await fixture.client.create('/terminal', '\x1b[2Ja\nb');
+    const { stdout } = await fixture.sh(`script -qec '"$NODE" "$MAIN" get /terminal' /dev/null`);
+    assert.equal(stdout, '\\u001b[2Ja\r\nb\r\n');
+  });
+
+  it('ends quietly when the reader closes the pipe', async () => {
+    await fixture.client.create('/large', 'x'.repeat(900_000));
+    for (const command of ['get', 'watch']) {
+      await prints(`exec 3>&1; { picket ${command} /large; echo $? >&3; } | true`, '0\n');
+    }
+  });
+
+  it('watch prints the current state and each later one', async (t) => {
+    const watch = fixture.start(t, 'watch /watched');
+    await watch.waitFor(/absent/);
+    await fixture.client.create('/watched', 'a\nb');
+    await watch.waitFor(/present/);
+    await fixture.client.delete('/watched');
+    await watch.waitFor(/absent.*\n/);
+    assert.equal(watch.output, 'absent\t/watched\npresent\t/watched\ta\\nb\nabsent\t/watched\n');
+  });
+
+  it('watch -r --json follows a subtree', async (t) => {
+    await fixture.client.create('/tree/a', 'old', { parents: true });
+    const watch = fixture.start(t, 'watch -r --json /tree');
+    await watch.waitFor(/^\{"state":"present","path":"\/tree\/a","data":"old"/m);
+    await fixture.client.create('/tree/a/b', 'new');
+    await watch.waitFor(/"\/tree\/a\/b","data":"new"/);
+    await fixture.client.delete('/tree/a/b');
+    await watch.waitFor(/^\{"state":"absent","path":"\/tree\/a\/b"\}$/m);
+  });
+
+  it('watch runs a command for each state, one at a time, even after a failure', async (t) => {
+    await fixture.client.create('/handled', '1');
+    await prints('mkfifo proceed', '');
+    const script =
+      'echo "$PICKET_STATE $PICKET_PATH $(cat)"; read -r _ < proceed; echo end; exit 3';
+    const watch = fixture.start(t, 'watch /handled', script);
+    await watch.waitFor(/present \/handled 1\n/);
+    await fixture.client.set('/handled', '2');
+    await prints('echo > proceed', '');
+    await watch.waitFor(/^end\n.*present \/handled 2\n/ms);
+    assert.equal((await watch.stop('SIGTERM')).code, 143);
+    assert.match(watch.output, /exited with code 3 /);
+    await fails('picket watch /handled -- ./none', 127, /cannot run \.\/none/);
+  });
+});

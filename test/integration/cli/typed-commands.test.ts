@@ -1,0 +1,122 @@
+/** Commands as users type and paste them, and the effect of untrusted text on a terminal. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { shellQuote } from '../../../node/formats/shell-quote.ts';
+import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { claimPorts, Program, run } from '../../helpers/system/processes.ts';
+
+const HOSTILE = '\u001b]0;owned\u0007\u009b2J\rover';
+const home = new ServerHome();
+let serverProcess: Program;
+let client: ZooKeeperClient;
+let server: string;
+
+before(async () => {
+  const [port = 0] = await claimPorts(1);
+  server = `127.0.0.1:${port}`;
+  home.configure(port);
+  serverProcess = await home.serve();
+  client = new ZooKeeperClient({ connectString: server });
+  await client.connect();
+  await client.create('/hostile', `${HOSTILE}\nsecond line`);
+  await client.create('/hostile/\u202egpj.exe', 'a,=cmd|x;@SUM(1) -5');
+});
+after(async () => {
+  await client.close();
+  await serverProcess.stop();
+  home.remove();
+});
+
+function picket(...args: string[]) {
+  return awaitExit(new Program(process.execPath, [MAIN, ...args]));
+}
+
+async function shell(input: string | Buffer): Promise<string> {
+  const file = path.join(home.dir, 'commands');
+  fs.writeFileSync(file, input);
+  const command = [process.execPath, MAIN, 'cli', '-server', server];
+  // One pipe for both streams keeps their lines in order.
+  return (await awaitExit(new Program('sh', ['-c', '"$@" < "$0" 2>&1', file, ...command]))).output;
+}
+
+function runOnTerminal(...args: string[]): Promise<string> {
+  const command = [process.execPath, MAIN, 'cli', '-server', server, ...args];
+  return run('script', ['-qec', command.map(shellQuote).join(' '), '/dev/null']);
+}
+
+test('accepts options with typographic dashes and quotes', async () => {
+  const { output } = await picket('cli', '–server', `“${server}”`, 'create', '–s', '/slide');
+  assert.match(output, /^Created \/slide\d{10}$/m);
+  const status = await picket('status', `—server=‘${server}’`, '––json');
+  assert.equal(status.code, 0, status.output);
+  JSON.parse(status.output);
+});
+
+test('accepts a typographic minus in a number, and leaves a dash in data unchanged', async () => {
+  const output = await shell('create /dash\nset –v −1 /dash –s\nget /dash –s\n');
+  assert.match(output, /^–s\ncZxid/m);
+});
+
+test('suggests quotes for data that consists of two words', async () => {
+  assert.match(
+    await shell('create /two two words\n'),
+    /in straight quotes: create \/two "two words"/,
+  );
+  const output = await shell('create /set\nset /set “two words”\n');
+  assert.match(output, /Only the first word .* set \/set "two words"/);
+});
+
+test('runs commands from a file saved by Notepad', async () => {
+  const text = '\ufeffcreate -s /saved Küche\r\n';
+  for (const encoding of ['utf8', 'utf16le'] as const) {
+    const [, createdPath = ''] =
+      /^Created (.*)$/m.exec(await shell(Buffer.from(text, encoding))) ?? [];
+    assert.equal(String((await client.getData(createdPath)).data), 'Küche');
+  }
+});
+
+test('data and names are escaped on a terminal, and raw in a pipe', async () => {
+  const terminalOutput = await runOnTerminal('get', '/hostile');
+  assert.ok(
+    terminalOutput.includes('\\u001b]0;owned\\u0007\\u009b2J\\rover\r\nsecond line'),
+    terminalOutput,
+  );
+  assert.ok((await runOnTerminal('ls', '/hostile')).includes('[\\u202egpj.exe]'));
+  assert.ok((await shell('get /hostile\n')).includes(HOSTILE));
+});
+
+test('an error message escapes the name that it quotes', async () => {
+  for (const args of [[], ['spare', '--server', server], ['bench']]) {
+    const { output } = await picket(...args, HOSTILE);
+    assert.ok(output.includes('\\u001b]0;owned\\u0007'), JSON.stringify(output));
+  }
+});
+
+test('a journal dump escapes terminal controls and spreadsheet formulas', async () => {
+  const { output } = await picket('log', 'dump', home.dataDir);
+  assert.ok(output.includes('\\u009b2J') && output.includes('\\u202egpj'), output);
+  assert.ok(output.includes('"a,\\u003dcmd|x;\\u0040SUM(1) -5"'), output);
+});
+
+test("a copy of a running server's directory is not reported as in use", async () => {
+  const copy = path.join(home.dir, 'copy');
+  await run('cp', ['-a', home.dataDir, copy]);
+  assert.match((await picket('log', 'verify', home.dataDir)).output, /is using this directory/);
+  assert.doesNotMatch((await picket('log', 'verify', copy)).output, /is using this directory/);
+});
+
+test('log verify recognizes a ZooKeeper directory and a journal folder', async () => {
+  const apache = path.join(home.dir, 'apache/version-2');
+  fs.mkdirSync(apache, { recursive: true });
+  fs.writeFileSync(path.join(apache, 'log.1'), '');
+  for (const directory of [apache, path.dirname(apache)]) {
+    const { code, output } = await picket('log', 'verify', directory);
+    assert.equal(code, 2);
+    assert.match(output, /contains Apache ZooKeeper files.*log verify .*log\.1.* import /);
+  }
+  const { output } = await picket('log', 'verify', path.join(home.dataDir, 'journal'));
+  assert.ok(output.includes(`Specify its parent directory: ${home.dataDir}`), output);
+});

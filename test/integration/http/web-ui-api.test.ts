@@ -1,0 +1,304 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import type { Row } from '../../../node/admin/web-ui/api-types.ts';
+import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { CreateMode } from '../../../node/core/request/requests.ts';
+import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
+import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
+import { awaitAdminPort, SUPER_LOGIN, withLogin } from '../../helpers/admin/admin-port.ts';
+import { serverReport } from '../../helpers/admin/four-letter.ts';
+import {
+  ANA,
+  connectAsAna,
+  ONLY_ANA,
+  readText,
+  WEB_UI_CONFIG,
+  WebUiClient,
+} from '../../helpers/admin/web-ui.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { until } from '../../helpers/system/processes.ts';
+import { create, setData } from '../../helpers/tree/tree-driver.ts';
+
+let ensemble: PicketEnsemble;
+let client: ZooKeeperClient;
+let port: number;
+let ana: WebUiClient;
+let anonymous: WebUiClient;
+
+before(async () => {
+  ensemble = await PicketEnsemble.start(1, { config: [...WEB_UI_CONFIG, 'jute.maxbuffer=100000'] });
+  client = await connectAsAna(ensemble);
+  port = await awaitAdminPort(ensemble, 1);
+  ana = new WebUiClient(port, withLogin(ANA));
+  anonymous = new WebUiClient(port);
+});
+
+after(async () => {
+  await client.close();
+  await ensemble.stop();
+});
+
+async function lastZxid(): Promise<unknown> {
+  return (await serverReport(ensemble.server(1).clientPort))?.zxid ?? assert.fail('no zxid');
+}
+
+/** The query parameters for the newest change in the subtree at `root`. */
+async function newestChangeQuery(root: string): Promise<string> {
+  const [{ id, path }] = (await ana.get(`changes?path=${root}`)).changes;
+  return `id=${id}&path=${path}`;
+}
+
+async function deleteAll(path: string): Promise<void> {
+  const { zxid } = await ana.get(`count?path=${path}`);
+  assert.deepEqual(await ana.call('DELETE', `subtree?path=${path}&zxid=${zxid}`), { status: 200 });
+}
+
+test('reads write nothing, and reveal nothing about a protected znode to anonymous callers', async () => {
+  const zxid = await lastZxid();
+  for (const call of ['znode', 'children', 'search', 'count', 'subtree']) {
+    assert.equal((await ana.get(`${call}?path=/ana&text=a`)).status, 200, call);
+    assert.equal((await anonymous.get(`${call}?path=/ana&text=a`)).status, 403, call);
+  }
+  assert.equal((await anonymous.get(`change?${await newestChangeQuery('/ana')}`)).status, 404);
+  assert.deepEqual((await anonymous.get('subtree?path=/')).skipped, ['/zookeeper', '/ana']);
+  assert.equal(await lastZxid(), zxid);
+});
+
+test('ip ACLs use the address of the caller, and never match behind a proxy', async () => {
+  await client.create('/near', '', { acl: [{ perms: 1, id: { scheme: 'ip', id: '127.0.0.1' } }] });
+  const others = [{ localAddress: '127.0.0.2' }, { headers: { 'x-forwarded-for': '127.0.0.1' } }];
+  assert.equal((await anonymous.get('znode?path=/near')).status, 200);
+  for (const other of others) {
+    assert.equal((await new WebUiClient(port, other).get('children?path=/near')).status, 403);
+  }
+});
+
+test('writes need a login, and errors name the invalid input', async () => {
+  await client.create('/plain', 'kept');
+  const zxid = await lastZxid();
+  for (const call of ['znode', 'data', 'acl', 'subtree', 'undo']) {
+    assert.equal((await anonymous.put(`${call}?path=/plain&version=0`)).status, 401, call);
+  }
+  const query = 'path=/plain&version=0';
+  const invalidRequests: [call: string, body: unknown, error: RegExp][] = [
+    ['data?path=/plain', {}, /version is missing/],
+    ['data?path=/plain&version=-1', {}, /version must be/],
+    ['data?path=/a/../plain&version=0', {}, /relative name/],
+    [`data?${query}&czxid=0x1`, {}, /deleted and recreated/],
+    [`data?${query}`, { data: 'x' }, /only the keys text, base64/],
+    [`data?${query}`, { base64: '!' }, /valid base64/],
+    [`data?${query}`, { text: 'x'.repeat(100_000) }, /jute.maxbuffer/],
+    [`acl?${query}`, { acl: [{ scheme: 'world', id: 'anyone', perms: 1 }] }, /lock you out/],
+    [`acl?${query}`, { acl: [{ scheme: 'world', id: 'anyone', perms: 32 }] }, /acl\[0\]/],
+    [`subtree?${query}`, { znodes: [{ path: '../ana' }] }, /znodes\[0\].path/],
+    [`subtree?${query}`, { znodes: [{ path: 'a' }, { path: 'a' }] }, /repeats the path/],
+    [`subtree?${query}`, { znodes: [{ path: 'a/b' }] }, /\/plain\/a does not exist/],
+    ['constructor', {}, /Not found/],
+  ];
+  for (const [call, body, error] of invalidRequests)
+    assert.match((await ana.put(call, body)).error, error);
+  assert.equal(await lastZxid(), zxid);
+});
+
+test("a new znode inherits its parent's ACL, and only ADMIN reveals password hashes", async () => {
+  await ana.put('znode?path=/ana/new', { text: 'x' });
+  assert.deepEqual((await client.getAcl('/ana/new')).acl, ONLY_ANA);
+  await client.create('/shared', '');
+  await client.setAcl('/shared', [...ONLY_ANA, ...READ_ACL_UNSAFE]);
+  const hash = ONLY_ANA[0]?.id.id ?? '';
+  for (const call of [
+    'znode?path=/shared',
+    'subtree?path=/shared',
+    `change?${await newestChangeQuery('/shared')}`,
+  ]) {
+    const response = await anonymous.get(call);
+    assert.equal(response.status, 200);
+    assert.ok(!JSON.stringify(response).includes(hash), call);
+    assert.ok(JSON.stringify(await ana.get(call)).includes(hash), call);
+  }
+});
+
+test('an undo is conditional on the version, also for a change within a multi', async () => {
+  await client.create('/u', 'one');
+  const created = await newestChangeQuery('/u');
+  await client.multi([setData('/u', 'two'), setData('/u', 'three')]);
+  const changed = await newestChangeQuery('/u');
+  await client.setData('/u', 'four');
+  const detail = await ana.get(`change?${changed}`);
+  assert.deepEqual(
+    [detail.before.text, detail.after.text, detail.now.text, detail.isSuperseded],
+    ['two', 'three', 'four', true],
+  );
+  assert.equal((await ana.put(`undo?${changed}&version=2`)).status, 409);
+  await ana.put(`undo?${changed}&version=${detail.version}`);
+  assert.equal(await readText(client, '/u'), 'two');
+  await client.setAcl('/u', ONLY_ANA);
+  await ana.put(`undo?${await newestChangeQuery('/u')}&version=1`);
+  assert.deepEqual((await client.getAcl('/u')).acl, OPEN_ACL_UNSAFE);
+  await ana.put(`undo?${created}&version=4`);
+  await client.create('/u', 'another');
+  assert.match((await ana.put(`undo?${changed}&version=0`)).error, /has since been deleted/);
+});
+
+test('a subtree is the same after delete and undo, and after export and import', async () => {
+  await client.multi([create('/t'), create('/t/shut', 0, ONLY_ANA), create('/t/shut/open')]);
+  await client.create('/t/box', Uint8Array.of(0, 255), { flags: CreateMode.container });
+  await client.create('/t/lock', '', { flags: CreateMode.ephemeral });
+  await Promise.all(
+    Array.from({ length: 600 }, (_, i) => client.create(`/t/${i}`, `\ufeff${'ü'.repeat(i)}`)),
+  );
+  const { znodes, skipped } = await ana.get('subtree?path=/t');
+  assert.deepEqual([znodes.length, skipped], [604, ['/t/lock']]);
+  assert.equal((await ana.get('count?path=/t')).isUndoable, true);
+  await deleteAll('/t');
+  assert.equal(await client.exists('/t'), null);
+  assert.equal((await ana.get(`change?${await newestChangeQuery('/t')}`)).isPartial, false);
+  await ana.put(`undo?${await newestChangeQuery('/t')}&version=0`);
+  assert.deepEqual((await ana.get('subtree?path=/t')).znodes, znodes);
+
+  const { plan } = await ana.put('subtree?path=/copy', { znodes });
+  assert.equal(await client.exists('/copy'), null);
+  await ana.put(`subtree?path=/copy&plan=${plan}`, { znodes });
+  assert.deepEqual((await ana.get('subtree?path=/copy')).znodes, znodes);
+  assert.equal(await readText(client, '/copy/1'), '\ufeffü');
+  assert.equal((await ana.put(`subtree?path=/copy&plan=${plan}`, { znodes })).status, 409);
+});
+
+test('a kept delete is restored by its user, even after the history has moved on', async () => {
+  await client.multi([create('/k'), create('/k/shut', 0, ONLY_ANA), setData('/k/shut', 'x')]);
+  await client.create('/k/box', Uint8Array.of(0, 255), { flags: CreateMode.container });
+  await client.create('/k/lock', '', { flags: CreateMode.ephemeral });
+  const { znodes } = await ana.get('subtree?path=/k');
+  const { zxid } = await ana.get('count?path=/k');
+  const { token } = await ana.call('DELETE', `subtree?path=/k&zxid=${zxid}&keep=true`);
+  const [grouped, earlier] = (await ana.get('changes?path=/k&group=true')).changes;
+  assert.deepEqual([grouped.path, grouped.descendants, earlier.kind], ['/k', 3, 'created']);
+  assert.equal((await ana.get('changes?path=/k')).changes[1].kind, 'deleted');
+  const { below, ephemerals } = await ana.get(`change?id=${grouped.id}&path=/k`);
+  assert.deepEqual([below, ephemerals], [2, ['/k/lock']]);
+
+  await client.create('/noise', '');
+  await client.multi(Array.from({ length: 2000 }, () => setData('/noise', '')));
+  assert.deepEqual((await ana.get('changes?path=/k')).changes, []);
+  const restore = `restore?token=${token}`;
+  assert.equal((await new WebUiClient(port, withLogin(SUPER_LOGIN)).put(restore)).status, 404);
+  await client.create('/k', '');
+  assert.equal((await ana.put(restore)).status, 409);
+  await client.delete('/k');
+  assert.equal((await ana.put(restore)).status, 200);
+  assert.deepEqual((await ana.get('subtree?path=/k')).znodes, znodes);
+  assert.equal((await ana.put(restore)).status, 404);
+});
+
+test('order and values are optional parameters of a listing', async () => {
+  await client.multi([create('/o'), create('/o/10'), create('/o/9'), setData('/o/9', 'nine')]);
+  const list = async (query: string): Promise<string[]> =>
+    (await anonymous.get(`children?path=/o${query}`)).rows.map(
+      ({ path, preview }: Row) => `${path} ${preview}`,
+    );
+  assert.deepEqual(await list(''), ['/o/10 undefined', '/o/9 undefined']);
+  assert.deepEqual((await list('&order=natural&values=true'))[0], '/o/9 nine');
+  assert.match((await ana.get('children?path=/o&order=x')).error, /order must be plain or natural/);
+});
+
+test('a stream reports its branches as ACLs allow, and a gap in its paths', async (t) => {
+  await client.create('/gap', '');
+  const stream = await anonymous.live('/gap&branches=/gap%0A/ana%0A/none');
+  t.after(stream.close);
+  await until('the branches', 20_000, () =>
+    stream.text.includes('"descendants":0},"/ana":"forbidden","/none":"missing"}'),
+  );
+  assert.doesNotMatch(stream.text, /hasGap/);
+  await client.multi(Array.from({ length: 2001 }, () => setData('/gap', '')));
+  await until('the gap', 20_000, () => stream.text.includes('"hasGap":true'));
+});
+
+test('a recursive delete removes only counted znodes, and never part of a subtree', async () => {
+  await client.multi([create('/d'), create('/d/a')]);
+  const { zxid } = await ana.get('count?path=/d');
+  await client.create('/d/a/late', '');
+  assert.equal((await ana.call('DELETE', `subtree?path=/d&zxid=${zxid}`)).status, 409);
+  await client.setAcl('/d/a', READ_ACL_UNSAFE);
+  assert.match((await ana.get('count?path=/d')).error, /lack permission to delete \/d\/a\/late/);
+  assert.equal(await client.getAllChildrenNumber('/d'), 2);
+});
+
+test('a stream sends paths but never data, and pauses while an ACL denies access', async (t) => {
+  await client.create('/live', '');
+  const stream = await anonymous.live('/live');
+  t.after(stream.close);
+  await client.create('/live/seen', 'payload');
+  await until('the changed path', 20_000, () => stream.text.includes('"paths":["/live/seen"]'));
+  await Promise.all([client.setAcl('/live', ONLY_ANA), client.create('/live/hidden', '')]);
+  await until('the ACL to deny access', 20_000, () => stream.text.includes('"znode":"forbidden"'));
+  await client.setAcl('/live', OPEN_ACL_UNSAFE);
+  await client.create('/live/again', '');
+  await until('the next changed path', 20_000, () => stream.text.includes('/live/again'));
+  assert.doesNotMatch(stream.text, /payload|hidden/);
+});
+
+test("servers' self-registrations appear only in the history of /ISoS", async () => {
+  let path = '';
+  for (const name of ['ISoS', 'ISystem0', 'CES0', 'Service0', 'server1']) {
+    path = await client.create(`${path}/${name}`, '');
+  }
+  await client.create('/mine', '');
+  await client.delete(path);
+  await client.create(path, '');
+  assert.equal((await ana.get('changes?path=/')).changes[0].path, '/mine');
+  assert.equal((await ana.get('changes?path=/ISoS')).changes[0].path, path);
+});
+
+test('an invalid address in an ACL is quoted in the error', async () => {
+  const acl = [{ scheme: 'ip', id: '192.168.1', perms: 1 }];
+  const { error } = await ana.put('acl?path=/ana&version=0', { acl });
+  assert.match(error, /"192.168.1" is not an IP address/);
+});
+
+test('a warning about a znode does not reveal its path', async () => {
+  await client.create('/ana/private', '');
+  for (let i = 0; i < 11; i += 1) await client.create(`/ana/private/${i}${'x'.repeat(10_000)}`, '');
+  await client.getChildren('/ana/private');
+  const events = JSON.stringify(await anonymous.get('events'));
+  assert.match(events, /getChildren of a znode/);
+  assert.doesNotMatch(events, /private/);
+});
+
+test('an undo does not restore an ACL that would lock the caller out', async () => {
+  const admin = new WebUiClient(port, withLogin(SUPER_LOGIN));
+  await client.create('/was-shut', '', { acl: READ_ACL_UNSAFE });
+  await admin.put('acl?path=/was-shut&version=0', {
+    acl: [{ scheme: 'world', id: 'anyone', perms: 31 }],
+  });
+  const { error } = await ana.put(`undo?${await newestChangeQuery('/was-shut')}&version=1`);
+  assert.match(error, /lock you out/);
+});
+
+test('a delete too large for the undo history is flagged, before and after it runs', async () => {
+  await client.create('/many', '');
+  await Promise.all(Array.from({ length: 2100 }, (_, i) => client.create(`/many/${i}`, '')));
+  assert.equal((await ana.get('count?path=/many')).isUndoable, false);
+  await deleteAll('/many');
+  const { below, isPartial } = await ana.get(`change?${await newestChangeQuery('/many')}`);
+  assert.deepEqual([below, isPartial], [1999, true]);
+  const undo = `undo?${await newestChangeQuery('/many')}&version=0&below=${below}`;
+  await client.create('/meanwhile', '');
+  assert.match((await ana.put(undo)).error, /Nothing was undone.* only 1998/);
+  assert.equal(await client.exists('/many'), null);
+});
+
+test('the count before a delete warns if it would end the login or cannot be undone', async () => {
+  const id = { scheme: 'digest', id: computeAuthDigest('dora:x', 'sha1') };
+  const acl = [{ perms: Perms.all, id }];
+  const dora = new WebUiClient(port, withLogin('dora:x'));
+  const endsLogin = async () => (await dora.get('count?path=/dora')).endsLogin;
+  await client.create('/dora', '', { acl });
+  assert.equal(await endsLogin(), true);
+  await client.create('/doras-too', '', { acl });
+  assert.equal(await endsLogin(), false);
+  await client.multi([create('/sealed'), create('/sealed/child')]);
+  await client.setAcl('/sealed', [{ perms: Perms.all - Perms.create, id }]);
+  for (const path of ['/sealed', '/sealed/child']) {
+    assert.equal((await dora.get(`count?path=${path}`)).isUndoable, false, path);
+  }
+});

@@ -1,5 +1,0 @@
-/** The library's recipes under faults, against Picket. test/interop repeats this with ZooKeeper. */
-import { describe } from 'node:test';
-import { testRecipesUnderFaults } from '../recipes/suite.ts';
-
-describe('the library on three Picket servers', () => testRecipesUnderFaults('picket'));

@@ -1,0 +1,93 @@
+/** The kind and the ACL of the parents that the library creates. */
+import assert from 'node:assert/strict';
+import type { Acl, Client, RecipeOptions } from '../../../../node/library/index.ts';
+import { type Cases, eventually, fails } from './library-bench.ts';
+
+type Recipe = (zk: Client, parent: string, options?: RecipeOptions) => Promise<AsyncDisposable>;
+
+const MINE: Acl = [{ scheme: 'auth', id: '', perms: 'cdrwa' }];
+const login = { user: 'ann', password: 'hunter2' };
+const INSTANCE = { address: 'h', port: 1 };
+/** Each recipe's own path is `own`, below the parent. */
+const RECIPES = Object.entries<Recipe>({
+  '/lock': (zk, parent, options) => zk.lock(`${parent}/own`, options),
+  '/lead': (zk, parent, options) => zk.lead(`${parent}/own`, options),
+  '/permit': (zk, parent, options) => zk.semaphore(`${parent}/own`, { ...options, permits: 1 }),
+  '/free-permit': (zk, parent, options) =>
+    zk.semaphore(`${parent}/own`, { ...options, permits: 1, ifAvailable: true }),
+  '/join': (zk, parent, options) => zk.join(`${parent}/own`, 'me', '', options),
+  '/register': (zk, basePath, options) => zk.register('own', INSTANCE, { ...options, basePath }),
+});
+
+export const PARENT_CASES: Cases = {
+  async "keeps a value that is stored above a recipe's path"({ zk }) {
+    for (const [parent, start] of RECIPES) {
+      const recipe = await start(zk, parent);
+      await zk.set(parent, 'monday');
+      await recipe[Symbol.asyncDispose]();
+    }
+    for (const [parent] of RECIPES) await awaitDeletion(zk, `${parent}/own`);
+    // By the time a later container is deleted, the server has examined the empty parents.
+    await zk.lock('/later', () => undefined);
+    await awaitDeletion(zk, '/later');
+    for (const [parent] of RECIPES) assert.equal((await zk.get(parent))?.text(), 'monday', parent);
+  },
+
+  async 'leaves no ancestors behind with containerAncestors'({ zk }) {
+    for (const [parent, start] of RECIPES) {
+      const recipe = await start(zk, `${parent}/item`, { containerAncestors: true });
+      await recipe[Symbol.asyncDispose]();
+    }
+    for (const [parent] of RECIPES) await awaitDeletion(zk, parent);
+  },
+
+  async "gives a recipe's ACL to its path and its ancestors, but shares a base path"({ zk, open }) {
+    const ann = await open({ login });
+    for (const [parent, start] of RECIPES) {
+      await start(ann, parent, { acl: MINE });
+      await ann.node(`${parent}/key`).set('secret');
+      if (parent === '/register') await zk.create(`${parent}/other`);
+      else await fails(zk.get(`${parent}/key`), 'NoAuth');
+      await fails(zk.children(`${parent}/own`), 'NoAuth');
+    }
+    await (await open({ login }, '/chroot')).register('own', INSTANCE, { acl: MINE });
+    await ann.register('own', INSTANCE, { acl: MINE, basePath: '/app/base' });
+    await zk.register('other', INSTANCE, { basePath: '/app/base' });
+    for (const path of ['/chroot', '/app']) await fails(zk.children(path), 'NoAuth');
+  },
+
+  async "gives the client's ACL to all ancestors but /services"({ zk, open }) {
+    const ann = await open({ login, acl: MINE });
+    await ann.register('own', INSTANCE);
+    await ann.lock('/app/lock');
+    await (await open({ login, acl: MINE }, '/inner')).register('own', INSTANCE);
+    await zk.register('other', INSTANCE);
+    for (const path of ['/services/own', '/app', '/inner', '/inner/services']) {
+      await fails(zk.children(path), 'NoAuth');
+    }
+  },
+
+  async "shares a base path as far as the nearest ancestor's ACL is visible"({ zk, open }) {
+    const admin = await open({ login: { user: 'admin', password: 'x' } });
+    const ann = await open({ login });
+    for (const perms of ['cdr', 'c']) {
+      const acl = [...MINE, { scheme: 'world', id: 'anyone', perms }];
+      await admin.create(`/${perms}`, '', { acl });
+      await ann.register('own', INSTANCE, { acl: MINE, basePath: `/${perms}/base` });
+    }
+    await zk.create('/cdr/base/other');
+    await fails(zk.create('/c/base/other'), 'NoAuth');
+  },
+
+  async "gives a value's ACL to its ancestors only if it allows children"({ zk, open }) {
+    const ann = await open({ login });
+    await ann.node('/private/a').set('', { acl: MINE });
+    await ann.node('/shared/a').set('', { acl: [{ scheme: 'auth', id: '', perms: 'rw' }] });
+    await zk.create('/shared/b');
+    for (const path of ['/private', '/shared/a']) await fails(zk.get(path), 'NoAuth');
+  },
+};
+
+function awaitDeletion(zk: Client, path: string): Promise<void> {
+  return eventually(`${path} to go`, async () => (await zk.stat(path)) === null);
+}

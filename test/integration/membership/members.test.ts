@@ -1,0 +1,65 @@
+/** Real servers store their last known voters, and `picket members --forget` clears them. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { test } from 'node:test';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { connectClient } from '../../helpers/clients/client-tree.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { claimPorts, until } from '../../helpers/system/processes.ts';
+
+function runMembers(...args: readonly string[]) {
+  return spawnSync(process.execPath, [MAIN, 'members', ...args], { encoding: 'utf8' });
+}
+
+test('a former ensemble member refuses to serve alone until it forgets its voters', async (t) => {
+  const ensemble = await PicketEnsemble.start(3);
+  const home = new ServerHome();
+  t.after(async () => {
+    await ensemble.stop();
+    home.remove();
+  });
+  const client = await connectClient(ensemble, [1, 2, 3]);
+  await client.create('/kept', 'here');
+  await client.close();
+  const { dir, clientPort } = ensemble.server(1);
+  const dataDir = path.join(dir, 'data');
+  const file = path.join(dataDir, 'voters');
+  await until('server 1 to store its voters', 10_000, () =>
+    /^1:2:3$/m.test(fs.readFileSync(file, 'utf8')),
+  );
+  for (const sid of [1, 2, 3]) await ensemble.kill(sid);
+
+  home.configure(clientPort, ['server.1=127.0.0.1:2888:3888'], dataDir);
+  const refused = await home.runToExit();
+  assert.equal(refused.code, ExitCode.invalidInvocation, refused.output);
+  assert.match(refused.output, /last ran in an ensemble with other servers \(2, 3\)/);
+  const listing = runMembers(home.configFile);
+  assert.equal(listing.status, ExitCode.ok, listing.stderr);
+  assert.match(listing.stdout, /configured voters +1\nlast known voters +1, 2, 3\n/);
+
+  const forgetResult = runMembers(home.configFile, '--forget');
+  assert.match(forgetResult.stdout, /^Forgot .* 1, 2, 3\.\n[\s\S]*must never start again/);
+  const standalone = await home.serve();
+  const reader = await connectClient(ensemble, [1]);
+  assert.equal(String((await reader.getData('/kept')).data), 'here');
+  await reader.close();
+  const inUse = runMembers(home.configFile, '--forget');
+  assert.equal(inUse.status, ExitCode.dataDirInUse, inUse.stderr);
+  await standalone.stop();
+});
+
+test('a damaged voters file prevents startup', async (t) => {
+  const home = new ServerHome();
+  t.after(() => home.remove());
+  home.configure((await claimPorts(1))[0] ?? 0);
+  fs.mkdirSync(home.dataDir, { recursive: true });
+  fs.writeFileSync(path.join(home.dataDir, 'voters'), '# \0\0\0\n1:2:\n');
+  const exit = await awaitExit(home.start());
+  assert.equal(exit.code, ExitCode.dataDir, exit.output);
+  assert.match(exit.output, /valid list of the last known voters.*picket(\.js)? members --forget/);
+  assert.equal(runMembers(home.configFile, '--forget').status, ExitCode.ok);
+  assert.ok(!fs.existsSync(path.join(home.dataDir, 'voters')));
+});

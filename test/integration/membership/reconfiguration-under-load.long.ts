@@ -1,0 +1,144 @@
+/**
+ * With held locks and steady writes, three servers become five and then three others. No session,
+ * lock or write is lost, with each kind of protection between the servers. No pause is longer than
+ * twice that of a leadership transfer. That comparison needs an otherwise idle machine.
+ */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { connect } from '../../../node/library/index.ts';
+import { fourLetter } from '../../helpers/admin/four-letter.ts';
+import { hostPort, logsOf } from '../../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import {
+  connectSuperUser,
+  linesOf,
+  RECONFIG_LINES,
+  readVoters,
+  startNewcomer,
+} from '../../helpers/servers/reconfigurable.ts';
+import { countLogLines, saslLines, stageLines } from '../../helpers/servers/secured-ensemble.ts';
+import { until } from '../../helpers/system/processes.ts';
+
+const WAIT_MS = 60_000;
+const WARM_UP_MS = 2000;
+const SETTLE_MS = 500;
+const SIDS = [1, 2, 3, 4, 5, 6, 7, 8];
+/** The reference is the median of these, so that one fast or slow transfer does not decide. */
+const TRANSFERS = 5;
+const ELECTION = /looking for a leader/;
+
+/** Clients that each set their own znode, one write after another. */
+class Load {
+  private readonly writers: Promise<void>[] = [];
+  private longestMs = 0;
+  private isStopped = false;
+
+  async add(client: ZooKeeperClient): Promise<void> {
+    const path = await client.create(`/writer-${this.writers.length}`, '');
+    const writer = this.write(client, path);
+    writer.catch(() => undefined);
+    this.writers.push(writer);
+  }
+
+  /** The longest write during `step`, in milliseconds. */
+  async pauseOf(step: () => Promise<void>): Promise<number> {
+    this.longestMs = 0;
+    await step();
+    await delay(SETTLE_MS);
+    return Math.ceil(this.longestMs);
+  }
+
+  /** Rejects if a connection or a write was lost, or a write was applied twice. */
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    await Promise.all(this.writers);
+  }
+
+  private async write(client: ZooKeeperClient, path: string): Promise<void> {
+    for (let version = 0; !this.isStopped; version += 1) {
+      const startMs = performance.now();
+      await client.setData(path, '', version);
+      this.longestMs = Math.max(this.longestMs, performance.now() - startMs);
+    }
+  }
+}
+
+async function replaceAll(context: TestContext, protection: readonly string[]): Promise<void> {
+  const config = [...RECONFIG_LINES, ...protection];
+  const first = await PicketEnsemble.start(3, { config, clientAddresses: true });
+  const ensembles = [first];
+  const clients: { close(): Promise<unknown> }[] = [];
+  context.after(async () => {
+    await Promise.all(clients.map((client) => client.close()));
+    await Promise.all(ensembles.map((ensemble) => ensemble.stop()));
+  });
+  for (const sid of SIDS.slice(3)) {
+    ensembles.push(await startNewcomer(sid, first.servers, { config }));
+  }
+  const of = (sid: number): PicketEnsemble => ensembles[Math.max(0, sid - 3)] ?? first;
+  const server = (sid: number) => of(sid).server(sid);
+  const awaitLeaderAmong = (sids: readonly number[]): Promise<number> =>
+    until(`one of ${sids} to lead`, WAIT_MS, async () => {
+      const modes = await Promise.all(sids.map((sid) => of(sid).mode(sid)));
+      return sids[modes.indexOf('leader')];
+    });
+  const load = new Load();
+  const locks = [];
+  for (const sid of SIDS) {
+    await until(`server ${sid} to earn its vote`, WAIT_MS, async () =>
+      (await fourLetter(server(sid).clientPort, 'brds')).includes('"hasVote":true'),
+    );
+    const holder = await connect(hostPort(server(sid)), { sessionTimeoutMs: 20_000 });
+    const writer = await connectSuperUser(of(sid), sid);
+    clients.push(holder, writer);
+    locks.push(await holder.lock(`/locks/${sid}`));
+    await load.add(writer);
+  }
+  const admin = await connectSuperUser(first, 1);
+  clients.push(admin);
+
+  // The first seconds of the load are slower, until the compiler has caught up.
+  await delay(WARM_UP_MS);
+  const transfersMs: number[] = [];
+  while (transfersMs.length < TRANSFERS) {
+    const leader = await awaitLeaderAmong([1, 2, 3]);
+    const pauseMs = await load.pauseOf(async () => {
+      await first.kill(leader, 'SIGUSR2');
+      await awaitLeaderAmong([1, 2, 3].filter((sid) => sid !== leader));
+    });
+    transfersMs.push(pauseMs);
+  }
+  const countElections = (): number =>
+    SIDS.reduce((sum, sid) => sum + countLogLines(of(sid), sid, ELECTION), 0);
+  const electionsBefore = countElections();
+  const pausesMs: number[] = [];
+  for (const voters of [SIDS.slice(0, 5), SIDS.slice(5)]) {
+    const pauseMs = await load.pauseOf(async () => {
+      await admin.reconfig({ newMembers: linesOf(voters.map(server)) });
+      await awaitLeaderAmong(voters);
+      assert.deepEqual(await readVoters(admin), voters);
+    });
+    pausesMs.push(pauseMs);
+  }
+  await load.stop();
+  for (const lock of locks) {
+    assert.ok(!lock.signal.aborted && (await admin.exists(lock.path)) !== null, lock.path);
+  }
+  const transferMs = transfersMs.toSorted((a, b) => a - b)[Math.floor(TRANSFERS / 2)] ?? 0;
+  const ratio = Math.max(...pausesMs) / transferMs;
+  context.diagnostic(
+    `longest write in transfers: ${transfersMs.join(', ')} ms, median ${transferMs} ms`,
+  );
+  context.diagnostic(
+    `from 3 to 5 and to 3 others: ${pausesMs.join(' and ')} ms, ratio ${ratio.toFixed(2)}`,
+  );
+  const logs = ensembles.map((it) => logsOf(it, 20)).join('\n');
+  assert.equal(countElections(), electionsBefore, `a reconfiguration caused an election\n${logs}`);
+  assert.ok(ratio <= 2, `a pause was longer than two transfers\n${logs}`);
+}
+
+test('without protection', (context) => replaceAll(context, []));
+test('with cluster TLS', (context) => replaceAll(context, stageLines('require')));
+test('with SASL', (context) => replaceAll(context, saslLines(3)));

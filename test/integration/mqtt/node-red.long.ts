@@ -1,0 +1,101 @@
+/** Runs the flow of docs/mqtt-recipes.md in Node-RED, with three servers and Mosquitto. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { connectClient } from '../../helpers/clients/client-tree.ts';
+import { NODE_RED, softwareMissing } from '../../helpers/interop/software.ts';
+import { readRetained, startMosquitto } from '../../helpers/mqtt/mqtt.ts';
+import { blocksOf } from '../../helpers/repository/pages.ts';
+import { readFile } from '../../helpers/repository/source-files.ts';
+import { awaitLeader } from '../../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+
+const WAIT_MS = 60_000;
+const LAMP = '/home/lamp';
+
+assert.equal(softwareMissing(['nodeRed', 'mosquitto']), undefined);
+const broker = await startMosquitto();
+assert.ok(broker !== undefined);
+const keys = blocksOf(readFile('docs/mqtt-recipes.md')).find((it) => it.language === 'properties');
+const ensemble = await PicketEnsemble.start(3, {
+  config: [`picket.mqtt.url=${broker.url}`, keys?.text ?? ''],
+});
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-node-red-'));
+const [adminPort = 0] = await claimPorts(1);
+const nodeRed = startNodeRed(broker.port);
+after(async () => {
+  await nodeRed.stop();
+  await ensemble.stop();
+  await broker.stop();
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+await nodeRed.waitFor(/Connected to broker/, WAIT_MS);
+
+test('the switch sets the znode, and shows what other clients write', async (t) => {
+  const client = await connectClient(ensemble, [1, 2, 3]);
+  t.after(() => client.close());
+  // A set is lost if the bridge has not subscribed yet.
+  await until('the znode', WAIT_MS, async () => {
+    await press('picket-lamp-on');
+    return (await client.exists(LAMP)) !== null;
+  });
+  await nodeRed.waitFor(/\[debug:Lamp\]\s+on$/m, WAIT_MS);
+  await press('picket-lamp-off');
+  await nodeRed.waitFor(/\[debug:Lamp\]\s+off$/m, WAIT_MS);
+  await client.sync(LAMP);
+  assert.equal(String((await client.getData(LAMP)).data), 'off');
+  await client.setData(LAMP, 'on');
+  await nodeRed.waitFor(/\[debug:Lamp\]\s+on$/m, WAIT_MS);
+  assert.deepEqual(await readRetained(broker.url, 'picket/set/#'), new Map());
+});
+
+test('each failed board raises one alert, also when no leader is left', async () => {
+  const first = await awaitLeader(ensemble);
+  await ensemble.kill(first);
+  await nodeRed.waitFor(new RegExp(`Board ${first} is down`), WAIT_MS);
+  const second = await awaitLeader(ensemble, first);
+  // A server that has not connected to the broker yet would leave no will.
+  await until('the new leader at the broker', WAIT_MS, async () => {
+    const topic = `picket/peer/${second}/state`;
+    return /"leading"/.test((await readRetained(broker.url, topic)).get(topic) ?? '');
+  });
+  await ensemble.kill(second);
+  await nodeRed.waitFor(new RegExp(`Board ${second} is down`), WAIT_MS);
+  for (const sid of [second, first]) {
+    await ensemble.restart(sid);
+    await nodeRed.waitFor(new RegExp(`Board ${sid} is back`), WAIT_MS);
+  }
+  assert.deepEqual(nodeRed.output.match(/Board \d is \w+/g), [
+    ...[first, second].map((sid) => `Board ${sid} is down`),
+    ...[second, first].map((sid) => `Board ${sid} is back`),
+  ]);
+  assert.doesNotMatch(nodeRed.output, /\[error\]/);
+});
+
+/** Changes only the broker's port in the flow. */
+function startNodeRed(brokerPort: number): Program {
+  const flow = readFile('docs/examples/node-red/flow.json').text;
+  const settings = {
+    uiHost: '127.0.0.1',
+    uiPort: adminPort,
+    disableEditor: true,
+    credentialSecret: false,
+    telemetry: { enabled: false, updateNotification: false },
+    externalModules: { autoInstall: false, palette: { allowInstall: false } },
+  };
+  const withPort = flow.replace('"port": 1883', `"port": ${brokerPort}`);
+  assert.notEqual(withPort, flow);
+  fs.writeFileSync(path.join(dir, 'flows.json'), withPort);
+  fs.writeFileSync(path.join(dir, 'settings.js'), `module.exports = ${JSON.stringify(settings)};`);
+  const main = path.join(NODE_RED.dir, 'node_modules/node-red/red.js');
+  return new Program(process.execPath, [main, '--no-telemetry', '--userDir', dir, 'flows.json']);
+}
+
+/** Sends what the editor sends for a click on the button of an inject node. */
+async function press(id: string): Promise<void> {
+  const response = await fetch(`http://127.0.0.1:${adminPort}/inject/${id}`, { method: 'POST' });
+  assert.equal(response.status, 200, await response.text());
+}

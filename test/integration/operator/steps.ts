@@ -1,0 +1,69 @@
+/** Draws and parses steps. `restore:all@7` is a kind, its arguments, and where to interrupt it. */
+import type { Prng } from '../../../node/core/prng.ts';
+import * as boards from './board-operations.ts';
+import * as data from './data-operations.ts';
+import * as members from './member-operations.ts';
+import { type Choice, type Operation, type Site, votersOf } from './site.ts';
+
+/** `interruptions` is about the number of file operations of the step's command. */
+type Kind = readonly [operation: Operation, weight: number, interruptions?: number];
+
+/** Operations that are seldom possible have high weights. */
+export const KINDS: Readonly<Record<string, Kind>> = {
+  found: [boards.found, 1],
+  add: [members.add, 3, 1],
+  remove: [members.remove, 2, 1],
+  replace: [members.replace, 2, 1],
+  promote: [members.promote, 6, 1],
+  demote: [members.demote, 1, 1],
+  move: [members.move, 4, 1],
+  'move-all': [members.moveAll, 1],
+  backup: [data.backup, 3, 3],
+  restore: [data.restore, 5, 24],
+  recover: [data.recover, 2, 24],
+  'bring-back': [data.bringBack, 8],
+  'split-brain': [data.splitBrain, 6],
+  'set-aside': [boards.setAside, 3, 10],
+  wipe: [boards.wipe, 3],
+  'empty-file': [boards.emptyFile, 2],
+  'rotate-key': [boards.rotateKey, 2],
+  block: [boards.block, 4],
+  kill: [boards.kill, 2],
+  'kill-all': [boards.killAll, 2],
+  restart: [boards.restart, 1],
+  tolerance: [boards.tolerance, 3],
+  repair: [boards.repair, 3],
+};
+
+/** Most operations need three voters, so a smaller ensemble should soon grow. */
+const GROWTH_WEIGHT = 16;
+
+export function drawStep(site: Site, prng: Prng): string {
+  const isSmall = votersOf(site.members).length < 3;
+  const kind = prng.pick(
+    Object.entries(KINDS).flatMap(([name, [, weight]]) => {
+      if (choicesOf(site, name).length === 0) return [];
+      return Array<string>(name === 'add' && isSmall ? GROWTH_WEIGHT : weight).fill(name);
+    }),
+  );
+  const step = [kind, ...prng.pick(choicesOf(site, kind)).args].join(':');
+  const interruptions = KINDS[kind]?.[2];
+  return interruptions && prng.oneIn(3) ? `${step}@${1 + prng.below(interruptions)}` : step;
+}
+
+/** Undefined if the step is not possible in the present state. */
+export function prepareStep(site: Site, step: string): Choice | undefined {
+  const [name, interruptAt] = step.split('@');
+  const kind = kindOf(step);
+  site.interruptAt = interruptAt === undefined ? undefined : Number(interruptAt);
+  return choicesOf(site, kind).find(({ args }) => [kind, ...args].join(':') === name);
+}
+
+export function kindOf(step: string): string {
+  return step.replace(/[:@].*/, '');
+}
+
+function choicesOf(site: Site, kind: string): Choice[] {
+  if ((kind === 'found') !== (site.members.size === 0)) return [];
+  return KINDS[kind]?.[0](site) ?? [];
+}

@@ -1,0 +1,207 @@
+/**
+ * The scripts of the container image, run outside a container. A stand-in for the real zkServer.sh
+ * prints the configuration that the server would get. test/operations tries the image itself.
+ */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import { describe, it, type TestContext } from 'node:test';
+import { loadConfig } from '../../../node/config/load-config.ts';
+import { REPO_DIR } from '../../helpers/servers/picket.ts';
+import { MAIN } from '../../helpers/servers/server-home.ts';
+
+const SCRIPTS = path.join(REPO_DIR, 'deploy/container');
+const skip = process.platform !== 'linux' && 'needs bash and the GNU tools';
+
+function createContainer(t: TestContext) {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-entrypoint-'));
+  t.after(() => fs.rmSync(dir, { recursive: true }));
+  for (const name of ['bin', 'conf', 'data', 'datalog', 'run']) fs.mkdirSync(path.join(dir, name));
+  const write = (name: string, content: string | Buffer): void =>
+    fs.writeFileSync(path.join(dir, name), content, { mode: 0o755 });
+  write('bin/picket', `#!/bin/sh\nexec '${process.execPath}' '${MAIN}' "$@"\n`);
+  write('bin/zkServer.sh', '#!/bin/sh\ncat "$2"\n');
+  const image = {
+    PATH: `${dir}/bin:/usr/bin:/bin`,
+    PICKET_RUN_DIR: `${dir}/run`,
+    PICKET_BIN_DIR: `${dir}/bin`,
+    ZOOCFGDIR: `${dir}/conf`,
+    ZOO_CONF_DIR: `${dir}/conf`,
+    ZOO_DATA_DIR: `${dir}/data`,
+    ZOO_DATA_LOG_DIR: `${dir}/datalog`,
+  };
+  // Through `env`, because the entry point would otherwise give up root, and with it the checkout.
+  const server = ['env', `${SCRIPTS}/zkServer.sh`, 'start-foreground'];
+  const start = (env: Record<string, string>, command = server) =>
+    spawnSync(`${SCRIPTS}/entrypoint.sh`, command, {
+      env: { ...image, ...env },
+      cwd: dir,
+      encoding: 'utf8',
+    });
+  return { dir, write, start };
+}
+
+const configOf = (text: string) => loadConfig(text, { file: 'zoo.cfg' }).config;
+
+describe("the container's entry point", { skip }, () => {
+  it('writes zoo.cfg and myid from the variables, and keeps both afterward', (t) => {
+    const { dir, start } = createContainer(t);
+    const first = start({
+      ZOO_DATA_DIR: `${dir}/data\r`,
+      ZOO_MY_ID: '2\r',
+      ZOO_SERVERS: 'server.1=a:2888:3888;2181 server.2=0.0.0.0:2888:3888;2182\r\nserver.3=c:1:2',
+      ZOO_TICK_TIME: '1234',
+      ZOO_4LW_COMMANDS_WHITELIST: '*',
+      ZOO_CFG_EXTRA: 'maxCnxns=7  picket.page=read',
+    });
+    assert.equal(first.stderr, '');
+    const { sid, servers, clientPort, tickTimeMs, syncLimitTicks, maxCnxns } = configOf(
+      first.stdout,
+    );
+    assert.deepEqual(
+      [sid, servers.length, clientPort, tickTimeMs, syncLimitTicks, maxCnxns],
+      [2, 3, 2182, 1234, 2, 7],
+    );
+    assert.match(first.stdout, /^4lw.commands.whitelist=\*$/m);
+    assert.match(first.stdout, /^admin.serverAddress=0.0.0.0$/m);
+
+    const second = start({ ZOO_MY_ID: '3' });
+    assert.equal(second.stdout, first.stdout);
+    assert.match(second.stderr, /ZOO_MY_ID is ignored/);
+    assert.equal(configOf(second.stdout).sid, 2);
+  });
+
+  it('adds the properties of JVMFLAGS to a mounted file, and names the other flags', (t) => {
+    const { dir, write, start } = createContainer(t);
+    const mounted = Buffer.from('\ufeffdataDir=/d\r\nmaxCnxns=5', 'utf16le');
+    write('conf/zoo.cfg', mounted);
+    write('conf/java.env', 'SERVER_JVMFLAGS=-Djava.security.auth.login.config=/conf/jaas');
+    const { stdout, stderr } = start({
+      JVMFLAGS: `-Xmx1g -Dzookeeper.maxCnxns=9 -Dzookeeper.skipACL=yes -Djute.maxbuffer=4096
+        -Djavax.net.ssl.keyStorePassword=two words -Dzookeeper.ssl.keyStore.password=a\\b=c
+        -Dzookeeper.admin.serverAddress=127.0.0.1`,
+    });
+    assert.deepEqual(stdout.match(/^[^#\r\n]+/gm), [
+      ...['dataDir=/d', 'maxCnxns=5', 'picket.sasl.jaasFile=/conf/jaas', 'skipACL=yes'],
+      ...['jute.maxbuffer=4096', 'ssl.keyStore.password=a\\\\b=c', 'admin.serverAddress=127.0.0.1'],
+    ]);
+    assert.match(stderr, /ignoring -Dzookeeper.maxCnxns in JVMFLAGS/);
+    assert.match(
+      stderr,
+      /no JVM: -Xmx1g -Djavax.net.ssl.keyStorePassword \(text after a blank\)\n/,
+    );
+    assert.deepEqual(fs.readFileSync(`${dir}/conf/zoo.cfg`), mounted);
+  });
+
+  it('takes the JAAS file in every form that Java does', (t) => {
+    const { dir, write, start } = createContainer(t);
+    write('conf/a b', 'Server { M required user_a="b"; };');
+    const { stdout } = start({
+      JVMFLAGS: `-Djava.security.auth.login.config=file:${dir}/conf/a%20b`,
+    });
+    for (const prefix of ['file:', 'file://', '=file:'])
+      assert.equal(configOf(stdout.replace('file:', prefix)).sasl.jaasFile, `${dir}/conf/a b`);
+  });
+
+  it('names the variables that have no effect, without their values', (t) => {
+    const { start } = createContainer(t);
+    const warningsFor = (env: Record<string, string>) => start(env, ['true']).stderr;
+    const used = { ZOO_CFG_EXTRA: 'maxCnxns=7 a=b', ZOO_TICK_TIME: '500' };
+    const serviceLinks = {
+      ZOOKEEPER_SERVICE_HOST: 'a',
+      ZOO_PORT: 'tcp://a:1',
+      ZOO_PORT_1_TCP_PORT: '1',
+    };
+    assert.equal(warningsFor({ ...used, ...serviceLinks }) + warningsFor(used), '');
+    for (const name of ['ZOO_ENABLE_AUTH', 'ZOOKEEPER_SSL_CLIENT_AUTH', 'ZOO_CFG_EXTRA']) {
+      const text = warningsFor({ [name]: 'hunter2' });
+      assert.match(text, new RegExp(`^picket: ${name} is ignored.*\n$`));
+      assert.doesNotMatch(text, /hunter2/);
+    }
+  });
+
+  it('takes neither a comment nor the value of another key for the setting of a variable', (t) => {
+    const { write, start } = createContainer(t);
+    write(
+      'conf/zoo.cfg',
+      '#a=true\nb=false\ntickTime=5000\n4lw.commands.whitelist = srvr, mntr\r\n',
+    );
+    const ignored = {
+      ZOO_ADMINSERVER_ENABLED: 'false',
+      ZOO_CFG_EXTRA: 'a=true',
+      ZOO_TICK_TIME: '500',
+    };
+    const harmless = { ZOO_4LW_COMMANDS_WHITELIST: 'srvr, mntr', ZOO_INIT_LIMIT: '' };
+    const { stderr } = start({ ...ignored, ...harmless }, ['true']);
+    assert.deepEqual(stderr.match(/ZOO_\w+/g), Object.keys(ignored));
+  });
+
+  it('links a mounted file that needs no additions, so that the server sees its changes', (t) => {
+    const { dir, write, start } = createContainer(t);
+    write('conf/zoo.cfg', 'admin.serverAddress=127.0.0.1\n');
+    assert.equal(start({}).stdout, 'admin.serverAddress=127.0.0.1\n');
+    assert.equal(fs.readlinkSync(`${dir}/run/zoo.cfg`), `${dir}/conf/zoo.cfg`);
+  });
+
+  it('keeps the journal in /data if only that volume outlives the container', (t) => {
+    const { dir, write, start } = createContainer(t);
+    write('bin/findmnt', '#!/bin/sh\nprintenv "ROOT_$(basename "$5")"\n');
+    const anonymous = `/var/lib/docker/volumes/${'0f'.repeat(32)}/_data`;
+    const named = '/var/lib/docker/volumes/zk/_data';
+    const hasLogDir = (ROOT_data: string, ROOT_datalog: string): boolean => {
+      fs.rmSync(`${dir}/conf/zoo.cfg`, { force: true });
+      const { stdout } = start({ ROOT_data, ROOT_datalog }, ['cat', 'run/zoo.cfg']);
+      return /^dataLogDir=/m.test(stdout);
+    };
+    assert.equal(hasLogDir(named, anonymous), false);
+    assert.equal(hasLogDir(named, named), true);
+    assert.equal(hasLogDir(anonymous, anonymous), true);
+    write('datalog/journal', '');
+    assert.equal(hasLogDir(named, anonymous), true);
+  });
+
+  it('writes no myid for a bad id or for a tool, and refuses a directory as zoo.cfg', (t) => {
+    const { dir, start } = createContainer(t);
+    for (const id of ['zoo1', '255', '-1']) {
+      const { status, stderr } = start({ ZOO_MY_ID: id });
+      assert.equal(status, 2);
+      assert.match(stderr, /ZOO_MY_ID is .*from 0 to 254/);
+    }
+    assert.equal(start({}, ['true']).status, 0);
+    assert.deepEqual(fs.readdirSync(`${dir}/data`), []);
+    fs.rmSync(`${dir}/conf/zoo.cfg`);
+    fs.mkdirSync(`${dir}/conf/zoo.cfg`);
+    assert.match(start({}).stderr, /zoo.cfg is a directory/);
+  });
+});
+
+describe('the image on a stock Raspberry Pi OS', { skip }, () => {
+  const read = (name: string): string => fs.readFileSync(path.join(SCRIPTS, name), 'utf8');
+
+  it('selects its package with and without TARGETARCH', (t) => {
+    const arch = spawnSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).stdout?.trim();
+    if (!arch) return t.skip('needs dpkg');
+    const { dir, write } = createContainer(t);
+    const [, source, select = ''] =
+      /^COPY packages\/(\S+).*?^RUN (.*?)dpkg-deb/ms.exec(read('Containerfile')) ?? [];
+    const copy = `rm -f run/*; cp ${source} run`;
+    const script = `${copy} && ${select.replaceAll('/packages', 'run')} echo $1`;
+    for (const name of [arch, 'other']) write(`picket_1_${name}.deb`, '');
+    for (const TARGETARCH of ['', 'other']) {
+      const env = { ...process.env, VERSION: '*', TARGETARCH };
+      const { stdout } = spawnSync('sh', ['-c', script], { cwd: dir, env, encoding: 'utf8' });
+      assert.equal(stdout, `run/picket_1_${TARGETARCH || arch}.deb\n`);
+    }
+  });
+
+  it('bounds the servers of compose.yaml without the memory cgroup', () => {
+    const text = read('compose.yaml');
+    assert.doesNotMatch(text, /^ *(mem_\w+|memory):/m);
+    const limits = text.match(/picket\.\w+\.bytesMax=.*/g) ?? [];
+    assert.equal(limits.length, 2);
+    configOf(['dataDir=/d', ...limits].join('\n'));
+  });
+});

@@ -1,0 +1,268 @@
+/** Tries the container image and docs/containers.md with podman, on an amd64 machine, as root. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { after, afterEach, test } from 'node:test';
+import { stringify } from 'yaml';
+import { SMALL_JVM } from '../../../helpers/apache/apache.ts';
+import { ZOOKEEPER } from '../../../helpers/apache/versions.ts';
+import { softwareMissing } from '../../../helpers/interop/software.ts';
+import { REPO_DIR } from '../../../helpers/servers/picket.ts';
+import { until } from '../../../helpers/system/processes.ts';
+import { buildArmImage, buildBrokerImage, buildImage } from './images.ts';
+import { LONG_MS, Podman } from './podman.ts';
+
+const WAIT_MS = 240_000;
+const IMAGE = 'localhost/picket';
+const SIDS = [1, 2, 3];
+
+assert.equal(softwareMissing(['podman', 'zookeeper', 'packaging']), undefined);
+const podman = await Podman.open();
+afterEach(() => podman.clear());
+after(() => podman.close());
+await buildImage(podman);
+
+test('the Compose file forms an ensemble that survives the removal of its leader', async () => {
+  await buildBrokerImage(podman);
+  const dir = path.join(podman.dir, 'picket');
+  fs.cpSync(path.join(REPO_DIR, 'deploy/container'), dir, { recursive: true });
+  await compose(dir, 'up', '-d');
+  const names = SIDS.map((sid) => `picket_picket${sid}_1`);
+  const leader = await awaitLeader(names);
+  await podman.run('healthcheck', 'run', leader);
+  await podman.run('exec', leader, 'picket', 'cli', 'create', '/lamp', 'on');
+  const subscribe = ['mosquitto_sub', '-t', 'picket/#', '-v'];
+  const subscriber = podman.start(['podman', 'exec', 'picket_broker_1', ...subscribe]);
+  await subscriber.waitFor(/\/lamp /, WAIT_MS);
+  await subscriber.stop();
+  assert.match(await get('http://127.0.0.1:7001/metrics'), /^znode_count /m);
+  assert.match(await get('http://127.0.0.1:8081/'), /<title>/);
+
+  await podman.run('rm', '--force', '--time=0', leader);
+  const survivors = names.filter((name) => name !== leader);
+  await podman.run('exec', await awaitLeader(survivors), 'picket', 'cli', 'set', '/lamp', 'off');
+  await compose(dir, 'up', '-d', leader.replace(/^picket_|_1$/g, ''));
+  await awaitLeader(names);
+  assert.equal(await podman.run('exec', leader, 'picket', 'get', '/lamp'), 'off');
+  assert.match(await podman.run('exec', leader, 'picket', 'status'), /Healthy/);
+  await podman.run('exec', leader, 'picket', 'backup', '/logs', '--allow-same-disk');
+  for (const name of names) await assertStops(name);
+});
+
+test("a Compose file for ZooKeeper's image works with only the image name changed", async () => {
+  const dir = writeProject('fresh', SIDS.map(zooService));
+  await compose(dir, 'up', '-d');
+  const names = SIDS.map((sid) => `fresh_zoo${sid}_1`);
+  const leader = await awaitLeader(names);
+  await podman.run('exec', leader, 'bin/zkCli.sh', 'create', '/a');
+  assert.equal(
+    await podman.run('exec', leader, 'sh', '-c', 'echo ruok | nc -w 9 zoo2 2181'),
+    'imok',
+  );
+  assert.match(await get('http://127.0.0.1:8081/commands/ruok'), /"error" : null/);
+  await podman.run('exec', leader, 'wget', '-qO-', 'http://zoo3:8080/commands/ruok');
+  await podman.run('exec', leader, 'curl', '-f', 'http://localhost:8080/commands/ruok');
+  assert.match(await podman.run('logs', leader), /ignoring these JVMFLAGS.*: -Xmx512m$/m);
+  assert.match(await podman.run('exec', leader, 'cat', '/proc/1/status'), /^Uid:(\t1000){4}$/m);
+  assert.equal(fs.statSync(path.join(dir, 'data1/myid')).uid, 1000);
+  for (const name of names) await assertStops(name);
+});
+
+test('ZooKeeper is replaced server by server, on its own volumes', async () => {
+  const services: object[] = SIDS.map((sid) => asZooKeeper(zooService(sid)));
+  const dir = writeProject('old', services);
+  await compose(dir, 'up', '-d');
+  const names = SIDS.map((sid) => `old_zoo${sid}_1`);
+  await podman.run('exec', await awaitLeader(names), 'picket', 'cli', 'create', '/kept', 'value');
+  for (const [index, name] of names.entries()) {
+    const service = zooService(index + 1);
+    const directories = { ZOO_DATA_DIR: '/data/picket', ZOO_DATA_LOG_DIR: '/datalog/picket' };
+    services[index] = { ...service, environment: { ...service.environment, ...directories } };
+    writeProject('old', services);
+    await podman.run('rm', '--force', name);
+    await compose(dir, 'up', '-d', `zoo${index + 1}`);
+    await awaitLog(name, /synchronized and has regained its vote/);
+    await awaitLeader(names);
+    assert.equal(await podman.run('exec', name, 'picket', 'get', '/kept'), 'value');
+  }
+  assert.ok(fs.readdirSync(path.join(dir, 'data1/version-2')).length > 0);
+});
+
+test("a single server refuses ZooKeeper's data until it is imported", async () => {
+  const { volumes, command } = asZooKeeper({ volumes: ['data:/data', 'datalog:/datalog'] });
+  const mounts = volumes.map((volume) => `--volume=${volume}`);
+  await podman.run('run', '-d', '--name=old', '--env=ZOO_MY_ID=1', ...mounts, IMAGE, ...command);
+  await awaitMode('old');
+  await podman.run('exec', 'old', 'picket', 'cli', 'create', '/kept', 'value');
+  await podman.run('stop', 'old');
+  const refused = podman.start(['podman', 'run', ...mounts, IMAGE]);
+  assert.equal((await refused.exited).code, 3, refused.output);
+  assert.match(refused.output, /picket import/);
+
+  await podman.run('run', ...mounts, IMAGE, 'picket', 'import', '/run/picket/zoo.cfg');
+  await podman.run('run', '-d', '--name=new', ...mounts, IMAGE);
+  await awaitMode('new');
+  assert.equal(await podman.run('exec', 'new', 'picket', 'get', '/kept'), 'value');
+});
+
+test('with only /data mounted, it keeps its data, takes a backup and restores it', async () => {
+  const backups = path.dirname(podman.write('backups/README', ''));
+  const mounts = ['--volume=data:/data', `--volume=${backups}:/backup`];
+  const recreate = async (): Promise<void> => {
+    await podman.run('run', '-d', '--replace', '--name=zoo', ...mounts, IMAGE);
+    await awaitMode('zoo');
+  };
+  const picket = (...args: string[]) => podman.run('exec', 'zoo', 'picket', ...args);
+  await recreate();
+  await picket('cli', 'create', '/a', 'old');
+  await picket('backup', '/backup/a.backup', '--allow-same-disk');
+  await picket('cli', 'set', '/a', 'new');
+  await recreate();
+  assert.equal(await picket('get', '/a'), 'new');
+  await assertStops('zoo');
+  await podman.run('run', ...mounts, IMAGE, 'picket', 'restore', '/backup/a.backup', '--yes');
+  await recreate();
+  assert.equal(await picket('get', '/a'), 'old');
+});
+
+test('it serves on a read-only root, as root and with --user', async () => {
+  for (const user of ['0', 'zookeeper', '4321']) {
+    const options = user === '0' ? [] : ['--cap-drop=all', `--user=${user}`];
+    const name = `as-${user}`;
+    const readOnly = ['--read-only', '--read-only-tmpfs=false'];
+    await podman.run('run', '-d', `--name=${name}`, ...readOnly, ...options, IMAGE);
+    await awaitMode(name);
+    await podman.run('healthcheck', 'run', name);
+    await podman.run('exec', name, 'picket', 'cli', 'create', '/a');
+    await assertStops(name);
+  }
+});
+
+test('it names the remedy if it cannot use its volumes', async () => {
+  const refusals: ReadonlyArray<readonly [string, RegExp]> = [
+    ['--user=4321:4321', /uid 4321 cannot write to \/data/],
+    ['--cap-drop=all', /add --user 1000/],
+  ];
+  for (const [option, message] of refusals) {
+    const container = podman.start(['podman', 'run', option, IMAGE]);
+    assert.equal((await container.exited).code, 3);
+    assert.match(container.output, message);
+  }
+});
+
+test('it is healthy without a quorum, but not while the server hangs', async () => {
+  const servers = SIDS.map((sid) => `server.${sid}=127.0.0.${sid}:2888:3888;2181`).join(' ');
+  await podman.run('run', '-d', '--name=alone', `--env=ZOO_SERVERS=${servers}`, IMAGE);
+  await awaitLog('alone', /picket is up/);
+  await podman.run('healthcheck', 'run', 'alone');
+  await assert.rejects(podman.run('exec', 'alone', 'zkServer.sh', 'status'));
+  await podman.run('exec', 'alone', 'bash', '-c', 'kill -STOP $(cut -d" " -f1 /data/picket.flock)');
+  await assert.rejects(podman.run('healthcheck', 'run', 'alone'), /unhealthy/);
+});
+
+test('it stops while a name lookup is pending', async (t) => {
+  const silentNameServer = `require('node:dgram').createSocket('udp4')
+    .on('message', () => console.log('query')).bind(53, '127.0.0.1', () => console.log('bound'))`;
+  const nameServer = podman.start([process.execPath, '-e', silentNameServer]);
+  t.after(() => nameServer.stop());
+  await nameServer.waitFor(/bound/);
+  const { ZOO_SERVERS } = zooService(1).environment;
+  const dns = ['--network=host', '--dns=127.0.0.1', '--dns-option=timeout:30'];
+  await podman.run(
+    'run',
+    '-d',
+    '--name=waiting',
+    ...dns,
+    `--env=ZOO_SERVERS=${ZOO_SERVERS}`,
+    IMAGE,
+  );
+  await awaitLog('waiting', /picket is up/);
+  await nameServer.waitFor(/query/, WAIT_MS);
+  await assertStops('waiting');
+});
+
+test('the server in the arm64 image starts under emulation', async () => {
+  await buildArmImage(podman);
+  const config = podman.write('arm.cfg', 'dataDir=/data\nclientPort=2181\n');
+  await podman.run(
+    ...['run', '-d', '--name=arm', '--entrypoint=/qemu'],
+    ...['--volume=/usr/bin/qemu-aarch64-static:/qemu:ro', `--volume=${config}:/conf/zoo.cfg:ro`],
+    ...['localhost/picket-arm64', '/usr/lib/picket/bin/node'],
+    ...['/usr/lib/picket/dist/node/cli/main.js', 'server', '/conf/zoo.cfg'],
+  );
+  await awaitLog('arm', /picket is up/);
+  await assertStops('arm');
+});
+
+/** A service in the style of the official image's examples. */
+function zooService(sid: number) {
+  const line = (it: number) => `server.${it}=${it === sid ? '0.0.0.0' : `zoo${it}`}:2888:3888;2181`;
+  return {
+    image: IMAGE,
+    restart: 'always',
+    hostname: `zoo${sid}`,
+    ports: [`218${sid}:2181`, `808${sid}:8080`],
+    volumes: [`./data${sid}:/data`, `./datalog${sid}:/datalog`],
+    environment: {
+      ZOO_MY_ID: sid,
+      ZOO_SERVERS: SIDS.map(line).join(' '),
+      JVMFLAGS: '-Xmx512m -Dzookeeper.4lw.commands.whitelist=*',
+    },
+  };
+}
+
+/** Runs this machine's Java and ZooKeeper instead, on the zoo.cfg that the entry point writes. */
+function asZooKeeper<Service extends { volumes: string[] }>(service: Service) {
+  const java = fs.realpathSync('/usr/bin/java');
+  const home = path.resolve(java, '../..');
+  const mounted = [home, `/etc/${path.basename(home).replace(/-amd64$/, '')}`, ZOOKEEPER.dir];
+  const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
+  return {
+    ...service,
+    volumes: [...service.volumes, ...mounted.map((dir) => `${dir}:${dir}:ro`)],
+    command: [java, ...SMALL_JVM, '-cp', ZOOKEEPER.classPath, main, '/conf/zoo.cfg'],
+  };
+}
+
+/** Returns the project's directory. */
+function writeProject(name: string, services: readonly object[]): string {
+  const entries = services.map((service, index) => [`zoo${index + 1}`, service]);
+  const text = stringify({ services: Object.fromEntries(entries) });
+  return path.dirname(podman.write(`${name}/compose.yaml`, text));
+}
+
+async function compose(dir: string, ...args: string[]): Promise<void> {
+  await podman.start(['podman-compose', '-f', 'compose.yaml', ...args], dir).awaitSuccess(LONG_MS);
+}
+
+function get(url: string): Promise<string> {
+  return podman.start(['curl', '-fsS', '--noproxy', '*', url]).awaitSuccess();
+}
+
+function awaitMode(name: string): Promise<string> {
+  const ask = 'echo srvr | nc -w 9 localhost 2181; true';
+  return until(`${name} to serve`, WAIT_MS, async () => {
+    return /^Mode: (\w+)/m.exec(await podman.run('exec', name, 'sh', '-c', ask))?.[1];
+  }).catch(async (error: unknown) => assert.fail(`${error}\n${await podman.run('logs', name)}`));
+}
+
+/** Waits until all containers serve, and returns the leader. */
+function awaitLeader(names: readonly string[]): Promise<string> {
+  return until('a leader', WAIT_MS, async () => {
+    const modes = await Promise.all(names.map(awaitMode));
+    return names[modes.indexOf('leader')];
+  });
+}
+
+async function awaitLog(name: string, pattern: RegExp): Promise<void> {
+  const log = podman.start(['podman', 'logs', '--follow', name]);
+  await log.waitFor(pattern, WAIT_MS).finally(() => log.stop());
+}
+
+/** After ten seconds, podman kills the container, whose exit code is then 137. */
+async function assertStops(name: string): Promise<void> {
+  await podman.run('stop', name);
+  const exitCode = await podman.run('inspect', '--format={{.State.ExitCode}}', name);
+  assert.equal(exitCode, '0', await podman.run('logs', name));
+}

@@ -1,0 +1,46 @@
+/** Checks a Debian package without installing it: lintian, and a run under emulation. */
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { claimPorts, Program, run } from '../../helpers/system/processes.ts';
+
+const SLOW_MS = 300_000;
+
+export async function assertLintianIsClean(file: string, ...options: string[]): Promise<void> {
+  await run('lintian', ['--fail-on=error,warning', ...options, file], { timeoutMs: SLOW_MS });
+}
+
+/** Unpacks a package next to its file. Resolves to the directory. */
+export async function unpack(file: string): Promise<string> {
+  const root = file.replace(/\.deb$/, '');
+  await run('dpkg-deb', ['-x', file, root]);
+  return root;
+}
+
+/**
+ * Checks that the package unpacked in `root` serves under emulation. `node` holds the arguments
+ * that make `qemu` run Node.js.
+ */
+export async function assertServesEmulated(
+  root: string,
+  qemu: string,
+  node: readonly string[],
+): Promise<void> {
+  const program = path.join(root, 'usr/lib/picket/dist/node');
+  const home = new ServerHome();
+  const [port = 0] = await claimPorts(1);
+  home.configure(port);
+  // Loading serialport proves that the native module matches the architecture.
+  const args = ['--require', `${program}/shared/serialport.cjs`, `${program}/cli/main.js`];
+  const server = new Program(qemu, [...node, ...args, 'server', home.configFile]);
+  try {
+    await server.waitFor(/picket is up/, SLOW_MS);
+    const cli = [MAIN, 'cli', '-server', `127.0.0.1:${port}`];
+    await run(process.execPath, [...cli, 'create', '/arm', 'emulated']);
+    assert.match(await run(process.execPath, [...cli, 'get', '/arm']), /^emulated$/m);
+    assert.equal((await server.stop('SIGTERM')).code, 0);
+  } finally {
+    await server.stop();
+    home.remove();
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * The Debian package tests that are fast enough for every CI run. The slower ones are in
+ * `debian-release.ts` and the `package-power` trial.
+ */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { describe, test } from 'node:test';
+import { ARCHITECTURES } from '../../../deploy/debian/architectures.ts';
+import { fetchNodeRuntime } from '../../../deploy/debian/node-runtime.ts';
+import { buildPackage } from '../../helpers/commands/debian-package.ts';
+import { withTempDir } from '../../helpers/interop/harness.ts';
+import { softwareMissing } from '../../helpers/interop/software.ts';
+import { REPO_DIR } from '../../helpers/servers/picket.ts';
+import { run } from '../../helpers/system/processes.ts';
+import { rigSkipReason, runTrial } from '../../provisioning/rig/run-trial.ts';
+import { assertLintianIsClean, assertServesEmulated, unpack } from './debian-checks.ts';
+
+const BUILDER = path.join(REPO_DIR, 'dist/deploy/debian/main.js');
+
+const { PICKET_REQUIRE_INTEROP } = process.env;
+const skip = PICKET_REQUIRE_INTEROP !== '1' && (softwareMissing(['packaging']) ?? false);
+
+// These tests run concurrently. That rules out `interopTest`, which stops all of this file's
+// programs after each test.
+describe('the Debian package', { skip, concurrency: 2 }, () => {
+  test('works on boards with systemd', { skip: rigSkipReason() ?? false }, async () => {
+    await runTrial('package');
+  });
+
+  test('for arm64 passes lintian and serves under emulation', () =>
+    withTempDir(async (out) => {
+      const file = await buildPackage({ out, arch: 'arm64' });
+      // The suppressed tag complains about zstd compression, which only quick builds use.
+      await assertLintianIsClean(file, '--suppress-tags=malformed-deb-archive');
+      const root = await unpack(file);
+      const node = ['-L', '/usr/aarch64-linux-gnu', `${root}/usr/lib/picket/bin/node`];
+      await assertServesEmulated(root, 'qemu-aarch64-static', node);
+    }));
+
+  test('has a man page and bash completion for all commands', () =>
+    withTempDir(async (out) => {
+      const root = await unpack(await buildPackage({ out, arch: 'armhf' }));
+      const page = await run('man', ['-l', `${root}/usr/share/man/man1/picket.1.gz`]);
+      assert.match(page, /picket log dump .*\n +print every record[\s\S]*--log-dir/);
+      assert.deepEqual(await completions(root, 's'), [
+        'status',
+        'set',
+        'server',
+        'setting',
+        'spare',
+        'set-aside',
+      ]);
+      assert.deepEqual(await completions(root, 'log dump --l'), ['--log-dir']);
+      assert.deepEqual(await completions(root, 'power o'), ['off', 'on']);
+      assert.deepEqual(await completions(root, 'power off o'), []);
+      assert.deepEqual(await completions(root, 'cli -s'), ['-server']);
+    }));
+
+  test('builds reproducibly, regardless of the umask', () =>
+    withTempDir(async (out) => {
+      const file = await buildPackage({ out, arch: 'armhf' });
+      const first = fs.readFileSync(file);
+      fs.rmSync(file);
+      const build = [process.execPath, BUILDER, '--quick', '--arch=armhf', `--out=${out}`];
+      await run('sh', ['-c', 'umask 077; exec "$@"', 'sh', ...build]);
+      assert.ok(first.equals(fs.readFileSync(file)));
+    }));
+
+  test('is not built with invalid options or a Node.js that has the wrong hash', async () => {
+    const build = (option: string) => run(process.execPath, [BUILDER, option]);
+    await assert.rejects(build('--arch=mips'), /--arch.*arm64, amd64, armhf/);
+    await assert.rejects(build('--version=v1'), /--version is "v1": start with a digit/);
+    await assert.rejects(build(`--out=${BUILDER}`), /--out is .*name a directory/);
+    const other = { ...ARCHITECTURES.arm64, nodeIntegrity: 'sha512-other' };
+    await assert.rejects(fetchNodeRuntime(other), /not the nodeIntegrity in/);
+  });
+});
+
+/** The completions that bash offers after `picket` followed by `input`. */
+async function completions(root: string, input: string): Promise<string[]> {
+  const script = `. "$0"; COMP_WORDS=(picket "$@") COMP_CWORD=$#; _picket; echo "\${COMPREPLY[@]}"`;
+  const file = `${root}/usr/share/bash-completion/completions/picket`;
+  return (await run('bash', ['-c', script, file, ...input.split(' ')])).match(/\S+/g) ?? [];
+}

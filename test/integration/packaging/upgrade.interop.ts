@@ -1,0 +1,146 @@
+/** A rolling upgrade from each release and a rolling rollback to it, while clients write. */
+import assert from 'node:assert/strict';
+import { describe, type TestContext, test } from 'node:test';
+import { packageVersion } from '../../../node/cli/package-files.ts';
+import type { RunRecord } from '../../../node/lab/record.ts';
+import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
+import {
+  buildReleased,
+  isBefore,
+  RELEASES,
+  type Release,
+  releaseSkipReason,
+} from '../../helpers/apache/released.ts';
+import { assertEqualTrees } from '../../helpers/clients/client-tree.ts';
+import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
+import { awaitLeader } from '../../helpers/servers/ensemble.ts';
+import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import {
+  connectSuperUser,
+  linesOf,
+  RECONFIG_LINES,
+  reconfigureWhenReady,
+} from '../../helpers/servers/reconfigurable.ts';
+import { stageLines } from '../../helpers/servers/secured-ensemble.ts';
+import { MAIN } from '../../helpers/servers/server-home.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
+import { Scratch } from '../lab/killed/scratch.ts';
+
+const SIDS = [1, 2, 3];
+const WAIT_MS = 60_000;
+
+function awaitEnsembleId(ensemble: PicketEnsemble, sid: number): Promise<string> {
+  return until(`the ensemble id of server ${sid}`, WAIT_MS, async () => {
+    const response = await fourLetter(ensemble.server(sid).clientPort, 'brds');
+    return /"ensembleId":"(\w+)"/.exec(response)?.[1];
+  });
+}
+
+/** Upgrades, rolls back and upgrades again under load. `prepare` runs on the release. */
+async function upgradeAndRollBack(
+  t: TestContext,
+  release: Release,
+  options: PicketOptions = {},
+  prepare?: (ensemble: PicketEnsemble) => Promise<void>,
+): Promise<void> {
+  const old = buildReleased(release).main;
+  const main = new Map(SIDS.map((sid) => [sid, old]));
+  const ensemble = await PicketEnsemble.start(3, { ...options, main });
+  const writer = new Writer('all-along', ensemble.connectString, WAIT_MS);
+  let isDone = false;
+  t.after(async () => {
+    isDone = true;
+    await writer.client.close();
+    await ensemble.stop();
+  });
+  await writer.client.connect();
+  await writer.client.create(LOAD, '');
+  await writer.start();
+  const writes = writer.run(() => !isDone, LIGHT_MS);
+
+  async function switchAll(program: string, version: string): Promise<void> {
+    const leader = await awaitLeader(ensemble);
+    const order = [...SIDS.filter((sid) => sid !== leader), leader];
+    for (const sid of order) {
+      // Each version must also recover the other's data after a crash.
+      await ensemble.kill(sid, sid === order[0] ? 'SIGKILL' : 'SIGTERM');
+      main.set(sid, program);
+      await ensemble.restart(sid);
+      const before = writer.acknowledged;
+      await until('further writes', WAIT_MS, () => writer.acknowledged > before + 5);
+      const { clientPort } = ensemble.server(sid);
+      const report = await until('srvr', WAIT_MS, () => serverReport(clientPort));
+      assert.ok(report.version.includes(`picket-${version}`), report.version);
+      assert.match(report.mode, /follower|leader/);
+    }
+  }
+  await prepare?.(ensemble);
+  const oldId = isBefore(release, '0.3.0') ? undefined : await awaitEnsembleId(ensemble, 1);
+  await switchAll(MAIN, packageVersion());
+  const id = oldId ?? (await awaitEnsembleId(ensemble, 1));
+  await switchAll(old, release.version);
+  await switchAll(MAIN, packageVersion());
+  for (const sid of SIDS) assert.equal(await awaitEnsembleId(ensemble, sid), id);
+  isDone = true;
+  await writes;
+  writer.assertAllApplied(await assertEqualTrees(ensemble));
+}
+
+async function promoteObserver(ensemble: PicketEnsemble): Promise<void> {
+  const client = await connectSuperUser(ensemble, await awaitLeader(ensemble));
+  const joiningServers = linesOf([{ ...ensemble.server(3), observer: false }]);
+  await reconfigureWhenReady(client, { joiningServers }).finally(() => client.close());
+  await until('server 3 to vote', WAIT_MS, async () =>
+    /follower|leader/.test((await ensemble.mode(3)) ?? ''),
+  );
+}
+
+for (const release of RELEASES) {
+  const skip = releaseSkipReason(release) ?? false;
+  describe(`upgrade from ${release.version} and rollback`, { skip, concurrency: true }, () => {
+    test('every acknowledged write and the session survive, even with a kill', async (t) => {
+      await upgradeAndRollBack(t, release);
+    });
+
+    if (!isBefore(release, '0.3.0')) {
+      test('they also survive in a reconfigured ensemble that requires cluster TLS', async (t) => {
+        const config = [...RECONFIG_LINES, ...stageLines('require'), ...STABLE_LEADER];
+        const options = { config, observers: 1, clientAddresses: true };
+        await upgradeAndRollBack(t, release, options, promoteObserver);
+      });
+    }
+
+    test('a member that was off while the others were upgraded rejoins with their id', async (t) => {
+      const main = new Map(SIDS.map((sid) => [sid, buildReleased(release).main]));
+      const ensemble = await PicketEnsemble.start(3, { main });
+      t.after(() => ensemble.stop());
+      await ensemble.kill(3);
+      for (const sid of [1, 2]) {
+        await ensemble.kill(sid);
+        main.set(sid, MAIN);
+        await ensemble.restart(sid);
+      }
+      const id = await awaitEnsembleId(ensemble, 1);
+      await ensemble.restart(3);
+      await ensemble.kill(3);
+      main.set(3, MAIN);
+      await ensemble.restart(3);
+      assert.equal(await awaitEnsembleId(ensemble, 3), id);
+    });
+
+    test('the lab scenario "upgrade" passes', async (t) => {
+      const scratch = new Scratch();
+      t.after(() => scratch.remove());
+      const other = buildReleased(release).directory;
+      const flags = ['--other', other, '--boards', 'processes', '--reports', scratch.dir, '--json'];
+      const lab = new Program(process.execPath, [MAIN, 'lab', 'run', 'upgrade', ...flags]);
+      t.after(() => lab.stop());
+      assert.equal((await lab.exited).code, 0, lab.output);
+      const record: RunRecord = JSON.parse(/^\{.*$/m.exec(lab.output)?.[0] ?? '');
+      const labels = record.events.flatMap((event) =>
+        event.type === 'fault' ? [event.label] : [],
+      );
+      assert.deepEqual(labels, [...SIDS.map(() => 'upgrade'), ...SIDS.map(() => 'rollback')]);
+    });
+  });
+}

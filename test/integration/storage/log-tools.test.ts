@@ -1,0 +1,169 @@
+/** `picket log` on the data of a running server, a stopped server, and on damaged data. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, test } from 'node:test';
+import { dumpJournal } from '../../../node/cli/log/dump.ts';
+import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { readPicketData } from '../../../node/offline/picket-data.ts';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
+import {
+  awaitExit,
+  flipByte,
+  MAIN,
+  type ServerExit,
+  ServerHome,
+} from '../../helpers/servers/server-home.ts';
+import { claimPorts, killAll, Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
+
+const SETTINGS = ['picket.journal.segmentBytes=65536', '4lw.commands.whitelist=mntr'];
+
+let home: ServerHome;
+let client: ZooKeeperClient;
+let clientPort: number;
+
+beforeEach(async () => {
+  home = new ServerHome();
+  [clientPort = 0] = await claimPorts(1);
+  home.configure(clientPort, SETTINGS);
+  client = new ZooKeeperClient({ connectString: `127.0.0.1:${clientPort}` });
+});
+
+afterEach(async () => {
+  killAll();
+  await client.close();
+  home.remove();
+});
+
+function picket(...args: readonly string[]): Promise<ServerExit> {
+  return awaitExit(new Program(process.execPath, [...SOURCE_MAPS, MAIN, ...args]));
+}
+
+async function verify(target = home.dataDir): Promise<{
+  code: number | null;
+  files: { file: string; state: string }[];
+  state: string;
+}> {
+  const { code, output } = await picket('log', 'verify', '--json', target);
+  return { code, ...JSON.parse(output) };
+}
+
+/** Finds `text` in the journal and returns its segment and offset. */
+function findInJournal(text: string): { file: string; offset: number } {
+  const directory = path.join(home.dataDir, 'journal');
+  for (const name of fs.readdirSync(directory)) {
+    const file = path.join(directory, name);
+    const offset = fs.readFileSync(file).indexOf(text);
+    if (offset !== -1) return { file, offset };
+  }
+  throw new Error(`no segment has ${text}`);
+}
+
+test('verify and dump work while the server is writing', async () => {
+  const server = await home.serve();
+  await client.connect();
+  let isWriting = true;
+  const writing = (async () => {
+    const createdPaths: string[] = [];
+    while (isWriting) {
+      createdPaths.push(
+        await client.create(`/n${createdPaths.length}`, Buffer.alloc(3000, 'data ')),
+      );
+    }
+    return createdPaths;
+  })();
+  for (let i = 0; i < 2; i += 1) {
+    const { code, state } = await verify();
+    assert.equal(code, ExitCode.ok);
+    assert.notEqual(state, 'damaged');
+    const dump = await picket('log', 'dump', home.dataDir);
+    assert.equal(dump.code, ExitCode.ok);
+    assert.match(dump.output, new RegExp(`^process ${server.pid} is using this directory`, 'm'));
+  }
+  isWriting = false;
+  const createdPaths = await writing;
+  await server.stop('SIGTERM');
+  const { output } = await picket('log', 'dump', '--json', home.dataDir);
+  const records = output
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  const created = records.filter(({ type }) => type === 'create').map((record) => record.path);
+  assert.deepEqual(created, createdPaths);
+  assert.ok(new Set(records.map(({ place }) => place.split(':')[0])).size > 1, 'several segments');
+  const { tree, history } = readPicketData({ dataDir: home.dataDir, dataLogDir: home.dataDir });
+  assert.ok(createdPaths.every((znode) => tree.get(znode) !== undefined));
+  assert.ok(history.txns.length < 10, 'applied transactions are not retained');
+  const [, second = ''] = home.files('journal');
+  const purged: unknown[] = [];
+  dumpJournal(path.dirname(second), (place, { type }) => {
+    fs.rmSync(second, { force: true });
+    if (type === 'purged') purged.push(place);
+  });
+  assert.deepEqual(purged, [path.basename(second)], 'a segment purged meanwhile is listed');
+});
+
+test('mntr and log wear report the write cost of transactions', async () => {
+  const server = await home.serve();
+  await client.connect();
+  await Promise.all(Array.from({ length: 50 }, (_, i) => client.create(`/n${i}`, 'data')));
+  const metrics = parseMntr(await fourLetter(clientPort, 'mntr'));
+  const value = (name: string): number => Number(metrics.get(`zk_${name}`));
+  // The server has written a session and fifty znodes, in few flushes.
+  assert.ok(value('avg_journal_bytes_per_txn') > 50, 'bytes');
+  const flushes = value('avg_journal_flushes_per_txn');
+  assert.ok(flushes > 0 && flushes < 1, `${flushes} flushes`);
+  assert.ok(value('storage_written_bytes') > 50 * 4, 'total bytes written');
+  await server.stop('SIGTERM');
+  const { code, output } = await picket('log', 'wear', '--json', home.configFile);
+  assert.equal(code, ExitCode.ok);
+  const { journal } = JSON.parse(output);
+  assert.equal(journal.txns, 51);
+  assert.ok(journal.flushes < 51 && journal.journalBytes > journal.txnBytes);
+  assert.match((await picket('log', 'wear', home.dataDir)).output, /^journal {3}51 transactions/m);
+});
+
+test('an interrupted write is reported as torn, and corrupt flushed data as damaged', async () => {
+  const server = await home.serve();
+  await client.connect();
+  await client.create('/a', 'the first');
+  await client.create('/b', 'the second');
+  await client.create('/c', 'the last');
+  await server.stop('SIGKILL');
+  assert.deepEqual([(await verify()).code, (await verify()).state], [ExitCode.ok, 'whole']);
+
+  const last = findInJournal('the last');
+  const original = fs.readFileSync(last.file);
+  fs.writeFileSync(last.file, Buffer.from(original).fill(0, last.offset));
+  const torn = await verify();
+  assert.deepEqual([torn.code, torn.state], [ExitCode.ok, 'torn']);
+  assert.equal((await verify(last.file)).state, 'torn');
+
+  fs.writeFileSync(last.file, original);
+  flipByte(last.file, findInJournal('the second').offset);
+  const damaged = await verify();
+  assert.deepEqual([damaged.code, damaged.state], [ExitCode.journalDamaged, 'damaged']);
+  assert.equal(damaged.files.find(({ file }) => file === last.file)?.state, 'damaged');
+  assert.equal((await verify(last.file)).code, ExitCode.journalDamaged);
+  const dump = await picket('log', 'dump', last.file);
+  assert.equal(dump.code, ExitCode.journalDamaged);
+  assert.match(
+    dump.output,
+    /data="the first".*the journal is damaged/s,
+    'records before the damage',
+  );
+  assert.doesNotMatch(dump.output, /the last/);
+});
+
+test('an invalid target is rejected with a hint', async () => {
+  for (const [target, message] of [
+    [path.join(home.dir, 'none'), /none does not exist. Specify a server's dataDir/],
+    [home.configFile, /is not a Picket or ZooKeeper file name/],
+    [home.dir, /journal does not exist. Specify the server's dataDir, and add --log-dir/],
+  ] as const) {
+    const { code, output } = await picket('log', 'verify', target);
+    assert.equal(code, ExitCode.invalidInvocation);
+    assert.match(output, message);
+  }
+});

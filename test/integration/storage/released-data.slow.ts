@@ -1,0 +1,144 @@
+/** The tools and the server can read all data written by released versions. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { describe, test } from 'node:test';
+import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { OsDisk } from '../../../node/log/os-disk.ts';
+import { loadAges } from '../../../node/log/snapshots/ages-file.ts';
+import { readPicketData } from '../../../node/offline/picket-data.ts';
+import { readVoters } from '../../../node/replica/voters-file.ts';
+import { fourLetter } from '../../helpers/admin/four-letter.ts';
+import { isBefore, RELEASES } from '../../helpers/apache/released.ts';
+import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
+import {
+  asSeenByClients,
+  extractContent,
+  readZnodes,
+  type ServerContent,
+} from '../../helpers/servers/server-content.ts';
+import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { claimPorts, run } from '../../helpers/system/processes.ts';
+
+const FIXTURES = path.join(REPO_DIR, 'test/fixtures');
+const folders = RELEASES.flatMap(({ version }) => {
+  const names = fs.readdirSync(path.join(FIXTURES, `released-${version}`));
+  return names.filter((name) => name !== 'README.md').map((name) => `released-${version}/${name}`);
+});
+
+function readExpected(folder: string): ServerContent {
+  return JSON.parse(fs.readFileSync(path.join(FIXTURES, folder, 'expected.json'), 'utf8'));
+}
+
+/** A server home with a copy of the fixture, because the server writes to it. */
+function createHomeFromFixture(folder: string): ServerHome {
+  const home = new ServerHome();
+  fs.cpSync(path.join(FIXTURES, folder, 'data'), home.dataDir, { recursive: true });
+  return home;
+}
+
+async function connectClient(port: number): Promise<ZooKeeperClient> {
+  const client = new ZooKeeperClient({ connectString: `127.0.0.1:${port}` });
+  await client.connect();
+  await client.addAuth('digest', 'pi:secret');
+  return client;
+}
+
+test('the voter list and the transaction ages stored by 0.2.0 are read', () => {
+  const disk = new OsDisk();
+  const dataOf = (name: string): string => path.join(FIXTURES, 'released-0.2.0', name, 'data');
+  assert.deepEqual(readVoters(disk, dataOf('after-stop')), ['1:2:3']);
+  for (const name of ['after-stop', 'after-kill', 'standalone']) {
+    const ages = loadAges(disk, path.join(dataOf(name), 'snapshots'));
+    assert.ok(ages !== null && ages.nowMs > 0 && ages.points.length > 0, name);
+  }
+});
+
+for (const release of RELEASES) {
+  const { version } = release;
+  test(`a server with data from ${version} replicates it to two empty servers`, async (context) => {
+    const folder = `released-${version}/after-kill`;
+    const homes = [new ServerHome(), new ServerHome(), createHomeFromFixture(folder)];
+    const dataDirs = homes.map(({ dataDir }) => dataDir);
+    // An `initialize` file lets one empty server vote, which gives the server with the data a
+    // quorum.
+    const [first = ''] = dataDirs;
+    fs.mkdirSync(first);
+    fs.writeFileSync(path.join(first, 'initialize'), '');
+    const ensemble = await PicketEnsemble.start(3, {
+      dataDirs,
+      config: ['maxSessionTimeout=86400000'],
+    });
+    context.after(async () => {
+      await ensemble.stop();
+      for (const home of homes) home.remove();
+    });
+    for (const port of ensemble.clientPorts) {
+      const client = await connectClient(port);
+      const znodes = await readZnodes(client).finally(() => client.close());
+      assert.deepEqual(znodes, asSeenByClients(readExpected(folder).znodes));
+      if (isBefore(release, '0.3.0')) continue;
+      const stored = fs.readFileSync(path.join(FIXTURES, folder, 'data/ensemble'), 'utf8');
+      const [, id] = /^id=(\w+)$/m.exec(stored) ?? assert.fail(stored);
+      assert.match(await fourLetter(port, 'brds'), new RegExp(`"ensembleId":"${id}"`));
+    }
+  });
+}
+
+for (const folder of folders) {
+  describe(folder, { timeout: 60_000 }, () => {
+    test('the tools read the same content as that release', (context) => {
+      const home = createHomeFromFixture(folder);
+      context.after(() => home.remove());
+      const { dataDir } = home;
+      const { tree } = readPicketData({ dataDir, dataLogDir: dataDir });
+      assert.deepEqual(extractContent(tree), readExpected(folder));
+    });
+
+    test('a server starts from it, serves all of it and accepts writes', async (context) => {
+      const home = createHomeFromFixture(folder);
+      context.after(() => home.remove());
+      const [port = 0] = await claimPorts(1);
+      home.configure(port, ['4lw.commands.whitelist=*', 'maxSessionTimeout=86400000']);
+      const { znodes: storedZnodes, sessions } = readExpected(folder);
+      const znodes = asSeenByClients(storedZnodes);
+
+      const server = await home.serve();
+      context.after(() => server.stop());
+      const client = await connectClient(port);
+      assert.deepEqual(await readZnodes(client), znodes);
+      const dump = await fourLetter(port, 'dump');
+      for (const id of Object.keys(sessions)) assert.ok(dump.includes(id), `${id} in ${dump}`);
+      await client.setData('/long', 'written by this version');
+      await client.close();
+      assert.deepEqual(await server.stop('SIGTERM'), { code: 0, signal: null });
+
+      const restarted = await home.serve();
+      context.after(() => restarted.stop());
+      const secondClient = await connectClient(port);
+      const { '/long': changed, ...others } = await readZnodes(secondClient);
+      const { '/long': _old, ...untouched } = znodes;
+      assert.deepEqual(others, untouched);
+      assert.equal(changed?.data, 'written by this version');
+      await secondClient.close();
+    });
+
+    const backup = path.join(FIXTURES, folder, 'tree.backup');
+    if (!fs.existsSync(backup)) return;
+
+    test('its backup is restored, without the ephemeral znode', async (context) => {
+      const home = new ServerHome();
+      context.after(() => home.remove());
+      const [port = 0] = await claimPorts(1);
+      home.configure(port);
+      await run(process.execPath, [MAIN, 'restore', backup, '--config', home.configFile, '--yes']);
+      const server = await home.serve();
+      context.after(() => server.stop());
+      const client = await connectClient(port);
+      // Deleting the ephemeral changes the root's Stat.
+      const { '/': _root, ...restored } = await readZnodes(client).finally(() => client.close());
+      const { '/': _oldRoot, '/ephemeral': _ended, ...kept } = readExpected(folder).znodes;
+      assert.deepEqual(restored, asSeenByClients(kept));
+    });
+  });
+}

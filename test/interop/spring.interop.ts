@@ -1,7 +1,0 @@
-/** The manual's Spring example. Its control is in the ecosystem folder. */
-import { onApache } from './harness.ts';
-import { applicationTest } from './maven-application.ts';
-import { springScenario } from './spring-scenario.ts';
-
-const target = onApache ? 'ZooKeeper' : 'Picket';
-applicationTest('the Spring example', 'docs/examples/spring', target, springScenario);

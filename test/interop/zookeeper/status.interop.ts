@@ -1,0 +1,88 @@
+/**
+ * `picket status` during a migration or an upgrade. ZooKeeper and Picket 0.1.0 servers do not
+ * report board health, but must still be counted.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
+import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
+import { interopTest, onApache, withEnsemble } from '../../helpers/interop/harness.ts';
+import { awaitLeader } from '../../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { until } from '../../helpers/system/processes.ts';
+
+const WAIT_MS = 20_000;
+
+if (!onApache) {
+  interopTest(
+    'picket status with ZooKeeper servers, one of which is the leader',
+    ['zookeeper'],
+    async () => {
+      const mixed = MixedEnsemble.start({
+        apache: 2,
+        picket: 1,
+        first: 'apache',
+        clientAddresses: true,
+        picketConfig: ['picket.trial=true'],
+      });
+      await withEnsemble(mixed, async (ensemble) => {
+        const { clientPort } = ensemble.server(3);
+        const leader = (await ensemble.leader()) ?? 0;
+        const other = 3 - leader;
+        const healthy = await until('the ensemble to be healthy', WAIT_MS, async () => {
+          const status = await statusJson(clientPort);
+          return status.code === 0 && status;
+        });
+        assert.deepEqual([healthy.leaderSid, healthy.mayFail], [leader, 1]);
+        assert.deepEqual(
+          healthy.boards.map(({ health }) => health),
+          [null, null, 'sound'],
+        );
+        await ensemble.kill(other);
+        await until('the other server to be offline', WAIT_MS, async () => {
+          const { code, boards, mayFail } = await statusJson(clientPort);
+          return code === 30 && boards[other - 1]?.role === 'offline' && mayFail === 0;
+        });
+        const { code, text } = await picketStatus(ensemble.server(leader).clientPort);
+        assert.equal(code, 32);
+        assert.match(text, /runs Apache ZooKeeper 3\.\d+\.\d+\.$.*^Mode: leader$/ms);
+      });
+    },
+  );
+}
+
+for (const release of RELEASES) {
+  test(`picket status with a ${release.version} server in the ensemble`, {
+    skip: releaseSkipReason(release) ?? false,
+  }, async () => {
+    const released = buildReleased(release);
+    const reportsBoard = release.version !== '0.1.0';
+    const ensemble = await PicketEnsemble.start(3, {
+      main: new Map([[3, released.main]]),
+      clientAddresses: true,
+      config: ['picket.trial=true'],
+    });
+    try {
+      for (const isOldLeading of [true, false]) {
+        await until('the intended server to lead', WAIT_MS, async () => {
+          const leader = await awaitLeader(ensemble);
+          if ((leader === 3) === isOldLeading) return true;
+          await ensemble.kill(leader, 'SIGUSR2');
+          return false;
+        });
+        await until('the ensemble to be healthy', WAIT_MS, async () => {
+          const { code, mayFail, boards } = await statusJson(ensemble.server(1).clientPort);
+          const [first, , old] = boards;
+          const isOldAsExpected = old?.health === (reportsBoard ? 'sound' : null);
+          return code === 0 && mayFail === 1 && first?.health === 'sound' && isOldAsExpected;
+        });
+      }
+      const { code, text } = await picketStatus(ensemble.server(3).clientPort);
+      assert.equal(code, reportsBoard ? 0 : 32, text);
+      if (!reportsBoard) assert.match(text, / runs Picket 0\.1\.0\.$/m);
+    } finally {
+      await ensemble.stop();
+    }
+  });
+}

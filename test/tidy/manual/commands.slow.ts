@@ -1,0 +1,60 @@
+/**
+ * Runs the manual's commands in order on virtual boards. Requires Linux namespaces and the programs
+ * that the manual uses.
+ */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { describe, it } from 'node:test';
+import { SOFTWARE } from '../../helpers/interop/software.ts';
+import { blocksOf, ON_SYSTEMD, pages, SETTING_UP } from '../../helpers/repository/pages.ts';
+import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
+
+const INSIDE = path.join(import.meta.dirname, 'inside.js');
+const TIMEOUT_MS = 300_000;
+const isRoot = process.getuid?.() === 0;
+/** Other users become root through a user namespace, if the kernel allows it. */
+const NAMESPACES = [
+  ...(isRoot ? [] : ['--user', '--map-root-user']),
+  ...['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'],
+];
+
+/** Other programs that the manual uses, and their Debian packages. */
+const PROGRAMS = { ip: 'iproute2', curl: 'curl', openssl: 'openssl' };
+
+/** The reason to skip the suite, or undefined if it can run. */
+function missing(): string | undefined {
+  const programs = Object.entries(PROGRAMS).filter(([name]) => spawnSync(name).error !== undefined);
+  const software = [SOFTWARE.mosquitto, SOFTWARE.kazoo].filter((it) => !it.isPresent());
+  const packages = [...programs.map(([, name]) => name), ...software.flatMap((it) => it.packages)];
+  if (packages.length > 0) return `apt-get install ${packages.join(' ')}`;
+  const { status } = spawnSync('unshare', [...NAMESPACES, 'ip', 'link']);
+  return status === 0 ? undefined : 'namespaces are not available';
+}
+
+const withCommands = pages()
+  .filter(({ name }) => !ON_SYSTEMD.includes(name))
+  .filter((page) => {
+    return blocksOf(page).some(({ language, note }) => language === 'sh' && !/^not run/.test(note));
+  })
+  .map(({ name }) => name);
+/** The pages that assume a running ensemble. They run in one test, on the same ensemble. */
+const together = withCommands.filter((name) => !SETTING_UP.includes(name));
+
+/** Each test has its own ensemble and mostly waits, so two can run concurrently. */
+const options = { skip: missing() ?? false, concurrency: 2 };
+
+describe("the manual's commands", options, () => {
+  for (const names of [...SETTING_UP.map((name) => [name]), together]) {
+    it(`run as printed in ${names.join(', ')}`, { timeout: TIMEOUT_MS }, async () => {
+      const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-manual-'));
+      try {
+        const node = [process.execPath, ...SOURCE_MAPS, INSIDE, dir, ...names];
+        await new Program('unshare', [...NAMESPACES, ...node]).awaitSuccess(TIMEOUT_MS);
+      } finally {
+        fs.rmSync(dir, { recursive: true, force: true });
+      }
+    });
+  }
+});
