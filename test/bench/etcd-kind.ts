@@ -12,7 +12,8 @@ import { type OpenLoadClient, roundRobin } from '../../node/cli/bench/load-clien
 import { LoadDriver } from '../../node/cli/bench/load-driver.ts';
 import type { HostPort } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
-import { claimPorts, Program } from '../helpers/system/processes.ts';
+import { claimPorts } from '../helpers/net/ports.ts';
+import { Program } from '../helpers/system/processes.ts';
 import { EtcdLoad, type EtcdRequest, putRequest, rangeRequest } from './etcd-load.ts';
 import {
   type BenchWork,

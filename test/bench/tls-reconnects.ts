@@ -2,9 +2,9 @@
 import { dialTls } from '../../node/tls/dial.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import { type Credentials, WireClient } from '../helpers/clients/wire-client.ts';
+import { claimPorts } from '../helpers/net/ports.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, type PicketOptions } from '../helpers/servers/picket.ts';
-import { claimPorts } from '../helpers/system/processes.ts';
 import { createCertificates, type TestCertificates } from '../helpers/tls/certificates.ts';
 import { credentialsOf } from '../helpers/tls/handshakes.ts';
 

@@ -12,7 +12,7 @@ import {
   WAIT_MS,
   withFault,
 } from '../helpers/lab/lab-boards.ts';
-import { RawSocket } from '../helpers/net/ports.ts';
+import { RawSocket } from '../helpers/net/raw-sockets.ts';
 import { until } from '../helpers/system/processes.ts';
 
 const sids = [3];

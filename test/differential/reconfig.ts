@@ -7,6 +7,7 @@ import type { DataAndStat, ZooKeeperClient } from '../../node/client/zookeeper-c
 import { Prng } from '../../node/core/prng.ts';
 import { parseConfigVersion } from '../../node/core/zab/voter-list.ts';
 import { connectClient } from '../helpers/clients/client-tree.ts';
+import { claimPorts } from '../helpers/net/ports.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import {
   connectSuperUser,
@@ -14,7 +15,6 @@ import {
   onBothKinds,
   withoutPorts,
 } from '../helpers/servers/reconfigurable.ts';
-import { claimPorts } from '../helpers/system/processes.ts';
 import { ABSENT, type ReconfigStep, RUNNING, randomStep } from './reconfig-requests.ts';
 
 const REPORTED_MAX = 10;

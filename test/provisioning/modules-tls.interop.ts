@@ -10,8 +10,8 @@ import {
   withEnsemble,
   withTempDir,
 } from '../helpers/interop/harness.ts';
+import { claimPorts } from '../helpers/net/ports.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { claimPorts } from '../helpers/system/processes.ts';
 import { createCertificates } from '../helpers/tls/certificates.ts';
 
 type Case = readonly [options: Readonly<Record<string, unknown>>, expected: RegExp];

@@ -10,9 +10,9 @@ import {
   mountedBoardsSkipReason,
 } from '../boards/mounted-board.ts';
 import { TestBroker } from '../mqtt/mqtt.ts';
+import { claimPorts } from '../net/ports.ts';
 import { hostPort } from '../servers/ensemble.ts';
 import { type PicketEnsemble, STABLE_LEADER } from '../servers/picket.ts';
-import { claimPorts } from '../system/processes.ts';
 import { startRegistries } from './registry.ts';
 import { connectAsAna, WEB_UI_CONFIG } from './web-ui.ts';
 

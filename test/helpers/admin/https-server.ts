@@ -1,8 +1,9 @@
 /** One server with secure admin, registry and metrics ports, and an HTTPS client for them. */
 import https from 'node:https';
 import { text } from 'node:stream/consumers';
+import { claimPorts } from '../net/ports.ts';
 import { PicketEnsemble } from '../servers/picket.ts';
-import { claimPorts, until } from '../system/processes.ts';
+import { until } from '../system/processes.ts';
 import type { TestCertificate, TestCertificates } from '../tls/certificates.ts';
 import { awaitAdminPort, type HttpCall, type HttpResponse } from './admin-port.ts';
 import { OWN_SERVICE } from './registry.ts';

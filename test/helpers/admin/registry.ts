@@ -2,8 +2,9 @@
  * Starts servers with the service registry enabled, and calls it with one connection per request.
  */
 import http from 'node:http';
+import { claimPorts } from '../net/ports.ts';
 import { PicketEnsemble, type PicketOptions } from '../servers/picket.ts';
-import { claimPorts, until } from '../system/processes.ts';
+import { until } from '../system/processes.ts';
 
 export const OWN_SERVICE = '/ISoS/ISystem0/CES0/Service0';
 

@@ -13,12 +13,12 @@ import {
   SMALL_JVM,
 } from '../../../node/lab/boards/local/apache-server.ts';
 import { fourLetter } from '../admin/four-letter.ts';
+import { claimPorts } from '../net/ports.ts';
 import {
   type EnsembleServer,
   ProcessEnsemble,
   type ProcessEnsembleOptions,
 } from '../servers/ensemble.ts';
-import { claimPorts } from '../system/processes.ts';
 import { isZooKeeper39, ZOOKEEPER, ZOOKEEPER_JARS } from './versions.ts';
 
 export { SMALL_JVM };

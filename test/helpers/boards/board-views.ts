@@ -7,7 +7,8 @@ import type { BoardView, EnsembleView } from '../../../node/core/boards/board-re
 import { ClientPort } from '../../../node/net/client/client-port.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { FOLLOWER, RecordingControl } from '../admin/server-view.ts';
-import { CLIENT_BOUNDS, RecordingLog } from '../net/ports.ts';
+import { CLIENT_BOUNDS } from '../net/raw-sockets.ts';
+import { RecordingLog } from '../system/recording-log.ts';
 
 /** A healthy follower, with `overrides` applied. */
 export function board(sid: number, overrides: Partial<BoardView> = {}): BoardView {

@@ -20,9 +20,10 @@ import { loadConfigFile } from '../../../node/config/load-config.ts';
 import type { Clock } from '../../../node/core/clock.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import type { StatusOutput } from '../commands/status-command.ts';
-import { RecordingLog } from '../net/ports.ts';
+import { claimPorts } from '../net/ports.ts';
 import { PicketEnsemble, REPO_DIR } from '../servers/picket.ts';
-import { claimPorts, Program } from '../system/processes.ts';
+import { Program } from '../system/processes.ts';
+import { RecordingLog } from '../system/recording-log.ts';
 import type { Plug } from './plug-relay.ts';
 
 export const KEY = Buffer.from('a key that only these boards have');

@@ -11,7 +11,7 @@ import { writeHeaderReply } from '../../../node/jute/replies.ts';
 import { decodeRequest, encodeRequestFrame } from '../../../node/jute/requests.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Xid } from '../../../node/jute/xids.ts';
-import { framed } from '../net/ports.ts';
+import { framed } from '../net/raw-sockets.ts';
 import { WireClient } from './wire-client.ts';
 
 const FRAME_BYTES_MAX = 16 * 1024 * 1024;

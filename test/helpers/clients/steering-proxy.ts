@@ -3,8 +3,9 @@
  * choose it for them, although all servers are in their connect string.
  */
 import net from 'node:net';
+import { claimPorts } from '../net/ports.ts';
 import type { Ensemble } from '../servers/ensemble.ts';
-import { claimPorts, until } from '../system/processes.ts';
+import { until } from '../system/processes.ts';
 
 /** Offsets in a ConnectResponse, including its length prefix. */
 const TIMEOUT_OFFSET = 8;

@@ -1,7 +1,7 @@
 /** A proxy that modifies the server's frames, to simulate a server with a planted bug. */
 import net from 'node:net';
 import { FrameParser } from '../../../node/jute/frame-parser.ts';
-import { framed } from '../net/ports.ts';
+import { framed } from '../net/raw-sockets.ts';
 
 const FRAME_BYTES_MAX = 16 * 1024 * 1024;
 

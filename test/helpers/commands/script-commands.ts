@@ -9,9 +9,10 @@ import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { type Client, connect } from '../../../node/library/index.ts';
 import { TamperingProxy } from '../clients/tampering-proxy.ts';
+import { claimPorts } from '../net/ports.ts';
 import { PicketEnsemble } from '../servers/picket.ts';
 import { MAIN } from '../servers/server-home.ts';
-import { claimPorts, Program } from '../system/processes.ts';
+import { Program } from '../system/processes.ts';
 
 export interface ScriptResult {
   readonly code: number | null;

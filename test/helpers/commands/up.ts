@@ -1,6 +1,6 @@
 /** Ports for `picket up` in tests. */
 import { BASE_PORT_DEFAULT, makePlan } from '../../../node/cli/up/plan.ts';
-import { claimPorts } from '../system/processes.ts';
+import { claimPorts } from '../net/ports.ts';
 
 /** Claims all ports for an ensemble of this size, and returns their base port. */
 export async function freeBasePort(peers: number): Promise<number> {

@@ -7,8 +7,9 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { MqttBridge, type MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
 import type { BridgeLimits } from '../../../node/mqtt/limits.ts';
 import { stateTopic } from '../../../node/mqtt/topics.ts';
+import { claimPorts } from '../net/ports.ts';
 import { awaitExit, MAIN, type ServerExit, ServerHome } from '../servers/server-home.ts';
-import { claimPorts, Program, until } from '../system/processes.ts';
+import { Program, until } from '../system/processes.ts';
 import { BrokerProxy, WITHOUT_MQTT_5 } from './broker-proxy.ts';
 import {
   type FakeTree,

@@ -20,7 +20,8 @@ import type {
   ZnodeState,
 } from '../../../node/mqtt/committed-change.ts';
 import { condaDownload } from '../apache/downloads.ts';
-import { claimPorts, Program, until } from '../system/processes.ts';
+import { claimPorts } from '../net/ports.ts';
+import { Program, until } from '../system/processes.ts';
 
 const WAIT_MS = 15_000;
 const { PICKET_MOSQUITTO } = process.env;

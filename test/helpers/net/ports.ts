@@ -1,168 +1,85 @@
-/** Helpers for port tests: manual timers, a recording log and raw sockets. */
-
+/**
+ * Ports for tests. They are below the kernel's ephemeral range, so that a client socket cannot take
+ * the port of a server that is briefly down.
+ */
+import fs from 'node:fs';
 import net from 'node:net';
-import type { Cancel, Clock, Timers } from '../../../node/core/clock.ts';
-import type { Log } from '../../../node/core/log-sink.ts';
-import { until } from '../system/processes.ts';
+import os from 'node:os';
+import path from 'node:path';
 
-/** Outbound limits per client, in total and per response; higher than any test reaches. */
-export const CLIENT_BOUNDS = {
-  outboundBytesMax: 8 * 1024 * 1024,
-  outboundTotalBytesMax: 64 * 1024 * 1024,
-  replyBytesMax: 32 * 1024 * 1024,
-} as const;
+const PORT_FIRST = 12_000;
+const PORT_LAST = 31_999;
+const CLAIMS_DIR = path.join(os.tmpdir(), 'picket-test-ports');
 
-const TIMEOUT_MS = 30_000;
+/** Claim files of the ports that this process holds. */
+const claims = new Set<string>();
+process.on('exit', () => {
+  for (const file of claims) fs.rmSync(file, { force: true });
+});
 
-/** Resolves when `condition` holds; rejects with `what` after 30 seconds. */
-export async function eventually(what: string, condition: () => boolean): Promise<void> {
-  await until(what, TIMEOUT_MS, condition);
+/**
+ * Returns free ports that no other running test has claimed. A claim is a file named after the port
+ * that contains the owner's pid; claims of exited processes are reused. For a program that derives
+ * ports from a base port, the ports at these `offsets` from each result are claimed.
+ */
+export async function claimPorts(count: number, offsets = [0]): Promise<number[]> {
+  fs.mkdirSync(CLAIMS_DIR, { recursive: true });
+  const first = PORT_FIRST - Math.min(...offsets);
+  const range = PORT_LAST - Math.max(...offsets) - first + 1;
+  let candidate = (process.pid * 37) % range;
+  const ports: number[] = [];
+  for (let tried = 0; ports.length < count; tried += 1, candidate += 1) {
+    if (tried > range) throw new Error(`no ${count} free ports in ${PORT_FIRST}-${PORT_LAST}`);
+    const port = first + (candidate % range);
+    if (await claimAll(offsets.map((offset) => port + offset))) ports.push(port);
+  }
+  return ports;
 }
 
-/** Runs enough event-loop iterations for loopback traffic to arrive. */
-export async function runIterations(count = 50): Promise<void> {
-  for (let iteration = 0; iteration < count; iteration += 1)
-    await new Promise((next) => setImmediate(next));
+async function claimAll(ports: readonly number[]): Promise<boolean> {
+  for (const port of ports) if (!claim(port) || !(await isFree(port))) return false;
+  return true;
 }
 
-/** Timers that fire only when the test calls `advance`. */
-export class ManualTimers implements Timers {
-  private now = 0;
-  private readonly pending = new Set<{ atMs: number; action: () => void }>();
-
-  get pendingCount(): number {
-    return this.pending.size;
-  }
-
-  nowMs(): number {
-    return this.now;
-  }
-
-  after(delayMs: number, action: () => void): Cancel {
-    const timer = { atMs: this.now + delayMs, action };
-    this.pending.add(timer);
-    return () => this.pending.delete(timer);
-  }
-
-  afterIteration(action: () => void): void {
-    setImmediate(action);
-  }
-
-  advance(byMs: number): void {
-    this.now += byMs;
-    for (const timer of [...this.pending].sort((a, b) => a.atMs - b.atMs)) {
-      if (timer.atMs <= this.now && this.pending.delete(timer)) timer.action();
-    }
+function claim(port: number): boolean {
+  const file = path.join(CLAIMS_DIR, String(port));
+  try {
+    fs.writeFileSync(file, String(process.pid), { flag: 'wx' });
+    claims.add(file);
+    return true;
+  } catch {
+    const owner = ownerOf(file);
+    if (owner === process.pid || isRunning(owner)) return false;
+    fs.writeFileSync(file, String(process.pid));
+    claims.add(file);
+    return true;
   }
 }
 
-/** Keeps `level: message` lines. */
-export class RecordingLog implements Log {
-  readonly lines: string[] = [];
-
-  debug(message: string): void {
-    this.lines.push(`debug: ${message}`);
-  }
-
-  info(message: string): void {
-    this.lines.push(`info: ${message}`);
-  }
-
-  warn(message: string): void {
-    this.lines.push(`warn: ${message}`);
-  }
-
-  error(message: string): void {
-    this.lines.push(`error: ${message}`);
-  }
-
-  /** How many lines match. */
-  count(pattern: RegExp): number {
-    return this.lines.filter((line) => pattern.test(line)).length;
+/** The pid in a claim file; 0 if another test is writing or removing it at this moment. */
+function ownerOf(file: string): number {
+  try {
+    return Number(fs.readFileSync(file, 'utf8'));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
+    throw error;
   }
 }
 
-export class ManualClock extends ManualTimers implements Clock {
-  monotonicMs(): number {
-    return this.nowMs();
-  }
-
-  wallMs(): number {
-    return this.nowMs();
-  }
-}
-
-/** A socket that records the received data and its state. */
-export class RawSocket {
-  readonly socket: net.Socket;
-  received = Buffer.alloc(0);
-  isEnded = false;
-  isClosed = false;
-
-  constructor(socket: net.Socket) {
-    this.socket = socket;
-    socket.on('error', () => undefined);
-    socket.on('data', (chunk) => {
-      this.received = Buffer.concat([this.received, chunk]);
-    });
-    socket.on('end', () => {
-      this.isEnded = true;
-    });
-    socket.on('close', () => {
-      this.isClosed = true;
-    });
-  }
-
-  static async connect(port: number, allowHalfOpen = false): Promise<RawSocket> {
-    const socket = net.connect({ port, host: '127.0.0.1', allowHalfOpen });
-    const raw = new RawSocket(socket);
-    await new Promise((resolve, reject) => {
-      socket.once('connect', resolve);
-      socket.once('error', reject);
-    });
-    return raw;
-  }
-
-  write(bytes: Uint8Array | string): void {
-    this.socket.write(bytes);
-  }
-
-  async awaitClosed(what = 'the socket to be closed'): Promise<void> {
-    await eventually(what, () => this.isClosed);
+function isRunning(pid: number): boolean {
+  if (pid === 0) return true;
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch {
+    return false;
   }
 }
 
-/** A plain TCP server on a free port that records its connections. */
-export class RawServer {
-  readonly accepted: RawSocket[] = [];
-  private readonly server: net.Server;
-
-  private constructor(server: net.Server) {
-    this.server = server;
-    server.on('connection', (socket) => this.accepted.push(new RawSocket(socket)));
-  }
-
-  static async listen(): Promise<RawServer> {
+function isFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
     const server = net.createServer();
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    return new RawServer(server);
-  }
-
-  get port(): number {
-    const address = this.server.address();
-    return address !== null && typeof address === 'object' ? address.port : 0;
-  }
-
-  async close(): Promise<void> {
-    for (const { socket } of this.accepted) socket.destroy();
-    await new Promise((resolve) => this.server.close(resolve));
-  }
-}
-
-/** An int32 length and the bytes. */
-export function framed(bytes: Uint8Array): Buffer {
-  const frame = Buffer.alloc(4 + bytes.length);
-  frame.writeInt32BE(bytes.length, 0);
-  frame.set(bytes, 4);
-  return frame;
+    server.once('error', () => resolve(false));
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+  });
 }

@@ -18,8 +18,9 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import type { PeerRuntimeOptions } from '../../../node/runtime/peer-options.ts';
 import { PeerRuntime } from '../../../node/runtime/peer-runtime.ts';
 import type { InProcessClients } from '../../../node/sessions/in-process-clients.ts';
-import { eventually, RecordingLog } from '../net/ports.ts';
-import { claimPorts } from '../system/processes.ts';
+import { claimPorts } from '../net/ports.ts';
+import { eventually } from '../system/processes.ts';
+import { RecordingLog } from '../system/recording-log.ts';
 import { type ServerLine, serverLines } from './ensemble.ts';
 import { claimMembers, type Member } from './picket.ts';
 

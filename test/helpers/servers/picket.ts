@@ -4,7 +4,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { NO_FAULT_STORE_ENV } from '../boards/no-fault-store.ts';
-import { claimPorts, killOnExit, SOURCE_MAPS } from '../system/processes.ts';
+import { claimPorts } from '../net/ports.ts';
+import { killOnExit, SOURCE_MAPS } from '../system/processes.ts';
 import { type EnsembleServer, ProcessEnsemble, type ProcessEnsembleOptions } from './ensemble.ts';
 
 /** The repository root, resolved from the compiled file in dist. */

@@ -1,19 +1,11 @@
 /**
  * Child processes for tests. Their output is captured, tests wait for a line or an exit with a
- * timeout instead of sleeping, and children still running at exit are killed by pid. Ports are
- * allocated below the kernel's ephemeral range, so that a client socket cannot take the port of a
- * server that is briefly down.
+ * timeout instead of sleeping, and children still running at exit are killed by pid.
  */
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import fs from 'node:fs';
-import net from 'node:net';
-import os from 'node:os';
 import path from 'node:path';
 
 const POLL_MS = 50;
-const PORT_FIRST = 12_000;
-const PORT_LAST = 31_999;
-const CLAIMS_DIR = path.join(os.tmpdir(), 'picket-test-ports');
 
 export interface ProcessExit {
   readonly code: number | null;
@@ -32,8 +24,6 @@ export const SOURCE_MAPS: readonly string[] = process.execArgv.filter(
 );
 
 const children = new Set<ChildProcess>();
-/** Claim files of the ports that this process holds. */
-const claims = new Set<string>();
 
 /** Kills every program started here that is still running, for example after a failed test. */
 export function killAll(): void {
@@ -50,10 +40,7 @@ function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   }
 }
 
-process.on('exit', () => {
-  killAll();
-  for (const file of claims) fs.rmSync(file, { force: true });
-});
+process.on('exit', killAll);
 // The listeners stay registered, so that a second signal cannot abort the exit handlers.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.on(signal, () => {
@@ -219,69 +206,13 @@ export async function until<T>(
   }
 }
 
-/**
- * Returns free ports that no other running test has claimed. A claim is a file named after the port
- * that contains the owner's pid; claims of exited processes are reused. For a program that derives
- * ports from a base port, the ports at these `offsets` from each result are claimed.
- */
-export async function claimPorts(count: number, offsets = [0]): Promise<number[]> {
-  fs.mkdirSync(CLAIMS_DIR, { recursive: true });
-  const first = PORT_FIRST - Math.min(...offsets);
-  const range = PORT_LAST - Math.max(...offsets) - first + 1;
-  let candidate = (process.pid * 37) % range;
-  const ports: number[] = [];
-  for (let tried = 0; ports.length < count; tried += 1, candidate += 1) {
-    if (tried > range) throw new Error(`no ${count} free ports in ${PORT_FIRST}-${PORT_LAST}`);
-    const port = first + (candidate % range);
-    if (await claimAll(offsets.map((offset) => port + offset))) ports.push(port);
-  }
-  return ports;
+/** Resolves when `condition` holds; rejects with `what` after 30 seconds. */
+export async function eventually(what: string, condition: () => boolean): Promise<void> {
+  await until(what, 30_000, condition);
 }
 
-async function claimAll(ports: readonly number[]): Promise<boolean> {
-  for (const port of ports) if (!claim(port) || !(await isFree(port))) return false;
-  return true;
-}
-
-function claim(port: number): boolean {
-  const file = path.join(CLAIMS_DIR, String(port));
-  try {
-    fs.writeFileSync(file, String(process.pid), { flag: 'wx' });
-    claims.add(file);
-    return true;
-  } catch {
-    const owner = ownerOf(file);
-    if (owner === process.pid || isRunning(owner)) return false;
-    fs.writeFileSync(file, String(process.pid));
-    claims.add(file);
-    return true;
-  }
-}
-
-/** The pid in a claim file; 0 if another test is writing or removing it at this moment. */
-function ownerOf(file: string): number {
-  try {
-    return Number(fs.readFileSync(file, 'utf8'));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
-    throw error;
-  }
-}
-
-function isRunning(pid: number): boolean {
-  if (pid === 0) return true;
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = net.createServer();
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-  });
+/** Runs enough event-loop iterations for loopback traffic to arrive. */
+export async function runIterations(count = 50): Promise<void> {
+  for (let iteration = 0; iteration < count; iteration += 1)
+    await new Promise((next) => setImmediate(next));
 }

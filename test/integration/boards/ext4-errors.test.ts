@@ -12,7 +12,7 @@ import { BoardSensors } from '../../../firmware-host/signals/board.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import { findBlockDevice } from '../../../firmware-host/signals/flash-device.ts';
 import type { BoardState } from '../../../firmware-host/signals/signal.ts';
-import { ManualTimers } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const IMAGE_BYTES = 16 * 1024 * 1024;

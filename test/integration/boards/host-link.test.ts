@@ -13,8 +13,10 @@ import {
   type PowerOutcome,
 } from '../../../firmware-host/host/power/protocol.ts';
 import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
-import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const key = Buffer.from('the key of these two boards');
 const OFF: PowerCommand = { ...createCommand('off', 3), forMs: 60_000 };

@@ -21,10 +21,10 @@ import {
 } from '../../helpers/boards/mounted-board.ts';
 import { UpsServer } from '../../helpers/boards/ups-server.ts';
 import { statusJson } from '../../helpers/commands/status-command.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
 import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];

@@ -11,11 +11,12 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
 import { startHost, startHosts } from '../../helpers/boards/board-host.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { NotifySocket, notifySkipReason } from '../../helpers/system/notify-socket.ts';
-import { claimPorts, type Program, until } from '../../helpers/system/processes.ts';
+import { type Program, until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 

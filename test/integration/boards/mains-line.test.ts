@@ -6,8 +6,9 @@ import { afterEach, describe, it } from 'node:test';
 import { MainsLine } from '../../../firmware-host/host/sensors/mains-line.ts';
 import { runProgram } from '../../../firmware-host/host/sensors/run-program.ts';
 import { BoardPrograms, setPath } from '../../helpers/boards/board-programs.ts';
-import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually, Program, until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const SOURCE = new URL('../../../firmware-host/host/sensors/', import.meta.url);
 

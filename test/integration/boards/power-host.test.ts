@@ -6,7 +6,8 @@ import path from 'node:path';
 import { afterEach, beforeEach, it } from 'node:test';
 import { runPicketPower } from '../../helpers/boards/power-boards.ts';
 import type { StatusOutput } from '../../helpers/commands/status-command.ts';
-import { claimPorts, killAll, Program } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { killAll, Program } from '../../helpers/system/processes.ts';
 
 const PROGRAM = path.join(import.meta.dirname, '../../helpers/boards/power-host-program.js');
 const WAIT_MS = 20_000;

@@ -20,7 +20,7 @@ import { NO_SOCAT, SerialCable } from '../../helpers/boards/serial-cable.ts';
 import { SupervisorBoard } from '../../helpers/boards/supervisor-board.ts';
 import { supervisorSkipReason } from '../../helpers/boards/supervisor-programs.ts';
 import { quietLog, startMosquitto, TestBroker } from '../../helpers/mqtt/mqtt.ts';
-import { RawServer } from '../../helpers/net/ports.ts';
+import { RawServer } from '../../helpers/net/raw-sockets.ts';
 import { Shelly, Shelly1, Tasmota } from '../../helpers/relays/network-devices.ts';
 import type { RelayDevice } from '../../helpers/relays/relay-device.ts';
 import { UsbDevice, type UsbKind } from '../../helpers/relays/usb-devices.ts';

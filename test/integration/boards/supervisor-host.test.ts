@@ -9,10 +9,11 @@ import { after, before, test } from 'node:test';
 import { startHost } from '../../helpers/boards/board-host.ts';
 import { SupervisorBoard } from '../../helpers/boards/supervisor-board.ts';
 import { supervisorSkipReason } from '../../helpers/boards/supervisor-programs.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, type Program, until } from '../../helpers/system/processes.ts';
+import { type Program, until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const skip = supervisorSkipReason('board');

@@ -5,7 +5,9 @@ import { SupplySensor } from '../../../firmware-host/host/sensors/supply-sensor.
 import { HostReadings } from '../../../firmware-host/signals/sources/host-readings.ts';
 import type { HostReading } from '../../../node/net/local/host-messages.ts';
 import { UpsServer } from '../../helpers/boards/ups-server.ts';
-import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const HEALTHY = { 'ups.status': 'OL', 'battery.charge': '84' };
 

@@ -9,8 +9,9 @@ import { SupplySensor } from '../../../firmware-host/host/sensors/supply-sensor.
 import type { HostReading } from '../../../node/net/local/host-messages.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { interopTest, withTempDir } from '../../helpers/interop/harness.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const WAIT_MS = 30_000;
 /** The service reads its configuration from /etc/nut, so a test directory is mounted there. */

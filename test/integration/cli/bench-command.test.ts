@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { MAIN } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program, run, until } from '../../helpers/system/processes.ts';
+import { Program, run, until } from '../../helpers/system/processes.ts';
 
 const QUICK = ['--duration', '1', '--connections', '4', '--outstanding', '4'];
 

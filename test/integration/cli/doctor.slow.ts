@@ -30,11 +30,12 @@ import {
   runDoctor,
 } from '../../helpers/commands/doctor-command.ts';
 import { statusJson } from '../../helpers/commands/status-command.ts';
-import { eventually, RawServer } from '../../helpers/net/ports.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { RawServer } from '../../helpers/net/raw-sockets.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { restartWith, secretFile, stageLines } from '../../helpers/servers/secured-ensemble.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { eventually, until } from '../../helpers/system/processes.ts';
 
 const SIDS = [1, 2, 3];
 

@@ -4,7 +4,8 @@ import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { ScriptFixture } from '../../helpers/commands/script-commands.ts';
-import { claimPorts, type Program, until, withTimeout } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { type Program, until, withTimeout } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const GUARDED_PROCESS = new URL('../../../node/cli/script/guarded-process.js', import.meta.url);

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
 import { ScriptFixture } from '../../helpers/commands/script-commands.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 
 const hasScript = /util-linux/.test(`${spawnSync('script', ['--version']).stdout}`);
 

@@ -10,9 +10,10 @@ import { queryServer } from '../../../node/ensemble/query-server.ts';
 import { APACHE_VERSION } from '../../helpers/admin/server-view.ts';
 import { board, boardsView, ensemble, FourLetterStub } from '../../helpers/boards/board-views.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
-import { RawServer } from '../../helpers/net/ports.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { RawServer } from '../../helpers/net/raw-sockets.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 const cleanups: (() => Promise<unknown>)[] = [];

@@ -5,8 +5,9 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { shellQuote } from '../../../node/formats/shell-quote.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program, run } from '../../helpers/system/processes.ts';
+import { Program, run } from '../../helpers/system/processes.ts';
 
 const HOSTILE = '\u001b]0;owned\u0007\u009b2J\rover';
 const home = new ServerHome();

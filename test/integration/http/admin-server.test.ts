@@ -5,11 +5,10 @@ import { COMMAND_NAMES } from '../../../node/admin/commands/command-site.ts';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { ADMIN_CONFIG, awaitAdminPort, httpRequest } from '../../helpers/admin/admin-port.ts';
-import { eventually } from '../../helpers/net/ports.ts';
 import { codesIn, rowsOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { until } from '../../helpers/system/processes.ts';
+import { eventually, until } from '../../helpers/system/processes.ts';
 
 describe('the AdminServer', () => {
   let standalone: PicketEnsemble;

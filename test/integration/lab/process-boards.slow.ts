@@ -13,7 +13,7 @@ import { openBoards } from '../../../node/lab/boards/open-boards.ts';
 import { LOOPBACK, listen } from '../../../node/lab/boards/processes/loopback.ts';
 import { RelayedHardware } from '../../../node/lab/boards/processes/relayed-hardware.ts';
 import { localBoardsContract } from '../../contract/local-boards-contract.ts';
-import { runIterations } from '../../helpers/net/ports.ts';
+import { runIterations } from '../../helpers/system/processes.ts';
 
 const CUT = computeWiring([{ kind: 'oneWay', from: [1], to: [2] }]);
 

@@ -8,12 +8,12 @@ import { type TestContext, test } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { picketStatus } from '../../helpers/commands/status-command.ts';
-import { eventually } from '../../helpers/net/ports.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { type ServerLine, serverLines } from '../../helpers/servers/ensemble.ts';
 import { LocalServer } from '../../helpers/servers/local-ensemble.ts';
 import { claimMembers } from '../../helpers/servers/picket.ts';
 import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program } from '../../helpers/system/processes.ts';
+import { eventually, Program } from '../../helpers/system/processes.ts';
 
 async function start(
   t: TestContext,

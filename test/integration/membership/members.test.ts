@@ -6,9 +6,10 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 function runMembers(...args: readonly string[]) {
   return spawnSync(process.execPath, [MAIN, 'members', ...args], { encoding: 'utf8' });

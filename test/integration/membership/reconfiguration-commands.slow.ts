@@ -5,6 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { after, before, describe, it } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, type EnsembleServer, hostPort } from '../../helpers/servers/ensemble.ts';
 import { claimMembers, PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import {
@@ -15,7 +16,7 @@ import {
   SUPER_LOGIN,
   startNewcomer,
 } from '../../helpers/servers/reconfigurable.ts';
-import { claimPorts, Program } from '../../helpers/system/processes.ts';
+import { Program } from '../../helpers/system/processes.ts';
 
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 

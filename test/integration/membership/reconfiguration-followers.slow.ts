@@ -23,6 +23,7 @@ import {
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { readRetained, TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import { runPicket } from '../../helpers/mqtt/mqtt-bridge.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { Tasmota } from '../../helpers/relays/network-devices.ts';
 import { type EnsembleServer, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
@@ -33,7 +34,7 @@ import {
   startNewcomer,
 } from '../../helpers/servers/reconfigurable.ts';
 import { MAIN } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const login = { scheme: 'digest', credentials: SUPER_LOGIN };

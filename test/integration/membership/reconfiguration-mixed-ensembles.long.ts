@@ -7,6 +7,7 @@ import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { digestUser } from '../../../node/lab/clients/identity.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { ApacheEnsemble, apacheUnavailableReason } from '../../helpers/apache/apache.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import {
   type Ensemble,
   type EnsembleServer,
@@ -21,7 +22,7 @@ import {
   readVoters,
   SUPER_LOGIN,
 } from '../../helpers/servers/reconfigurable.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 90_000;
 const skip = apacheUnavailableReason() ?? false;

@@ -10,6 +10,7 @@ import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, type EnsembleServer, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, REPO_DIR, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import {
@@ -21,7 +22,7 @@ import {
   SUPER_LOGIN,
   startNewcomer,
 } from '../../helpers/servers/reconfigurable.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');

@@ -15,7 +15,7 @@ import {
   startBridge,
   WAIT_MS,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
-import { ManualClock } from '../../helpers/net/ports.ts';
+import { ManualClock } from '../../helpers/sim/manual-clock.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 afterEach(cleanUp);

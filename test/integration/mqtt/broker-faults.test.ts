@@ -15,7 +15,8 @@ import {
   startLeadingBridge,
   WAIT_MS,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 describe('MQTT bridge with a faulty broker', () => {
   let tree = new FakeTree();

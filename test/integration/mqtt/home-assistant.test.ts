@@ -19,8 +19,8 @@ import {
   startBridge,
   WAIT_MS,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 afterEach(cleanUp);
 

@@ -23,8 +23,9 @@ import {
   WAIT_MS,
   withoutMqtt5,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const hasIpv6 = Object.values(os.networkInterfaces())
   .flat()

@@ -11,10 +11,11 @@ import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { freeBasePort } from '../../helpers/commands/up.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import { Listener, startMosquitto } from '../../helpers/mqtt/mqtt.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { Tasmota } from '../../helpers/relays/network-devices.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { MAIN } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program, run, until } from '../../helpers/system/processes.ts';
+import { Program, run, until } from '../../helpers/system/processes.ts';
 import { createCertificates, EXPIRED } from '../../helpers/tls/certificates.ts';
 
 interopTest('MQTT over TLS with client certificates', ['mosquitto'], async (t) => {

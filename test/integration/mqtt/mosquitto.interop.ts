@@ -17,9 +17,10 @@ import {
 } from '../../helpers/interop/harness.ts';
 import { MOSQUITTO, MOSQUITTO_SUB } from '../../helpers/interop/software.ts';
 import { awaitStatus, cleanUp, connect } from '../../helpers/mqtt/mqtt-bridge.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 import { ZkCliSession } from '../../interop/zookeeper/zkcli-session.ts';
 
 const RECEIVE_TIMEOUT_MS = 60_000;

@@ -7,11 +7,12 @@ import { after, test } from 'node:test';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { NODE_RED, softwareMissing } from '../../helpers/interop/software.ts';
 import { readRetained, startMosquitto } from '../../helpers/mqtt/mqtt.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { blocksOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const LAMP = '/home/lamp';

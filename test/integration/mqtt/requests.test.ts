@@ -20,7 +20,8 @@ import {
   WAIT_MS,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { Requester } from '../../helpers/mqtt/requester.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const LOGIN = 'mqtt:open sesame';
 const MQTT_ID = { scheme: 'digest', id: computeAuthDigest(LOGIN, 'sha1') };

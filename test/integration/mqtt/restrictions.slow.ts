@@ -22,8 +22,8 @@ import {
   startTestMosquitto,
   WAIT_MS,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const skip = mosquittoSkipReason();
 const PROBLEM = /^(warn|error):/;

@@ -15,9 +15,10 @@ import {
   startTestMosquitto,
   WAIT_MS,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 function createTree(path: string): FakeTree {
   const tree = new FakeTree();

@@ -17,9 +17,10 @@ import {
   startLeadingBridge,
   WAIT_MS,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 function awaitReport(bridge: MqttBridge, pattern: RegExp): Promise<unknown> {
   return until(String(pattern), WAIT_MS, () => {

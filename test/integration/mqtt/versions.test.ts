@@ -14,8 +14,8 @@ import {
   startTestMosquitto,
   WAIT_MS,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const NEVER_MS = 3_600_000;
 

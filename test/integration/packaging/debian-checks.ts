@@ -1,8 +1,9 @@
 /** Checks a Debian package without installing it: lintian, and a run under emulation. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program, run } from '../../helpers/system/processes.ts';
+import { Program, run } from '../../helpers/system/processes.ts';
 
 const SLOW_MS = 300_000;
 

@@ -8,8 +8,9 @@ import { manualFiles } from '../../../deploy/debian/documentation.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import { NO_SOCAT, SerialCable } from '../../helpers/boards/serial-cable.ts';
 import { runInShell, runPrintedCommands } from '../../helpers/commands/as-printed.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
-import { claimPorts, Program, run, until } from '../../helpers/system/processes.ts';
+import { Program, run, until } from '../../helpers/system/processes.ts';
 
 const INSTALL = ['install', '--offline', '--no-audit', '--no-fund', '--no-update-notifier'];
 

@@ -11,8 +11,8 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { checkConfig, formatFinding, listFindings } from '../../../node/cli/check/check-command.ts';
 import type { NameResolver } from '../../../node/net/names.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
 
 const NAME_ON_LOOPBACK = /^warning: .*server\.\d+: \S+ leads to \S+ here/m;
 const NAME_UNAVAILABLE = new RegExp(

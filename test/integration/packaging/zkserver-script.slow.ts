@@ -6,8 +6,9 @@ import os from 'node:os';
 import path from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { picketSkipReason, REPO_DIR } from '../../helpers/servers/picket.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 
 const BIN = path.join(REPO_DIR, 'deploy/bin');
 const ZK_SERVER = path.join(BIN, 'zkServer.sh');

@@ -12,10 +12,10 @@ import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
 import { QuorumPort } from '../../../node/net/peer/quorum-port.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
 import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const WAIT_MS = 20_000;
 const IMPOSTORS = 20;

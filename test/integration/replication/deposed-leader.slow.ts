@@ -6,9 +6,10 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { SYNC_CONFIRMED_PATH, SYNC_PROBE_PATH } from '../../../node/core/request/sync-probe.ts';
 import { awaitPendingSyncs, openSession, syncPath } from '../../helpers/clients/sync-probe.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { claimMembers, PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { QuorumProxy } from '../../helpers/servers/quorum-proxy.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 import { createRequest } from '../../helpers/tree/leader-bench.ts';
 
 /** No server times out, and clients wait for the next leader. */

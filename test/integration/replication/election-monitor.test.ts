@@ -7,14 +7,10 @@ import { encodeInitialMessage } from '../../../node/jute/initial-message.ts';
 import { encodeNotification } from '../../../node/jute/notification.ts';
 import { ElectionPort } from '../../../node/net/peer/election-port.ts';
 import { systemNetwork } from '../../../node/net/system-network.ts';
-import {
-  eventually,
-  framed,
-  ManualTimers,
-  RawServer,
-  RawSocket,
-  RecordingLog,
-} from '../../helpers/net/ports.ts';
+import { framed, RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const VOTE: Notification = {
   state: PeerState.looking,

@@ -9,15 +9,10 @@ import { decodeNotification, encodeNotification } from '../../../node/jute/notif
 import { ElectionPort } from '../../../node/net/peer/election-port.ts';
 import type { NetAddress } from '../../../node/net/sockets.ts';
 import { systemTimers } from '../../../node/net/system-clock.ts';
-import {
-  eventually,
-  framed,
-  ManualTimers,
-  RawServer,
-  RawSocket,
-  RecordingLog,
-  runIterations,
-} from '../../helpers/net/ports.ts';
+import { framed, RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually, runIterations } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 

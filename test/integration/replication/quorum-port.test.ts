@@ -11,13 +11,6 @@ import { JuteWriter } from '../../../node/jute/writer.ts';
 import { QuorumPort, type QuorumPortOptions } from '../../../node/net/peer/quorum-port.ts';
 import type { NetAddress } from '../../../node/net/sockets.ts';
 import {
-  eventually,
-  ManualTimers,
-  RawServer,
-  RawSocket,
-  RecordingLog,
-} from '../../helpers/net/ports.ts';
-import {
   createSnapshotSource,
   FROM_LEADER,
   FROM_LEARNER,
@@ -26,6 +19,10 @@ import {
   TREE,
   znode,
 } from '../../helpers/net/quorum-samples.ts';
+import { RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 

@@ -1,10 +1,10 @@
 /** Real processes: the server that would win every election cannot be dialed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { secretFile, stageLines } from '../../helpers/servers/secured-ensemble.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
 
 test('all serve although the others have a wrong quorum port for the highest id', async (t) => {
   const [closedPort = 0] = await claimPorts(1);

@@ -12,8 +12,8 @@ import { type RegistryCaller, startRegistries } from '../../helpers/admin/regist
 import { ANA, connectAsAna, WEB_UI_CONFIG, WebUiClient } from '../../helpers/admin/web-ui.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import type { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
 
 let ensemble: PicketEnsemble;
 let registry: RegistryCaller;

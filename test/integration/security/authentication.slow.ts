@@ -30,8 +30,9 @@ import {
   PROVIDER_PACKAGE,
   writeJaasFile,
 } from '../../helpers/clients/login-client.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 import { createCertificates, type TestCertificate } from '../../helpers/tls/certificates.ts';
 
 const { noAuth, authFailed, invalidAcl, sessionClosedRequireSaslAuth: loginRequired } = ErrorCode;

@@ -14,9 +14,10 @@ import { loadCredentials } from '../../../node/tls/credentials.ts';
 import { loadedExpiries } from '../../../node/tls/expiry.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 import {
   createCertificates,
   createTestAuthority,

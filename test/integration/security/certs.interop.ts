@@ -9,9 +9,10 @@ import process from 'node:process';
 import { ZKCLI_JAVA_ARGS } from '../../helpers/apache/apache.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import { PYTHON } from '../../helpers/interop/software.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
 import { FAKETIME, fakeDateEnv, setDate } from '../../helpers/system/faked-date.ts';
-import { claimPorts, run } from '../../helpers/system/processes.ts';
+import { run } from '../../helpers/system/processes.ts';
 
 /** The strict flag is the default since Python 3.13. */
 const PYTHON_CLIENT = `

@@ -8,10 +8,11 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { dialTls } from '../../../node/tls/dial.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
-import { RawSocket } from '../../helpers/net/ports.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 import {
   createCertificates,
   EXPIRED,

@@ -10,7 +10,7 @@ import { encodeAlert } from '../../../node/net/peer/security/refusals.ts';
 import { connectClient, readTree } from '../../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
-import { RawSocket } from '../../helpers/net/ports.ts';
+import { RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { awaitEqualZxids, awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import {

@@ -15,14 +15,11 @@ import type { PeerPortName, PeerSecurity } from '../../../node/net/peer/security
 import { HANDSHAKES_MAX } from '../../../node/net/peer/security/pending-handshakes.ts';
 import { systemNetwork } from '../../../node/net/system-network.ts';
 import { openPeerSecurity } from '../../../node/server/peer-security.ts';
-import {
-  eventually,
-  ManualTimers,
-  RawServer,
-  RawSocket,
-  RecordingLog,
-} from '../../helpers/net/ports.ts';
+import { RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { saslLines, secretFile, stageLines } from '../../helpers/servers/secured-ensemble.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 import {
   createCertificates,
   EXPIRED,

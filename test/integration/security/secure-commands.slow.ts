@@ -6,10 +6,11 @@ import { after, before, describe, it } from 'node:test';
 import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-probe.ts';
 import { EmbeddedBroker } from '../../../node/cli/up/broker.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import { MAIN } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 import { NOT_YET_VALID } from '../../helpers/tls/certificates.ts';
 import { BOB, createSecureSetup, type SecureSetup } from '../../helpers/tls/secure-clients.ts';
 

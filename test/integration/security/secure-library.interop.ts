@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { ApacheEnsemble, apacheUnavailableReason } from '../../helpers/apache/apache.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { MAIN } from '../../helpers/servers/server-home.ts';
-import { claimPorts, run } from '../../helpers/system/processes.ts';
+import { run } from '../../helpers/system/processes.ts';
 import {
   checkLibraryLogins,
   createSecureSetup,

@@ -10,8 +10,9 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { Perms } from '../../../node/core/tree/acl/acl.ts';
 import { type ConnectOptions, connect } from '../../../node/library/index.ts';
 import { type Tamper, TamperingProxy } from '../../helpers/clients/tampering-proxy.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
-import { claimPorts, run, until } from '../../helpers/system/processes.ts';
+import { run, until } from '../../helpers/system/processes.ts';
 import {
   BOB,
   checkLibraryLogins,

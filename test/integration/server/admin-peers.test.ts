@@ -11,10 +11,11 @@ import { znodeDigest } from '../../../node/core/tree/digest/digest.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { fourLetter, parseMntr, serverReport } from '../../helpers/admin/four-letter.ts';
 import { connectClient, readTree } from '../../helpers/clients/client-tree.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitEqualZxids, awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 const SIDS = [1, 2, 3];

@@ -13,7 +13,7 @@ import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
-import { framed, RawSocket } from '../../helpers/net/ports.ts';
+import { framed, RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until, withTimeout } from '../../helpers/system/processes.ts';

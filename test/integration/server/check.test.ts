@@ -9,8 +9,8 @@ import { checkConfig } from '../../../node/cli/check/check-command.ts';
 import { checkPortNumbers } from '../../../node/cli/check/port-findings.ts';
 import { formatProblem } from '../../../node/config/config-error.ts';
 import { readConfig, readConfigText } from '../../../node/config/load-config.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
 
 const PROMETHEUS = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider';
 /** Addresses that are reserved for documentation. Nothing is sent to them. */

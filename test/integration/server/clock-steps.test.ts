@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { FAKETIME, fakeDateEnv, setDate } from '../../helpers/system/faked-date.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const HOUR_MS = 3_600_000;

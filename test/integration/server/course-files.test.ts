@@ -10,8 +10,9 @@ import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { MAIN } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program, SOURCE_MAPS, until } from '../../helpers/system/processes.ts';
+import { Program, SOURCE_MAPS, until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 

@@ -6,6 +6,7 @@ import net from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import {
   awaitExit,
   MAIN,
@@ -16,7 +17,7 @@ import {
   unmount,
 } from '../../helpers/servers/server-home.ts';
 import { startServerAsUser } from '../../helpers/system/other-user.ts';
-import { claimPorts, Program } from '../../helpers/system/processes.ts';
+import { Program } from '../../helpers/system/processes.ts';
 
 /** The conventional uid and gid of the user nobody. */
 const NOBODY = 65_534;

@@ -5,6 +5,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { fourLetter, parseMntr, serverReport } from '../../helpers/admin/four-letter.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import {
   awaitExit,
   MAIN,
@@ -14,7 +15,7 @@ import {
   unmount,
 } from '../../helpers/servers/server-home.ts';
 import { NotifySocket, notifySkipReason } from '../../helpers/system/notify-socket.ts';
-import { claimPorts, killAll, Program, until } from '../../helpers/system/processes.ts';
+import { killAll, Program, until } from '../../helpers/system/processes.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 let home: ServerHome;

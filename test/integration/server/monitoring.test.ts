@@ -4,10 +4,11 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { startServerAsUser } from '../../helpers/system/other-user.ts';
-import { claimPorts, killAll, Program, until } from '../../helpers/system/processes.ts';
+import { killAll, Program, until } from '../../helpers/system/processes.ts';
 
 const UID_WITHOUT_ENTRY = 54_321;
 const CONFIG = ['4lw.commands.whitelist=*', 'admin.enableServer=false'];

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { systemNetwork } from '../../../node/net/system-network.ts';
 import { datagramContract } from '../../contract/datagram-contract.ts';
 import { type NetworkUnderTest, networkContract } from '../../contract/network-contract.ts';
-import { eventually, runIterations } from '../../helpers/net/ports.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { eventually, runIterations } from '../../helpers/system/processes.ts';
 
 const HOST = '127.0.0.1';
 

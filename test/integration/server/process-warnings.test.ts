@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, test } from 'node:test';
 import { BridgedServer, cleanUp, startAedes } from '../../helpers/mqtt/mqtt-bridge.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 
 after(cleanUp);
 

@@ -8,9 +8,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, killAll, Program, until } from '../../helpers/system/processes.ts';
+import { killAll, Program, until } from '../../helpers/system/processes.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 const DISABLE_ADMIN = 'admin.enableServer=false';

@@ -14,7 +14,7 @@ import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Xid } from '../../../node/jute/xids.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
-import { framed } from '../../helpers/net/ports.ts';
+import { framed } from '../../helpers/net/raw-sockets.ts';
 import { awaitEqualZxids, awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';

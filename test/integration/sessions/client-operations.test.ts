@@ -8,9 +8,9 @@ import {
   checkPersistentWatches,
   type StandaloneServer,
 } from '../../helpers/clients/client-operations.ts';
-import { runIterations } from '../../helpers/net/ports.ts';
 import { LocalEnsemble } from '../../helpers/servers/local-ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { runIterations } from '../../helpers/system/processes.ts';
 
 const SCENARIOS = [
   ['queries subtrees, ephemerals, identities and membership', checkExtendedReads],

@@ -3,13 +3,9 @@ import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import type { ClientConnection } from '../../../node/net/client/client-connection.ts';
 import { ClientPort, type ClientPortOptions } from '../../../node/net/client/client-port.ts';
-import {
-  CLIENT_BOUNDS,
-  eventually,
-  framed,
-  RawSocket,
-  RecordingLog,
-} from '../../helpers/net/ports.ts';
+import { CLIENT_BOUNDS, framed, RawSocket } from '../../helpers/net/raw-sockets.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const HOUR_MS = 3_600_000;
 const MIB = 1024 * 1024;

@@ -4,15 +4,10 @@ import { afterEach, test } from 'node:test';
 import type { ClientConnection } from '../../../node/net/client/client-connection.ts';
 import { ClientPort, type ClientPortOptions } from '../../../node/net/client/client-port.ts';
 import { formatJavaAddress } from '../../../node/net/java-address.ts';
-import {
-  CLIENT_BOUNDS,
-  eventually,
-  framed,
-  ManualTimers,
-  RawSocket,
-  RecordingLog,
-  runIterations,
-} from '../../helpers/net/ports.ts';
+import { CLIENT_BOUNDS, framed, RawSocket } from '../../helpers/net/raw-sockets.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually, runIterations } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 

@@ -15,14 +15,13 @@ import { encodeRequest } from '../../../node/jute/requests.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
-import { eventually, runIterations } from '../../helpers/net/ports.ts';
 import {
   LocalEnsemble,
   type LocalEnsembleOptions,
   type LocalServer,
 } from '../../helpers/servers/local-ensemble.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
-import { Program } from '../../helpers/system/processes.ts';
+import { eventually, Program, runIterations } from '../../helpers/system/processes.ts';
 
 const BROWSER = { address: '10.0.0.7', auth: [] } as const;
 const ANNA = { address: '10.0.0.7', auth: [{ scheme: 'digest', auth: 'anna:secret' }] } as const;

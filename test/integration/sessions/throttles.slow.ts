@@ -11,7 +11,7 @@ import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Xid } from '../../../node/jute/xids.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
-import { framed } from '../../helpers/net/ports.ts';
+import { framed } from '../../helpers/net/raw-sockets.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 

@@ -21,10 +21,9 @@ import {
 } from '../../helpers/admin/admin-port.ts';
 import { PASSWORDS, writeJaasFile } from '../../helpers/clients/login-client.ts';
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';
-import { eventually } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { run, until } from '../../helpers/system/processes.ts';
+import { eventually, run, until } from '../../helpers/system/processes.ts';
 
 const SNAPSHOT = '/commands/snapshot?streaming=true';
 const SUPER = withLogin(SUPER_LOGIN);

@@ -18,6 +18,7 @@ import {
   SUPER_LOGIN,
 } from '../../helpers/admin/admin-port.ts';
 import { fourLetter, parseMntr, serverReport } from '../../helpers/admin/four-letter.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitEqualZxids, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import {
@@ -29,7 +30,7 @@ import {
   ServerHome,
   unmount,
 } from '../../helpers/servers/server-home.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 /** Several pieces on the local link, and several chunks of the stream. */

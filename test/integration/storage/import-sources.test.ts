@@ -5,8 +5,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { ApacheFixture, create } from '../../helpers/apache/apache-files.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
+import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
 
 let fixture: ApacheFixture;
 let home: ServerHome;

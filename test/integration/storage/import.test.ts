@@ -4,6 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { ApacheFixture, create } from '../../helpers/apache/apache-files.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import {
   MAIN,
   mountSkipReason,
@@ -11,7 +12,7 @@ import {
   ServerHome,
   unmount,
 } from '../../helpers/servers/server-home.ts';
-import { claimPorts, run } from '../../helpers/system/processes.ts';
+import { run } from '../../helpers/system/processes.ts';
 
 const mountSkip = mountSkipReason();
 

@@ -8,6 +8,7 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { readPicketData } from '../../../node/offline/picket-data.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import {
   awaitExit,
   flipByte,
@@ -15,7 +16,7 @@ import {
   type ServerExit,
   ServerHome,
 } from '../../helpers/servers/server-home.ts';
-import { claimPorts, killAll, Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
+import { killAll, Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
 
 const SETTINGS = ['picket.journal.segmentBytes=65536', '4lw.commands.whitelist=mntr'];
 

@@ -10,6 +10,7 @@ import { readPicketData } from '../../../node/offline/picket-data.ts';
 import { readVoters } from '../../../node/replica/voters-file.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { isBefore, RELEASES } from '../../helpers/apache/released.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import {
   asSeenByClients,
@@ -18,7 +19,7 @@ import {
   type ServerContent,
 } from '../../helpers/servers/server-content.ts';
 import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, run } from '../../helpers/system/processes.ts';
+import { run } from '../../helpers/system/processes.ts';
 
 const FIXTURES = path.join(REPO_DIR, 'test/fixtures');
 const folders = RELEASES.flatMap(({ version }) => {

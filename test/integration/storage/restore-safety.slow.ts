@@ -13,10 +13,11 @@ import { Perms } from '../../../node/core/tree/acl/acl.ts';
 import { epochOf } from '../../../node/core/zxid.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { runPicket } from '../../helpers/mqtt/mqtt-bridge.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitEqualZxids, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { flipByte } from '../../helpers/servers/server-home.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 

@@ -12,6 +12,7 @@ import { openSegment, scanSegment } from '../../../node/log/journal/segment-read
 import { OsDisk } from '../../../node/log/os-disk.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import {
   awaitExit,
@@ -22,7 +23,7 @@ import {
   ServerHome,
   unmount,
 } from '../../helpers/servers/server-home.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const SEGMENT_BYTES = 65_536;
 const mountSkip = mountSkipReason();

@@ -7,9 +7,10 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { makePrivateDirectory } from '../../../node/log/private-files.ts';
 import { doctorReport } from '../../helpers/commands/doctor-command.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
 import { startServerAsUser } from '../../helpers/system/other-user.ts';
-import { claimPorts, killAll } from '../../helpers/system/processes.ts';
+import { killAll } from '../../helpers/system/processes.ts';
 
 const USER = 65_534;
 const NO_ADMIN = 'admin.enableServer=false';

@@ -6,8 +6,9 @@ import { after, before, describe, it } from 'node:test';
 import type { CheckFinding } from '../../../node/cli/check/check-command.ts';
 import { mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { doctorReport } from '../../helpers/commands/doctor-command.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { claimPorts, killAll, Program, until } from '../../helpers/system/processes.ts';
+import { killAll, Program, until } from '../../helpers/system/processes.ts';
 
 const MODULE = new URL('../../../node/log/file-system.js', import.meta.url).href;
 const OVERLAY = 'an overlay backed by tmpfs';

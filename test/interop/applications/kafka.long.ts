@@ -10,8 +10,9 @@ import { SMALL_JVM } from '../../helpers/apache/apache.ts';
 import { KAFKA } from '../../helpers/apache/versions.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { PROGRAMS_DIR, withTempDir } from '../../helpers/interop/harness.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 import { failoverTest, killLeaderInBothRoles } from '../clients/leader-kills.ts';
 import { LOAD_TIMEOUT_MS, ProgramLoad } from '../clients/load.ts';
 

@@ -11,9 +11,10 @@ import { RegistryCaller } from '../../helpers/admin/registry.ts';
 import { ApacheEnsemble } from '../../helpers/apache/apache.ts';
 import { SteeringProxy } from '../../helpers/clients/steering-proxy.ts';
 import { interopTest, withEnsemble, withTempDir } from '../../helpers/interop/harness.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 import type { Target } from '../clients/leader-kills.ts';
 
 /** Includes Maven's downloads on the first run. */

@@ -7,7 +7,8 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { PATRONI, PATRONICTL, postgresBinDir } from '../../helpers/interop/software.ts';
-import { claimPorts, Program, until } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 
 const PASSWORD = 'of-this-test-only';
 /** The maximum session timeout with a tick of 500 ms. */

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { connect } from '../../../node/library/index.ts';
-import { claimPorts, type Program, until } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { type Program, until } from '../../helpers/system/processes.ts';
 import {
   killLeaders,
   newLines,

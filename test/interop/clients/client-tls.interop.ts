@@ -12,8 +12,9 @@ import {
   withEnsemble,
   withTempDir,
 } from '../../helpers/interop/harness.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { claimPorts, Program, run } from '../../helpers/system/processes.ts';
+import { Program, run } from '../../helpers/system/processes.ts';
 import { createCertificates } from '../../helpers/tls/certificates.ts';
 import { assertStoresAgree, encodeName, randomName, STORES_DIR } from '../../helpers/tls/stores.ts';
 

@@ -30,10 +30,11 @@ import {
 } from '../../helpers/clients/client-tree.ts';
 import { interopTest, withEnsemble, withTempDir } from '../../helpers/interop/harness.ts';
 import { SERVLET_API } from '../../helpers/interop/software.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { MAIN } from '../../helpers/servers/server-home.ts';
-import { claimPorts, run, until } from '../../helpers/system/processes.ts';
+import { run, until } from '../../helpers/system/processes.ts';
 import { computeShape, isKnownDifference } from './admin-server-shapes.ts';
 
 const JETTY = ['server', 'servlet', 'util', 'util-ajax', 'http', 'io', 'security'];

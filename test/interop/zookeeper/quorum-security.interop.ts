@@ -5,7 +5,7 @@ import path from 'node:path';
 import { assertEitherKindLeads, withSecuredMix } from '../../helpers/apache/secured-mixed.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { interopTest, withEnsemble, withTempDir } from '../../helpers/interop/harness.ts';
-import { RawSocket } from '../../helpers/net/ports.ts';
+import { RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { saslLines, stageLines } from '../../helpers/servers/secured-ensemble.ts';

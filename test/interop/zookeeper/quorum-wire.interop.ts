@@ -29,7 +29,7 @@ import { JuteWriter } from '../../../node/jute/writer.ts';
 import { ElectionPort } from '../../../node/net/peer/election-port.ts';
 import { QuorumPort } from '../../../node/net/peer/quorum-port.ts';
 import { ApacheEnsemble, apacheUnavailableReason } from '../../helpers/apache/apache.ts';
-import { eventually, RawSocket, RecordingLog } from '../../helpers/net/ports.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import {
   createSnapshotSource,
   READ_ACL,
@@ -37,7 +37,9 @@ import {
   SESSION,
   znode,
 } from '../../helpers/net/quorum-samples.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { RawSocket } from '../../helpers/net/raw-sockets.ts';
+import { eventually, until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const skip = apacheUnavailableReason() ?? false;
 const TIMEOUT_MS = 60_000;

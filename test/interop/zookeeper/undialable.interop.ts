@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { ApacheEnsemble } from '../../helpers/apache/apache.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 import type { ServerLine } from '../../helpers/servers/ensemble.ts';
 import { claimMembers, PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
 
 interopTest('ZooKeeper leads instead of an undialable Picket server', ['zookeeper'], async () => {
   const [closedPort = 0] = await claimPorts(1);

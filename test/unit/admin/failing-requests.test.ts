@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PrometheusPort } from '../../../node/admin/prometheus.ts';
 import { LEADER } from '../../helpers/admin/server-view.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 test('a scrape that cannot read the view gets status 500, and the next one works', async (t) => {
   const log = new RecordingLog();

@@ -5,7 +5,7 @@ import { PrometheusPort } from '../../../node/admin/prometheus.ts';
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import { Summary } from '../../../node/metrics/summary.ts';
 import { FOLLOWER, LEADER } from '../../helpers/admin/server-view.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const openPorts: PrometheusPort[] = [];
 

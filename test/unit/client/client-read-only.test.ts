@@ -10,8 +10,9 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import { FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
-import { ManualTimers } from '../../helpers/net/ports.ts';
-import { claimPorts, until } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 /** Adds a timeout, so that a promise that never settles cannot hang the run. */
 function test(name: string, body: () => Promise<void>): void {

@@ -6,7 +6,9 @@ import { Announcer } from '../../../firmware-host/host/announcer.ts';
 import type { ServerSpec } from '../../../node/config/peer-config.ts';
 import { decodeGasp } from '../../../node/net/peer/gasp-port.ts';
 import { systemNetwork } from '../../../node/net/system-network.ts';
-import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const KEY = Buffer.from('a secret of sixteen bytes or more');
 const INCARNATIONS = new Map([

@@ -24,8 +24,10 @@ import {
   NEW_KEY,
   OLD_KEY,
 } from '../../helpers/net/cluster-keys.ts';
-import { eventually, RawServer, RawSocket, RecordingLog } from '../../helpers/net/ports.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const KEY = Buffer.from('a key that only these hosts have');
 const OFF: PowerCommand = { deed: 'off', sid: 3, forMs: 60_000, isNow: true, anyway: null };

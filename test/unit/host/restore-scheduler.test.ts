@@ -6,8 +6,10 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { Confirmations } from '../../../firmware-host/host/power/confirmations.ts';
 import { RestoreScheduler } from '../../../firmware-host/host/power/restore-scheduler.ts';
-import { ManualTimers, RecordingLog, runIterations } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { runIterations } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const MINUTE_MS = 60_000;
 

@@ -10,8 +10,9 @@ import { createLivenessProbe } from '../../../firmware-host/host/power/liveness-
 import { shutDown } from '../../../firmware-host/host/power/shut-down.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
-import { eventually, RawServer, RecordingLog } from '../../helpers/net/ports.ts';
-import { Program } from '../../helpers/system/processes.ts';
+import { RawServer } from '../../helpers/net/raw-sockets.ts';
+import { eventually, Program } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 /**
  * Returns the result, its text and the number of server stops. Without `poweroff`, there is no

@@ -24,8 +24,9 @@ import type { BoardProbeResult } from '../../../firmware-host/host/power/switch-
 import { POWER_TIMEOUTS, pause } from '../../../firmware-host/host/power/switch-context.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
-import { RecordingLog, runIterations } from '../../helpers/net/ports.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { runIterations } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 /** The time from power-on until the server responds. */
 const BOOT_MS = 1000;

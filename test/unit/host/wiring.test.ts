@@ -14,8 +14,9 @@ import type { PeerConfig } from '../../../node/config/peer-config.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { FakeSupervisor } from '../../helpers/boards/fake-supervisor.ts';
 import { NO_SOCAT, SerialCable } from '../../helpers/boards/serial-cable.ts';
-import { ManualClock, RecordingLog } from '../../helpers/net/ports.ts';
+import { ManualClock } from '../../helpers/sim/manual-clock.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const POWER = 'picket.power.3=tasmota,url=http://plug3';
 

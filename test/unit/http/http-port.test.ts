@@ -21,8 +21,10 @@ import {
   SUPER_LOGIN,
   withLogin,
 } from '../../helpers/admin/admin-port.ts';
-import { eventually, ManualTimers, RawSocket, RecordingLog } from '../../helpers/net/ports.ts';
-import { until } from '../../helpers/system/processes.ts';
+import { RawSocket } from '../../helpers/net/raw-sockets.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually, until } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const ANA = 'ana:pão com: queijo';
 const NODE_FETCH = { 'accept-language': '*', 'sec-fetch-mode': 'cors', 'user-agent': 'node' };

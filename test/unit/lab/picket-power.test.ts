@@ -13,8 +13,9 @@ import { type PowerCliAction, runPower } from '../../../node/cli/power/power-com
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import { type Launch, runPicketPower } from '../../../node/lab/boards/real/picket-power.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
-import { eventually, RecordingLog } from '../../helpers/net/ports.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 /** Whether the lab runs the command again after this output of `picket power --json`. */
 async function isRetried(action: PowerCliAction, refusal: object): Promise<boolean> {

@@ -22,9 +22,10 @@ import { parseMntr } from '../../helpers/admin/four-letter.ts';
 import { LEADER } from '../../helpers/admin/server-view.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 import { FakeBoardSource } from '../../helpers/boards/fake-board.ts';
-import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 import { codesIn, rowsOf } from '../../helpers/repository/pages.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const ROOT = new URL('../../../../', import.meta.url);
 

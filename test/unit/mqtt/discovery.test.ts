@@ -6,7 +6,8 @@ import { Discovery } from '../../../node/mqtt/home-assistant/discovery.ts';
 import { BRIDGE_LIMITS as limits } from '../../../node/mqtt/limits.ts';
 import type { Outbox } from '../../../node/mqtt/outbox.ts';
 import { board, ensemble } from '../../helpers/boards/board-views.ts';
-import { ManualClock, RecordingLog } from '../../helpers/net/ports.ts';
+import { ManualClock } from '../../helpers/sim/manual-clock.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 test('a device is listed even if its batch never finishes', () => {
   const clock = new ManualClock();

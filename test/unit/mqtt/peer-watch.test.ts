@@ -5,7 +5,7 @@ import type { BoardView, EnsembleView } from '../../../node/core/boards/board-re
 import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
 import { PeerWatch } from '../../../node/mqtt/peer-watch.ts';
 import { board, ensemble, UNKNOWN_BOARD } from '../../helpers/boards/board-views.ts';
-import { ManualClock } from '../../helpers/net/ports.ts';
+import { ManualClock } from '../../helpers/sim/manual-clock.ts';
 
 const { offlineGraceMs, backoffMaxMs } = BRIDGE_LIMITS;
 const FOLLOWING = { state: 'following', sid: 3, health: 'sound' };

@@ -5,8 +5,8 @@ import { performance } from 'node:perf_hooks';
 import { test } from 'node:test';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { type ClockUnderTest, clockContract } from '../../contract/clock-contract.ts';
-import { eventually } from '../../helpers/net/ports.ts';
 import { VirtualClock, VirtualTime } from '../../helpers/sim/virtual-time.ts';
+import { eventually } from '../../helpers/system/processes.ts';
 import { Crystal, SimClock } from '../../sim/world/sim-clock.ts';
 import { SimMachine } from '../../sim/world/sim-machine.ts';
 

@@ -8,7 +8,7 @@ import type { EnsembleReport } from '../../../node/jute/ensemble-report.ts';
 import { EnsembleProbe } from '../../../node/net/peer/ensemble-probe.ts';
 import { systemNetwork } from '../../../node/net/system-network.ts';
 import { clusterKey, NEW_KEY, OLD_KEY, ROTATION_PAIRS } from '../../helpers/net/cluster-keys.ts';
-import { ManualTimers } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 
 const ensemble = { id: 'a'.repeat(16), isSettled: true, epoch: 1, previousIds: ['b'.repeat(16)] };
 

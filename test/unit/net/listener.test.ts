@@ -13,14 +13,11 @@ import {
   systemResolver,
 } from '../../../node/net/names.ts';
 import { bindUdp } from '../../../node/net/system-network.ts';
-import {
-  eventually,
-  ManualTimers,
-  RawServer,
-  RawSocket,
-  RecordingLog,
-} from '../../helpers/net/ports.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import { RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const HOST = 'pi.localhost';
 const ipv6SkipReason = (await systemResolver.isOwn('::1')) ? false : 'needs ::1';

@@ -5,7 +5,7 @@ import {
   HANDSHAKES_MAX,
   PendingHandshakes,
 } from '../../../node/net/peer/security/pending-handshakes.ts';
-import { ManualTimers } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 
 test('a flood from one address evicts only its own handshakes, and stale ones', () => {
   const timers = new ManualTimers();

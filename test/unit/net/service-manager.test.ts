@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ServiceManager } from '../../../node/net/local/service-manager.ts';
-import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { NotifySocket, notifySkipReason } from '../../helpers/system/notify-socket.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const skip = notifySkipReason() ?? false;
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { EventLog } from '../../../node/admin/events/event-log.ts';
 import { systemTimers } from '../../../node/net/system-clock.ts';
 import { createQuotaWarner } from '../../../node/proposals/quota-warnings.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 test('the public event list in the web UI omits the path of an exceeded quota', () => {
   const events = new EventLog();

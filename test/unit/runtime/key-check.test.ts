@@ -4,7 +4,8 @@ import type { ClusterKey } from '../../../node/core/boards/key-forms.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { KeyCheck } from '../../../node/runtime/key-check.ts';
 import { clusterKey, NEW_KEY, OLD_KEY, ROTATION_PAIRS } from '../../helpers/net/cluster-keys.ts';
-import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 import { learnerInfo } from '../../helpers/zab/zab-driver.ts';
 
 function createKeyCheck(key: string | ClusterKey): KeyCheck {

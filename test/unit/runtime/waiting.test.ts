@@ -9,8 +9,8 @@ import { createQuotaWarner } from '../../../node/proposals/quota-warnings.ts';
 import { SlowFlushMonitor } from '../../../node/runtime/waiting/slow-flushes.ts';
 import { WaitMonitor } from '../../../node/runtime/waiting/wait-monitor.ts';
 import type { WaitingPeer } from '../../../node/runtime/waiting/wait-reason.ts';
-import { RecordingLog } from '../../helpers/net/ports.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const verifier = new MajorityVerifier({ version: 0, participants: [1, 2, 3], observers: [] });
 const servers = [1, 2, 3].map((sid): ServerSpec => {

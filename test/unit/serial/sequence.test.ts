@@ -6,7 +6,9 @@ import { test } from 'node:test';
 import { encodeFrame } from '../../../firmware-host/serial/frames.ts';
 import { encodeHello } from '../../../firmware-host/serial/messages.ts';
 import { SupervisorLink } from '../../../firmware-host/serial/supervisor-link.ts';
-import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually } from '../../helpers/system/processes.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 test('the host agent of server 0 skips sequence number 0, as in unsolicited reports', async () => {
   const sent: Uint8Array[] = [];

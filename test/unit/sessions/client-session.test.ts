@@ -12,7 +12,7 @@ import { writeGetChildrenReply, writePathReply } from '../../../node/jute/replie
 import { Xid } from '../../../node/jute/xids.ts';
 import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
 import { childNames } from '../../helpers/net/jute.ts';
-import { claimPorts } from '../../helpers/system/processes.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
 
 /** Adds a timeout, so that a promise that never settles fails its test instead of hanging. */
 function test(name: string, body: () => Promise<void>): void {

@@ -9,7 +9,8 @@ import {
   type InProcessClient,
   InProcessClients,
 } from '../../../node/sessions/in-process-clients.ts';
-import { ManualTimers, runIterations } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { runIterations } from '../../helpers/system/processes.ts';
 
 const IDLE_MS = 5 * 60_000;
 const MAX = 4;

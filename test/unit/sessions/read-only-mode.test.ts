@@ -9,7 +9,8 @@ import { type ConnectRequest, PASSWORD_BYTES } from '../../../node/jute/connect.
 import { findRefusalReason } from '../../../node/sessions/handshake.ts';
 import { ReadOnlyMode } from '../../../node/sessions/reads/read-only-mode.ts';
 import { isRefusedReadOnly } from '../../../node/sessions/reads/read-only-service.ts';
-import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 function createMode(tickTimeMs: number, isTreeCommitted = true) {
   const timers = new ManualTimers();

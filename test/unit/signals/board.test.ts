@@ -10,7 +10,8 @@ import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { HostReadings } from '../../../firmware-host/signals/sources/host-readings.ts';
 import { type BoardKind, BoardTree, POE_HAT, UPS } from '../../helpers/boards/board-tree.ts';
-import { eventually, ManualTimers } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { eventually } from '../../helpers/system/processes.ts';
 
 const trees: BoardTree[] = [];
 afterEach(() => {

@@ -12,7 +12,8 @@ import {
   formatDays,
 } from '../../../firmware-host/signals/flash-wear.ts';
 import { OsDisk, writtenBytes } from '../../../node/log/os-disk.ts';
-import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const CARD: FlashDevice = {
   name: 'mmcblk0',

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { HandshakeQueue } from '../../../node/tls/handshake-queue.ts';
-import { ManualTimers, runIterations } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { runIterations } from '../../helpers/system/processes.ts';
 
 it('handshakes start one per iteration, a few at a time, and slow ones give way', async () => {
   const timers = new ManualTimers();

@@ -9,7 +9,8 @@ import * as x509 from '@peculiar/x509';
 import { UNLIMITED } from '../../../node/cli/certs/issue.ts';
 import { dialTls } from '../../../node/tls/dial.ts';
 import { subjectName } from '../../../node/tls/names.ts';
-import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
+import { RecordingLog } from '../../helpers/system/recording-log.ts';
 import { createCertificates, EXPIRED, validDays } from '../../helpers/tls/certificates.ts';
 import {
   credentialsOf,

@@ -18,9 +18,10 @@ import {
 import { connectClient } from '../../../helpers/clients/client-tree.ts';
 import { softwareMissing } from '../../../helpers/interop/software.ts';
 import { startMosquitto } from '../../../helpers/mqtt/mqtt.ts';
+import { claimPorts } from '../../../helpers/net/ports.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../../helpers/servers/picket.ts';
 import { MAIN } from '../../../helpers/servers/server-home.ts';
-import { claimPorts, run, until } from '../../../helpers/system/processes.ts';
+import { run, until } from '../../../helpers/system/processes.ts';
 import { createTestAuthority, validDays } from '../../../helpers/tls/certificates.ts';
 import { Prometheus } from './prometheus.ts';
 import { ALERT_NAMES, DASHBOARD, DASHBOARD_QUERIES } from './rules.ts';

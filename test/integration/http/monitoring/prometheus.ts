@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { parse, stringify } from 'yaml';
+import { claimPorts } from '../../../helpers/net/ports.ts';
 import { readFile } from '../../../helpers/repository/source-files.ts';
-import { claimPorts, Program } from '../../../helpers/system/processes.ts';
+import { Program } from '../../../helpers/system/processes.ts';
 import { RULES } from './rules.ts';
 
 export interface Sample {

@@ -5,7 +5,8 @@ import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { connect } from '../../../../node/library/index.ts';
 import { pathOf } from '../../../helpers/clients/client-link.ts';
-import { claimPorts, run } from '../../../helpers/system/processes.ts';
+import { claimPorts } from '../../../helpers/net/ports.ts';
+import { run } from '../../../helpers/system/processes.ts';
 import { type Cases, eventually, expire, fails, next, whileCutOff } from './library-bench.ts';
 
 const LIBRARY_URL = new URL('../../../../node/library/index.js', import.meta.url);

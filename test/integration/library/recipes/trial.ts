@@ -6,10 +6,11 @@ import { errorMessage } from '../../../../node/core/system-error.ts';
 import { connect } from '../../../../node/library/index.ts';
 import { ApacheEnsemble } from '../../../helpers/apache/apache.ts';
 import { ClientLink } from '../../../helpers/clients/client-link.ts';
+import { claimPorts } from '../../../helpers/net/ports.ts';
 import type { Ensemble, ServerLine } from '../../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../../helpers/servers/picket.ts';
 import { QuorumProxy } from '../../../helpers/servers/quorum-proxy.ts';
-import { claimPorts, killOnExit, until } from '../../../helpers/system/processes.ts';
+import { killOnExit, until } from '../../../helpers/system/processes.ts';
 import { checkHolds, checkState } from './checkers.ts';
 import { type Command, LOCKS, type Message, SESSION_TIMEOUT_MS } from './history.ts';
 

@@ -5,7 +5,8 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Prng } from '../../../../node/core/prng.ts';
 import { MOSQUITTO_PROGRAM } from '../../../helpers/mqtt/mqtt.ts';
-import { claimPorts, Program } from '../../../helpers/system/processes.ts';
+import { claimPorts } from '../../../helpers/net/ports.ts';
+import { Program } from '../../../helpers/system/processes.ts';
 
 /** The longer outages outlast the replay buffer. */
 const OUTAGE_MS_MAX = 5000;

@@ -23,11 +23,12 @@ import {
   cleanups,
   connect,
 } from '../../../helpers/mqtt/mqtt-bridge.ts';
+import { claimPorts } from '../../../helpers/net/ports.ts';
 import { blocksOf } from '../../../helpers/repository/pages.ts';
 import { readFile } from '../../../helpers/repository/source-files.ts';
 import { awaitLeader } from '../../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../../helpers/servers/picket.ts';
-import { claimPorts, Program, until } from '../../../helpers/system/processes.ts';
+import { Program, until } from '../../../helpers/system/processes.ts';
 import { HomeAssistant, WAIT_MS } from './home-assistant.ts';
 
 const SIDS = [1, 2, 3];

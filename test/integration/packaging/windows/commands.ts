@@ -7,8 +7,9 @@ import path from 'node:path';
 import process from 'node:process';
 import { type TestContext, test } from 'node:test';
 import { serverReport } from '../../../helpers/admin/four-letter.ts';
+import { claimPorts } from '../../../helpers/net/ports.ts';
 import { REPO_DIR } from '../../../helpers/servers/picket.ts';
-import { claimPorts, until } from '../../../helpers/system/processes.ts';
+import { until } from '../../../helpers/system/processes.ts';
 
 const BIN = path.join(REPO_DIR, 'deploy/bin');
 const PICKET = [process.execPath, path.join(BIN, 'picket.js')];

@@ -12,8 +12,8 @@ import {
   FakeBoardSource,
   FakeFaultStore,
 } from '../../../helpers/boards/fake-board.ts';
-import { RecordingLog } from '../../../helpers/net/ports.ts';
 import { VirtualClock } from '../../../helpers/sim/virtual-time.ts';
+import { RecordingLog } from '../../../helpers/system/recording-log.ts';
 
 class Fixture {
   readonly clock = new VirtualClock();
