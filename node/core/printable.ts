@@ -25,6 +25,11 @@ export function printableLines(text: string): string {
   });
 }
 
+/** Replaces every invisible character with `?`. Unlike escaping, this never lengthens the text. */
+export function replaceControlCharacters(text: string): string {
+  return text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
+}
+
 export function escapeChar(char: string): string {
   return NAMED_ESCAPES[char] ?? `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

@@ -1,4 +1,5 @@
 /** Explains why the next election cannot rely on a voter that follows the current leader. */
+import { replaceControlCharacters } from '../printable.ts';
 import type { QuorumVerifier } from '../zab/quorum-verifier.ts';
 import { formatVoters, parseVoterList, type VoterList, voterListOf } from '../zab/voter-list.ts';
 import { formatServers } from './domains.ts';
@@ -77,5 +78,5 @@ export function parseFailedDials(value: unknown): FailedDial[] {
 /** Makes untrusted text safe to print; empty if it is not text. */
 export function parseReason(value: unknown): string {
   if (typeof value !== 'string') return '';
-  return value.slice(0, REASON_CHARS_MAX).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
+  return replaceControlCharacters(value.slice(0, REASON_CHARS_MAX));
 }
