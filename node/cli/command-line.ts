@@ -14,7 +14,7 @@ import { addBackupCommands } from './backup/backup-options.ts';
 import type { BenchOptions } from './bench/bench-command.ts';
 import type { BoardCommandOptions } from './board/board-command.ts';
 import { addCertsCommand } from './certs/certs-options.ts';
-import { durationParser } from './common/duration.ts';
+import { durationOption, durationParser } from './common/duration.ts';
 import { wholeNumber } from './common/whole-number.ts';
 import {
   addConnectionOptions,
@@ -264,7 +264,7 @@ function addBenchOptions(command: Command): Command {
     .option('--connections <n>', 'total number of connections', wholeNumber(1, 10_000), 16)
     .option('--outstanding <n>', 'requests in flight per connection', wholeNumber(1, 1000), 16)
     .option('--size <bytes>', 'data size per znode', wholeNumber(0, 1_000_000), 100)
-    .option('--duration <seconds>', 'measurement time per workload', wholeNumber(1, 86_400), 5)
+    .addOption(durationOption('--duration', 'measurement time per workload', '5s', 1000))
     .option(
       '--rate <n>',
       'send n requests per second regardless of responses; latency includes any send delay',

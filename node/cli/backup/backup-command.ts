@@ -31,7 +31,7 @@ export interface BackupOptions extends ConnectionOptions {
   readonly url?: string;
   readonly keep?: number;
   readonly allowSameDisk: boolean;
-  /** In seconds. */
+  /** In milliseconds. */
   readonly wait: number;
   readonly record: boolean;
   readonly json: boolean;
@@ -57,7 +57,7 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
       const problem = '--keep applies to a directory, not to a named file';
       throw new ToolError(ExitCode.invalidInvocation, problem, 'Pass a directory');
     }
-    const backup = await retry(options.wait * 1000, () =>
+    const backup = await retry(options.wait, () =>
       downloadAndVerify(source, destination, progress),
     );
     progress.clear();

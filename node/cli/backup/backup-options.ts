@@ -1,7 +1,9 @@
 /** Defines `picket backup` and `picket restore`. */
+
 import type { Command } from 'commander';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { EPOCH_MAX } from '../../core/zxid.ts';
+import { durationOption } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import { connectionOptions } from '../connection/connection-options.ts';
 import type { BackupOptions } from './backup-command.ts';
@@ -28,7 +30,7 @@ export function addBackupCommands(program: Command, setExitCode: (exitCode: numb
       wholeNumber(1, 100_000),
     )
     .option('--allow-same-disk', "accept a destination on the data's own file system", false)
-    .option('--wait <seconds>', 'retry while the server is unavailable', wholeNumber(0, 86_400), 0)
+    .addOption(durationOption('--wait', 'retry while the server is unavailable', '0s', 0))
     .option('--no-record', "leave the server's backup metric unchanged, for a temporary copy")
     .option('--json', 'print the result as JSON', false)
     .option('--url <url>', 'download from this AdminServer, such as https://board1:8080');

@@ -32,6 +32,7 @@ export interface BenchOptions extends ConnectionOptions {
   readonly connections: number;
   readonly outstanding: number;
   readonly size: number;
+  /** In milliseconds. */
   readonly duration: number;
   /** Requests per second; unlimited by default. */
   readonly rate?: number;
@@ -144,8 +145,7 @@ function buildWorkloadSettings(
   options: BenchOptions,
   servers: readonly Endpoint[],
 ): Omit<WorkloadSettings, 'workload'> {
-  const { connections, outstanding, size, duration, rate } = options;
-  const durationMs = duration * 1000;
+  const { connections, outstanding, size, duration: durationMs, rate } = options;
   return {
     servers,
     connections,

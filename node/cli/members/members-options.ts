@@ -1,14 +1,12 @@
 /** Defines `picket members` and its subcommands. */
 import { type Command, Option } from 'commander';
 import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
-import { durationParser } from '../common/duration.ts';
+import { durationOption, HOUR_MS } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import { addConnectionOptions, serverOption } from '../connection/connection-options.ts';
 import type { ChangeOptions, ChangeRequest } from './change-command.ts';
 import type { MembersOptions } from './members-command.ts';
 
-const WAIT_MS_DEFAULT = 120_000;
-const WAIT_MS_MAX = 3_600_000;
 const LINE = ['<line>', "the new server's line, such as server.4=board4:2888:3888"] as const;
 
 export function addMembersCommand(program: Command, setExitCode: (exitCode: number) => void): void {
@@ -32,10 +30,8 @@ export function addMembersCommand(program: Command, setExitCode: (exitCode: numb
     addConnectionOptions(members.command(name), ['board', 'tls', 'login'])
       .description(description)
       .addOption(serverOption('any servers of the ensemble').env('PICKET_SERVER'))
-      .option(
-        '--wait <time>',
-        'how long a new server may take to catch up (default: 2m)',
-        durationParser(1000, WAIT_MS_MAX),
+      .addOption(
+        durationOption('--wait', 'how long a new server may take to catch up', '2m', 1000, HOUR_MS),
       )
       .option(
         '--force',
@@ -46,9 +42,9 @@ export function addMembersCommand(program: Command, setExitCode: (exitCode: numb
         'after',
         `\nExample:\n  picket members ${name} ${example} --login-file super.txt`,
       );
-  const run = async (request: ChangeRequest, options: Partial<ChangeOptions>): Promise<void> => {
+  const run = async (request: ChangeRequest, options: ChangeOptions): Promise<void> => {
     const { runChange } = await import('./change-command.ts');
-    setExitCode(await runChange(request, { wait: WAIT_MS_DEFAULT, force: false, ...options }));
+    setExitCode(await runChange(request, options));
   };
   const sid = ['<id>', 'the server id', wholeNumber(0, APACHE_SID_MAX)] as const;
   const line = 'server.4=board4:2888:3888';

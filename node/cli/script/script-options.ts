@@ -1,7 +1,9 @@
 /** Command-line definition of the commands for shell scripts. */
+
 import process from 'node:process';
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { Command } from 'commander';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { durationOption, durationParser, HOUR_MS } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import { addConnectionOptions, serverOption } from '../connection/connection-options.ts';
 import type { ElectOptions, LockOptions } from './lock-command.ts';
@@ -9,8 +11,7 @@ import type { WatchOptions } from './watch-command.ts';
 import type { ListOptions, RemoveOptions, SetOptions, ZnodeOptions } from './znode-command.ts';
 
 const VERSION = wholeNumber(0, 2 ** 31 - 1);
-const UNIT_SECONDS: Readonly<Record<string, number>> = { m: 60, h: 3600 };
-const SECONDS_MAX = 7 * 24 * 3600;
+const WEEK_MS = 7 * 24 * HOUR_MS;
 
 export function addScriptCommands(program: Command, setExitCode: (exitCode: number) => void): void {
   const add = (name: string, description: string, example: string): Command =>
@@ -25,14 +26,20 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
     );
   const addZnodeCommand = (...args: Parameters<typeof add>): Command =>
     add(...args)
-      .addOption(timeOption('--timeout <time>', 'how long to wait for a server', 0.1, 5))
+      .addOption(durationOption('--timeout', 'how long to wait for a server', '5s', 100, WEEK_MS))
       .option('--json', 'print the result as JSON', false);
   const addLockCommand = (...args: Parameters<typeof add>): Command =>
     addLongRunningOptions(add(...args))
       .usage('[options] <path> -- <command...>')
       .option('--id <text>', 'identifies this contender to others (default: the host name)')
       .addOption(
-        timeOption('--session-timeout <time>', 'how long until a failed holder is replaced', 1, 10),
+        durationOption(
+          '--session-timeout',
+          'how long until a failed holder is replaced',
+          '10s',
+          1000,
+          WEEK_MS,
+        ),
       )
       .option('--foreground', 'let the command use the terminal', false)
       .option(
@@ -99,7 +106,11 @@ export function addScriptCommands(program: Command, setExitCode: (exitCode: numb
     .argument('<command...>', 'the command and its arguments')
     .option('-s, --shared', 'share the lock with other --shared holders', false)
     .option('-n, --nonblock', 'fail instead of waiting', false)
-    .option('-w, --wait <time>', 'fail after waiting this long (default: no limit)', timeParser(0))
+    .option(
+      '-w, --wait <time>',
+      'fail after waiting this long (default: no limit)',
+      durationParser(0, WEEK_MS),
+    )
     .option(
       '-E, --conflict-exit-code <n>',
       'exit code if the lock was not obtained',
@@ -144,22 +155,4 @@ function requireSeparator(self: Command): void {
   if (self.args.length - 1 > wordsAfter) {
     self.error(`error: put -- before the command: picket ${self.name()} PATH -- COMMAND`);
   }
-}
-
-function timeOption(flags: string, description: string, min: number, seconds: number): Option {
-  return new Option(flags, description)
-    .argParser(timeParser(min))
-    .default(seconds * 1000, `${seconds}s`);
-}
-
-/** Parses to milliseconds. As in flock, a number without a unit means seconds. */
-function timeParser(secondsMin: number): (text: string) => number {
-  return (text) => {
-    const [, count, unit = ''] = /^(\d*\.?\d+)([smh]?)$/.exec(text) ?? [];
-    const seconds = Number(count) * (UNIT_SECONDS[unit] ?? 1);
-    if (seconds >= secondsMin && seconds <= SECONDS_MAX) return Math.ceil(seconds * 1000);
-    throw new InvalidArgumentError(
-      `It must be a time from ${secondsMin}s to ${SECONDS_MAX / 3600}h, such as 2.5, 30s or 10m.`,
-    );
-  };
 }

@@ -96,7 +96,7 @@ for (const [argv, message] of [
   [['bench', '--server', 'a:b:c'], /more than one colon/],
   [['spare'], /missing required argument 'board'/],
   [['power', 'toggle', '2'], /Allowed choices are status, off, on, cycle/],
-  [['power', 'off', '2', '--for', '10'], /must be a duration from 5s to 24h, such as 30s/],
+  [['power', 'off', '2', '--for', '4'], /must be a duration from 5s to 24h, such as 30s/],
   [['power', 'off', '2', '--for', '25h'], /must be a duration from 5s to 24h/],
   [['power', 'off', '2', '--config', '/nowhere/zoo.cfg'], /zoo\.cfg: cannot be read/],
   [['cli', '-nosuch'], /unknown option -nosuch/],
