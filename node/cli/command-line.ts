@@ -136,7 +136,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
     .addHelpText('after', '\nExample:\n  picket setting /etc/picket/zoo.cfg dataDir clientPort')
     .action(async (file: string, keys: string[]) => {
       const { runSetting } = await import('./check/setting-command.ts');
-      setExitCode(runSetting(file, keys));
+      setExitCode(await runSetting(file, keys));
     });
 
   addCertsCommand(program, setExitCode);

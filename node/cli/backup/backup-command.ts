@@ -16,9 +16,11 @@ import { detectVolatileStorage } from '../../log/file-system.ts';
 import { resolvePicketDirectories } from '../../offline/config-directories.ts';
 import type { PicketDirectories } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Progress } from '../common/progress.ts';
+import { CommandError } from '../common/command-error.ts';
+import type { Progress } from '../common/progress.ts';
+import { warn } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { runTool, ToolError } from '../storage/tool-errors.ts';
+import { runTool } from '../storage/tool-errors.ts';
 import { findExpired, nextName } from './backup-names.ts';
 import { type BackupSource, UnavailableError } from './backup-source.ts';
 import { describeBackup } from './backup-text.ts';
@@ -49,13 +51,12 @@ interface Backup {
 const RETRY_MS = { first: 250, max: 30_000 };
 
 export function runBackup(destinationPath: string, options: BackupOptions): Promise<number> {
-  const progress = new Progress();
-  return runTool(progress, async () => {
+  return runTool('backup', async (progress) => {
     const { source, data } = await openSource(options);
     const destination = new Destination(destinationPath, data, options.allowSameDisk);
     if (options.keep !== undefined && destination.fileName !== null) {
       const problem = '--keep applies to a directory, not to a named file';
-      throw new ToolError(ExitCode.invalidInvocation, problem, 'Pass a directory');
+      throw new CommandError(problem, ExitCode.invalidInvocation, 'Pass a directory');
     }
     const backup = await retry(options.wait, () =>
       downloadAndVerify(source, destination, progress),
@@ -76,10 +77,6 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
     process.stdout.write((options.json ? formatJson : formatReport)(backup, deleted));
     return ExitCode.ok;
   });
-}
-
-function warn(message: string): void {
-  process.stderr.write(`warning: ${printable(message)}\n`);
 }
 
 /**
@@ -130,7 +127,7 @@ async function downloadAndVerify(
   } catch (error) {
     if (errorCode(error) === '') throw error;
     const problem = `cannot write the backup to ${directory}: ${errorMessage(error)}`;
-    throw new ToolError(ExitCode.snapshotIo, problem, 'Check its permissions and its disk');
+    throw new CommandError(problem, ExitCode.snapshotIo, 'Check its permissions and its disk');
   } finally {
     unfinished?.close();
   }

@@ -1,5 +1,4 @@
 /** Defines `picket backup` and `picket restore`. */
-
 import type { Command } from 'commander';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { EPOCH_MAX } from '../../core/zxid.ts';

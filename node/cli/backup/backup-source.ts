@@ -1,6 +1,6 @@
 /** The interface between `picket backup` and its transports: the local socket and HTTP. */
 import type { ExitCode } from '../../runtime/exit-codes.ts';
-import { ToolError } from '../storage/tool-errors.ts';
+import { CommandError } from '../common/command-error.ts';
 
 /** Both methods may throw, which ends the download. */
 export interface BackupSink {
@@ -19,8 +19,8 @@ export interface BackupSource {
 export const IDLE_TIMEOUT_MS = 120_000;
 
 /** A transient failure, for example during an election. `--wait` retries these. */
-export class UnavailableError extends ToolError {
+export class UnavailableError extends CommandError {
   constructor(exitCode: ExitCode, problem: string, remedy = 'No backup was written') {
-    super(exitCode, problem, remedy);
+    super(problem, exitCode, remedy);
   }
 }

@@ -8,7 +8,7 @@ import {
   snapshotDirectoryOf,
 } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { ToolError } from '../storage/tool-errors.ts';
+import { CommandError } from '../common/command-error.ts';
 import { BACKUP_SUFFIX } from './backup-names.ts';
 
 const MIB = 1024 * 1024;
@@ -23,7 +23,7 @@ export class Destination {
   readonly fileName: string | null;
   private readonly isOnDataDisk: boolean;
 
-  /** `data` are the directories of this board's server, if it has one. Throws ToolError. */
+  /** `data` are the directories of this board's server, if it has one. Throws CommandError. */
   constructor(destination: string, data: PicketDirectories | null, allowsSameDisk: boolean) {
     if (destination === '')
       throw invalid('the destination is empty', 'Name a directory for the backups');
@@ -65,17 +65,17 @@ export class Destination {
     if (bavail * bsize >= remainingBytes + reserveBytes) return;
     const size = (bytes: number): string =>
       bytes < MIB ? `${Math.ceil(bytes / 1024)} KiB` : `${(bytes / MIB).toFixed(1)} MiB`;
-    throw new ToolError(
-      ExitCode.snapshotIo,
+    throw new CommandError(
       `${this.directory} has ${size(bavail * bsize)} free, but the backup needs ` +
         `${size(remainingBytes)} and must leave ${size(reserveBytes)}`,
+      ExitCode.snapshotIo,
       'Free up space. Old backups are deleted only after a new one is verified',
     );
   }
 }
 
-function invalid(problem: string, remedy: string): ToolError {
-  return new ToolError(ExitCode.invalidInvocation, problem, remedy);
+function invalid(problem: string, remedy: string): CommandError {
+  return new CommandError(problem, ExitCode.invalidInvocation, remedy);
 }
 
 function statIfExists(file: string): fs.Stats | undefined {

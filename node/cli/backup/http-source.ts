@@ -5,11 +5,10 @@ import { connectTls, type TlsOptions } from '../../client/tls-socket.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { isLoopback } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
 import { readLoginFile } from '../connection/client-logins.ts';
-import { SettingsError } from '../connection/client-properties.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveClientTls } from '../connection/target.ts';
-import { ToolError } from '../storage/tool-errors.ts';
 import {
   type BackupSink,
   type BackupSource,
@@ -20,7 +19,7 @@ import {
 const REFUSAL_CHARS_MAX = 4096;
 const NETWORK_ERROR = /^E(CONNREFUSED|HOSTUNREACH|NETUNREACH|NOTFOUND|AI_AGAIN|TIMEDOUT)$/;
 
-/** Rejects with a ToolError if the URL or the credentials are unusable. */
+/** Rejects with a CommandError if the URL or the credentials are unusable. */
 export async function openHttpSource(
   text: string,
   options: ConnectionOptions,
@@ -41,22 +40,22 @@ export async function openHttpSource(
         : 'x509';
     return { download: (sink) => download(url, tls, authorization, sink) };
   } catch (error) {
-    if (!(error instanceof SettingsError)) throw error;
-    throw new ToolError(ExitCode.invalidInvocation, error.message, 'No backup was written');
+    if (!(error instanceof CommandError)) throw error;
+    throw new CommandError(error.message, ExitCode.invalidInvocation, 'No backup was written');
   }
 }
 
 function parseUrl(text: string): URL {
   // Check this first: the error below quotes the URL, which would reveal the password.
   if (text.includes('@'))
-    throw new ToolError(
-      ExitCode.invalidInvocation,
+    throw new CommandError(
       '--url must not contain credentials',
+      ExitCode.invalidInvocation,
       'Use --login-file',
     );
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) {
     const remedy = "Give the AdminServer's address, such as https://board1:8080";
-    throw new ToolError(ExitCode.invalidInvocation, `--url is ${JSON.stringify(text)}`, remedy);
+    throw new CommandError(`--url is ${JSON.stringify(text)}`, ExitCode.invalidInvocation, remedy);
   }
   const url = new URL(text);
   const commandUrl = url.pathname.replace(/(\/snapshot)?\/?$/, '') || '/commands';
@@ -81,7 +80,7 @@ async function download(
   socket.setTimeout(IDLE_TIMEOUT_MS, () => {
     socket.destroy(Object.assign(new Error('it does not respond'), { code: 'ETIMEDOUT' }));
   });
-  const unreachable = (error: unknown): ToolError =>
+  const unreachable = (error: unknown): CommandError =>
     new UnavailableError(
       ExitCode.unreachable,
       `cannot download from ${url.origin}: ${errorMessage(error) || errorCode(error)}`,
@@ -94,7 +93,7 @@ async function download(
       http.get(options, resolve).on('error', (error) => {
         if (!attempt || NETWORK_ERROR.test(errorCode(error))) return reject(unreachable(error));
         const problem = `TLS with ${url.origin} failed: ${attempt.explain(error)}`;
-        reject(new ToolError(ExitCode.denied, problem, 'No backup was written'));
+        reject(new CommandError(problem, ExitCode.denied, 'No backup was written'));
       });
     });
     const { statusCode, headers } = response;
@@ -108,7 +107,7 @@ async function download(
   }
 }
 
-async function readRefusal({ origin }: URL, response: IncomingMessage): Promise<ToolError> {
+async function readRefusal({ origin }: URL, response: IncomingMessage): Promise<CommandError> {
   let body = '';
   for await (const chunk of response.setEncoding('utf8')) {
     body += chunk;
@@ -119,8 +118,8 @@ async function readRefusal({ origin }: URL, response: IncomingMessage): Promise<
   const problem = `${origin} answered with status ${status}: ${reason}`;
   if (status === 401 || status === 403) {
     const remedy = 'Check --login-file or --cert-file, or take the backup on the board';
-    return new ToolError(ExitCode.denied, problem, remedy);
+    return new CommandError(problem, ExitCode.denied, remedy);
   }
   if (status === 429 || status === 503) return new UnavailableError(ExitCode.rejected, problem);
-  return new ToolError(ExitCode.rejected, problem, 'Check that --url names an AdminServer');
+  return new CommandError(problem, ExitCode.rejected, 'Check that --url names an AdminServer');
 }

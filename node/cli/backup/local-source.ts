@@ -9,7 +9,7 @@ import {
 import { type PingMessage, SERVER_SOCKET } from '../../net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../net/local/local-link.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { ToolError } from '../storage/tool-errors.ts';
+import { CommandError } from '../common/command-error.ts';
 import {
   type BackupSink,
   type BackupSource,
@@ -33,7 +33,7 @@ export class LocalSource implements BackupSource {
       if (reply === 'pong') {
         if (isAccepted) return false;
         const problem = 'the running server is a version without local backups';
-        throw new ToolError(ExitCode.unreachable, problem, 'Restart it to finish its upgrade');
+        throw new CommandError(problem, ExitCode.unreachable, 'Restart it to finish its upgrade');
       }
       if (reply.type === 'backupFailed')
         throw new UnavailableError(ExitCode.rejected, reply.reason);
@@ -61,7 +61,7 @@ export class LocalSource implements BackupSource {
     try {
       this.address ??= localAddress(this.dataDir, SERVER_SOCKET);
     } catch (error) {
-      return Promise.reject(this.toToolError(error));
+      return Promise.reject(this.toCommandError(error));
     }
     const socket = net.connect(this.address);
     return new Promise<void>((resolve, reject) => {
@@ -75,17 +75,17 @@ export class LocalSource implements BackupSource {
         }
       });
       socket.setTimeout(IDLE_TIMEOUT_MS, () => socket.destroy(new Error('it does not respond')));
-      socket.on('error', (error) => reject(this.toToolError(error)));
-      socket.on('close', () => reject(this.toToolError(new Error('it closed the connection'))));
+      socket.on('error', (error) => reject(this.toCommandError(error)));
+      socket.on('close', () => reject(this.toCommandError(new Error('it closed the connection'))));
       for (const request of requests) link.send(request);
     }).finally(() => socket.destroy());
   }
 
-  private toToolError(error: unknown): ToolError {
+  private toCommandError(error: unknown): CommandError {
     const code = errorCode(error);
     if (code === 'EACCES') {
       const problem = `permission denied for the server's socket in ${this.dataDir}`;
-      return new ToolError(ExitCode.denied, problem, "Use sudo, or the server's user");
+      return new CommandError(problem, ExitCode.denied, "Use sudo, or the server's user");
     }
     if (code === 'ENOENT' || code === 'ECONNREFUSED') {
       const remedy = 'Start it, or name its zoo.cfg with --config';

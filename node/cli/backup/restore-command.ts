@@ -26,10 +26,12 @@ import { StorageError } from '../../log/errors.ts';
 import { isFile } from '../../offline/config-directories.ts';
 import { readFormerData } from '../../offline/former-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Progress } from '../common/progress.ts';
+import { CommandError } from '../common/command-error.ts';
+import type { Progress } from '../common/progress.ts';
+import { warn } from '../common/report.ts';
 import { describeReconfiguration } from '../storage/import-command.ts';
 import { predictStartAfter } from '../storage/start-prediction.ts';
-import { runTool, ToolError } from '../storage/tool-errors.ts';
+import { runTool } from '../storage/tool-errors.ts';
 import { listBackups } from './backup-names.ts';
 import { describeBackup } from './backup-text.ts';
 import { checkTarget, replaceData } from './restore-target.ts';
@@ -52,8 +54,7 @@ This board has no data from after the backup. If the ensemble has been restored 
 then, repeat this command with --min-epoch: see docs/backup.md, "Fencing tokens".`;
 
 export function runRestore(source: string, options: RestoreOptions): Promise<number> {
-  const progress = new Progress();
-  return runTool(progress, async () => {
+  return runTool('restore', async (progress) => {
     requireReadable(source);
     if (fs.statSync(source).isDirectory()) {
       await showLastBackups(source, progress);
@@ -118,12 +119,8 @@ function print(text: string): void {
   process.stdout.write(`${printableLines(text)}\n`);
 }
 
-function warn(message: string): void {
-  process.stderr.write(`warning: ${printable(message)}\n`);
-}
-
-function invocationError(problem: string, remedy: string): ToolError {
-  return new ToolError(ExitCode.invalidInvocation, problem, remedy);
+function invocationError(problem: string, remedy: string): CommandError {
+  return new CommandError(problem, ExitCode.invalidInvocation, remedy);
 }
 
 function requireReadable(file: string): void {
@@ -131,7 +128,7 @@ function requireReadable(file: string): void {
     fs.accessSync(file, fs.constants.R_OK);
   } catch (error) {
     if (errorCode(error) === 'EACCES')
-      throw new ToolError(ExitCode.denied, `permission denied for ${file}`, 'Use sudo');
+      throw new CommandError(`permission denied for ${file}`, ExitCode.denied, 'Use sudo');
     if (!['ENOENT', 'ENOTDIR'].includes(errorCode(error))) throw error;
     throw invocationError(`${file} does not exist`, 'Name a backup file by its full name');
   }
@@ -167,8 +164,9 @@ async function showLastBackups(directory: string, progress: Progress): Promise<v
       print('');
       shownIds.add(ensembleId);
     } catch (error) {
-      const isDenied = error instanceof ToolError && error.exitCode === ExitCode.denied;
-      if (isDenied || !(error instanceof StorageError)) throw error;
+      const isDenied = error instanceof CommandError && error.exitCode === ExitCode.denied;
+      const isKnown = error instanceof StorageError || error instanceof CommandError;
+      if (isDenied || !isKnown) throw error;
       warn(error.problem);
     }
   }

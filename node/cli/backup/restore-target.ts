@@ -19,9 +19,9 @@ import {
 } from '../../offline/picket-data.ts';
 import { type InitialState, writePicketData } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
 import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 import { isLinkOrMount, lockAndSetAside } from '../storage/set-aside-command.ts';
-import { ToolError } from '../storage/tool-errors.ts';
 
 /** Changes nothing. Resolves to warnings, or rejects with the reason to refuse the restore. */
 export async function checkTarget(config: PeerConfig): Promise<string[]> {
@@ -36,7 +36,7 @@ export async function checkTarget(config: PeerConfig): Promise<string[]> {
     const remedy =
       'Run picket set-aside, then remove the link or unmount the disk. To keep using that disk, ' +
       'point dataDir or dataLogDir at it';
-    throw new ToolError(ExitCode.dataDir, problem, remedy);
+    throw new CommandError(problem, ExitCode.dataDir, remedy);
   }
   if (config.mode === 'standalone') return [];
   // Either the stored address of a server or the one in zoo.cfg may be outdated, so try both.
@@ -103,9 +103,9 @@ async function checkOtherServers(
   const isServing = results.some(({ isOnline }) => isOnline !== null);
   if (isServing || 2 * running.length > servers.length) {
     const state = isServing ? 'the ensemble is serving' : 'most servers are running';
-    throw new ToolError(
-      ExitCode.rejected,
+    throw new CommandError(
       `${state}, and restoring one member could lose acknowledged writes`,
+      ExitCode.rejected,
       'To restore the whole ensemble, stop all servers first. To repair only this server, run ' +
         'picket set-aside and start it',
     );

@@ -7,7 +7,7 @@ import { errorCode } from '../../core/system-error.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { TargetExistsError } from '../../offline/staging.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { ToolError } from '../storage/tool-errors.ts';
+import { CommandError } from '../common/command-error.ts';
 import type { BackupSink } from './backup-source.ts';
 import type { Destination } from './destination.ts';
 
@@ -38,9 +38,9 @@ export class UnfinishedFile implements BackupSink {
     for (const signal of SIGNALS) process.once(signal, this.onSignal);
     if (process.platform === 'win32' || (fs.fstatSync(this.fd).mode & 0o077) === 0) return;
     this.close();
-    throw new ToolError(
-      ExitCode.invalidInvocation,
+    throw new CommandError(
       `the file system of ${directory} would let other users read the backup`,
+      ExitCode.invalidInvocation,
       'Mount it with umask=077 (FAT, exFAT) or file_mode=0600 (SMB)',
     );
   }

@@ -5,12 +5,13 @@
 
 import { formatHostPort } from '../../client/connect-string.ts';
 import type { Endpoint } from '../../client/transport.ts';
-import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { systemTimers } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify, runCommand } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveTargetOrReport, type Target } from '../connection/target.ts';
+import { resolveCommandTarget, type Target } from '../connection/target.ts';
 import { picketInvocation } from '../invocation.ts';
 import { queryRefusalReason } from '../refusal-reason.ts';
 import {
@@ -40,28 +41,26 @@ export interface BenchOptions extends ConnectionOptions {
 }
 
 /** Resolves to the exit code. `names` selects the workloads; an empty list selects all. */
-export async function runBench(names: readonly string[], options: BenchOptions): Promise<number> {
-  const unknownName = names.find((name) => !isWorkload(name));
-  if (unknownName !== undefined) {
-    printError(
-      `unknown workload '${unknownName}'; choose from ${Object.keys(WORKLOADS).join(', ')}`,
-    );
-    return ExitCode.invalidInvocation;
-  }
-  const target = await resolveTargetOrReport('bench', options, { opensSession: true });
-  if (target === undefined) return ExitCode.invalidInvocation;
-  const workloads = (names.length === 0 ? Object.keys(WORKLOADS) : names).filter(isWorkload);
-  const controller = new AbortController();
-  const stop = (): void => controller.abort();
-  for (const signal of SIGNALS) process.once(signal, stop);
-  try {
-    return await measureAll(workloads, target, options, controller.signal);
-  } catch (error) {
-    printError(errorMessage(error));
-    return ExitCode.unexpected;
-  } finally {
-    for (const signal of SIGNALS) process.off(signal, stop);
-  }
+export function runBench(names: readonly string[], options: BenchOptions): Promise<number> {
+  return runCommand('bench', async () => {
+    const unknownName = names.find((name) => !isWorkload(name));
+    if (unknownName !== undefined) {
+      const known = Object.keys(WORKLOADS).join(', ');
+      throw new CommandError(`unknown workload '${unknownName}'; choose from ${known}`);
+    }
+    const target = await resolveCommandTarget('bench', options, { opensSession: true });
+    const workloads = (names.length === 0 ? Object.keys(WORKLOADS) : names).filter(isWorkload);
+    const controller = new AbortController();
+    const stop = (): void => controller.abort();
+    for (const signal of SIGNALS) process.once(signal, stop);
+    try {
+      return await measureAll(workloads, target, options, controller.signal);
+    } catch (error) {
+      throw new CommandError(errorMessage(error), ExitCode.unexpected);
+    } finally {
+      for (const signal of SIGNALS) process.off(signal, stop);
+    }
+  });
 }
 
 async function measureAll(
@@ -74,7 +73,7 @@ async function measureAll(
   const reasons = await Promise.all(hosts.map(probeServer));
   const servers = hosts.filter((host, index) => {
     const [name, reason] = [formatHostPort(host), reasons[index] ?? null];
-    if (reason !== null) printError(`skipping ${name}: ${reason.replace(`${name}: `, '')}`);
+    if (reason !== null) notify('bench', `skipping ${name}: ${reason.replace(`${name}: `, '')}`);
     return reason === null;
   });
   if (servers.length === 0) throw new Error(`no server of ${server} accepts a session`);
@@ -105,12 +104,13 @@ async function measureAll(
     await tree.remove().catch((error: Error) => {
       const shell = `${picketInvocation()} cli -server ${names.join(',')}`;
       const removeCommand = `${shell} deleteall ${tree.root}`;
-      printError(
+      notify(
+        'bench',
         `${error.message}; to remove the remaining benchmark znodes, run: ${removeCommand}`,
       );
     });
   }
-  for (const caveat of measurements.map(findCaveat)) if (caveat !== null) printError(caveat);
+  for (const caveat of measurements.map(findCaveat)) if (caveat !== null) notify('bench', caveat);
   if (options.json) process.stdout.write(`${formatResultsJson(names, settings, measurements)}\n`);
   if (abortSignal.aborted) return ExitCode.ok;
   return measurements.some(({ result }) => result.latency.count === 0)
@@ -159,10 +159,6 @@ function buildWorkloadSettings(
 
 function isWorkload(name: string): name is Workload {
   return Object.hasOwn(WORKLOADS, name);
-}
-
-function printError(text: string): void {
-  process.stderr.write(`picket bench: ${printableLines(text)}\n`);
 }
 
 /** Prints a line that the next call overwrites. */

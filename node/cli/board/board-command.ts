@@ -7,7 +7,6 @@ import process from 'node:process';
 import { readHardwareInfo } from '../../../firmware-host/host/sensors/read-facts.ts';
 import { runProgram } from '../../../firmware-host/host/sensors/run-program.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
-import { ConfigError } from '../../config/config-error.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
@@ -15,7 +14,8 @@ import { errorMessage } from '../../core/system-error.ts';
 import { clearBoardFaults, type Fault } from '../../runtime/board/fault-store.ts';
 import { overrideHint } from '../../runtime/board/rejoin-backoff.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { withPicketInvocation } from '../invocation.ts';
+import { CommandError } from '../common/command-error.ts';
+import { runCommand } from '../common/report.ts';
 import { inspectBoard } from './board-inspection.ts';
 import { formatBoardReport } from './board-text.ts';
 
@@ -32,12 +32,12 @@ const EXIT_CODES: Readonly<Record<Health, ExitCode>> = {
 };
 
 /** Resolves to the exit code. `file` is a zoo.cfg with the fault rules and journal directory. */
-export async function runBoard(
+export function runBoard(
   file: string | undefined,
   { json, clear }: BoardCommandOptions,
 ): Promise<number> {
-  if (clear) return clearFaults();
-  try {
+  return runCommand('board', async () => {
+    if (clear) return clearFaults();
     const config = file === undefined ? undefined : loadConfigFile(file).config;
     const report = await inspectBoard({
       rules: config?.faults ?? DEFAULT_FAULT_RULES,
@@ -49,11 +49,7 @@ export async function runBoard(
     const text = json ? JSON.stringify(report, null, 2) : formatBoardReport(report).join('\n');
     process.stdout.write(`${text}\n`);
     return EXIT_CODES[report.health];
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    process.stderr.write(`${withPicketInvocation(error.message)}\n`);
-    return ExitCode.invalidInvocation;
-  }
+  });
 }
 
 function clearFaults(): number {
@@ -61,10 +57,8 @@ function clearFaults(): number {
   try {
     faults = clearBoardFaults();
   } catch (error) {
-    process.stderr.write(
-      `cannot remove a fault record: ${errorMessage(error)}; try again with sudo\n`,
-    );
-    return ExitCode.unexpected;
+    const problem = `cannot remove a fault record: ${errorMessage(error)}`;
+    throw new CommandError(`${problem}; try again with sudo`, ExitCode.unexpected);
   }
   const lines = faults.map(({ reason }) => printable(`cleared: ${reason}`));
   if (faults.length === 0) lines.push('no server on this board has halted for a fault');

@@ -4,7 +4,7 @@
  * issues the certificates. The public file lists the trusted generations, newest first.
  */
 import type { X509Certificate } from 'node:crypto';
-import { CertsError } from './certs-error.ts';
+import { CommandError } from '../common/command-error.ts';
 import {
   type CertsDirectory,
   PRIVATE_FOLDER,
@@ -38,7 +38,7 @@ export class Authority {
     this.#trusted = parseCertificates(text ?? '');
     if (text !== undefined && this.#trusted.length === 0) {
       const remedy = 'restore it, or delete it to trust only the current CA';
-      throw new CertsError(`${directory.path(trustFile(role))} is damaged; ${remedy}`);
+      throw new CommandError(`${directory.path(trustFile(role))} is damaged; ${remedy}`);
     }
   }
 
@@ -63,7 +63,7 @@ export class Authority {
       published?.raw.equals(this.#read(number)?.certificate.raw ?? Buffer.of()) ?? true;
     if (newest !== undefined && this.#read(newest) && this.#numbers.some(hasKey)) return;
     const folder = this.#directory.path(PRIVATE_FOLDER);
-    throw new CertsError(
+    throw new CommandError(
       `the key of the ${this.#role} CA is missing or damaged in ${folder}; restore that folder ` +
         `from a backup, or replace the CA with --new-ca ${this.#role}`,
     );
@@ -79,7 +79,7 @@ export class Authority {
     // Read the file back, because a concurrent run may have created it first.
     const current = this.#read(number);
     if (current === undefined) {
-      throw new CertsError(`${this.#directory.path(this.#file(number))} cannot be read back`);
+      throw new CommandError(`${this.#directory.path(this.#file(number))} cannot be read back`);
     }
     const { certificate } = current;
     this.#publish([certificate, ...this.#trusted.filter((it) => !it.raw.equals(certificate.raw))]);

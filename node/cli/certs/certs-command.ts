@@ -5,7 +5,6 @@
 import { X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import process from 'node:process';
-import { ConfigError } from '../../config/config-error.ts';
 import { TextFileError } from '../../config/text-file.ts';
 import { formatVolatileStorage } from '../../core/boards/board-format.ts';
 import { isExpiring } from '../../core/certificate-expiry.ts';
@@ -13,8 +12,9 @@ import { printable } from '../../core/printable.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { detectVolatileStorage } from '../../log/file-system.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { runCommand, warn } from '../common/report.ts';
 import { Authority } from './authority.ts';
-import { CertsError } from './certs-error.ts';
 import {
   type CertsReport,
   type Change,
@@ -49,25 +49,22 @@ export interface CertsOptions extends HolderOptions {
   readonly json: boolean;
 }
 
-export async function runCerts(root: string, options: CertsOptions): Promise<number> {
-  try {
+export function runCerts(root: string, options: CertsOptions): Promise<number> {
+  const work = async (): Promise<number> => {
     const report = await updateCertificates(root, options);
     const lines = options.json
       ? [JSON.stringify(report, null, 2)]
       : certsLines(report).map(printable);
     process.stdout.write(`${lines.join('\n')}\n`);
     const storage = detectVolatileStorage(root);
-    if (storage !== null)
-      process.stderr.write(`warning: ${printable(formatVolatileStorage(root, storage))}\n`);
+    if (storage !== null) warn(formatVolatileStorage(root, storage));
     return ExitCode.ok;
-  } catch (error) {
-    const isRefusal = [CertsError, ConfigError, TextFileError].some((it) => error instanceof it);
-    if (!isRefusal && !/^E[A-Z]+$/.test(errorCode(error))) throw error;
-    const remedy = isRefusal ? '' : '; specify a directory that this user can write to';
-    const lines = error instanceof ConfigError ? error.message.split('\n') : [errorMessage(error)];
-    for (const line of lines) process.stderr.write(`picket certs: ${printable(line)}${remedy}\n`);
-    return isRefusal ? ExitCode.invalidInvocation : ExitCode.dataDir;
-  }
+  };
+  return runCommand('certs', work, (error) => {
+    if (error instanceof TextFileError || !/^E[A-Z]+$/.test(errorCode(error))) return undefined;
+    const remedy = 'specify a directory that this user can write to';
+    return new CommandError(`${errorMessage(error)}; ${remedy}`, ExitCode.dataDir);
+  });
 }
 
 export async function updateCertificates(
@@ -75,7 +72,7 @@ export async function updateCertificates(
   options: Partial<CertsOptions>,
   nowMs = Date.now(),
 ): Promise<CertsReport> {
-  if (root === '') throw new CertsError('the directory name is empty');
+  if (root === '') throw new CommandError('the directory name is empty');
   const directory = new CertsDirectory(root);
   const authorities = {
     board: new Authority(directory, 'board'),
@@ -93,7 +90,7 @@ export async function updateCertificates(
   // A withdrawn holder that this run also names is kept and gets a new key, e.g. after a theft.
   const holders = all.filter((it) => it.isNamed || !withdrawn.includes(it));
   if (all.length === 0 && authorities.board.known.length === 0) {
-    throw new CertsError(`${root} has no certificates; add --board, --client or --config`);
+    throw new CommandError(`${root} has no certificates; add --board, --client or --config`);
   }
   const isAnyNamed = holders.some(({ isNamed }) => isNamed);
   const plans = holders.map((holder) => {
@@ -102,7 +99,9 @@ export async function updateCertificates(
   });
   if (nowMs < PLAUSIBLE_SINCE_MS && plans.some((it) => it.validity !== UNLIMITED)) {
     const date = new Date(nowMs).toISOString().slice(0, 10);
-    throw new CertsError(`the date is ${date}; certificates with a lifetime need a correct clock`);
+    throw new CommandError(
+      `the date is ${date}; certificates with a lifetime need a correct clock`,
+    );
   }
 
   const issuers = {
@@ -146,7 +145,7 @@ function findWithdrawn(holders: readonly Holder[], name: string): Holder {
   const holder = holders.find((it) => it.name === name.normalize('NFC'));
   if (holder !== undefined) return holder;
   const remedy = 'if its file was deleted, use --new-ca board or --new-ca client';
-  throw new CertsError(`--withdraw "${name}": there is no such certificate; ${remedy}`);
+  throw new CommandError(`--withdraw "${name}": there is no such certificate; ${remedy}`);
 }
 
 function rejectUnrecognizedKeyStore(
@@ -156,7 +155,7 @@ function rejectUnrecognizedKeyStore(
   const file = directory.path(keyStoreFile(role, name));
   if (existing !== undefined || !fs.existsSync(file)) return;
   const remedy = 'move it away to have a new one issued';
-  throw new CertsError(`${file} is damaged, or was not issued here for this name; ${remedy}`);
+  throw new CommandError(`${file} is damaged, or was not issued here for this name; ${remedy}`);
 }
 
 /** Decides whether to issue a certificate, and for which period. */

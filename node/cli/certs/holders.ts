@@ -3,7 +3,7 @@ import type { X509Certificate } from 'node:crypto';
 import { ConfigError } from '../../config/config-error.ts';
 import { readConfig, readConfigText } from '../../config/load-config.ts';
 import { isMembershipKey } from '../../config/membership.ts';
-import { CertsError } from './certs-error.ts';
+import { CommandError } from '../common/command-error.ts';
 import {
   type CertsDirectory,
   keyStoreFile,
@@ -85,7 +85,7 @@ function findOrAdd(holders: Holder[], role: Role, name: string): Holder {
   const found = holders.find((it) => it.name.toLowerCase() === name.toLowerCase());
   if (found !== undefined && (found.role !== role || found.name !== name)) {
     const problem = `there is a ${found.role} named "${found.name}"`;
-    throw new CertsError(`--${role} "${name}": ${problem}; choose another name`);
+    throw new CommandError(`--${role} "${name}": ${problem}; choose another name`);
   }
   const hosts = role === 'board' ? expandHosts(name, []) : [];
   const holder = found ?? { role, name, hosts, isNamed: true };
@@ -102,7 +102,7 @@ function readServerHosts(file: string): string[] {
   );
   if (problems.length > 0) throw new ConfigError(problems);
   if (config.servers.length === 0) {
-    throw new CertsError(`--config ${file}: it has no server lines; name the board with --board`);
+    throw new CommandError(`--config ${file}: it has no server lines; name the board with --board`);
   }
   return config.servers.map(({ sid, host }) => parseHost(host, `${file}: server.${sid}`));
 }

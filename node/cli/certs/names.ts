@@ -1,7 +1,7 @@
 /** Validates the names of certificates, and derives the hosts that a board's certificate lists. */
 import net from 'node:net';
 import { domainToASCII } from 'node:url';
-import { CertsError } from './certs-error.ts';
+import { CommandError } from '../common/command-error.ts';
 
 /** X.509's limit for a common name. */
 const NAME_BYTES_MAX = 64;
@@ -15,7 +15,7 @@ export const LOOPBACK_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1
 export function parseName(text: string, option: string): string {
   const name = text.normalize('NFC');
   const refuse = (rule: string): never => {
-    throw new CertsError(`${option} "${text.slice(0, 2 * NAME_BYTES_MAX)}": a name ${rule}`);
+    throw new CommandError(`${option} "${text.slice(0, 2 * NAME_BYTES_MAX)}": a name ${rule}`);
   };
   if (name === '' || Buffer.byteLength(name) > NAME_BYTES_MAX) {
     refuse(`must have 1 to ${NAME_BYTES_MAX} bytes`);
@@ -32,7 +32,7 @@ export function parseHost(text: string, option: string): string {
   const host = normalizeHost(text);
   if (host !== undefined) return host;
   const example = 'such as board1.local or 192.168.1.11, without a port';
-  throw new CertsError(`${option}: "${text}" must be a host name or an IP address, ${example}`);
+  throw new CommandError(`${option}: "${text}" must be a host name or an IP address, ${example}`);
 }
 
 /** Adds the short and the mDNS form of each host name, and the loopback hosts. */
@@ -44,7 +44,7 @@ export function expandHosts(name: string, hosts: readonly string[]): string[] {
   });
   const unique = [...new Set([...all, ...LOOPBACK_HOSTS])];
   if (unique.length <= HOSTS_MAX) return unique;
-  throw new CertsError(`--board ${name}: a certificate can list at most ${HOSTS_MAX} hosts`);
+  throw new CommandError(`--board ${name}: a certificate can list at most ${HOSTS_MAX} hosts`);
 }
 
 function normalizeHost(text: string): string | undefined {

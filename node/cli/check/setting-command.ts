@@ -6,12 +6,13 @@
  */
 import process from 'node:process';
 import { Findings, Settings } from '../../config/settings.ts';
-import { readTextFile, TextFileError } from '../../config/text-file.ts';
+import { readTextFile } from '../../config/text-file.ts';
 import { printable } from '../../core/printable.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { runCommand } from '../common/report.ts';
 
-export function runSetting(file: string, keys: readonly string[]): number {
-  try {
+export function runSetting(file: string, keys: readonly string[]): Promise<number> {
+  return runCommand('setting', () => {
     const settings = new Settings(file, readTextFile(file).text, new Findings());
     for (const key of keys) {
       const value = settings.text(key) ?? '';
@@ -19,9 +20,5 @@ export function runSetting(file: string, keys: readonly string[]): number {
       process.stdout.write(`${isRaw ? value : printable(value)}\n`);
     }
     return ExitCode.ok;
-  } catch (error) {
-    if (!(error instanceof TextFileError)) throw error;
-    process.stderr.write(`${printable(error.message)}\n`);
-    return ExitCode.invalidInvocation;
-  }
+  });
 }

@@ -7,7 +7,7 @@ import { readTls, type TlsConfig } from '../../config/keys/tls-keys.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { Findings, Settings } from '../../config/settings.ts';
 import { readTextFile, TextFileError } from '../../config/text-file.ts';
-import { SettingsError } from './client-properties.ts';
+import { CommandError } from '../common/command-error.ts';
 
 export interface BoardAccess {
   readonly file: string;
@@ -31,7 +31,7 @@ export function boardAccessOf(config: PeerConfig): BoardAccess {
 
 /**
  * Reads only the keys that a client needs, because other keys may name files that this user cannot
- * read. Throws SettingsError.
+ * read. Throws CommandError.
  */
 export async function readBoardAccess(file: string): Promise<BoardAccess> {
   const settings = readSettings(file);
@@ -52,7 +52,7 @@ export async function findSecureBoard(file: string): Promise<BoardAccess | undef
     if (!fs.existsSync(file) || !readSettings(file).text('secureClientPort')) return undefined;
     return await readBoardAccess(file);
   } catch (error) {
-    if (error instanceof SettingsError) return undefined;
+    if (error instanceof CommandError) return undefined;
     throw error;
   }
 }
@@ -61,7 +61,7 @@ function readSettings(file: string): Settings {
   try {
     return new Settings(file, readTextFile(file).text, new Findings());
   } catch (error) {
-    throw error instanceof TextFileError ? new SettingsError(error.message) : error;
+    throw error instanceof TextFileError ? new CommandError(error.message) : error;
   }
 }
 
@@ -71,7 +71,7 @@ async function loadBoardAccess(file: string): Promise<BoardAccess> {
     return boardAccessOf(loadLocalConfig(file));
   } catch (error) {
     const isFileError = error instanceof ConfigError || error instanceof PermissionDeniedError;
-    throw isFileError ? new SettingsError(error.message) : error;
+    throw isFileError ? new CommandError(error.message) : error;
   }
 }
 

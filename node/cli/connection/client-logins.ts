@@ -2,9 +2,9 @@
 import type { UserPassword } from '../../client/login.ts';
 import { JaasError, readJaasFile } from '../../config/jaas.ts';
 import { readSecret, SecretFileError } from '../../config/secret-file.ts';
-import { SettingsError } from './client-properties.ts';
+import { CommandError } from '../common/command-error.ts';
 
-/** `flag` is the option that names the file. Throws SettingsError. */
+/** `flag` is the option that names the file. Throws CommandError. */
 export function readLoginFile(
   flag: string,
   file: string,
@@ -16,11 +16,11 @@ export function readLoginFile(
     if (warning !== undefined) warn(`${file} ${warning}`);
     const [, user, password] = /^([^:]+):(.*)$/s.exec(text) ?? [];
     if (user !== undefined && password !== undefined) return { user, password };
-    throw new SettingsError(`${flag}: the first line of ${file} must be user:password`);
+    throw new CommandError(`${flag}: the first line of ${file} must be user:password`);
   } catch (error) {
     if (!(error instanceof SecretFileError)) throw error;
     const looksLikeLogin = error.code === 'ENOENT' && /^[^/\\]+:(?!\\)/.test(file);
-    throw new SettingsError(
+    throw new CommandError(
       looksLikeLogin ? `${flag}: no such file; give a file, not the login itself` : error.message,
     );
   }
@@ -28,7 +28,7 @@ export function readLoginFile(
 
 /**
  * With `isOptional`, a missing section is not an error, because the file may be meant for servers
- * only. Throws SettingsError.
+ * only. Throws CommandError.
  */
 export function readJaasLogin(
   file: string,
@@ -41,6 +41,6 @@ export function readJaasLogin(
     const { username, password } = jaas.login(section);
     return { user: username, password };
   } catch (error) {
-    throw error instanceof JaasError ? new SettingsError(error.message) : error;
+    throw error instanceof JaasError ? new CommandError(error.message) : error;
   }
 }

@@ -1,11 +1,7 @@
 /** The properties of ZooKeeper's Java client, from a file and from `-Dname=value` flags. */
 import { parseProperties } from '../../config/properties.ts';
 import { readTextFile, TextFileError } from '../../config/text-file.ts';
-
-/** Invalid connection settings. The message names the option or key, and the remedy. */
-export class SettingsError extends Error {
-  override readonly name = 'SettingsError';
-}
+import { CommandError } from '../common/command-error.ts';
 
 /** Only the Java client needs these keys, for TLS or SASL. They are not reported as unused. */
 const JAVA_ONLY = ['clientCnxnSocket', 'fips-mode'];
@@ -17,7 +13,7 @@ export class ClientProperties {
   /** The file's keys that have not been read yet, each with the label that a warning prints. */
   readonly #unused = new Map<string, string>();
 
-  /** As in Java, the file overrides the flags. Throws SettingsError. */
+  /** As in Java, the file overrides the flags. Throws CommandError. */
   constructor(file: string | undefined, javaFlags = '') {
     for (const flag of javaFlags.split(/\s+/)) {
       const [, key, value = ''] = /^-D([^=]+)=(.*)$/.exec(flag) ?? [];
@@ -27,12 +23,12 @@ export class ClientProperties {
     const text = readText(file);
     if (KEY_STORE_PATTERN.test(text)) {
       const remedy = 'for a key store or certificate, use --cert-file or --ca-file';
-      throw new SettingsError(`${file} is not a properties file; ${remedy}`);
+      throw new CommandError(`${file} is not a properties file; ${remedy}`);
     }
     const { entries, problems } = parseProperties(text);
     const [problem] = problems;
     if (problem !== undefined)
-      throw new SettingsError(`${file}:${problem.line}: ${problem.message}`);
+      throw new CommandError(`${file}:${problem.line}: ${problem.message}`);
     for (const { key, value, line } of entries) {
       this.#values.set(shortKey(key), value);
       // Print only names that look like properties: if the user gave the wrong file, a line may be
@@ -52,11 +48,10 @@ export class ClientProperties {
     return this.#values.get(shortKey(key)) || undefined;
   }
 
-  /** Throws SettingsError on a typo, which Java would read as false, silently turning TLS off. */
+  /** Throws CommandError on a typo, which Java would read as false, silently turning TLS off. */
   boolean(key: string, fallback: boolean): boolean {
     const text = this.text(key)?.toLowerCase() ?? String(fallback);
-    if (text !== 'true' && text !== 'false')
-      throw new SettingsError(`${key} must be true or false`);
+    if (text !== 'true' && text !== 'false') throw new CommandError(`${key} must be true or false`);
     return text === 'true';
   }
 }
@@ -70,6 +65,6 @@ function readText(file: string): string {
     return readTextFile(file).text;
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
-    throw new SettingsError(`the client configuration cannot be read: ${error.message}`);
+    throw new CommandError(`the client configuration cannot be read: ${error.message}`);
   }
 }

@@ -10,8 +10,9 @@ import type { TlsOptions, TlsSource } from '../../client/tls-socket.ts';
 import type { Dial, Endpoint } from '../../client/transport.ts';
 import { JAAS_FILE_KEY, jaasPath } from '../../config/keys/sasl-keys.ts';
 import { readTls } from '../../config/keys/tls-keys.ts';
-import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify } from '../common/report.ts';
 import {
   BOARD_CONFIG_DEFAULT,
   type BoardAccess,
@@ -19,7 +20,7 @@ import {
   readBoardAccess,
 } from './board-access.ts';
 import { readJaasLogin, readLoginFile } from './client-logins.ts';
-import { ClientProperties, SettingsError } from './client-properties.ts';
+import { ClientProperties } from './client-properties.ts';
 import type { ClientStores } from './client-tls.ts';
 import type { ConnectionOptions } from './connection-options.ts';
 import { SERVER_DEFAULT } from './default-server.ts';
@@ -47,7 +48,7 @@ const PREFIX = 'zookeeper.ssl.';
 const KEY_STORE = `${PREFIX}keyStore.location`;
 const TRUST_STORE = `${PREFIX}trustStore.location`;
 
-/** Rejects with a SettingsError. */
+/** Rejects with a CommandError. */
 export async function resolveTarget(
   options: ConnectionOptions,
   context: TargetContext,
@@ -77,24 +78,16 @@ export async function resolveTarget(
   return { server, hosts, dial, isSecure, logins };
 }
 
-/** Prints warnings and errors as `picket COMMAND`. Undefined if the settings are invalid. */
-export async function resolveTargetOrReport(
+/** Prints warnings as `picket COMMAND`. */
+export function resolveCommandTarget(
   command: string,
   options: ConnectionOptions,
   context: Omit<TargetContext, 'warn'>,
-): Promise<Target | undefined> {
-  const warn = (message: string): void => {
-    process.stderr.write(`picket ${command}: ${printable(message)}\n`);
-  };
-  try {
-    return await resolveTarget(options, { ...context, warn });
-  } catch (error) {
-    if (!(error instanceof SettingsError)) throw error;
-    return void warn(error.message);
-  }
+): Promise<Target> {
+  return resolveTarget(options, { ...context, warn: (message) => notify(command, message) });
 }
 
-/** For a connection that is not to a client port. Rejects with a SettingsError. */
+/** For a connection that is not to a client port. Rejects with a CommandError. */
 export async function resolveClientTls(options: ConnectionOptions): Promise<TlsOptions> {
   const properties = new ClientProperties(options.clientConfig || undefined, '');
   const source = await loadTls(selectStores(options, properties, undefined));
@@ -128,7 +121,7 @@ function defaultServer(board: BoardAccess | undefined, isSecure: boolean): strin
   // With port unification, the plain port takes TLS too.
   const address = (isSecure ? board.secure : undefined) ?? board.plain;
   if (address !== undefined) return formatHostPort(address);
-  throw new SettingsError(`${board.file} has no client port; set clientPort or secureClientPort`);
+  throw new CommandError(`${board.file} has no client port; set clientPort or secureClientPort`);
 }
 
 function selectStores(
@@ -166,12 +159,12 @@ async function loadTls(stores: ClientStores, warn?: TargetContext['warn']): Prom
     // given access to the server's key.
     const [problem] = tls.split('; ');
     const remedy = 'run this with sudo, or give --ca-file and --cert-file';
-    throw new SettingsError(`cannot use this board's certificate (${problem}); ${remedy}`);
+    throw new CommandError(`cannot use this board's certificate (${problem}); ${remedy}`);
   }
   const { keyStore, trustStore } = stores.storeNames;
   const message = tls.replace(KEY_STORE, keyStore).replace(TRUST_STORE, trustStore);
   const hint = tls.includes('.password') && message !== tls ? ' in a --client-config file' : '';
-  throw new SettingsError(message + hint);
+  throw new CommandError(message + hint);
 }
 
 function readLogins(
@@ -199,10 +192,10 @@ function readLogins(
 
 function parseHosts(server: string): readonly HostPort[] {
   // Check this first, because the syntax error would include the password.
-  if (/^[^/]*@/.test(server)) throw new SettingsError('--server takes no login; use --login-file');
+  if (/^[^/]*@/.test(server)) throw new CommandError('--server takes no login; use --login-file');
   try {
     return parseConnectString(server).hosts;
   } catch (error) {
-    throw new SettingsError(`--server: ${errorMessage(error)}`);
+    throw new CommandError(`--server: ${errorMessage(error)}`);
   }
 }

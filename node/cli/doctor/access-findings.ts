@@ -20,7 +20,7 @@ import { journalDirectoryOf, snapshotDirectoryOf } from '../../offline/picket-da
 import { keyStoreFiles } from '../../tls/stores/split-store.ts';
 import { isWorldReadable, listExposures } from '../check/exposures.ts';
 import { listTlsConfigs } from '../check/store-findings.ts';
-import { SettingsError } from '../connection/client-properties.ts';
+import { CommandError } from '../common/command-error.ts';
 import { type Finding, type Findings, finding } from './finding.ts';
 import { type LocalServer, nameOfUser, outputOf, type ServerUser, statOf } from './local-server.ts';
 
@@ -46,7 +46,7 @@ for (const [index, [file, mode]] of needs.entries()) {
 }
 process.stdout.write('done');`;
 
-/** Throws SettingsError unless this process runs as root or as the server's user. */
+/** Throws CommandError unless this process runs as root or as the server's user. */
 export function* accessFindings({ config, user, unit }: LocalServer): Findings {
   if (user === undefined || config.dataDir === '') return;
   const directories = [...new Set([config.dataDir, config.dataLogDir])];
@@ -170,7 +170,7 @@ function findDenied(checks: readonly AccessCheck[], user: ServerUser): AccessChe
   const ownUid = process.getuid?.();
   if (ownUid === user.uid) return checks.filter((it) => accessError(...it) === 'EACCES');
   if (ownUid !== 0) {
-    throw new SettingsError(`the server runs as user ${user.name}; run this with sudo`);
+    throw new CommandError(`the server runs as user ${user.name}; run this with sudo`);
   }
   const output = outputOf(process.execPath, '-e', AS_USER, JSON.stringify([user, checks]));
   if (output === '') return null;

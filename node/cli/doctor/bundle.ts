@@ -18,7 +18,7 @@ import { errorCode } from '../../core/system-error.ts';
 import { detectFileSystem } from '../../log/file-system.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../offline/picket-data.ts';
 import { readLocalHistory } from '../../server/fault-history.ts';
-import { SettingsError } from '../connection/client-properties.ts';
+import { CommandError } from '../common/command-error.ts';
 import { accessError } from './access-findings.ts';
 import type { Examination } from './examination.ts';
 import type { Finding } from './finding.ts';
@@ -47,21 +47,21 @@ const SHOWN_METRIC = anyOf(`zk_(avg|min|max)_(latency|fsynctime|election_time|jv
   zk_(learners|synced_followers)`);
 const DATA_FILE = /^(?:[0-9a-f]{16,32}\.\w{2,7}|myid|voters|ensemble|journal|snapshots|diverged)$/;
 
-/** Throws SettingsError. */
+/** Throws CommandError. */
 export function bundleFileName(option: string | true): string {
   const time = new Date().toISOString().replace(/[-:]|\..*/g, '');
   const file = option === true ? `picket-doctor-${time}.tar.gz` : option;
   if (!/\.(tar\.gz|tgz)$/.test(file)) {
     const remedy = 'name a .tar.gz file, and give the zoo.cfg before this option';
-    throw new SettingsError(`--bundle ${file}: ${remedy}`);
+    throw new CommandError(`--bundle ${file}: ${remedy}`);
   }
-  if (fs.existsSync(file)) throw new SettingsError(`--bundle: ${file} exists; choose another name`);
+  if (fs.existsSync(file)) throw new CommandError(`--bundle: ${file} exists; choose another name`);
   const code = accessError(path.dirname(file), fs.constants.W_OK);
   if (code !== '') throw writeError(file, code);
   return file;
 }
 
-/** Throws SettingsError. */
+/** Throws CommandError. */
 export async function writeBundle(file: string, { report, evidence }: Examination): Promise<void> {
   const config = evidence?.local.config;
   const directories = [path.resolve(report.file), config?.dataDir, config?.dataLogDir];
@@ -111,8 +111,8 @@ export function redactText(text: string, known: ReadonlyArray<string | undefined
   return kept.replace(/0x[0-9a-f]{11,}|\b\d{15,}\b/gi, HIDDEN);
 }
 
-function writeError(file: string, code: string): SettingsError {
-  return new SettingsError(`--bundle: cannot write ${file} (${code}); choose another directory`);
+function writeError(file: string, code: string): CommandError {
+  return new CommandError(`--bundle: cannot write ${file} (${code}); choose another directory`);
 }
 
 function redactFinding(it: Finding, redact: (text: string) => string): Finding {

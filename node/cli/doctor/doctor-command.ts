@@ -3,10 +3,9 @@
  * prints findings with remedies. It must never disturb a serving ensemble or change its files.
  */
 import process from 'node:process';
-import { printable } from '../../core/printable.ts';
 import { moveLookupsToChild } from '../../net/resolver-process.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { SettingsError } from '../connection/client-properties.ts';
+import { notify, runCommand } from '../common/report.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { bundleFileName, writeBundle } from './bundle.ts';
 import { type ExaminationOptions, examine } from './examination.ts';
@@ -23,10 +22,9 @@ export interface DoctorOptions extends ExaminationOptions {
  */
 const EXIT_DELAY_MS = 500;
 
-export async function runDoctor(file: string, options: DoctorOptions): Promise<number> {
+export function runDoctor(file: string, options: DoctorOptions): Promise<number> {
   moveLookupsToChild();
-  const printError = (text: string): unknown => process.stderr.write(`${printable(text)}\n`);
-  try {
+  return runCommand('doctor', async () => {
     const archive = options.bundle === undefined ? undefined : bundleFileName(options.bundle);
     const examination = await examine(file, options);
     const findings = examination.report.findings.map(({ remedy, ...it }) => {
@@ -41,14 +39,8 @@ export async function runDoctor(file: string, options: DoctorOptions): Promise<n
       await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
     }
     if (archive !== undefined) {
-      printError(`Wrote ${archive}. It contains host names; review it before you share it.`);
+      notify('doctor', `wrote ${archive}. It contains host names; review it before you share it.`);
     }
     return findings[0]?.severity === 'error' ? ExitCode.problemFound : ExitCode.ok;
-  } catch (error) {
-    if (!(error instanceof SettingsError)) throw error;
-    printError(`picket doctor: ${error.message}`);
-    return ExitCode.invalidInvocation;
-  } finally {
-    setTimeout(() => process.exit(), EXIT_DELAY_MS).unref();
-  }
+  }).finally(() => setTimeout(() => process.exit(), EXIT_DELAY_MS).unref());
 }

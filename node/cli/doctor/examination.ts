@@ -8,8 +8,8 @@ import { errorCode, errorMessage } from '../../core/system-error.ts';
 import type { PortState } from '../../ensemble/probe-port.ts';
 import { StorageError } from '../../log/errors.ts';
 import { checkConfig } from '../check/check-command.ts';
+import { CommandError } from '../common/command-error.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
-import { SettingsError } from '../connection/client-properties.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { packageVersion } from '../package-files.ts';
@@ -87,7 +87,7 @@ const SKIPS_FLUSH_TEST: ReadonlyMap<FindingCode, string> = new Map([
   ['data', 'the data has a problem'],
 ]);
 
-/** Throws SettingsError for an invalid option, or if the examination needs sudo. */
+/** Throws CommandError for an invalid option, or if the examination needs sudo. */
 export async function examine(file: string, options: ExaminationOptions): Promise<Examination> {
   const about = { version: packageVersion(), file };
   let checked: ConfigReadResult;
@@ -180,7 +180,7 @@ async function findEndpoints(
     const { hosts } = await resolveTarget({ ...options, server: undefined }, context);
     return { endpoint: hosts[0], extra, notes };
   } catch (error) {
-    if (!(error instanceof SettingsError)) throw error;
+    if (!(error instanceof CommandError)) throw error;
     warn(`no server was queried: ${error.message}`);
     return { endpoint: undefined, extra, notes };
   }

@@ -6,7 +6,7 @@ import process from 'node:process';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { KERNEL_LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
-import { SettingsError } from '../connection/client-properties.ts';
+import { CommandError } from '../common/command-error.ts';
 import { type Listener, listListeners, type ProcessInfo, readProcess } from './processes.ts';
 
 export interface LocalServer {
@@ -42,7 +42,7 @@ const UNIT_PROPERTIES =
   'ExecStart,User,ActiveState,UnitFileState,ExecMainCode,ExecMainStatus,Result,ProtectSystem,' +
   'StateDirectory,ReadWritePaths';
 
-/** Throws SettingsError if there is no user `userName`. */
+/** Throws CommandError if there is no user `userName`. */
 export function findLocalServer(
   { config, ownSid }: ConfigReadResult,
   userName: string | undefined,
@@ -102,7 +102,7 @@ function findUser(
   if (userName !== undefined) {
     const user = lookUpUser(userName, false);
     if (user !== undefined) return user;
-    throw new SettingsError(`--user: there is no user ${userName}; give a name or a number`);
+    throw new CommandError(`--user: there is no user ${userName}; give a name or a number`);
   }
   if (running !== undefined) {
     const { uid, gid, groups } = running;

@@ -6,7 +6,6 @@ import path from 'node:path';
 import process from 'node:process';
 import readline from 'node:readline';
 import { parseConnectString } from '../../client/connect-string.ts';
-import { TextFileError } from '../../config/text-file.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { BoardsError, type OperatorPrompt, type RealOptions } from '../../lab/boards/boards.ts';
@@ -24,8 +23,9 @@ import {
 } from '../../lab/scenario/read-scenario.ts';
 import type { Scenario } from '../../lab/scenario/scenario.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify, runCommand } from '../common/report.ts';
 import { formatTable } from '../common/table-lines.ts';
-import { SettingsError } from '../connection/client-properties.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { picketInvocation } from '../invocation.ts';
 import { PACKAGE_DIR, packageVersion } from '../package-files.ts';
@@ -41,7 +41,7 @@ const SCENARIO_DIR = path.join(PACKAGE_DIR, 'deploy/lab');
 /** Random seeds are kept short enough to read out to a class. */
 const SEED_LIMIT = 100_000;
 
-class ReportError extends Error {
+class ReportError extends CommandError {
   constructor(directory: string, cause: unknown) {
     super(
       `Cannot write a report to ${path.resolve(directory)} (${errorCode(cause)}); choose ` +
@@ -49,8 +49,6 @@ class ReportError extends Error {
     );
   }
 }
-
-const USER_ERRORS = [ScenarioError, TextFileError, BoardsError, ReportError, SettingsError];
 
 export function runList({ json }: { json: boolean }): Promise<number> {
   return runWithErrorReporting(() => {
@@ -84,7 +82,7 @@ export function runClean(): Promise<number> {
   return runWithErrorReporting(async () => {
     const { done, unresolved } = await cleanUp();
     for (const line of done) printLines(process.stdout, line);
-    for (const item of unresolved) printLines(process.stderr, `Not cleaned up: ${item}`);
+    for (const item of unresolved) notify('lab', `not cleaned up: ${item}`);
     if (done.length + unresolved.length === 0) printLines(process.stdout, 'Nothing to clean up.');
     return unresolved.length === 0 ? ExitCode.ok : ExitCode.unexpected;
   });
@@ -136,7 +134,7 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
 
 /** --power names the local board's zoo.cfg, which supplies the default certificate and login. */
 async function resolveAccess(options: LabRunOptions): Promise<RealOptions['access']> {
-  const warn = (message: string): void => printLines(process.stderr, message);
+  const warn = (message: string): void => notify('lab', message);
   const { power: config, addresses } = options;
   // Ignore invalid addresses here; they are reported later, when the list of boards is parsed.
   const server = addresses !== undefined && isConnectString(addresses) ? addresses : undefined;
@@ -205,14 +203,11 @@ function progressStream({ json }: LabRunOptions): NodeJS.WriteStream {
   return json ? process.stderr : process.stdout;
 }
 
-async function runWithErrorReporting(command: () => number | Promise<number>): Promise<number> {
-  try {
-    return await command();
-  } catch (error) {
-    if (!(error instanceof Error && USER_ERRORS.some((kind) => error instanceof kind))) throw error;
-    printLines(process.stderr, error.message);
-    return ExitCode.invalidInvocation;
-  }
+function runWithErrorReporting(command: () => number | Promise<number>): Promise<number> {
+  return runCommand('lab', command, (error) => {
+    const isKnown = error instanceof ScenarioError || error instanceof BoardsError;
+    return isKnown ? CommandError.multiline(error.message) : undefined;
+  });
 }
 
 function printLines(stream: NodeJS.WriteStream, ...lines: string[]): void {

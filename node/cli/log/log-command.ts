@@ -22,7 +22,8 @@ import type { DataDirs } from '../../log/data-dir.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { journalDirectoryOf, NotPicketDataError } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Progress } from '../common/progress.ts';
+import { CommandError } from '../common/command-error.ts';
+import { warn } from '../common/report.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import { dumpFile, dumpJournal, isDumpable } from './dump.ts';
 import { type DumpFields, formatDumpLine } from './fields.ts';
@@ -54,7 +55,7 @@ export function runDump(target: string, options: LogOptions): Promise<number> {
       : `${location} ${formatDumpLine(fields)}`;
     process.stdout.write(`${printable(line)}\n`);
   };
-  return runTool(new Progress(), async () => {
+  return runTool('log', async () => {
     if (isFile(target)) {
       await dumpFile(target, emit);
       return ExitCode.ok;
@@ -67,7 +68,7 @@ export function runDump(target: string, options: LogOptions): Promise<number> {
 }
 
 export function runVerify(target: string, options: LogOptions): Promise<number> {
-  return runTool(new Progress(), async () => {
+  return runTool('log', async () => {
     const print = (report: object, lines: Iterable<string>): void => {
       const text = options.json ? JSON.stringify(report, null, 2) : [...lines].join('\n');
       process.stdout.write(`${printableLines(text)}\n`);
@@ -85,10 +86,7 @@ export function runVerify(target: string, options: LogOptions): Promise<number> 
       () => verifyData(directories),
       () => performance.now() > deadlineMs,
     );
-    if (report === null) {
-      process.stderr.write(`${TOO_BUSY_MESSAGE}\n`);
-      return ExitCode.dataDirInUse;
-    }
+    if (report === null) throw new CommandError(TOO_BUSY_MESSAGE, ExitCode.dataDirInUse);
     print({ ...report, isInUse: owner !== undefined }, formatReport(report));
     if (report.state !== 'damaged') return ExitCode.ok;
     return report.canStart ? ExitCode.snapshotIo : ExitCode.journalDamaged;
@@ -97,7 +95,7 @@ export function runVerify(target: string, options: LogOptions): Promise<number> 
 
 /** `target` is a dataDir, or a zoo.cfg, which may set the SD card's endurance rating. */
 export function runWear(target: string, options: LogOptions): Promise<number> {
-  return runTool(new Progress(), async () => {
+  return runTool('log', async () => {
     const isConfig = fs.statSync(target, { throwIfNoEntry: false })?.isFile() === true;
     const config = isConfig ? loadConfigFile(target).config : undefined;
     const journal = journalDirectoryOf(config ?? resolveDirectories(target, options));
@@ -116,7 +114,7 @@ function printLockNote(owner: number | null | undefined): void {
   if (owner === undefined) return;
   const holder =
     owner === null ? 'a process in another container or on another board' : `process ${owner}`;
-  process.stderr.write(`${holder} is using this directory: a write in progress may look torn\n`);
+  warn(`${holder} is using this directory: a write in progress may look torn`);
 }
 
 function* formatReport({ files, state, canStart, problem }: DataReport): Generator<string> {

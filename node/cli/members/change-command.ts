@@ -12,10 +12,12 @@ import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { parseConfigVersion } from '../../core/zab/voter-list.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify } from '../common/report.ts';
 import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget } from '../connection/target.ts';
-import { Failure, notify, reportingFailure } from '../script/failure.ts';
+import { runClientCommand } from '../script/failure.ts';
 import { findRisks, planChange, withSwappedHosts } from './change-plan.ts';
 import { COMMAND, EnsembleAccess, queryEndpoint } from './ensemble-access.ts';
 import { awaitCaughtUp, awaitDialable, awaitMovable, awaitServing } from './readiness.ts';
@@ -42,7 +44,7 @@ const UNUSED_VERSION = 2 ** 31 - 1;
 const printNotice = (message: string): void => notify(COMMAND, message);
 
 export function runChange(request: ChangeRequest, options: ChangeOptions): Promise<number> {
-  return reportingFailure(COMMAND, async () => {
+  return runClientCommand(COMMAND, async () => {
     const joining = request.joining === undefined ? undefined : parseLine(request.joining);
     const target = await resolveTarget(options, { warn: printNotice, opensSession: true });
     const ensemble = new EnsembleAccess(target);
@@ -58,7 +60,7 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     );
     const steps = planChange(base, online, { ...request, joining });
     if (steps.length === 0)
-      throw new Failure('this change has been made already; nothing is left to do');
+      throw new CommandError('this change has been made already; nothing is left to do');
     // A member may serve at a new address that is only in the files so far.
     const located = (server: ServerSpec): ServerSpec => {
       const { host } = actual.find(({ sid }) => sid === server.sid) ?? server;
@@ -67,13 +69,13 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     const promoted = current.servers.find(({ sid }) => sid === request.promoted);
     if (promoted !== undefined && located(promoted).host !== promoted.host) {
       const remedy = `first store its address with ${replaceCommand(located(promoted))}`;
-      throw new Failure(`server ${promoted.sid} has moved; ${remedy}`);
+      throw new CommandError(`server ${promoted.sid} has moved; ${remedy}`);
     }
     const undialable = actual.filter((it) => it.failoverRisk).map(({ sid }) => sid);
     const domains = readDomains(options.config, joining);
     const risks = findRisks(current, online, steps, domains, undialable);
     if (risks.length > 0 && !options.force) {
-      throw new Failure(
+      throw new CommandError(
         `${risks.join('; ')}. To go ahead anyway, add --force`,
         ExitCode.boardNeeded,
       );
@@ -126,11 +128,11 @@ async function checkPermission(client: Client): Promise<void> {
   } catch (error) {
     if (isError(error, 'ReconfigDisabled')) {
       const remedy = 'set reconfigEnabled=true on every server, and restart them one at a time';
-      throw new Failure(`dynamic reconfiguration is off; ${remedy}`, ExitCode.rejected);
+      throw new CommandError(`dynamic reconfiguration is off; ${remedy}`, ExitCode.rejected);
     }
     if (!isError(error, 'NoAuth')) throw error;
     const remedy = 'log in as the super user, with --login-file, --sasl-file or --cert-file';
-    throw new Failure(`this login may not change the members; ${remedy}`, ExitCode.denied);
+    throw new CommandError(`this login may not change the members; ${remedy}`, ExitCode.denied);
   }
 }
 
@@ -141,15 +143,15 @@ function ignoreBadVersion(error: unknown): void {
 function explainRefusal(error: unknown): never {
   if (isError(error, 'NewConfigNoQuorum')) {
     const remedy = 'start or remove the servers that picket status shows as offline first';
-    throw new Failure(`too few of the new voters are online; ${remedy}`, ExitCode.rejected);
+    throw new CommandError(`too few of the new voters are online; ${remedy}`, ExitCode.rejected);
   }
   if (isError(error, 'BadArguments')) {
     const remedy = 'its log has the reason, such as a voter without reconfigEnabled=true';
-    throw new Failure(`the leader has refused the new list; ${remedy}`);
+    throw new CommandError(`the leader has refused the new list; ${remedy}`);
   }
   if (!isError(error, 'BadVersion') && !isError(error, 'ReconfigInProgress')) throw error;
   const remedy = 'run picket status, and repeat the command if it still applies';
-  throw new Failure(`the members have changed meanwhile; ${remedy}`, ExitCode.conflict);
+  throw new CommandError(`the members have changed meanwhile; ${remedy}`, ExitCode.conflict);
 }
 
 function parseLine(line: string): ServerSpec {
@@ -158,7 +160,7 @@ function parseLine(line: string): ServerSpec {
   if (server !== undefined && other === undefined) return server;
   let reason = parsed instanceof MembershipProblem ? parsed.reason : 'give one server';
   if (!line.includes('server.')) reason = 'the line must start with server.ID=';
-  throw new Failure(`${reason}; write the line like server.4=board4:2888:3888`);
+  throw new CommandError(`${reason}; write the line like server.4=board4:2888:3888`);
 }
 
 /** Failure domains are declared only in zoo.cfg, not in the dynamic configuration. */

@@ -13,7 +13,7 @@ import {
 } from '../../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { isLoopback } from '../../net/names.ts';
-import { Failure } from '../script/failure.ts';
+import { CommandError } from '../common/command-error.ts';
 
 export interface Change {
   readonly leaving?: number | undefined;
@@ -34,14 +34,14 @@ export interface Step {
 
 const ADD_REMEDY = '. To add the new one: picket members add';
 
-/** `online` are the members that serve. Throws Failure if the change makes no sense. */
+/** `online` are the members that serve. Throws CommandError if the change makes no sense. */
 export function planChange(
   current: Membership,
   online: ReadonlySet<number>,
   change: Change,
 ): Step[] {
   if (current.groups.size > 0) {
-    throw new Failure('the ensemble has groups; list all members with picket cli reconfig');
+    throw new CommandError('the ensemble has groups; list all members with picket cli reconfig');
   }
   const { leaving, joining, promoted } = change;
   if (promoted !== undefined)
@@ -145,7 +145,7 @@ function planRemainder(
   return online.has(joining.sid) ? [] : null;
 }
 
-/** Throws Failure if `joining` cannot be added. */
+/** Throws CommandError if `joining` cannot be added. */
 function checkJoiningServer(
   current: Membership,
   online: ReadonlySet<number>,
@@ -158,10 +158,10 @@ function checkJoiningServer(
     listed !== undefined && formatServerLine(listed) === formatServerLine(joining);
   if (hasSameServerLine) {
     const remedy = 'after replacing its board or disk, just start it';
-    throw new Failure(`server ${sid} already has this line; ${remedy}`);
+    throw new CommandError(`server ${sid} already has this line; ${remedy}`);
   }
   if (listed !== undefined && sid !== leaving)
-    throw new Failure(`server ${sid} is a member already; use another id`);
+    throw new CommandError(`server ${sid} is a member already; use another id`);
   if (leaving !== undefined) requireMember(current, leaving, ADD_REMEDY);
   const ports = [quorumPort, electionPort];
   for (const other of current.servers) {
@@ -169,13 +169,15 @@ function checkJoiningServer(
     const isFreed = other.sid === leaving && (other.sid === sid || !online.has(leaving));
     if (other.host !== host || port === undefined || isFreed) continue;
     const remedy = other.sid === leaving ? 'stop it first' : `check the line of server ${sid}`;
-    throw new Failure(`server ${other.sid} already uses port ${port} on ${host}; ${remedy}`);
+    throw new CommandError(`server ${other.sid} already uses port ${port} on ${host}; ${remedy}`);
   }
   const isLocal = (name: string): boolean => name === 'localhost' || isLoopback(name);
   if (host === '0.0.0.0' || host === '::')
-    throw new Failure(`${host} is a wildcard address; use the host name of server ${sid}`);
+    throw new CommandError(`${host} is a wildcard address; use the host name of server ${sid}`);
   if (isLocal(host) && !current.servers.some((it) => isLocal(it.host)))
-    throw new Failure(`the other servers cannot reach ${host}; use the host name of server ${sid}`);
+    throw new CommandError(
+      `the other servers cannot reach ${host}; use the host name of server ${sid}`,
+    );
 }
 
 /** A member stays a member while its address or role changes, so a failure cannot lose a voter. */
@@ -189,7 +191,7 @@ function planNewLine(current: Membership, online: ReadonlySet<number>, line: Ser
     servers: current.servers.map((it) => (it === listed ? server : it)),
   };
   if (sidsWithRole(members.servers, 'participant').length === 0)
-    throw new Failure(`server ${sid} is the only voter`);
+    throw new CommandError(`server ${sid} is the only voter`);
   const isMoved = formatServerLine({ ...listed, role }) !== formatServerLine(line);
   const step = {
     members,
@@ -225,7 +227,7 @@ function requireMember(current: Membership, sid: number, remedy = ''): ServerSpe
   const server = findServer(current, sid);
   if (server !== undefined) return server;
   const sids = current.servers.map((it) => it.sid).join(', ');
-  throw new Failure(`server ${sid} is not a member; the members are ${sids}${remedy}`);
+  throw new CommandError(`server ${sid} is not a member; the members are ${sids}${remedy}`);
 }
 
 function add(current: Membership, server: ServerSpec): Step {
@@ -237,7 +239,7 @@ function add(current: Membership, server: ServerSpec): Step {
 function remove(current: Membership, sid: number, awaited?: ServerSpec): Step {
   const servers = current.servers.filter((server) => server.sid !== sid);
   if (sidsWithRole(servers, 'participant').length === 0)
-    throw new Failure(`server ${sid} is the only voter`);
+    throw new CommandError(`server ${sid} is the only voter`);
   const command = `picket members remove ${sid}`;
   return { members: { ...current, servers }, awaited, summary: `removed server ${sid}`, command };
 }

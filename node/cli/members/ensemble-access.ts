@@ -15,8 +15,8 @@ import { probePort } from '../../ensemble/probe-port.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import type { Client } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
 import type { Target } from '../connection/target.ts';
-import { Failure } from '../script/failure.ts';
 import { connectTo } from '../script/session.ts';
 
 export interface Report {
@@ -86,7 +86,7 @@ export class EnsembleAccess {
           .map(({ endpoint }) => formatHostPort(endpoint))
           .join(', ');
         const remedy = 'run picket status, or name every server with --server';
-        throw new Failure(`none of ${asked} is the leader; ${remedy}`, ExitCode.unreachable);
+        throw new CommandError(`none of ${asked} is the leader; ${remedy}`, ExitCode.unreachable);
       }
       await delay(POLL_MS);
     }
@@ -161,7 +161,7 @@ export class EnsembleAccess {
     const znode = await this.withClient(endpoint, (client) => client.getConfig());
     const configuration = parseConfiguration(znode.text());
     if (configuration !== null) return configuration;
-    throw new Failure(
+    throw new CommandError(
       'the server is standalone; an ensemble of one needs its server line ' +
         'and standaloneEnabled=false',
     );

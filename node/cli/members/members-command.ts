@@ -19,11 +19,11 @@ import { OsDisk } from '../../log/os-disk.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { readVoters, VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Progress } from '../common/progress.ts';
+import { CommandError } from '../common/command-error.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
-import { resolveTargetOrReport, type Target } from '../connection/target.ts';
+import { resolveCommandTarget, type Target } from '../connection/target.ts';
 import { queryServers } from '../recover/survey.ts';
-import { runTool, ToolError } from '../storage/tool-errors.ts';
+import { runTool } from '../storage/tool-errors.ts';
 import { describeStoredMembers, forgetStoredMembers, reportMembers } from './stored-members.ts';
 
 export interface MembersOptions {
@@ -37,13 +37,12 @@ const DATA_LOSS_WARNING = [
 ];
 
 export function runMembers(file: string, { forget, json }: MembersOptions): Promise<number> {
-  return runTool(new Progress(), async () => {
+  return runTool('members', async () => {
     const { config } = loadConfigFile(file);
     const stored = tryReadStoredMembership(config);
     if (forget && config.servers.length > 0) {
       const context = { opensSession: false, board: boardAccessOf(config) };
-      const target = await resolveTargetOrReport('members', {}, context);
-      if (target === undefined) return ExitCode.invalidInvocation;
+      const target = await resolveCommandTarget('members', {}, context);
       await refuseSecondEnsemble(config, target);
     }
     let lines: string[];
@@ -57,7 +56,7 @@ export function runMembers(file: string, { forget, json }: MembersOptions): Prom
   });
 }
 
-/** Throws ToolError if a known server has a leader under other voters than those in zoo.cfg. */
+/** Throws CommandError if a known server has a leader under other voters than those in zoo.cfg. */
 async function refuseSecondEnsemble(config: PeerConfig, target: Target): Promise<void> {
   const { committed, pending } = tryReadStoredMembership(config) ?? {};
   const stored = [committed, pending].flatMap((it) => parseConfiguration(it ?? '')?.servers ?? []);
@@ -69,10 +68,10 @@ async function refuseSecondEnsemble(config: PeerConfig, target: Target): Promise
     survivors.find(({ hasLeader, lists }) => hasLeader && lists[0] !== voters) ??
     opaque.find(({ hasLeader, sid }) => hasLeader && findServer(config, sid) === undefined);
   if (serving === undefined) return;
-  throw new ToolError(
-    ExitCode.notRecovered,
+  throw new CommandError(
     `server ${serving.sid} serves with other voters than those in ${config.file}, so forgetting ` +
       'them could create a second ensemble',
+    ExitCode.notRecovered,
     "Put that ensemble's server lines into the file, and start this server",
   );
 }

@@ -6,7 +6,8 @@ import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { counterOf } from '../../core/zxid.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Failure, notify } from '../script/failure.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify } from '../common/report.ts';
 import {
   COMMAND,
   type EnsembleAccess,
@@ -66,7 +67,7 @@ export function awaitMovable(
       if (atNew.mode !== undefined) return explainStranger(server, atNew, leader);
       if (!isServing) return absence;
       const remedy = 'if its client port changes, add its current address to --server';
-      throw new Failure(`server ${sid} ${absence}; ${remedy}`);
+      throw new CommandError(`server ${sid} ${absence}; ${remedy}`);
     }
     const hasLineInFile = (report: Report): boolean =>
       report.boards?.askedSid === sid &&
@@ -74,7 +75,7 @@ export function awaitMovable(
       (keepsHost || ownHosts(report).includes(host));
     if (isServing && !hasLineInFile(atOld)) {
       const remedy = 'stop it first, or if this board has moved, put the line into its zoo.cfg';
-      throw new Failure(`server ${sid} is still serving; ${remedy}`);
+      throw new CommandError(`server ${sid} is still serving; ${remedy}`);
     }
     const report = hasLineInFile(atOld) ? atOld : atNew;
     const problem = explainStranger(server, report, leader) ?? explainMismatch(server, report);
@@ -150,7 +151,7 @@ async function awaitReady(
     if (reason === null) return;
     if (performance.now() >= deadlineMs) {
       const remedy = REMEDIES.get(reason) ?? START_REMEDY;
-      throw new Failure(`server ${sid} ${reason}; ${remedy}`, ExitCode.unreachable);
+      throw new CommandError(`server ${sid} ${reason}; ${remedy}`, ExitCode.unreachable);
     }
     if (reason !== lastReason) notify(COMMAND, `waiting: server ${sid} ${reason}`);
     lastReason = reason;

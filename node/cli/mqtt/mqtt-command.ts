@@ -5,15 +5,16 @@
  */
 import process from 'node:process';
 import { LoginError, TlsError, ZooKeeperError } from '../../client/client-error.ts';
-import { ConfigError } from '../../config/config-error.ts';
 import { SecretFileError } from '../../config/secret-file.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { isBridgeId } from '../../mqtt/bridge-id.ts';
 import { BrokerError } from '../../mqtt/cursor-client.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { runCommand } from '../common/report.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveTargetOrReport } from '../connection/target.ts';
+import { resolveCommandTarget } from '../connection/target.ts';
 import { loadLocalConfig, PermissionDeniedError } from '../power/own-config.ts';
 import { fetchBridgeId, openCursor, takeOverCommand } from './topic-queries.ts';
 
@@ -23,26 +24,21 @@ export interface MqttOptions extends ConnectionOptions {
 
 type Action = 'status' | 'take-over' | 'resync';
 
-export async function runMqtt(action: Action, file: string, options: MqttOptions): Promise<number> {
-  try {
-    return await runAction(action, file, options);
-  } catch (error) {
-    if (error instanceof BrokerError) return fail(error.message, ExitCode.unexpected);
+export function runMqtt(action: Action, file: string, options: MqttOptions): Promise<number> {
+  const work = (): Promise<number> => runAction(action, file, options);
+  return runCommand('mqtt', work, (error) => {
+    if (error instanceof BrokerError) return new CommandError(error.message, ExitCode.unexpected);
     if (error instanceof ZooKeeperError) {
       const isLoginMissing = error.code === ErrorCode.sessionClosedRequireSaslAuth;
       const isRunning = error instanceof TlsError || error instanceof LoginError;
       const fix = isLoginMissing ? 'give --sasl-file' : isRunning ? 'fix that' : 'start it';
       const remedy = `${fix}, or pass the id from its log with --ensemble`;
       const problem = `cannot get the bridge id from the server in ${file} (${error.message})`;
-      return fail(`${problem}; ${remedy}`, ExitCode.unexpected);
+      return new CommandError(`${problem}; ${remedy}`, ExitCode.unexpected);
     }
-    const isFileError =
-      error instanceof ConfigError ||
-      error instanceof PermissionDeniedError ||
-      error instanceof SecretFileError;
-    if (!isFileError) throw error;
-    return fail(error.message);
-  }
+    const isFileError = error instanceof PermissionDeniedError || error instanceof SecretFileError;
+    return isFileError ? new CommandError(error.message) : undefined;
+  });
 }
 
 async function runAction(
@@ -51,23 +47,23 @@ async function runAction(
   { ensemble, ...options }: MqttOptions,
 ): Promise<number> {
   if (ensemble !== undefined && !isBridgeId(ensemble)) {
-    return fail(
+    throw new CommandError(
       "--ensemble must be 16 hexadecimal digits; see the `ensemble` field in the server's log",
     );
   }
   const config = loadLocalConfig(file);
   const { mqtt } = config;
-  if (mqtt === undefined) return fail(`${file} has no MQTT broker: set picket.mqtt.url`);
+  if (mqtt === undefined) throw new CommandError(`${file} has no MQTT broker: set picket.mqtt.url`);
   let localId = ensemble;
   if (localId === undefined) {
     const context = { board: boardAccessOf(config), opensSession: true };
-    const [server] = (await resolveTargetOrReport('mqtt', options, context))?.hosts ?? [];
+    const [server] = (await resolveCommandTarget('mqtt', options, context)).hosts;
     if (server === undefined) return ExitCode.invalidInvocation;
     localId = await fetchBridgeId(server);
   }
   if (localId === undefined) {
     const remedy = 'it gets one once the leader runs this version with picket.mqtt.url set';
-    return fail(`this ensemble has no id yet; ${remedy}`, ExitCode.unexpected);
+    throw new CommandError(`this ensemble has no id yet; ${remedy}`, ExitCode.unexpected);
   }
   const client = await openCursor(mqtt);
   try {
@@ -98,9 +94,4 @@ async function runAction(
 function print(line: string): ExitCode {
   process.stdout.write(`${line}\n`);
   return ExitCode.ok;
-}
-
-function fail(message: string, exitCode: ExitCode = ExitCode.invalidInvocation): ExitCode {
-  process.stderr.write(`${message}\n`);
-  return exitCode;
 }

@@ -21,6 +21,7 @@ import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { readMembersInForce } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { formatNotice } from '../common/report.ts';
 import { formatTable } from '../common/table-lines.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { sendToLocalAgent } from './local-agent.ts';
@@ -67,7 +68,7 @@ export async function runPower(
   { print, printError } = STDIO_PRINTER,
 ): Promise<number> {
   const fail = (message: string, code: ExitCode): number => {
-    printError(`picket power: ${withPicketInvocation(message)}\n`);
+    printError(`${formatNotice('power', withPicketInvocation(message).split('\n'))}\n`);
     return code;
   };
   let config: PeerConfig;

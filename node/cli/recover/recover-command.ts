@@ -27,11 +27,10 @@ import { journalDirectoryOf } from '../../offline/picket-data.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { SUPERSEDED_FILE_NAME } from '../../replica/superseded-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Progress } from '../common/progress.ts';
+import { CommandError } from '../common/command-error.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveTargetOrReport, type Target } from '../connection/target.ts';
-import { withPicketInvocation } from '../invocation.ts';
+import { resolveCommandTarget, type Target } from '../connection/target.ts';
 import { predictStart, readLocalState } from '../storage/start-prediction.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import {
@@ -55,7 +54,7 @@ export interface RecoverOptions extends ConnectionOptions, ConfirmationOptions {
 }
 
 export function runRecover(file: string, options: RecoverOptions): Promise<number> {
-  return runTool(new Progress(), async () => {
+  return runTool('recover', async () => {
     const { config } = loadConfigFile(file);
     const start = predictStart(config);
     // These files hide the real members, so the survey could miss a running ensemble.
@@ -67,8 +66,7 @@ export function runRecover(file: string, options: RecoverOptions): Promise<numbe
     if (config.servers.length === 0)
       return refuse(`${file} has no server lines, and a standalone server needs no majority.`);
     const context = { opensSession: false, board: boardAccessOf(config) };
-    const target = await resolveTargetOrReport('recover', options, context);
-    if (target === undefined) return ExitCode.invalidInvocation;
+    const target = await resolveCommandTarget('recover', options, context);
     becomeOwnerOf(config.dataDir);
     let lock: DirectoryLock;
     try {
@@ -119,8 +117,7 @@ async function preview(config: PeerConfig, target: Target, locked: Error): Promi
   if (decision.kind === 'refuse') return refuse(decision.reason);
   if (decision.kind === 'done') return reportDone(situation, decision.members);
   const next = 'Stop it, leave the other survivors running, and run this command again.';
-  process.stderr.write(`This server is the next to be recovered. ${next}\n`);
-  return ExitCode.dataDirInUse;
+  throw new CommandError('This server is the next to be recovered', ExitCode.dataDirInUse, next);
 }
 
 async function begin(config: PeerConfig, target: Target, flags: RecoverOptions): Promise<ExitCode> {
@@ -254,9 +251,6 @@ function print(lines: readonly string[]): void {
   process.stdout.write(`${printableLines(lines.join('\n'))}\n`);
 }
 
-function refuse(reason: string): ExitCode {
-  process.stderr.write(
-    `${printableLines(withPicketInvocation(`Nothing was changed: ${reason}`))}\n`,
-  );
-  return ExitCode.notRecovered;
+function refuse(reason: string): never {
+  throw new CommandError(`Nothing was changed: ${reason}`, ExitCode.notRecovered);
 }

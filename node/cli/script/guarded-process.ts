@@ -17,7 +17,8 @@ import {
   SHELL,
   type TreeOptions,
 } from '../../net/local/process-tree.ts';
-import { Failure, notify } from './failure.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify } from '../common/report.ts';
 import { exitCodeOf, type Signals } from './signals.ts';
 import { Watchdog } from './watchdog.ts';
 
@@ -62,7 +63,7 @@ export async function runGuarded(options: GuardOptions): Promise<GuardResult> {
   });
   tree.add(child, !isForeground);
   await once(child, 'spawn').catch((error) => {
-    throw new Failure(`cannot start the command: ${errorMessage(error)}`);
+    throw new CommandError(`cannot start the command: ${errorMessage(error)}`);
   });
   return await new GuardedProcess(child, tree, options).run();
 }

@@ -5,8 +5,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, type Contender, isError, type Lock } from '../../library/index.ts';
 import type { TreeOptions } from '../../net/local/process-tree.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify, runCommand } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { Failure, notify, reportingFailure } from './failure.ts';
+import { toFailure } from './failure.ts';
 import { type GuardResult, runGuarded } from './guarded-process.ts';
 import { printJson, printRows } from './output.ts';
 import { notFoundHint } from './program-lookup.ts';
@@ -121,7 +123,7 @@ export function runShowLeader(path: string, options: ElectOptions): Promise<numb
     await client.sync();
     for await (const leader of client.watchLeader(path)) {
       if (options.leader && leader === null) {
-        throw new Failure(`${path} has no leader`, ExitCode.noZnode);
+        throw new CommandError(`${path} has no leader`, ExitCode.noZnode);
       }
       await print(leader);
       if (options.leader) break;
@@ -188,7 +190,11 @@ async function contend(
     }
   };
   return signals.reraiseIfInterrupted(
-    await reportingFailure(name, connectAndWork, ExitCode.wrapperFailed),
+    await runCommand(
+      name,
+      connectAndWork,
+      (error) => new CommandError(toFailure(error).message, ExitCode.wrapperFailed),
+    ),
   );
 }
 
@@ -204,7 +210,8 @@ async function connectContender(
     try {
       return await openSession(name, path, { ...options, timeout }, signal);
     } catch (error) {
-      const isUnreachable = error instanceof Failure && error.exitCode === ExitCode.unreachable;
+      const isUnreachable =
+        error instanceof CommandError && error.exitCode === ExitCode.unreachable;
       // Retry TLS failures too: certificates appear invalid until both ends have set their clocks.
       const isTls = isError(error, 'TlsFailed');
       if (name === 'lock' || !(isUnreachable || isTls)) throw error;

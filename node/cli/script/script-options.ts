@@ -1,5 +1,4 @@
 /** Command-line definition of the commands for shell scripts. */
-
 import process from 'node:process';
 import type { Command } from 'commander';
 import { ExitCode } from '../../runtime/exit-codes.ts';

@@ -5,10 +5,12 @@ import { LibraryClient } from '../../library/client.ts';
 import { Connection } from '../../library/connection.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget, type Target } from '../connection/target.ts';
 import { withPicketInvocation } from '../invocation.ts';
-import { Failure, notify, reportingFailure } from './failure.ts';
+import { runClientCommand } from './failure.ts';
 import { skippingSilentServers } from './silent-servers.ts';
 
 export interface SessionOptions extends ConnectionOptions {
@@ -27,7 +29,7 @@ export function withSession(
   options: SessionOptions,
   work: (client: Client) => Promise<number | undefined> | Promise<void>,
 ): Promise<number> {
-  return reportingFailure(name, async () => {
+  return runClientCommand(name, async () => {
     const client = await openSession(name, path, options);
     try {
       return (await work(client)) ?? ExitCode.ok;
@@ -89,6 +91,6 @@ export async function connectTo(
   } catch (error) {
     if (!isError(error, 'Timeout')) throw error;
     const remedy = withPicketInvocation('check --server or PICKET_SERVER, and run picket status');
-    throw new Failure(`${error.detail}; ${remedy}`, ExitCode.unreachable);
+    throw new CommandError(`${error.detail}; ${remedy}`, ExitCode.unreachable);
   }
 }

@@ -6,7 +6,8 @@ import { errorCode } from '../../core/system-error.ts';
 import { bytes, type Client, isError } from '../../library/index.ts';
 import { ProcessTree, SHELL, type TreeOptions } from '../../net/local/process-tree.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Failure, notify } from './failure.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify } from '../common/report.ts';
 import { printJson, printRows, textOf, type ZnodeContent, znodeJson } from './output.ts';
 import { isRunnable } from './program-lookup.ts';
 import { withSession } from './session.ts';
@@ -103,7 +104,7 @@ async function run(
   tree: ProcessTree,
   signals: Signals,
 ): Promise<void> {
-  if (program === '') throw new Failure('the command is empty', ExitCode.commandNotFound);
+  if (program === '') throw new CommandError('the command is empty', ExitCode.commandNotFound);
   const env = { ...tree.env, PICKET_PATH: path, PICKET_STATE: stateOf(current) };
   // The shell completes the tree's mark. But it would hide why a program cannot start, and may drop
   // variables with unusual names.
@@ -119,7 +120,10 @@ async function run(
   await once(child, 'spawn').catch((error) => {
     const code = errorCode(error);
     const exitCode = code === 'ENOENT' ? ExitCode.commandNotFound : ExitCode.commandNotExecutable;
-    throw new Failure(`cannot run ${program} (${code}); check its path and permissions`, exitCode);
+    throw new CommandError(
+      `cannot run ${program} (${code}); check its path and permissions`,
+      exitCode,
+    );
   });
   // The command need not read its input.
   child.stdin.on('error', () => undefined).end(current?.data ?? '');

@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import process from 'node:process';
 import type { Readable, Writable } from 'node:stream';
 import { type ProcessTree, SHELL, WATCHDOG_NAME } from '../../net/local/process-tree.ts';
-import { Failure } from './failure.ts';
+import { CommandError } from '../common/command-error.ts';
 import { describeTree, KILL_SCRIPT } from './kill-script.ts';
 
 /**
@@ -55,7 +55,7 @@ export class Watchdog {
     const ready = once(watchdog.child.stdout, 'data').then(() => true);
     if ((await Promise.race([ready, watchdog.exited])) === true) return watchdog;
     const requirement = `${SHELL}, and a sleep command that accepts fractional seconds`;
-    throw new Failure(`cannot start the watchdog: it needs ${requirement}`);
+    throw new CommandError(`cannot start the watchdog: it needs ${requirement}`);
   }
 
   private constructor(tree: ProcessTree) {

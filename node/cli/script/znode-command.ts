@@ -10,7 +10,9 @@ import { childPath, nameOf } from '../../core/tree/path.ts';
 import { describeMissingChroot } from '../../library/errors.ts';
 import { bytes, type Client, isError, PicketError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Failure, notify, reportingFailure, toFailure } from './failure.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify } from '../common/report.ts';
+import { runClientCommand, toFailure } from './failure.ts';
 import { printData, printJson, printRows, textOf, znodeJson } from './output.ts';
 import { type SessionOptions, withSession } from './session.ts';
 
@@ -50,10 +52,10 @@ export function runSet(
   value: string | undefined,
   options: SetOptions,
 ): Promise<number> {
-  return reportingFailure('set', async () => {
+  return runClientCommand('set', async () => {
     // Node.js replaces invalid UTF-8 in arguments with U+FFFD, so the original bytes are lost.
     if (value?.includes('\ufffd')) {
-      throw new Failure('the value is not valid UTF-8; pass it on standard input');
+      throw new CommandError('the value is not valid UTF-8; pass it on standard input');
     }
     const data = value === undefined ? await readInput() : Buffer.from(value);
     return await withSession('set', path, options, async (client) => {
@@ -104,9 +106,9 @@ function noNodeError(path: string, { server }: SessionOptions): PicketError {
 }
 
 async function readInput(): Promise<Buffer> {
-  if (process.stdin.isTTY) throw new Failure('give a value, or redirect standard input');
+  if (process.stdin.isTTY) throw new CommandError('give a value, or redirect standard input');
   // Node.js would read a directory as empty input.
-  if (fs.fstatSync(0).isDirectory()) throw new Failure('standard input is a directory');
+  if (fs.fstatSync(0).isDirectory()) throw new CommandError('standard input is a directory');
   const chunks: Buffer[] = [];
   let length = 0;
   try {
@@ -116,10 +118,10 @@ async function readInput(): Promise<Buffer> {
       if (length > INPUT_BYTES_MAX) break;
     }
   } catch (error) {
-    throw new Failure(`cannot read standard input: ${errorMessage(error)}`);
+    throw new CommandError(`cannot read standard input: ${errorMessage(error)}`);
   }
   if (length <= INPUT_BYTES_MAX) return Buffer.concat(chunks);
-  throw new Failure(`the value is larger than ${INPUT_BYTES_MAX} bytes; store it elsewhere`);
+  throw new CommandError(`the value is larger than ${INPUT_BYTES_MAX} bytes; store it elsewhere`);
 }
 
 /** Sorted. */

@@ -12,8 +12,8 @@ import { queryEnsembleStatus, SERVING_ROLES } from '../../ensemble/ensemble-stat
 import { queryAny } from '../../ensemble/query-any.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import { querySpare } from '../../ensemble/spare-answer.ts';
+import { CommandError } from '../common/command-error.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
-import { SettingsError } from '../connection/client-properties.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { formatSpareAnswer } from './spare-text.ts';
 
@@ -86,7 +86,7 @@ function secureAddresses(config: PeerConfig): () => Promise<Addresses> {
       own ??= (await resolveTarget({}, context)).hosts[0];
     } catch (error) {
       // Ignore unusable key and trust stores: the server uses the same ones, and logs the problem.
-      if (!(error instanceof SettingsError)) throw error;
+      if (!(error instanceof CommandError)) throw error;
     }
     const local = own;
     if (local === undefined) return new Map();

@@ -8,40 +8,39 @@ import { printableLines } from '../../core/printable.ts';
 import { noResponseText } from '../../ensemble/query-any.ts';
 import { querySpare } from '../../ensemble/spare-answer.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { runCommand } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveTargetOrReport } from '../connection/target.ts';
+import { resolveCommandTarget } from '../connection/target.ts';
 import { formatAdvice, formatSpareAnswer } from './spare-text.ts';
 
 export interface SpareOptions extends ConnectionOptions {
   readonly json: boolean;
 }
 
-export async function runSpare(board: string, { json, ...options }: SpareOptions): Promise<number> {
-  const fail = (message: string, code: ExitCode): number => {
-    process.stderr.write(`picket spare: ${printableLines(message)}\n`);
-    return code;
-  };
-  const target = await resolveTargetOrReport('spare', options, { opensSession: false });
-  if (target === undefined) return ExitCode.invalidInvocation;
-  const { hosts } = target;
-  const outcome = await querySpare(board, hosts);
-  switch (outcome.kind) {
-    case 'noResponse':
-      return fail(noResponseText(hosts, outcome.tlsProblem), ExitCode.notAsked);
-    case 'unsupported': {
-      const names = hosts.map(formatHostPort).join(', ');
-      const message = `${names} cannot list the other servers; query a current Picket server`;
-      return fail(message, ExitCode.notAsked);
+export function runSpare(board: string, { json, ...options }: SpareOptions): Promise<number> {
+  return runCommand('spare', async () => {
+    const target = await resolveCommandTarget('spare', options, { opensSession: false });
+    const { hosts } = target;
+    const outcome = await querySpare(board, hosts);
+    switch (outcome.kind) {
+      case 'noResponse':
+        throw new CommandError(noResponseText(hosts, outcome.tlsProblem), ExitCode.notAsked);
+      case 'unsupported': {
+        const names = hosts.map(formatHostPort).join(', ');
+        const message = `${names} cannot list the other servers; query a current Picket server`;
+        throw new CommandError(message, ExitCode.notAsked);
+      }
+      case 'noSuchBoard':
+        throw new CommandError(outcome.problem);
+      case 'answered': {
+        const { answer } = outcome;
+        const text = json
+          ? JSON.stringify(answer, null, 2)
+          : `${formatSpareAnswer(answer)} ${formatAdvice(answer)}`.trimEnd();
+        process.stdout.write(`${printableLines(text)}\n`);
+        return answer.isSpare ? ExitCode.ok : ExitCode.boardNeeded;
+      }
     }
-    case 'noSuchBoard':
-      return fail(outcome.problem, ExitCode.invalidInvocation);
-    case 'answered': {
-      const { answer } = outcome;
-      const text = json
-        ? JSON.stringify(answer, null, 2)
-        : `${formatSpareAnswer(answer)} ${formatAdvice(answer)}`.trimEnd();
-      process.stdout.write(`${printableLines(text)}\n`);
-      return answer.isSpare ? ExitCode.ok : ExitCode.boardNeeded;
-    }
-  }
+  });
 }

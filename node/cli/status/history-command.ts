@@ -19,6 +19,7 @@ import { queryServer } from '../../ensemble/query-server.ts';
 import { isFile, readConfiguredDirectories } from '../../offline/config-directories.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { readLocalHistory } from '../../server/fault-history.ts';
+import { notify } from '../common/report.ts';
 import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 
@@ -38,7 +39,7 @@ export async function runHistory(
   if (server === undefined && typeof results[0] === 'string')
     results.push(...readFromDisk(config ?? BOARD_CONFIG_DEFAULT));
   for (const result of results) {
-    if (typeof result === 'string') process.stderr.write(`picket status: ${printable(result)}\n`);
+    if (typeof result === 'string') notify('status', result);
   }
   const servers = results.filter((it) => typeof it !== 'string');
   if (servers.length === 0) return ExitCode.notAsked;

@@ -8,8 +8,10 @@ import { srvrStatusLines } from '../../client/srvr-response.ts';
 import { type EnsembleStatus, queryEnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { noResponseText, queryAny } from '../../ensemble/query-any.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { runCommand } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { resolveTargetOrReport } from '../connection/target.ts';
+import { resolveCommandTarget } from '../connection/target.ts';
 import { statusLines } from './status-text.ts';
 
 export interface StatusOptions extends ConnectionOptions {
@@ -26,33 +28,33 @@ const EXIT_CODES: Readonly<Record<EnsembleStatus['state'], ExitCode>> = {
   noQuorum: ExitCode.noQuorum,
 };
 
-export async function runStatus({ json, facts, ...options }: StatusOptions): Promise<number> {
-  const target = await resolveTargetOrReport('status', options, { opensSession: false });
-  if (target === undefined) return ExitCode.invalidInvocation;
-  const { hosts } = target;
-  if (options.history === true) {
-    const { runHistory } = await import('./history-command.ts');
-    return await runHistory(hosts, options, json);
-  }
-  const { server: queriedServer, response } = await queryAny(hosts);
-  const name = formatHostPort(queriedServer);
-  const print = (report: object, lines: readonly string[]): void => {
-    process.stdout.write(`${json ? JSON.stringify(report, null, 2) : lines.join('\n')}\n`);
-  };
-  switch (response.kind) {
-    case 'noResponse':
-      process.stderr.write(`picket status: ${noResponseText(hosts, response.tlsProblem)}\n`);
-      return ExitCode.notAsked;
-    case 'srvr':
-      print({ server: name, srvr: response.lines }, srvrStatusLines(name, response.lines));
-      return ExitCode.notAsked;
-    case 'boards': {
-      const { boards } = response;
-      const status = await queryEnsembleStatus(boards, queriedServer);
-      const { version, askedSid } = boards;
-      const lines = statusLines(status, askedSid, facts);
-      print({ server: name, version, askedSid, ...status }, lines);
-      return EXIT_CODES[status.state];
+export function runStatus({ json, facts, ...options }: StatusOptions): Promise<number> {
+  return runCommand('status', async () => {
+    const target = await resolveCommandTarget('status', options, { opensSession: false });
+    const { hosts } = target;
+    if (options.history === true) {
+      const { runHistory } = await import('./history-command.ts');
+      return await runHistory(hosts, options, json);
     }
-  }
+    const { server: queriedServer, response } = await queryAny(hosts);
+    const name = formatHostPort(queriedServer);
+    const print = (report: object, lines: readonly string[]): void => {
+      process.stdout.write(`${json ? JSON.stringify(report, null, 2) : lines.join('\n')}\n`);
+    };
+    switch (response.kind) {
+      case 'noResponse':
+        throw new CommandError(noResponseText(hosts, response.tlsProblem), ExitCode.notAsked);
+      case 'srvr':
+        print({ server: name, srvr: response.lines }, srvrStatusLines(name, response.lines));
+        return ExitCode.notAsked;
+      case 'boards': {
+        const { boards } = response;
+        const status = await queryEnsembleStatus(boards, queriedServer);
+        const { version, askedSid } = boards;
+        const lines = statusLines(status, askedSid, facts);
+        print({ server: name, version, askedSid, ...status }, lines);
+        return EXIT_CODES[status.state];
+      }
+    }
+  });
 }

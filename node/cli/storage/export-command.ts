@@ -22,7 +22,8 @@ import { stageAndPublish, stagingDirectoryOf, TargetExistsError } from '../../of
 import { TreeCheck } from '../../offline/tree-check.ts';
 import type { Epochs } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Progress } from '../common/progress.ts';
+import type { Progress } from '../common/progress.ts';
+import { warn } from '../common/report.ts';
 import { runTool } from './tool-errors.ts';
 
 export interface ExportOptions {
@@ -33,10 +34,9 @@ export interface ExportOptions {
 
 /** `source` is the server's zoo.cfg or dataDir. Resolves to the exit code. */
 export function runExport(source: string, options: ExportOptions): Promise<number> {
-  const progress = new Progress();
-  return runTool(progress, async () => {
+  return runTool('export', async (progress) => {
     const { tree, history } = readPicketData(resolvePicketDirectories(source, options.logDir));
-    for (const damage of history.damagedSnapshots) process.stderr.write(`warning: ${damage}\n`);
+    for (const damage of history.damagedSnapshots) warn(damage);
     const { dataDir: target, dataLogDir } = resolvePicketDirectories(options.to, undefined);
     refuseOldLog(dataLogDir);
     const currentEpoch = Math.max(history.currentEpoch, epochOf(tree.lastZxid));

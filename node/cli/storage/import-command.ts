@@ -26,7 +26,8 @@ import {
 import type { PicketDirectories } from '../../offline/picket-data.ts';
 import { writePicketData } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Progress } from '../common/progress.ts';
+import { CommandError } from '../common/command-error.ts';
+import { warn } from '../common/report.ts';
 import {
   type ApacheSource,
   expectNoLogElsewhere,
@@ -47,12 +48,10 @@ export interface ImportOptions {
 
 /** `location` is a zoo.cfg, a dataDir or a backup. Resolves to the exit code. */
 export function runImport(location: string, options: ImportOptions): Promise<number> {
-  const progress = new Progress();
-  return runTool(progress, async () => {
+  return runTool('import', async (progress) => {
     const isBackup = isFile(location) && isBackupFile(location);
     if (options.to === undefined && (isBackup || !isFile(location))) {
-      process.stderr.write('--to is required unless the source is a zoo.cfg\n');
-      return ExitCode.invalidInvocation;
+      throw new CommandError('--to is required unless the source is a zoo.cfg');
     }
     const readOptions: ReadOptions = {
       mustMatchDigests: options.ignoreDigests !== true,
@@ -66,11 +65,8 @@ export function runImport(location: string, options: ImportOptions): Promise<num
     const defaultSid = isBackup && listsServers(options.to ?? '') ? null : (restored.sid ?? 1);
     const sid = resolveSid(directories.dataDir, options.sid, defaultSid);
     progress.clear();
-    if (typeof sid === 'string') {
-      process.stderr.write(`${printable(sid)}\n`);
-      return ExitCode.invalidInvocation;
-    }
-    for (const warning of restored.warnings) process.stderr.write(`warning: ${warning}\n`);
+    if (typeof sid === 'string') throw new CommandError(printable(sid));
+    for (const warning of restored.warnings) warn(warning);
     await writePicketData(directories, sid, restored.tree, restored);
     process.stdout.write(`${formatReport(restored, directories, sid, isBackup)}\n`);
     return ExitCode.ok;

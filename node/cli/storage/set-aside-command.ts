@@ -21,7 +21,6 @@ import { formatObstacle, type StartDecision } from '../../replica/start-decision
 import { SUPERSEDED_FILE_NAME } from '../../replica/superseded-file.ts';
 import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { Progress } from '../common/progress.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { predictStartAfter } from './start-prediction.ts';
 import { runTool } from './tool-errors.ts';
@@ -30,7 +29,7 @@ import { runTool } from './tool-errors.ts';
 const PREFIX = 'set-aside.';
 
 export function runSetAside(file: string, wantsNewEnsemble: boolean): Promise<number> {
-  return runTool(new Progress(), async () => {
+  return runTool('set-aside', async () => {
     const { config } = loadConfigFile(file);
     const start = predictStartAfter(config, 'empty', wantsNewEnsemble);
     const lines = describeMove(config, lockAndSetAside(config), start);

@@ -20,7 +20,7 @@ import {
 import { readStartState } from '../../replica/start-state.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { ToolError } from './tool-errors.ts';
+import { CommandError } from '../common/command-error.ts';
 
 export function predictStart(config: PeerConfig): StartDecision {
   return decideStart(config, readLocalState(config));
@@ -28,7 +28,7 @@ export function predictStart(config: PeerConfig): StartDecision {
 
 /**
  * Predicts the start after `set-aside` (`empty`) or `restore` (`restored`). Both erase what the
- * server knows about its members, after which only its file counts. So this throws ToolError if
+ * server knows about its members, after which only its file counts. So this throws CommandError if
  * that file would make it serve apart from those members, unless the operator wants a new ensemble.
  */
 export function predictStartAfter(
@@ -46,9 +46,9 @@ export function predictStartAfter(
       .map((it) => decideStart(config, it))
       .find((it) => it.kind === 'refuse');
     if (refusal === undefined) return next;
-    throw new ToolError(
-      ExitCode.invalidInvocation,
+    throw new CommandError(
       refusal.reason,
+      ExitCode.invalidInvocation,
       `Nothing was changed; ${refusal.remedy}`,
     );
   }
@@ -58,10 +58,10 @@ export function predictStartAfter(
   const stored = storedInForce(config, state.members);
   const lines =
     stored === null ? '' : `. The last known members:\n${memberLines(stored).join('\n')}\n`;
-  throw new ToolError(
-    ExitCode.invalidInvocation,
+  throw new CommandError(
     `${file} does not list ${formatServers(omitted)} among the voters, so this server would ` +
       'not rejoin the ensemble that it last ran in',
+    ExitCode.invalidInvocation,
     'Nothing was changed. Put the current server lines into the file, and try again. ' +
       `To leave that ensemble and start a new one, pass --new-ensemble${lines}`,
   );

@@ -5,50 +5,40 @@ import {
   ApacheDataInUseError,
   NotApacheDataError,
 } from '../../apache/errors.ts';
-import { ConfigError } from '../../config/config-error.ts';
-import { printableLines } from '../../core/printable.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { explainDiskError, LOCKED_REMEDY, StorageError } from '../../log/errors.ts';
 import { NotPicketDataError } from '../../offline/picket-data.ts';
 import { TargetExistsError } from '../../offline/staging.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
-import type { Progress } from '../common/progress.ts';
+import { CommandError } from '../common/command-error.ts';
+import { Progress } from '../common/progress.ts';
+import { runCommand } from '../common/report.ts';
 import { withPicketInvocation } from '../invocation.ts';
 
-/** A failure of a command, with its exit code. */
-export class ToolError extends StorageError {
-  readonly exitCode: ExitCode;
-
-  constructor(exitCode: ExitCode, problem: string, remedy: string) {
-    super('ToolError', problem, remedy);
-    this.exitCode = exitCode;
-  }
+/** `runCommand` for the commands that work on stored data. */
+export function runTool(
+  name: string,
+  work: (progress: Progress) => Promise<number>,
+): Promise<number> {
+  const progress = new Progress();
+  return runCommand(name, () => work(progress).finally(() => progress.clear()), explain);
 }
 
-/** Runs `body`, which resolves to the exit code. Known errors are printed without a stack trace. */
-export async function runTool(progress: Progress, body: () => Promise<ExitCode>): Promise<number> {
-  try {
-    return await body();
-  } catch (error) {
-    const explained = explainDiskError(error, 'the files');
-    const isKnown = explained instanceof StorageError || explained instanceof ConfigError;
-    if (!isKnown && errorCode(error) === '') throw error;
-    progress.clear();
-    // The advice in the lock error is meant for a starting server, so replace it for a command.
-    const message =
-      explained instanceof StorageError && explained.remedy === LOCKED_REMEDY
-        ? `${explained.problem}. Stop the server, then run this command again`
-        : explained.message;
-    process.stderr.write(`${printableLines(withPicketInvocation(message))}\n`);
-    return toolExitCode(explained);
-  } finally {
-    progress.clear();
-  }
+function explain(cause: unknown): CommandError | undefined {
+  const error = explainDiskError(cause, 'the files');
+  const isKnown = error instanceof StorageError || error instanceof CommandError;
+  if (!isKnown && errorCode(cause) === '') return undefined;
+  // The advice in the lock error is meant for a starting server, so replace it for a command.
+  const message =
+    error instanceof StorageError && error.remedy === LOCKED_REMEDY
+      ? `${error.problem}. Stop the server, then run this command again`
+      : error.message;
+  return CommandError.multiline(withPicketInvocation(message), toolExitCode(error));
 }
 
-function toolExitCode(error: Error): ExitCode {
-  if (error instanceof ToolError) return error.exitCode;
+function toolExitCode(error: Error): number {
+  if (error instanceof CommandError) return error.exitCode;
   if (error instanceof ApacheDataDamagedError) return ExitCode.journalDamaged;
   if (error instanceof ApacheDataInUseError) return ExitCode.dataDirInUse;
   const isWrongPath =

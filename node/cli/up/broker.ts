@@ -7,14 +7,14 @@ import { once } from 'node:events';
 import net from 'node:net';
 import type { Aedes } from 'aedes';
 import { errorMessage } from '../../core/system-error.ts';
-import { UpError } from './up-error.ts';
+import { CommandError } from '../common/command-error.ts';
 
 export class EmbeddedBroker {
   private readonly aedes: Aedes;
   private readonly server: net.Server;
   private readonly sockets = new Set<net.Socket>();
 
-  /** Throws UpError when the port cannot be opened. */
+  /** Throws CommandError when the port cannot be opened. */
   static async start(port: number): Promise<EmbeddedBroker> {
     const { Aedes } = await import('aedes');
     const aedes = await Aedes.createBroker();
@@ -23,7 +23,7 @@ export class EmbeddedBroker {
       await once(server.listen(port, '127.0.0.1'), 'listening');
     } catch (error) {
       aedes.close();
-      throw UpError.usage(
+      throw new CommandError(
         `the MQTT broker cannot listen on port ${port}: ${errorMessage(error)}; ` +
           'use another --base-port',
       );

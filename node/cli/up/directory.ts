@@ -11,12 +11,12 @@ import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { makePrivateDirectory, PRIVATE_FILE_MODE } from '../../log/private-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
 import { displayPath } from '../invocation.ts';
 import { type Login, loadOrCreateLogin } from './login.ts';
 import { killCommand, pluralize, upCommand } from './messages.ts';
 import { generateZooCfg, majorityOf, type ServerPlan, type UpPlan } from './plan.ts';
 import { alternativeCommand, savePorts } from './ports.ts';
-import { UpError } from './up-error.ts';
 
 /** A larger log is rotated at the next start. */
 const LOG_BYTES_MAX = 8 * 1024 * 1024;
@@ -37,7 +37,7 @@ export function countServers(dir: string): number {
 }
 
 /**
- * Resolves to the number of servers in the directory. Throws UpError if an ensemble is still
+ * Resolves to the number of servers in the directory. Throws CommandError if an ensemble is still
  * running there, or if the existing ensemble cannot safely be resized.
  *
  * A stopped ensemble can grow as long as the servers with data are a majority of the new size: a
@@ -51,7 +51,7 @@ export async function checkDirectory(plan: UpPlan): Promise<number> {
   if (existing === 0 || existing === requested) return existing;
   if (existing < requested && existing >= majorityOf(requested)) return existing;
   const { basePort } = plan.options;
-  throw UpError.usage(
+  throw new CommandError(
     `${displayPath(plan.dir)} holds the data of ${pluralize(existing, 'server')}; ` +
       `resizing to ${requested} could lose acknowledged writes\nContinue with ` +
       `${existing}:     ${upCommand({ dir: plan.dir, basePort })}\nStart fresh with ` +
@@ -72,7 +72,7 @@ async function throwIfRunning(plan: UpPlan): Promise<void> {
   for (const { sid, dataDir } of plan.peers) {
     const pid = lockOwner(dataDir);
     if (pid === null) {
-      throw UpError.usage(
+      throw new CommandError(
         `server ${sid} is running on ${dataDir} in another container: stop it there`,
       );
     }
@@ -81,14 +81,14 @@ async function throwIfRunning(plan: UpPlan): Promise<void> {
   if (running.size === 0) return;
   const processList = [...running].map(([pid, what]) => `${what} (pid ${pid})`).join(', ');
   const [verb, pronoun] = running.size === 1 ? ['is', 'it'] : ['are', 'them'];
-  throw UpError.usage(
+  throw new CommandError(
     `${processList} from an earlier run ${verb} still running on ${plan.dir}\nTo start another ` +
       `ensemble: ${await alternativeCommand(plan, findUnusedSibling(plan))}\nTo stop ${pronoun}: ` +
       `${killCommand([...running.keys()])}`,
   );
 }
 
-/** Creates missing files and overwrites the configurations. Throws UpError. */
+/** Creates missing files and overwrites the configurations. Throws CommandError. */
 export function writeFiles(plan: UpPlan): Login {
   try {
     fs.mkdirSync(plan.dir, { recursive: true });
@@ -97,8 +97,8 @@ export function writeFiles(plan: UpPlan): Login {
     for (const server of plan.peers) writeServerFiles(plan, server, login);
     return login;
   } catch (error) {
-    if (error instanceof SecretFileError) throw UpError.usage(error.message);
-    throw new UpError(
+    if (error instanceof SecretFileError) throw new CommandError(error.message);
+    throw new CommandError(
       `${plan.dir} cannot be written: ${errorMessage(error)}; choose another --dir`,
       ExitCode.dataDir,
     );

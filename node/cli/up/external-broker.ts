@@ -7,33 +7,35 @@ import { SecretFileError } from '../../config/secret-file.ts';
 import { Findings, Settings } from '../../config/settings.ts';
 import { isBrokerUrl } from '../../mqtt/broker-link.ts';
 import { BrokerError } from '../../mqtt/cursor-client.ts';
+import { CommandError } from '../common/command-error.ts';
 import { fetchBridgeId, openCursor, takeOverCommand } from '../mqtt/topic-queries.ts';
 import { listMqttTlsFiles, mqttFeatureLines, type UpOptions, type UpPlan } from './plan.ts';
-import { UpError } from './up-error.ts';
 
-/** Throws UpError. Messages never include the URL, which may contain a password. */
+/** Throws CommandError. Messages never include the URL, which may contain a password. */
 export function checkMqttOptions(options: UpOptions): void {
   const { mqtt, mqttTopic, mqttUsername, mqttPasswordFile } = options;
   if (mqtt !== undefined && !isBrokerUrl(mqtt)) {
-    throw UpError.usage(
+    throw new CommandError(
       '--mqtt must be a broker URL like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:); pass ' +
         'credentials with --mqtt-username and --mqtt-password-file',
     );
   }
   if (mqttTopic !== undefined && !isValidBaseTopic(mqttTopic)) {
-    throw UpError.usage(`--mqtt-topic ${BASE_RULE}`);
+    throw new CommandError(`--mqtt-topic ${BASE_RULE}`);
   }
   if (mqttPasswordFile !== undefined && mqttUsername === undefined) {
-    throw UpError.usage('--mqtt-password-file requires --mqtt-username');
+    throw new CommandError('--mqtt-password-file requires --mqtt-username');
   }
   if (mqttUsername !== undefined && mqtt === undefined) {
-    throw UpError.usage('--mqtt-username requires --mqtt');
+    throw new CommandError('--mqtt-username requires --mqtt');
   }
   if (options.mqttKeyStorePasswordFile !== undefined && options.mqttKeyStore === undefined) {
-    throw UpError.usage('--mqtt-key-store-password-file requires --mqtt-key-store');
+    throw new CommandError('--mqtt-key-store-password-file requires --mqtt-key-store');
   }
   if (listMqttTlsFiles(options).size > 0 && !isTlsBroker(mqtt ?? '')) {
-    throw UpError.usage('--mqtt-ca-file and --mqtt-key-store require --mqtt with mqtts: or wss:');
+    throw new CommandError(
+      '--mqtt-ca-file and --mqtt-key-store require --mqtt with mqtts: or wss:',
+    );
   }
   if (options.mqttWritable !== undefined) checkWritable(options);
 }
@@ -41,16 +43,16 @@ export function checkMqttOptions(options: UpOptions): void {
 /** Applies the server's own rules for `picket.mqtt.writable`. */
 function checkWritable(options: UpOptions): void {
   if (options.mqttWritable?.trim() === '') {
-    throw UpError.usage('--mqtt-writable is empty: name a subtree, like /home');
+    throw new CommandError('--mqtt-writable is empty: name a subtree, like /home');
   }
   const findings = new Findings();
   const lines = ['picket.mqtt.url=mqtt://127.0.0.1', ...mqttFeatureLines(options)];
   readMqtt(new Settings('', lines.join('\n'), findings));
   const [problem] = findings.problems;
-  if (problem !== undefined) throw UpError.usage(`--mqtt-writable ${problem.message}`);
+  if (problem !== undefined) throw new CommandError(`--mqtt-writable ${problem.message}`);
 }
 
-/** The ensemble that owns the topic at the broker, if any. Throws UpError. */
+/** The ensemble that owns the topic at the broker, if any. Throws CommandError. */
 export async function queryTopicOwner(
   plan: UpPlan,
   print: (text: string) => void,
@@ -60,7 +62,7 @@ export async function queryTopicOwner(
     await client.close();
     return client.cursor?.ensemble;
   } catch (error) {
-    if (error instanceof SecretFileError) throw UpError.usage(error.message);
+    if (error instanceof SecretFileError) throw new CommandError(error.message);
     if (!(error instanceof BrokerError)) throw error;
     print(`Note: ${error.message}. The servers keep trying.`);
     return undefined;

@@ -10,7 +10,7 @@ import { DEFAULT_BASE } from '../../config/keys/mqtt-base.ts';
 import { buildMqttTls } from '../../config/keys/mqtt-tls-keys.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { escapePropertyValue } from '../../formats/property-value.ts';
-import { UpError } from './up-error.ts';
+import { CommandError } from '../common/command-error.ts';
 
 export const SERVERS_DEFAULT = 3;
 export const DIR_DEFAULT = '.picket';
@@ -88,17 +88,17 @@ export interface PlannedPort {
 /** Adds a port to the plan and returns its number. */
 type AddPort = (name: string, purpose: string, offset: number, isMovable?: boolean) => number;
 
-/** Throws UpError for invalid options. */
+/** Throws CommandError for invalid options. */
 export function makePlan(options: UpOptions, chosenPorts: ChosenPorts = {}): UpPlan {
   const { peers, dir, basePort = BASE_PORT_DEFAULT, mqttPasswordFile: passwordFile } = options;
   if (!Number.isInteger(peers) || peers < 1 || peers > SERVERS_MAX) {
-    throw UpError.usage(
+    throw new CommandError(
       `--peers ${peers}: a local ensemble has 1 to ${SERVERS_MAX} servers; try 3 or 5`,
     );
   }
   if (!Number.isInteger(basePort) || basePort < BASE_PORT_MIN || basePort > BASE_PORT_MAX) {
     const range = `${BASE_PORT_MIN} to ${BASE_PORT_MAX}`;
-    throw UpError.usage(
+    throw new CommandError(
       `--base-port ${basePort}: must be ${range}, so that all ports fit; try 2181`,
     );
   }

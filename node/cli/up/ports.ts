@@ -6,6 +6,7 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
+import { CommandError } from '../common/command-error.ts';
 import { upCommand } from './messages.ts';
 import {
   BASE_PORT_DEFAULT,
@@ -18,7 +19,6 @@ import {
   wrapPort,
 } from './plan.ts';
 import { identifyProduct } from './srvr.ts';
-import { UpError } from './up-error.ts';
 
 /** Alternative base ports to suggest when the requested ports are in use. */
 const BASE_PORTS = [12_181, 22_181, 32_181, 42_181, 52_181];
@@ -30,7 +30,7 @@ const EXAMPLE_PORTS = Array.from({ length: 12 }, (_, i) => 2059 + i);
 const IN_USE = 'is in use';
 const TIMEOUT_MS = 1000;
 
-/** Returns the plan with free ports, and prints each non-default port. Throws UpError. */
+/** Returns the plan with free ports, and prints each non-default port. Throws CommandError. */
 export async function choosePorts(
   defaults: UpPlan,
   print: (text: string) => void,
@@ -66,7 +66,7 @@ export function savePorts(plan: UpPlan): void {
   fs.writeFileSync(savedPortsFile(plan), `${text}\n`);
 }
 
-/** Throws an UpError that lists every requested port that cannot be opened, with a remedy. */
+/** Throws a CommandError that lists every requested port that cannot be opened, with a remedy. */
 export async function checkPorts(plan: UpPlan): Promise<void> {
   const unavailable = await findUnavailablePorts(plan);
   const [first] = unavailable;
@@ -74,7 +74,7 @@ export async function checkPorts(plan: UpPlan): Promise<void> {
   const lines = unavailable.map(
     ({ port, purpose, reason }) => `port ${port} (${purpose}) ${reason}`,
   );
-  throw UpError.usage(
+  throw new CommandError(
     `${lines.join('\n')}\nFind the process: ${listenerCommand(first.port)}\nStop it, or use ` +
       `other ports: ${await alternativeCommand(plan, plan.dir)}`,
   );
@@ -128,7 +128,7 @@ async function nextFreePort(unavailable: number, reserved: ReadonlySet<number>):
     const port = wrapPort(unavailable + step * STEP);
     if (!reserved.has(port) && (await probePort(port)) === undefined) return port;
   }
-  throw UpError.usage(
+  throw new CommandError(
     `neither port ${unavailable} nor ${STEPS_MAX} others can be opened on 127.0.0.1; check ` +
       'that the loopback interface is up, or choose a --base-port',
   );

@@ -7,6 +7,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { surviveClosedTerminal } from '../../server/signals.ts';
+import { CommandError } from '../common/command-error.ts';
+import { formatNotice } from '../common/report.ts';
 import { MAIN_FILE } from '../package-files.ts';
 import { EmbeddedBroker } from './broker.ts';
 import {
@@ -23,7 +25,6 @@ import { EnsembleMonitor, pollServers } from './monitor.ts';
 import { makePlan, SERVERS_DEFAULT, type ServerPlan, type UpOptions, type UpPlan } from './plan.ts';
 import { choosePorts } from './ports.ts';
 import { ServerChild } from './server-child.ts';
-import { UpError } from './up-error.ts';
 
 const START_TIMEOUT_MS = 30_000;
 const START_POLL_MS = 50;
@@ -75,8 +76,8 @@ export async function runUp(options: UpArguments, overrides: UpOverrides = {}): 
     }
     return ExitCode.ok;
   } catch (error) {
-    if (!(error instanceof UpError)) throw error;
-    print(`picket up: ${error.message}`);
+    if (!(error instanceof CommandError)) throw error;
+    print(formatNotice('up', error.message.split('\n')));
     return error.exitCode;
   } finally {
     stopSignals.release();
@@ -122,7 +123,7 @@ async function runServers(
   }
 }
 
-/** Resolves to the leader once all servers are serving, or undefined if stopped. Throws UpError. */
+/** Resolves to the leader once all servers serve, or undefined if stopped. Throws CommandError. */
 async function waitUntilServing(
   plan: UpPlan,
   processes: readonly ServerChild[],
@@ -131,12 +132,13 @@ async function waitUntilServing(
   const deadlineMs = performance.now() + START_TIMEOUT_MS;
   while (!stop.aborted) {
     for (const child of processes) {
-      if (!child.isRunning) throw new UpError(await exitReport(child));
+      if (!child.isRunning) throw new CommandError(await exitReport(child), ExitCode.unexpected);
     }
     const { modes, leader } = await pollServers(plan);
     const notServing = plan.peers.filter(({ sid }) => modes.get(sid) === undefined);
     if (notServing.length === 0 && leader !== undefined) return leader;
-    if (performance.now() > deadlineMs) throw new UpError(startTimeoutReport(notServing));
+    if (performance.now() > deadlineMs)
+      throw new CommandError(startTimeoutReport(notServing), ExitCode.unexpected);
     await pause(START_POLL_MS, undefined, { signal: stop }).catch(() => undefined);
   }
   return undefined;

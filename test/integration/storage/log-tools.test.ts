@@ -80,7 +80,7 @@ test('verify and dump work while the server is writing', async () => {
     assert.notEqual(state, 'damaged');
     const dump = await picket('log', 'dump', home.dataDir);
     assert.equal(dump.code, ExitCode.ok);
-    assert.match(dump.output, new RegExp(`^process ${server.pid} is using this directory`, 'm'));
+    assert.match(dump.output, new RegExp(`: process ${server.pid} is using this directory`));
   }
   isWriting = false;
   const createdPaths = await writing;

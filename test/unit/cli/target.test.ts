@@ -82,7 +82,7 @@ describe('the target of a command', () => {
       [{ config: lostKey }, /cannot use this board's certificate.*ssl.keyStore.location/],
       [{ config: board() }, /has no client port/],
     ] as const) {
-      await assert.rejects(summarize(options), { name: 'SettingsError', message });
+      await assert.rejects(summarize(options), { exitCode: 2, message });
     }
   });
 });
