@@ -56,7 +56,6 @@ const SMALL_SHARED_MODULES = [
   'node/client/client-error.ts',
   'node/client/create-request.ts',
   'node/client/host-rotation.ts',
-  'node/formats/json.ts',
   'node/http/client-errors.ts',
   'node/http/http-error.ts',
 ];

@@ -2,8 +2,9 @@
  * Driver for generation 1 Shelly devices, over HTTP. The `timer` URL parameter makes the relay
  * switch back after that many seconds.
  */
+
+import { fieldOf } from '../../node/formats/json.ts';
 import { withDeviceLock } from '../serial/device-queue.ts';
-import { fieldOf } from './device-response.ts';
 import { requestOverHttp } from './http-request.ts';
 import type { NetworkDevice } from './network-device.ts';
 import type { RelayOutput } from './output.ts';

@@ -1,7 +1,9 @@
 /** Driver for Shelly generation 2 and later: RPC over HTTP or MQTT. `toggle_after` sets a timer. */
+
 import { randomBytes } from 'node:crypto';
+import { fieldOf, tryParseJson } from '../../node/formats/json.ts';
 import { withDeviceLock } from '../serial/device-queue.ts';
-import { fieldOf, sanitize, tryParseJson } from './device-response.ts';
+import { sanitize } from './device-response.ts';
 import { requestOverHttp } from './http-request.ts';
 import { requestOverMqtt } from './mqtt-request.ts';
 import { deviceAddress, type NetworkDevice } from './network-device.ts';

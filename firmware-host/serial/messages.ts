@@ -3,11 +3,13 @@
  * A message that violates the specification is rejected. `boot` identifies one run (incarnation) of
  * the supervisor, `now` is its clock, and `hello` is a heartbeat.
  */
+
 import { decodeCbor, encodeCbor } from '../../node/formats/cbor.ts';
+import { isInteger } from '../../node/formats/json.ts';
 
 const VERSION = 1;
 const KINDS = { hello: 1, command: 2, status: 16, powerLoss: 17, refusal: 18 } as const;
-const UINT32 = 2 ** 32;
+const UINT32_MAX = 2 ** 32 - 1;
 
 export const BOARDS_MAX = 6;
 
@@ -111,7 +113,7 @@ function tryDecodeCbor(bytes: Uint8Array): unknown {
 }
 
 function isUint32(item: unknown): item is number {
-  return typeof item === 'number' && Number.isInteger(item) && item >= 0 && item < UINT32;
+  return isInteger(item, 0, UINT32_MAX);
 }
 
 function isBoard(number: number): boolean {

@@ -3,8 +3,10 @@
  * more are written as bigints, because cbor-x would write them as floats. They are read back as
  * numbers after a check that no precision is lost.
  */
+
 import { Encoder } from 'cbor-x/encode';
 import { errorMessage } from '../core/system-error.ts';
+import { isObject } from './json.ts';
 
 const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 
@@ -40,9 +42,7 @@ export function cborInteger(value: number): number | bigint {
 }
 
 export function readMap(value: unknown, fieldName: string): CborMap {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new CborError(`a map for ${fieldName}`);
-  }
+  if (!isObject(value)) throw new CborError(`a map for ${fieldName}`);
   return new Map(Object.entries(value));
 }
 

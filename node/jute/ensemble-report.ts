@@ -1,7 +1,9 @@
 /** The CBOR map that two servers exchange in an ensemble probe. Unknown keys are ignored. */
+
 import { APACHE_SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import type { EnsembleId } from '../core/zab/identity.ts';
 import { encodeCbor } from '../formats/cbor.ts';
+import { isInteger } from '../formats/json.ts';
 import { decodeFields, decodeTrailer } from './trailer.ts';
 
 export interface EnsembleReport {
@@ -43,5 +45,5 @@ export function decodeEnsembleReport(bytes: Uint8Array): EnsembleReport | null {
 }
 
 function isSid(value: unknown): value is number {
-  return Number.isInteger(value) && Number(value) >= 0 && Number(value) <= APACHE_SID_MAX;
+  return isInteger(value, 0, APACHE_SID_MAX);
 }

@@ -16,6 +16,7 @@ import type { Id } from '../core/tree/acl/acl.ts';
 import { PacketType, type SessionTouch, type ZabMessage } from '../core/zab/messages.ts';
 import { counterOf, epochOf, makeZxid, type Zxid } from '../core/zxid.ts';
 import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
+import { fieldOf, isInteger } from '../formats/json.ts';
 import {
   decodeBoardBody,
   decodeBoardsBody,
@@ -347,9 +348,7 @@ export function encodeSuccessorBody(sid: number): Uint8Array {
 
 export function decodeSuccessorBody(bytes: Uint8Array): number {
   const sid = readCborField(bytes, 'successor packet', 'sid');
-  if (typeof sid !== 'number' || !Number.isSafeInteger(sid) || sid < 0) {
-    throw new JuteError('successor packet has no sid');
-  }
+  if (!isInteger(sid)) throw new JuteError('successor packet has no sid');
   return sid;
 }
 
@@ -360,5 +359,5 @@ function readCborField(bytes: Uint8Array, name: string, key: string): unknown {
   } catch {
     throw new JuteError(`${name} is not valid CBOR`);
   }
-  return typeof item === 'object' && item !== null ? Reflect.get(item, key) : undefined;
+  return fieldOf(item, key);
 }

@@ -6,8 +6,8 @@
 
 import { parseEnsembleId } from '../core/zab/identity.ts';
 import type { Trailer } from '../core/zab/messages.ts';
-import type { Zxid } from '../core/zxid.ts';
 import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
+import { fieldsOf, isInteger } from '../formats/json.ts';
 
 const HEARTBEAT_MS_MAX = 60_000;
 const BOOT_CHARS_MAX = 64;
@@ -61,13 +61,13 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
   const committedConfig = fields.get('committedConfig');
   const pendingConfig = fields.get('pendingConfig');
   return {
-    ...(isHeartbeat(heartbeatMs) ? { heartbeatMs } : {}),
+    ...(isInteger(heartbeatMs, 1, HEARTBEAT_MS_MAX) ? { heartbeatMs } : {}),
     ...(typeof earlyHeartbeats === 'boolean' ? { earlyHeartbeats } : {}),
     ...(typeof boot === 'string' && boot.length <= BOOT_CHARS_MAX ? { boot } : {}),
     ...(typeof digests === 'number' && Number.isInteger(digests) ? { digests } : {}),
     ...(typeof supportsCumulativeAcks === 'boolean' ? { supportsCumulativeAcks } : {}),
     ...(typeof hasVote === 'boolean' ? { hasVote } : {}),
-    ...(isZxid(acknowledged) ? { acknowledged } : {}),
+    ...(isInteger(acknowledged) ? { acknowledged } : {}),
     ...(typeof supportsTransfer === 'boolean' ? { supportsTransfer } : {}),
     ...(typeof supportsBoardReports === 'boolean' ? { supportsBoardReports } : {}),
     ...(typeof confirmsSyncs === 'boolean' ? { confirmsSyncs } : {}),
@@ -77,7 +77,7 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
     ...(typeof keyDiffers === 'boolean' ? { keyDiffers } : {}),
     ...(ensemble === undefined ? {} : { ensemble }),
     ...(history === undefined ? {} : { history }),
-    ...(isZxid(aheadOf) ? { aheadOf } : {}),
+    ...(isInteger(aheadOf) ? { aheadOf } : {}),
     ...(typeof supportsReconfig === 'boolean' ? { supportsReconfig } : {}),
     ...(typeof committedConfig === 'string' ? { committedConfig } : {}),
     ...(typeof pendingConfig === 'string' ? { pendingConfig } : {}),
@@ -85,36 +85,20 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
 }
 
 function parseHistory(value: unknown): Trailer['history'] {
-  const fields = toFieldMap(value);
-  const names = ['currentEpoch', 'lastZxid', 'committed'];
-  const [currentEpoch, lastZxid, committed] = names.map((name) => fields.get(name));
-  const isValid = isZxid(currentEpoch) && isZxid(lastZxid) && isZxid(committed);
+  const { currentEpoch, lastZxid, committed } = fieldsOf(value);
+  const isValid = isInteger(currentEpoch) && isInteger(lastZxid) && isInteger(committed);
   return isValid ? { currentEpoch, lastZxid, committed } : undefined;
-}
-
-function isHeartbeat(value: unknown): value is number {
-  if (typeof value !== 'number' || !Number.isInteger(value)) return false;
-  return value >= 1 && value <= HEARTBEAT_MS_MAX;
 }
 
 function isStringList(value: unknown): value is string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 
-function isZxid(value: unknown): value is Zxid {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
-}
-
 export function decodeFields(bytes: Uint8Array): ReadonlyMap<string, unknown> {
   if (bytes.length === 0) return new Map();
   try {
-    return toFieldMap(decodeCbor(bytes));
+    return new Map(Object.entries(fieldsOf(decodeCbor(bytes))));
   } catch {
     return new Map();
   }
-}
-
-function toFieldMap(item: unknown): ReadonlyMap<string, unknown> {
-  if (typeof item !== 'object' || item === null) return new Map();
-  return new Map(Object.entries(item));
 }

@@ -1,5 +1,7 @@
 /** Validates arguments, because JavaScript callers have no type checker to catch a typo. */
+
 import { pathProblem } from '../client/client-path.ts';
+import { isInteger } from '../formats/json.ts';
 import { PicketError } from './errors.ts';
 
 /** What a value must be, and a test for it. */
@@ -68,10 +70,7 @@ export const VERSION_ONLY_RULES: Rules = { version: integer(-1) };
 export const VERSION_RULES: Rules = { ...CALL_RULES, ...VERSION_ONLY_RULES };
 
 export function integer(min: number, max = INT32_MAX): Rule {
-  return [
-    `an integer from ${min} to ${max}`,
-    (value) => typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max,
-  ];
+  return [`an integer from ${min} to ${max}`, (value) => isInteger(value, min, max)];
 }
 
 export function oneOf(...choices: readonly string[]): Rule {

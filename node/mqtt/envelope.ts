@@ -5,10 +5,12 @@
  * the retained message. Zxids and session ids are hex strings, as ZooKeeper prints them, because
  * they can exceed the precision of a JSON number. Times are Unix milliseconds.
  */
+
 import { isUtf8 } from 'node:buffer';
 import type { BoardView } from '../core/boards/board-report.ts';
 import { validatePath } from '../core/tree/path.ts';
 import { epochOf, formatZxid, type Zxid } from '../core/zxid.ts';
+import { fieldsOf, isInteger, type JsonObject, parseFields } from '../formats/json.ts';
 import { isBridgeId } from './bridge-id.ts';
 import type { CommittedChange, ZnodeState } from './committed-change.ts';
 import { type ChainLink, endOf, isEventPosition, isStreamId } from './event-chain.ts';
@@ -155,7 +157,7 @@ export function encodeBoard(board: BoardView, by?: number, wear: number | null =
 
 /** Whether a board status was published by the board's own server. */
 export function isSelfReported(payload: Uint8Array): boolean {
-  const { state, by } = parseObject(payload) ?? {};
+  const { state, by } = parsePayload(payload);
   return typeof state === 'string' && by === undefined;
 }
 
@@ -186,10 +188,10 @@ export function isTakeOver({ epoch }: Cursor): boolean {
 
 /** Undefined unless the payload is a valid cursor. */
 export function decodeCursor(payload: Uint8Array): Cursor | undefined {
-  const value = parseObject(payload) ?? {};
+  const value = parsePayload(payload);
   const { zxid: text, epoch, sid, resync = false, ensemble, acl, filter, subtrees, values } = value;
   const zxid = parseZxid(text);
-  if (zxid === undefined || !isCount(epoch) || !isCount(sid)) return undefined;
+  if (zxid === undefined || !isInteger(epoch) || !isInteger(sid)) return undefined;
   if (epochOf(zxid) > epoch || typeof resync !== 'boolean') return undefined;
   const chain = parseLastEvent(value);
   return {
@@ -210,13 +212,13 @@ export function decodeCursor(payload: Uint8Array): Cursor | undefined {
 
 /** The `path` of a znode state payload. Undefined for other payloads, even with a `path`. */
 export function parseStatePath(payload: Uint8Array): string | undefined {
-  const { path, czxid } = parseObject(payload) ?? {};
+  const { path, czxid } = parsePayload(payload);
   return typeof path === 'string' && typeof czxid === 'string' ? path : undefined;
 }
 
 /** The `state` of a server status payload; undefined for other payloads. */
 export function parsePeerState(payload: Uint8Array): string | undefined {
-  const { state } = parseObject(payload) ?? {};
+  const { state } = parsePayload(payload);
   return typeof state === 'string' ? state : undefined;
 }
 
@@ -233,13 +235,13 @@ function linkFields(name: 'previous' | 'lastEvent', { stream, previous }: ChainL
     : { stream, lastEvent: value, since };
 }
 
-function parseLastEvent(cursor: Record<string, unknown>): ChainLink | undefined {
+function parseLastEvent(cursor: JsonObject): ChainLink | undefined {
   const { stream, lastEvent, since } = cursor;
-  const { zxid: text = since, index } = (lastEvent ?? {}) as Record<string, unknown>;
+  const { zxid: text = since, index } = fieldsOf(lastEvent);
   const zxid = parseZxid(text);
   if (!isStreamId(stream) || zxid === undefined) return undefined;
   if (lastEvent === null) return { stream, previous: endOf(zxid) };
-  return isCount(index) ? { stream, previous: { zxid, index } } : undefined;
+  return isInteger(index) ? { stream, previous: { zxid, index } } : undefined;
 }
 
 function parseZxid(text: unknown): Zxid | undefined {
@@ -253,8 +255,8 @@ function isPath(value: unknown): value is string {
 }
 
 export function decodePeerState(payload: Uint8Array): PeerState | undefined {
-  const { state, sid, reason, health, homeAssistant, probe } = parseObject(payload) ?? {};
-  if (typeof state !== 'string' || !isCount(sid)) return undefined;
+  const { state, sid, reason, health, homeAssistant, probe } = parsePayload(payload);
+  if (typeof state !== 'string' || !isInteger(sid)) return undefined;
   return {
     state,
     sid,
@@ -287,16 +289,6 @@ function isText(bytes: Buffer): boolean {
   return isUtf8(bytes);
 }
 
-function isCount(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
-}
-
-function parseObject(payload: Uint8Array): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(Buffer.from(payload).toString('utf8'));
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
-    return value as Record<string, unknown>;
-  } catch {
-    return undefined;
-  }
+function parsePayload(payload: Uint8Array): JsonObject {
+  return parseFields(Buffer.from(payload).toString('utf8'));
 }

@@ -2,8 +2,10 @@
  * Power commands and the host agent's responses. The same messages are used on the local socket of
  * `picket power` and between host agents over the network.
  */
+
 import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
+import { fieldsOf, integerOf, itemsOf, textOf } from '../../../node/formats/json.ts';
 import type { Fields } from '../../../node/net/local/local-link.ts';
 
 /** Only agents send `busy` (asks which board is being switched) and `shutDown` (halts a board). */
@@ -131,15 +133,15 @@ export function forwardProgress(message: PowerMessage, report: ReportProgress): 
 /** Returns null for an invalid command, or one from a later version. */
 export function decodePowerCommand(fields: Fields): PowerCommand | null {
   const action = POWER_ACTIONS.find((known) => known === fields.get('deed'));
-  const sid = decodeCount(fields.get('sid'), SID_MAX);
-  const forMs = decodeCount(fields.get('forMs'), OFF_MS_MAX);
+  const sid = integerOf(fields.get('sid'), 0, SID_MAX);
+  const forMs = integerOf(fields.get('forMs'), 0, OFF_MS_MAX);
   const isNow = fields.get('isNow');
   if (action === undefined || sid === null || forMs === null || typeof isNow !== 'boolean')
     return null;
   const cutsPower = action === 'off' || action === 'cycle';
   if (cutsPower && forMs < OFF_MS_MIN) return null;
-  const command = { deed: action, sid, forMs, isNow, anyway: decodeCount(fields.get('anyway')) };
-  const id = decodeCount(fields.get('id'));
+  const command = { deed: action, sid, forMs, isNow, anyway: integerOf(fields.get('anyway')) };
+  const id = integerOf(fields.get('id'));
   return id === null ? command : { ...command, id };
 }
 
@@ -148,23 +150,22 @@ export function decodePowerMessage(fields: Fields): PowerMessage | null {
   switch (fields.get('type')) {
     case 'beat':
       return fields.has('text')
-        ? progressMessage(decodeText(fields.get('text')), true)
+        ? progressMessage(textOf(fields.get('text'), TEXT_MAX), true)
         : { type: 'beat' };
     case 'step':
-      return { type: 'step', text: decodeText(fields.get('text')) };
+      return { type: 'step', text: textOf(fields.get('text'), TEXT_MAX) };
     case 'outcome': {
-      const { end: rawEnd, text, ...rest } = asRecord(fields.get('outcome'));
+      const { end: rawEnd, text, ...rest } = fieldsOf(fields.get('outcome'));
       const end = POWER_RESULTS.find((known) => known === rawEnd);
       if (end === undefined) return null;
       const { number, boards, switching, isBusy } = rest;
-      const states: readonly unknown[] = Array.isArray(boards) ? boards.slice(0, SID_MAX + 1) : [];
       const extraFields = {
-        number: decodeCount(number),
-        boards: states.flatMap(decodePowerState),
-        switching: decodeCount(switching, SID_MAX),
+        number: integerOf(number),
+        boards: itemsOf(boards, SID_MAX + 1).flatMap(decodePowerState),
+        switching: integerOf(switching, 0, SID_MAX),
         isBusy: isBusy === true,
       };
-      return { type: 'outcome', outcome: outcome(end, decodeText(text), extraFields) };
+      return { type: 'outcome', outcome: outcome(end, textOf(text, TEXT_MAX), extraFields) };
     }
     default:
       return null;
@@ -172,33 +173,17 @@ export function decodePowerMessage(fields: Fields): PowerMessage | null {
 }
 
 function decodePowerState(item: unknown): PowerState[] {
-  const { sid, relay, isOn, offForMs, returnsInMs, problem } = asRecord(item);
-  const validSid = decodeCount(sid, SID_MAX);
+  const { sid, relay, isOn, offForMs, returnsInMs, problem } = fieldsOf(item);
+  const validSid = integerOf(sid, 0, SID_MAX);
   if (validSid === null) return [];
   return [
     {
       sid: validSid,
-      relay: decodeText(relay),
+      relay: textOf(relay, TEXT_MAX),
       isOn: typeof isOn === 'boolean' ? isOn : null,
-      offForMs: decodeCount(offForMs),
-      returnsInMs: decodeCount(returnsInMs),
-      problem: decodeText(problem),
+      offForMs: integerOf(offForMs),
+      returnsInMs: integerOf(returnsInMs),
+      problem: textOf(problem, TEXT_MAX),
     },
   ];
-}
-
-function decodeCount(value: unknown, max = Number.MAX_SAFE_INTEGER): number | null {
-  const isCount = typeof value === 'number' && Number.isInteger(value);
-  return isCount && value >= 0 && value <= max ? value : null;
-}
-
-/** Replaces terminal control characters. */
-function decodeText(value: unknown): string {
-  return typeof value === 'string'
-    ? value.slice(0, TEXT_MAX).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')
-    : '';
-}
-
-function asRecord(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? { ...value } : {};
 }

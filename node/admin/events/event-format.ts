@@ -3,6 +3,7 @@
  * `hist`: a header, then one event per line, oldest first. Each line is a JSON object, so
  * corruption affects only the damaged lines.
  */
+import { integerOf, isInteger, type JsonObject, parseFields } from '../../formats/json.ts';
 import type { EventType, PeerEvent } from '../web-ui/api-types.ts';
 import { WEB_UI_LIMITS } from '../web-ui/limits.ts';
 
@@ -46,21 +47,20 @@ export function encodeHistory(sid: number, events: readonly PeerEvent[]): string
 /** Accepts any text. Events of a type that this version does not know are skipped. */
 export function decodeHistory(text: string): DecodedHistory {
   const lines = text.split('\n').filter((line) => line !== '');
-  const objects = lines.slice(0, 2 * WEB_UI_LIMITS.eventsMax).map(parseObject);
+  const objects = lines.slice(0, 2 * WEB_UI_LIMITS.eventsMax).map(parseFields);
   const header = objects.find(({ format }) => format === FORMAT);
   const { sid } = header ?? {};
   const events = objects.flatMap(decodeEvent);
   return {
-    sid: isNonNegativeInteger(sid) ? sid : null,
+    sid: integerOf(sid),
     events: events.slice(-WEB_UI_LIMITS.eventsMax),
     isDamaged: header === undefined || events.length < lines.length - 1,
   };
 }
 
-type Fields = Readonly<Record<string, unknown>>;
-
-function decodeEvent({ timeMs, type, sid, text, afterMs }: Fields): PeerEvent[] {
-  if (!isNonNegativeInteger(timeMs) || !isEventType(type) || typeof text !== 'string') return [];
+function decodeEvent({ timeMs, type, sid, text, afterMs }: JsonObject): PeerEvent[] {
+  if (!isInteger(timeMs, 0, TIME_MS_MAX) || !isEventType(type) || typeof text !== 'string')
+    return [];
   return [
     {
       timeMs,
@@ -68,24 +68,12 @@ function decodeEvent({ timeMs, type, sid, text, afterMs }: Fields): PeerEvent[] 
       text: text.slice(0, TEXT_CHARS_MAX),
       count: 1,
       type,
-      ...(isNonNegativeInteger(sid) && { sid }),
-      ...(isNonNegativeInteger(afterMs) && { afterMs }),
+      ...(isInteger(sid) && { sid }),
+      ...(isInteger(afterMs, 0, TIME_MS_MAX) && { afterMs }),
     },
   ];
 }
 
 function isEventType(value: unknown): value is EventType {
   return typeof value === 'string' && Object.hasOwn(EVENT_KINDS, value);
-}
-
-function isNonNegativeInteger(value: unknown): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= TIME_MS_MAX;
-}
-
-function parseObject(line: string): Fields {
-  try {
-    return { ...JSON.parse(line) };
-  } catch {
-    return {};
-  }
 }

@@ -8,6 +8,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { SecretFileError } from '../../config/secret-file.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { fieldsOf, isInteger, itemsOf } from '../../formats/json.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { makePrivateDirectory, PRIVATE_FILE_MODE } from '../../log/private-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -161,20 +162,17 @@ function processListFile(dir: string): string {
 
 /** An invalid file is ignored: the ports and the directory locks still protect the data. */
 function readProcessList(dir: string): RecordedProcess[] {
-  let value: unknown;
   try {
-    value = JSON.parse(fs.readFileSync(processListFile(dir), 'utf8'));
+    const text = fs.readFileSync(processListFile(dir), 'utf8');
+    return itemsOf(JSON.parse(text)).filter(isRecordedProcess);
   } catch {
     return [];
   }
-  return Array.isArray(value) ? value.filter(isRecordedProcess) : [];
 }
 
 function isRecordedProcess(value: unknown): value is RecordedProcess {
-  if (typeof value !== 'object' || value === null) return false;
-  const { pid, mark, what } = value as Partial<Record<string, unknown>>;
-  const isPid = typeof pid === 'number' && Number.isSafeInteger(pid) && pid > 0;
-  return isPid && typeof mark === 'string' && typeof what === 'string';
+  const { pid, mark, what } = fieldsOf(value);
+  return isInteger(pid, 1) && typeof mark === 'string' && typeof what === 'string';
 }
 
 function isRunning(pid: number, mark: string): boolean {

@@ -3,9 +3,11 @@
  * DIR/ports.json stores the choice for the next start. With --base-port, the ensemble and broker
  * ports are fixed and that file is not used.
  */
+
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
+import { isInteger } from '../../formats/json.ts';
 import { CommandError } from '../common/command-error.ts';
 import { upCommand } from './messages.ts';
 import {
@@ -115,9 +117,7 @@ function readSavedPorts(plan: UpPlan): ChosenPorts {
     const entries = Object.entries<number>(
       JSON.parse(fs.readFileSync(savedPortsFile(plan), 'utf8')),
     );
-    return Object.fromEntries(
-      entries.filter(([, port]) => Number.isInteger(port) && port >= PORT_MIN && port <= PORT_MAX),
-    );
+    return Object.fromEntries(entries.filter(([, port]) => isInteger(port, PORT_MIN, PORT_MAX)));
   } catch {
     return {};
   }

@@ -6,9 +6,11 @@
  * `<base>/discovery` lists the device topics. From that list any server can remove the devices
  * later, even after Home Assistant's discovery prefix has been deleted from its configuration.
  */
+
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import type { Cancel, Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
+import { parseFields } from '../../formats/json.ts';
 import { type PeerState, STOPPED } from '../envelope.ts';
 import type { BridgeLimits } from '../limits.ts';
 import type { Outbox } from '../outbox.ts';
@@ -231,10 +233,6 @@ function fingerprint(devices: Devices): string {
 
 /** Undefined if the payload is not a topic list, as when another program published it. */
 function decodeList(payload: string): string[] | undefined {
-  try {
-    const { topics }: { topics: unknown[] } = JSON.parse(payload);
-    return topics.filter((it) => typeof it === 'string');
-  } catch {
-    return undefined;
-  }
+  const { topics } = parseFields(payload);
+  return Array.isArray(topics) ? topics.filter((it) => typeof it === 'string') : undefined;
 }

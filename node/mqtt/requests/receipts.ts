@@ -16,7 +16,7 @@ import { type AclList, ANYONE, Perms, READ_ACL_UNSAFE } from '../../core/tree/ac
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { parentOf } from '../../core/tree/path.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import { fieldsOf } from '../../formats/json.ts';
+import { parseFields } from '../../formats/json.ts';
 import { REQUEST_LIMITS } from './limits.ts';
 import { badArguments, type Request, RequestError } from './request.ts';
 
@@ -160,11 +160,7 @@ function encode(request: Request, result: WriteResult): Uint8Array {
 
 /** Data that is not a valid receipt decodes to a hash that matches no request. */
 function decodeContent(data: Uint8Array | null): Content {
-  let value: unknown;
-  try {
-    value = JSON.parse(Buffer.from(data ?? []).toString());
-  } catch {}
-  const { request, path, version, changed } = fieldsOf(value);
+  const { request, path, version, changed } = parseFields(Buffer.from(data ?? []).toString());
   return {
     request: String(request),
     result: {

@@ -7,7 +7,7 @@ import { decodeText } from '../../config/text-file.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { PATH_LENGTH_MAX, validatePath } from '../../core/tree/path.ts';
 import type { Data } from '../../core/tree/txn.ts';
-import { isObject, type JsonObject } from '../../formats/json.ts';
+import { isInteger, isObject, type JsonObject, tryParseJson } from '../../formats/json.ts';
 import { stateTopic, topicToPath } from '../topics.ts';
 import { REQUEST_LIMITS } from './limits.ts';
 
@@ -104,7 +104,8 @@ function decodeJson(name: string, payload: Uint8Array): Request | InvalidRequest
   const isTooLarge = payload.length > REQUEST_LIMITS.payloadBytesMax;
   // `mosquitto_pub -f` sends files as editors save them, with a byte-order mark or in UTF-16.
   const decoded = isTooLarge ? undefined : decodeText(payload);
-  const fields = decoded && parseObject(decoded.text);
+  const json = decoded && tryParseJson(decoded.text);
+  const fields = isObject(json) ? json : undefined;
   // Only replies have `ok`. If a client republishes replies, answering them would loop forever.
   if (fields !== undefined && 'ok' in fields) return undefined;
   const { id = null, path, version = -1, sequential: isSequential = false } = fields ?? {};
@@ -123,7 +124,8 @@ function decodeJson(name: string, payload: Uint8Array): Request | InvalidRequest
     if (typeof isSequential !== 'boolean') throw badArguments('sequential must be true or false');
     if (typeof path !== 'string') throw badArguments('path must be a string like "/lamp"');
     checkPath(path, isSequential);
-    if (!isVersion(version)) throw badArguments("version must be an integer: the znode's version");
+    if (!isInteger(version, -VERSION_MAX, VERSION_MAX))
+      throw badArguments("version must be an integer: the znode's version");
     return { ...header, op, path, data: decodeData(op, fields), version, isSequential };
   });
 }
@@ -179,15 +181,6 @@ function checkSize(data: Uint8Array): Uint8Array {
   throw badArguments(`data has ${data.length} bytes, and the limit is ${dataBytesMax}; ${remedy}`);
 }
 
-function parseObject(text: string): JsonObject | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isObject(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
 function echoedPath(path: unknown): string | null {
   return typeof path === 'string' && path.length <= PATH_LENGTH_MAX ? path : null;
 }
@@ -198,10 +191,6 @@ function isOperation(name: string): name is Operation {
 
 function isId(id: unknown): id is string | number {
   return typeof id === 'string' ? ID.test(id) : Number.isSafeInteger(id);
-}
-
-function isVersion(value: unknown): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && Math.abs(value) <= VERSION_MAX;
 }
 
 export function badArguments(message: string): RequestError {

@@ -1,4 +1,5 @@
 /** Messages between a server and its host agent on their local link. */
+import { fieldsOf, itemsOf, textOf } from '../../formats/json.ts';
 import type { Fields } from './local-link.ts';
 
 /** The socket in dataDir on which the server listens for the host agent. */
@@ -67,8 +68,8 @@ export function decodeServerMessage(fields: Fields): ServerMessage | null {
     case 'peer': {
       const leaderSid = fields.get('leaderSid');
       const members = fields.get('members');
-      const runs = toList(fields.get('runs')).flatMap((item): [number, string][] => {
-        const [sid, incarnation] = toList(item);
+      const runs = itemsOf(fields.get('runs'), ITEMS_MAX).flatMap((item): [number, string][] => {
+        const [sid, incarnation] = itemsOf(item);
         return typeof sid === 'number' && typeof incarnation === 'string'
           ? [[sid, incarnation]]
           : [];
@@ -93,13 +94,16 @@ export function decodeHostAgentMessage(fields: Fields): HostAgentMessage | null 
     case 'ping':
       return { type: 'ping', count: toNumber(fields.get('count')) };
     case 'readings':
-      return { type: 'readings', readings: toList(fields.get('readings')).flatMap(parseReading) };
+      return {
+        type: 'readings',
+        readings: itemsOf(fields.get('readings'), ITEMS_MAX).flatMap(parseReading),
+      };
     case 'facts': {
-      const facts = Object.entries(toRecord(fields.get('facts'))).slice(0, ITEMS_MAX);
+      const facts = Object.entries(fieldsOf(fields.get('facts'))).slice(0, ITEMS_MAX);
       const texts = facts.filter(([, fact]) => typeof fact === 'string');
       return {
         type: 'facts',
-        facts: Object.fromEntries(texts.map(([name, fact]) => [name, toText(fact)])),
+        facts: Object.fromEntries(texts.map(([name, fact]) => [name, textOf(fact, TEXT_MAX)])),
       };
     }
     default:
@@ -108,26 +112,14 @@ export function decodeHostAgentMessage(fields: Fields): HostAgentMessage | null 
 }
 
 function parseReading(item: unknown): HostReading[] {
-  const { signal, state, value, text } = toRecord(item);
+  const { signal, state, value, text } = fieldsOf(item);
   const validState = STATES.find((each) => each === state);
   if (typeof signal !== 'string' || validState === undefined) return [];
   // Drop a reading without a value, because a default of 0 would mean lost power for `mains`.
   if (validState === 'known' && !Number.isFinite(value)) return [];
-  return [{ signal, state: validState, value: toNumber(value), text: toText(text) }];
+  return [{ signal, state: validState, value: toNumber(value), text: textOf(text, TEXT_MAX) }];
 }
 
 function toNumber(value: unknown): number {
   return typeof value === 'number' && Number.isFinite(value) ? value : 0;
-}
-
-function toText(value: unknown): string {
-  return typeof value === 'string' ? value.slice(0, TEXT_MAX) : '';
-}
-
-function toList(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? value.slice(0, ITEMS_MAX) : [];
-}
-
-function toRecord(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? { ...value } : {};
 }

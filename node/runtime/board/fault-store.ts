@@ -4,12 +4,14 @@
  * (`/run`), never on disk, because a write during a power failure can destroy flash and a failing
  * disk could lose the record. A reboot clears it.
  */
+
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { SIGNALS, type SignalName } from '../../../firmware-host/signals/signal.ts';
+import { parseFields } from '../../formats/json.ts';
 
 /** `power` is a SIGPWR, and `card` is a failed write or flush. */
 export type FaultCause = SignalName | 'power' | 'card';
@@ -173,10 +175,7 @@ function isInMemory(directory: string): boolean {
 
 /** Returns null if the file is not a fault record. */
 function parseFault(text: string): Fault | null {
-  const item: unknown = JSON.parse(text);
-  if (typeof item !== 'object' || item === null) return null;
-  const fields: Partial<Record<keyof Fault, unknown>> = item;
-  const { cause, reason, isCritical, atSeconds, times, returnedAtSeconds } = fields;
+  const { cause, reason, isCritical, atSeconds, times, returnedAtSeconds } = parseFields(text);
   if (typeof cause !== 'string' || !isCause(cause) || typeof reason !== 'string') return null;
   if (typeof atSeconds !== 'number' || typeof times !== 'number') return null;
   return {

@@ -1,6 +1,8 @@
 /** One API request of the web UI: its caller, its parameters and its access to the tree. */
+
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';
+import type { JsonObject } from '../../../formats/json.ts';
 import type { Exchange } from '../../../http/exchange.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import type { Caller } from '../../../http/logins.ts';
@@ -14,7 +16,7 @@ import { AccessChecker } from '../queries/access-checker.ts';
 import { treeStateOf } from '../queries/boards.ts';
 import type { LockFinder } from '../queries/lock-finder.ts';
 import { runScan, type Scan, STEP_UNITS } from '../queries/scan.ts';
-import { type JsonFields, parseFields, parsePath } from './values.ts';
+import { parseFields, parsePath } from './values.ts';
 
 /** Shared by all requests to this server. */
 export interface WebUiState extends WebUiDependencies {
@@ -84,7 +86,7 @@ export class ApiCall {
     return this.choice(name, 'false', 'true') === 'true';
   }
 
-  async body(...keys: string[]): Promise<JsonFields> {
+  async body(...keys: string[]): Promise<JsonObject> {
     const body = await this.exchange.jsonBody(WEB_UI_LIMITS.subtreeBytesMax);
     return parseFields(body, 'The body', keys);
   }

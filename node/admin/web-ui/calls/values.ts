@@ -1,15 +1,15 @@
 /** Converts paths, data and ACLs between API JSON and the tree. `field` labels error messages. */
+
 import { isValidId } from '../../../core/tree/acl/access.ts';
 import { type AclList, Perms } from '../../../core/tree/acl/acl.ts';
 import { PATH_LENGTH_MAX, validatePath } from '../../../core/tree/path.ts';
 import type { Data } from '../../../core/tree/txn.ts';
+import { isObject, type JsonObject } from '../../../formats/json.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { computeAuthDigest } from '../../../sessions/authentication.ts';
 import type { AclEntry, Content } from '../api-types.ts';
 import { decodeText } from '../content.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
-
-export type JsonFields = Readonly<Record<string, unknown>>;
 
 const ACL_KEYS = ['scheme', 'id', 'perms', 'password'];
 
@@ -24,10 +24,8 @@ export function encodeAcl(acl: AclList): AclEntry[] {
 }
 
 /** Rejects unknown fields: otherwise sending `data` instead of `text` would empty the znode. */
-export function parseFields(value: unknown, field: string, keys: readonly string[]): JsonFields {
-  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-  if (isObject && Object.keys(value).every((name) => keys.includes(name)))
-    return value as JsonFields;
+export function parseFields(value: unknown, field: string, keys: readonly string[]): JsonObject {
+  if (isObject(value) && Object.keys(value).every((name) => keys.includes(name))) return value;
   throw new HttpError(400, `${field} must be an object with only the keys ${keys.join(', ')}.`);
 }
 
@@ -40,7 +38,7 @@ export function parsePath(path: string, field: string): string {
   throw new HttpError(400, `The value of ${field} is not a valid znode path: the ${problem}.`);
 }
 
-export function parseData({ text, base64 }: JsonFields, field: string): Data {
+export function parseData({ text, base64 }: JsonObject, field: string): Data {
   if (text === undefined && base64 === undefined) return null;
   if (typeof text === 'string' && base64 === undefined) return Buffer.from(text);
   if (typeof base64 === 'string' && text === undefined) {
