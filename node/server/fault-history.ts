@@ -16,7 +16,7 @@ import {
   HISTORY_BYTES_MAX,
 } from '../admin/events/event-format.ts';
 import type { EventLog } from '../admin/events/event-log.ts';
-import type { PeerEvent } from '../admin/web-ui/api-types.ts';
+import type { PeerEvent } from '../admin/events/peer-event.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';

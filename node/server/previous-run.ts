@@ -7,7 +7,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import type { PeerEvent } from '../admin/web-ui/api-types.ts';
+import type { PeerEvent } from '../admin/events/peer-event.ts';
 import type { DataDirs } from '../log/data-dir.ts';
 import { KERNEL_LOCK_NAME, LOCK_NAME } from '../log/lock/lock-file.ts';
 import { currentProcessOwner, parseLockOwner } from '../log/lock/lock-owner.ts';

@@ -4,8 +4,7 @@
  * corruption affects only the damaged lines.
  */
 import { integerOf, isInteger, type JsonObject, parseFields } from '../../formats/json.ts';
-import type { EventType, PeerEvent } from '../web-ui/api-types.ts';
-import { WEB_UI_LIMITS } from '../web-ui/limits.ts';
+import { EVENTS_MAX, type EventType, type PeerEvent } from './peer-event.ts';
 
 export const EVENT_KINDS: Readonly<Record<EventType, PeerEvent['kind']>> = {
   started: 'recovery',
@@ -47,13 +46,13 @@ export function encodeHistory(sid: number, events: readonly PeerEvent[]): string
 /** Accepts any text. Events of a type that this version does not know are skipped. */
 export function decodeHistory(text: string): DecodedHistory {
   const lines = text.split('\n').filter((line) => line !== '');
-  const objects = lines.slice(0, 2 * WEB_UI_LIMITS.eventsMax).map(parseFields);
+  const objects = lines.slice(0, 2 * EVENTS_MAX).map(parseFields);
   const header = objects.find(({ format }) => format === FORMAT);
   const { sid } = header ?? {};
   const events = objects.flatMap(decodeEvent);
   return {
     sid: integerOf(sid),
-    events: events.slice(-WEB_UI_LIMITS.eventsMax),
+    events: events.slice(-EVENTS_MAX),
     isDamaged: header === undefined || events.length < lines.length - 1,
   };
 }

@@ -9,9 +9,8 @@ import type { ServerSpec } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import type { Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
-import type { EventType, PeerEvent } from '../web-ui/api-types.ts';
-import { WEB_UI_LIMITS } from '../web-ui/limits.ts';
 import { EVENT_KINDS } from './event-format.ts';
+import { EVENTS_MAX, type EventType, type PeerEvent } from './peer-event.ts';
 import { RefusalCounts } from './refusal-counts.ts';
 import { ServerTracker, type StateChange } from './server-tracker.ts';
 
@@ -92,7 +91,7 @@ export class EventLog {
 
   /** Records the start of server `sid`. `earlier` are the events of its previous incarnations. */
   recordStart(sid: number, earlier: readonly PeerEvent[] = []): void {
-    this.earlier = earlier.slice(-WEB_UI_LIMITS.eventsMax);
+    this.earlier = earlier.slice(-EVENTS_MAX);
     this.record('started', sid, 'This server started');
   }
 
@@ -134,7 +133,7 @@ export class EventLog {
    * board may boot with an outdated clock.
    */
   private withEarlier(events: readonly PeerEvent[]): PeerEvent[] {
-    const excess = this.earlier.length + this.boardEvents.length - WEB_UI_LIMITS.eventsMax;
+    const excess = this.earlier.length + this.boardEvents.length - EVENTS_MAX;
     const sorted = events.toSorted((a, b) => a.timeMs - b.timeMs);
     return [...this.earlier.slice(Math.max(0, excess)), ...sorted];
   }
@@ -188,7 +187,7 @@ export class EventLog {
   }
 
   private add(list: PeerEvent[], event: PeerEvent): void {
-    if (list.push(event) > WEB_UI_LIMITS.eventsMax) list.shift();
+    if (list.push(event) > EVENTS_MAX) list.shift();
     this.serial += 1;
   }
 }

@@ -3,9 +3,10 @@
  * has its own bounded list of sources, and a flood with one cause cannot evict those of another.
  */
 import type { RefusalCause, RefusedAttempt } from '../../core/log-sink.ts';
-import type { RefusalGroup, RefusalSource } from '../web-ui/api-types.ts';
-import { WEB_UI_LIMITS } from '../web-ui/limits.ts';
+import type { RefusalGroup, RefusalSource } from './peer-event.ts';
 
+/** Addresses and users kept for each cause. */
+const SOURCES_MAX = 20;
 const USER_CHARS_MAX = 64;
 const REASON_CHARS_MAX = 300;
 
@@ -39,7 +40,7 @@ export class RefusalCounts {
     sources.delete(key);
     sources.set(key, { address, user, reason, count, timeMs });
     const [oldest = ''] = sources.keys();
-    if (sources.size > WEB_UI_LIMITS.refusalSourcesMax) sources.delete(oldest);
+    if (sources.size > SOURCES_MAX) sources.delete(oldest);
   }
 
   /** Sources reveal user names and addresses, so include them only for a logged-in caller. */

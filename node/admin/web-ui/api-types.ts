@@ -5,8 +5,8 @@
  */
 import type { BoardView } from '../../core/boards/board-report.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
-import type { RefusalCause } from '../../core/log-sink.ts';
 import type { OwnerKind } from '../../core/tree/owner.ts';
+import type { PeerEvent, RefusalGroup } from '../events/peer-event.ts';
 
 export interface CurrentUser {
   readonly user: string | null;
@@ -41,20 +41,6 @@ export interface BoardsResponse {
   readonly tree: 'current' | 'old' | 'closed';
 }
 
-/**
- * `online` means that a server has recovered from `offline`, `stopped` or `degraded`. `started`
- * always refers to the responding server.
- */
-export type EventType =
-  | 'started'
-  | 'online'
-  | 'offline'
-  | 'stopped'
-  | 'degraded'
-  | 'elected'
-  | 'leaderLost'
-  | 'members';
-
 export type ServerSeriesName =
   | 'readsPerSecond'
   | 'writesPerSecond'
@@ -73,38 +59,6 @@ export interface Samples {
   /** Transactions of the whole ensemble. */
   readonly commitsPerSecond: Series;
   readonly servers: readonly ({ readonly sid: number } & Record<ServerSeriesName, Series>)[];
-}
-
-export interface PeerEvent {
-  readonly timeMs: number;
-  readonly kind: 'fault' | 'recovery' | 'election' | 'warning';
-  readonly text: string;
-  /** Number of repeats of a warning; `timeMs` is the latest. */
-  readonly count: number;
-  /** Absent for warnings. */
-  readonly type?: EventType;
-  /** The server that the event is about. Absent for warnings and `members`. */
-  readonly sid?: number;
-  /** For a stop that was inferred at the next start: it happened between this time and `timeMs`. */
-  readonly afterMs?: number;
-}
-
-export interface RefusalSource {
-  readonly address: string;
-  readonly user: string | null;
-  readonly reason: string;
-  readonly count: number;
-  readonly timeMs: number;
-}
-
-/** All refusals with one cause since the server started. `timeMs` is the latest. */
-export interface RefusalGroup {
-  readonly cause: RefusalCause;
-  readonly count: number;
-  readonly firstMs: number;
-  readonly timeMs: number;
-  /** The most recent ones, newest first. Absent unless the caller has logged in. */
-  readonly sources?: readonly RefusalSource[];
 }
 
 export interface EventsResponse {

@@ -3,10 +3,6 @@ export const WEB_UI_LIMITS = {
   /** Changes kept in the history, and the memory for their paths, old data and old ACLs. */
   changesMax: 2000,
   changesBytesMax: 2 * 1024 * 1024,
-  /** Warnings kept. Faults and elections have a separate list of the same size. */
-  eventsMax: 100,
-  /** Addresses and users kept for each cause of refused logins and connections. */
-  refusalSourcesMax: 20,
   /** The charts' history: one hour, of at most this many servers. */
   sampleIntervalMs: 5000,
   samplesMax: 720,

@@ -8,7 +8,7 @@ import {
   decodeHistory,
   HISTORY_BYTES_MAX,
 } from '../../admin/events/event-format.ts';
-import type { PeerEvent } from '../../admin/web-ui/api-types.ts';
+import type { PeerEvent } from '../../admin/events/peer-event.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';

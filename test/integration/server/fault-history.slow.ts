@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import type { PeerEvent } from '../../../node/admin/web-ui/api-types.ts';
+import type { PeerEvent } from '../../../node/admin/events/peer-event.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { MountedBoard, mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { awaitBoards, fileOf, killAll, writeTo } from '../../helpers/commands/recover-command.ts';

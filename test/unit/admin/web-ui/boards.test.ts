@@ -1,12 +1,9 @@
 /** What the overview concludes from the board states and the events. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type {
-  Board,
-  BoardsResponse,
-  EventType,
-  PeerEvent,
-} from '../../../../node/admin/web-ui/api-types.ts';
+import type { EventType, PeerEvent } from '../../../../node/admin/events/peer-event.ts';
+import type { Board, BoardsResponse } from '../../../../node/admin/web-ui/api-types.ts';
 import {
   takeDownVerdict,
   webUiLink,

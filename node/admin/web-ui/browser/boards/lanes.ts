@@ -1,5 +1,6 @@
 /** Turns the event list into the spans of the timeline. */
-import type { Board, BoardsResponse, PeerEvent } from '../../api-types.ts';
+import type { PeerEvent } from '../../../events/peer-event.ts';
+import type { Board, BoardsResponse } from '../../api-types.ts';
 import { stateOf } from './health.ts';
 
 export type SpanKind = 'leader' | 'serving' | 'leaderless' | 'degraded' | 'down' | 'unknown';

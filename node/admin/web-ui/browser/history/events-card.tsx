@@ -1,7 +1,9 @@
 /** This server's recent faults, elections and warnings, and its refused logins and connections. */
+
 import type { VNode } from 'preact';
 import { printable } from '../../../../core/printable.ts';
-import type { EventsResponse, PeerEvent, RefusalGroup } from '../../api-types.ts';
+import type { PeerEvent, RefusalGroup } from '../../../events/peer-event.ts';
+import type { EventsResponse } from '../../api-types.ts';
 import { eventSerial } from '../live.ts';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { pluralize, toSentence } from '../parts/format.ts';
