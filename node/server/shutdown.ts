@@ -16,6 +16,8 @@ export class Shutdown {
   readonly done: Promise<number>;
   isFault = false;
   isRequested = false;
+  /** Set by SIGPWR, even during a shutdown, when the runtime no longer reacts to it. */
+  isPowerFailing = false;
   /**
    * The reason to record in the fault history. A reason that could name a znode or a client is
    * replaced by the meaning of the exit code.
