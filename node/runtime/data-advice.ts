@@ -55,7 +55,7 @@ export function explainRecovery({ sid, relation }: RivalServer): Advice | null {
       }
     : {
         reason: "this server's data belongs to an ensemble that a recovery has replaced",
-        remedy: 'stop this server, and see docs/failures.md, "When a lost board returns"',
+        remedy: 'stop this server, and see docs/recovery.md, "When a lost board returns"',
       };
 }
 
@@ -71,7 +71,7 @@ export function explainSplitBrain(
     related === undefined ? 'one of them' : `${replacedId}, which a recovery has replaced`;
   return {
     reason: `split brain: ensembles ${ownId} and ${ids} (${servers}) can both accept writes`,
-    remedy: `stop the servers of ${side}, and see docs/failures.md, "Split brain"`,
+    remedy: `stop the servers of ${side}, and see docs/recovery.md, "Split brain"`,
   };
 }
 

@@ -82,7 +82,7 @@ describe('the manual', () => {
       brokenReferences(file).map((it) => `${file.name}: ${it}`),
     );
     assert.deepEqual(broken, []);
-    const text = 'see docs/failures.md, "Replacing a disk", docs/none.md and README.md, "None"';
+    const text = 'see docs/recovery.md, "Replacing a disk", docs/none.md and README.md, "None"';
     assert.deepEqual(brokenReferences({ name: '', text }), ['docs/none.md', 'README.md, "None"']);
   });
 

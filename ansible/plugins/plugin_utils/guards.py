@@ -159,7 +159,7 @@ def no_groups(cluster: Cluster) -> None:
     if any(key.startswith('group.') for each in cluster.veterans for key in each.found['settings']):
         raise Refusal(
             'With group lines in zoo.cfg, changing one voter at a time does not preserve the '
-            'quorum: change the membership manually, as described in docs/ensemble.md.'
+            'quorum: change the membership manually, as described in docs/reconfiguration.md.'
         )
 
 

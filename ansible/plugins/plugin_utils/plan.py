@@ -198,7 +198,7 @@ def _warnings(cluster: Cluster, goal: str) -> list:
         return []
     return [
         f'{listed(new)} have no data, and the other voters do not form a quorum. The servers will '
-        'be installed but will not serve: see docs/failures.md, "Data loss on a majority".'
+        'be installed but will not serve: see docs/recovery.md, "Data loss on a majority".'
     ]
 
 

@@ -32,7 +32,7 @@ export interface BoardExamination extends BoardInspection {
 
 const POWER_REMEDY = 'use a stronger power supply, and a short, thick cable';
 const UPS_REMEDY = 'restore mains power, and check the UPS';
-const DISK_REMEDY = 'replace the disk: see docs/failures.md, "Replacing a disk"';
+const DISK_REMEDY = 'replace the disk: see docs/recovery.md, "Replacing a disk"';
 const REMEDIES: Readonly<Partial<Record<SignalName, string>>> = {
   heat: 'improve the cooling: check the fan, the heat sink and the airflow',
   voltage: POWER_REMEDY,

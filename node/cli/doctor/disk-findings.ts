@@ -21,7 +21,7 @@ const FULL_REMEDY =
   'delete other files there, but never the journal or snapshots, and start the server: see ' +
   'docs/troubleshooting.md, "Disk full"';
 export const READ_ONLY_REMEDY =
-  'look for disk errors in dmesg. If there are any, replace the disk (docs/failures.md, ' +
+  'look for disk errors in dmesg. If there are any, replace the disk (docs/recovery.md, ' +
   '"Replacing a disk"); otherwise mount it read-write';
 
 export function* diskFindings({ config, user }: LocalServer): Findings {

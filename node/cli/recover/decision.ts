@@ -282,7 +282,7 @@ function planJoin(own: Survivor, view: RecoveryView, recovered: readonly Survivo
   const configuration = parseConfiguration(members);
   if (configuration === null || findServer(configuration, own.sid) === undefined) {
     const remedy =
-      'Keep it stopped. To add it again, see docs/failures.md, "When a lost board returns"';
+      'Keep it stopped. To add it again, see docs/recovery.md, "When a lost board returns"';
     return refuse(`${formatServers(sids)} recovered the ensemble without this server`, remedy);
   }
   const isPending = recovered.every(({ recovery }) => recovery?.isPending);

@@ -96,7 +96,7 @@ async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> 
   const { survivors, outsiders } = await queryServers(target, known.servers, known.onlyInFile);
   const running = [...survivors, ...outsiders].find((it) => it.ensembleId === successor.ensembleId);
   if (running !== undefined) {
-    const remedy = 'See docs/failures.md, "Undoing a recovery"';
+    const remedy = 'See docs/recovery.md, "Undoing a recovery"';
     return refuse(`server ${running.sid} still runs the recovered ensemble. ${remedy}.`);
   }
   fs.rmSync(path.join(config.dataDir, SUPERSEDED_FILE_NAME));
@@ -175,7 +175,7 @@ async function resume(config: PeerConfig, target: Target, plan: RecoveryPlan): P
     .map(({ sid }) => sid)
     .filter((sid) => removed.some((it) => it.sid === sid));
   if (returned.length > 0) {
-    const remedy = 'Switch those boards off, or see docs/failures.md, "Undoing a recovery"';
+    const remedy = 'Switch those boards off, or see docs/recovery.md, "Undoing a recovery"';
     return refuse(`the plan leaves out ${formatServers(returned)}, now running again. ${remedy}.`);
   }
   return await finish(config, plan, findUnrecoveredSids({ survivors }, plan.ensembleId));

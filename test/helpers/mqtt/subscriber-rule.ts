@@ -1,4 +1,4 @@
-/** Runs the subscriber's rule exactly as docs/mqtt.md prints it. */
+/** Runs the subscriber's rule exactly as docs/mqtt-reference.md prints it. */
 import { Script } from 'node:vm';
 import { blocksOf } from '../repository/pages.ts';
 import { readFile } from '../repository/source-files.ts';
@@ -59,6 +59,8 @@ export class RuleSubscriber {
 }
 
 function compileRule(): Script {
-  const rule = blocksOf(readFile('docs/mqtt.md')).find(({ language }) => language === 'js');
+  const rule = blocksOf(readFile('docs/mqtt-reference.md')).find(
+    ({ language }) => language === 'js',
+  );
   return new Script(`(setInterval) => {\n${rule?.text}\nreturn follow;\n}`);
 }

@@ -13,8 +13,12 @@ export interface Block {
   readonly text: string;
 }
 
-/** Pages that set up an ensemble; all others assume a running one. */
-export const SETTING_UP = ['README.md', 'docs/ensemble.md', 'docs/migration.md'];
+/** Each group of pages sets up its own ensemble; all other pages assume a running one. */
+export const SETTING_UP = [
+  ['README.md'],
+  ['docs/ensemble.md', 'docs/reconfiguration.md'],
+  ['docs/migration.md'],
+];
 
 /** Pages whose commands need systemd and dpkg; test/provisioning runs them. */
 export const ON_SYSTEMD = ['docs/highly-available-service.md', 'docs/package.md'];

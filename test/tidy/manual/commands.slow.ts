@@ -40,13 +40,13 @@ const withCommands = pages()
   })
   .map(({ name }) => name);
 /** The pages that assume a running ensemble. They run in one test, on the same ensemble. */
-const together = withCommands.filter((name) => !SETTING_UP.includes(name));
+const together = withCommands.filter((name) => !SETTING_UP.flat().includes(name));
 
 /** Each test has its own ensemble and mostly waits, so two can run concurrently. */
 const options = { skip: missing() ?? false, concurrency: 2 };
 
 describe("the manual's commands", options, () => {
-  for (const names of [...SETTING_UP.map((name) => [name]), together]) {
+  for (const names of [...SETTING_UP, together]) {
     it(`run as printed in ${names.join(', ')}`, { timeout: TIMEOUT_MS }, async () => {
       const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-manual-'));
       try {

@@ -130,7 +130,7 @@ async function run(dir: string, names: readonly string[]): Promise<void> {
     fs.writeFileSync(boards.fileOn(1, 'etc/mosquitto.conf'), BROKER);
     await boards.run(1, 'mosquitto -c /etc/mosquitto.conf').waitFor(/running/, TIMEOUT_MS);
   }
-  if (!names.some((name) => SETTING_UP.includes(name))) await startEnsemble(boards);
+  if (!names.some((name) => SETTING_UP.flat().includes(name))) await startEnsemble(boards);
   for (const page of blocks) {
     const runner = new PageRunner(boards);
     for (const block of page) {

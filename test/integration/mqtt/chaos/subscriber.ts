@@ -1,4 +1,4 @@
-/** A subscriber that runs the rule of docs/mqtt.md, and a check of its reports against the truth. */
+/** A subscriber that runs the manual's rule, and a check of its reports against the truth. */
 import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connectAsync, type MqttClient } from 'mqtt';
