@@ -17,11 +17,11 @@ import {
   readMembersInForce,
   snapshotDirectoryOf,
 } from '../../offline/picket-data.ts';
+import { isLinkOrMount, lockAndSetAside } from '../../offline/set-aside.ts';
 import { type InitialState, writePicketData } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
-import { isLinkOrMount, lockAndSetAside } from '../storage/set-aside-command.ts';
 
 /** Changes nothing. Resolves to warnings, or rejects with the reason to refuse the restore. */
 export async function checkTarget(config: PeerConfig): Promise<string[]> {
