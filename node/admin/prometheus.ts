@@ -17,8 +17,10 @@ import type { MetricsConfig } from '../config/peer-config.ts';
 import { InvariantError } from '../core/invariant.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
-import { HttpPort } from '../http/http-port.ts';
-import { Listener, type ListenPolicy } from '../net/listener.ts';
+import { HttpPort, httpConnectionsMax } from '../http/http-port.ts';
+import type { Https } from '../http/https.ts';
+import { HTTP_LIMITS } from '../http/limits.ts';
+import type { Listener, ListenPolicy } from '../net/listener.ts';
 import { collectGauges } from './view/gauges.ts';
 import { addHeapMetrics } from './view/heap-metrics.ts';
 import type { ServerView, SummaryView } from './view/view-types.ts';
@@ -28,8 +30,6 @@ export interface PrometheusOptions extends MetricsConfig, ListenPolicy {
   readonly log: Log;
 }
 
-/** There are few scrapers, and a public port must not exhaust the file descriptors. */
-const CONNECTIONS_MAX = 16;
 /** Sampling interval for event-loop delay. The default of 10 ms wakes the CPU too often. */
 const DELAY_SAMPLE_MS = 100;
 
@@ -44,15 +44,12 @@ type ByKey = Iterable<readonly [key: string | undefined, summary: SummaryView]>;
 export class PrometheusPort {
   private readonly options: PrometheusOptions;
   private readonly processRegistry = new Registry();
-  private readonly server: http.Server;
+  private readonly ports: HttpPort[] = [];
   private listener: Listener | null = null;
-  private securePort: HttpPort | null = null;
   private isClosed = false;
 
   constructor(options: PrometheusOptions) {
     this.options = options;
-    this.server = http.createServer((request, response) => this.handle(request, response));
-    this.server.maxConnections = CONNECTIONS_MAX;
     if (options.hasProcessMetrics) {
       collectDefaultMetrics({
         register: this.processRegistry,
@@ -75,23 +72,16 @@ export class PrometheusPort {
         log.warn(`the metrics are not served over HTTPS: ${errorMessage(error)}`);
       });
     }
-    const isUnified = https?.allowsPlain === true && this.securePort !== null;
+    const isUnified = https?.allowsPlain === true && this.ports.length > 0;
     if (port === undefined || isUnified || this.isClosed) return;
     const setting = 'metricsProvider.httpPort or httpHost';
-    this.listener = new Listener(this.server, {
-      ...this.options,
-      port,
-      purpose: 'metrics',
-      setting,
-    });
-    await this.listener.start();
+    const at = { ...this.options, port, purpose: 'metrics', setting };
+    this.listener = await this.newPort().listen(at);
   }
 
   async close(): Promise<void> {
     this.isClosed = true;
-    const closed = [this.listener?.close(), this.securePort?.close()];
-    this.server.closeAllConnections();
-    await Promise.all(closed);
+    await Promise.all(this.ports.map((port) => port.close()));
   }
 
   private async startHttps(config: HttpsPort): Promise<void> {
@@ -100,17 +90,29 @@ export class PrometheusPort {
     const https = await Https.open(config, 'metrics', log);
     if (typeof https === 'string') throw new Error(https);
     if (this.isClosed) return https.close();
+    const setting = 'metricsProvider.httpsPort or httpHost';
+    await this.newPort(https).listen({ host, port: config.port, purpose: 'metrics', setting, log });
+  }
+
+  private newPort(https?: Https): HttpPort {
     const server = http.createServer((request, response) => this.handle(request, response));
+    server.timeout = HTTP_LIMITS.idleTimeoutMs;
+    // Bounds the responses that pipelined requests can queue in memory.
+    server.maxRequestsPerSocket = HTTP_LIMITS.pipelinedMax;
     // `server` never listens itself, but Node starts its timeout checks only on this event.
     server.emit('listening');
     const service = {
-      accept: (socket: Socket) => void server.emit('connection', socket),
+      accept: (socket: Socket) => {
+        server.emit('connection', socket);
+        socket.resume();
+      },
       close: () => void server.close(),
     };
     const open = async () => service;
-    this.securePort = new HttpPort({ connectionsMax: CONNECTIONS_MAX, open, https, log });
-    const setting = 'metricsProvider.httpsPort or httpHost';
-    await this.securePort.listen({ host, port: config.port, purpose: 'metrics', setting, log });
+    const { log } = this.options;
+    const port = new HttpPort({ connectionsMax: httpConnectionsMax(), open, https, log });
+    this.ports.push(port);
+    return port;
   }
 
   private handle(request: http.IncomingMessage, response: http.ServerResponse): void {

@@ -8,8 +8,10 @@ import net from 'node:net';
 import { countRefusal, type Log } from '../core/log-sink.ts';
 import { unmapIpv4 } from '../net/java-address.ts';
 import { Listener, type ListenerOptions } from '../net/listener.ts';
+import { openFilesMax } from '../net/open-files.ts';
 import type { HttpService } from './http-service.ts';
 import type { Https } from './https.ts';
+import { HTTP_LIMITS } from './limits.ts';
 import type { TlsPeer } from './source.ts';
 
 type Service = Pick<HttpService, 'accept' | 'close'>;
@@ -110,6 +112,12 @@ export class HttpPort {
     if (remaining > 0) this.perAddress.set(address, remaining);
     else this.perAddress.delete(address);
   }
+}
+
+/** The connection limit of each HTTP port, which is lower if file descriptors are scarce. */
+export function httpConnectionsMax(): number {
+  const share = Math.floor((openFilesMax() ?? Number.POSITIVE_INFINITY) / 16);
+  return Math.min(HTTP_LIMITS.connectionsMax, share);
 }
 
 function refuse(socket: net.Socket, status: string, error: string): void {

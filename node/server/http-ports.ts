@@ -6,13 +6,11 @@ import { type AdminConfig, type HttpConfig, isOnNetwork } from '../config/keys/h
 import { type HttpsConfig, REGISTRY_HTTPS_KEY } from '../config/keys/https-keys.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { errorMessage } from '../core/system-error.ts';
-import { HttpPort } from '../http/http-port.ts';
+import { HttpPort, httpConnectionsMax } from '../http/http-port.ts';
 import type { HttpService } from '../http/http-service.ts';
 import type { Https } from '../http/https.ts';
-import { HTTP_LIMITS } from '../http/limits.ts';
 import type { Listener } from '../net/listener.ts';
 import { isLoopback } from '../net/names.ts';
-import { openFilesMax } from '../net/open-files.ts';
 import type { HttpParts, HttpServices } from './http-services.ts';
 
 type Scheme = 'http' | 'https';
@@ -140,21 +138,16 @@ export class HttpPorts {
       return selectService(this.services);
     };
     const { log } = this.parts;
-    const port = new HttpPort({ connectionsMax: connectionsMax(), open, https, log });
+    const port = new HttpPort({ connectionsMax: httpConnectionsMax(), open, https, log });
     this.ports.push(port);
     return port;
   }
 }
 
 /** The file descriptors reserved for HTTP connections, which clients cannot use. */
-export function httpReservedFiles({ http }: PeerConfig): number {
-  const ports = [http.admin, http.isosPort, http.isosHttps];
-  return ports.filter((port) => port !== undefined).length * connectionsMax();
-}
-
-function connectionsMax(): number {
-  const share = Math.floor((openFilesMax() ?? Number.POSITIVE_INFINITY) / 16);
-  return Math.min(HTTP_LIMITS.connectionsMax, share);
+export function httpReservedFiles({ http, metrics }: PeerConfig): number {
+  const ports = [http.admin, http.isosPort, http.isosHttps, metrics?.port, metrics?.https];
+  return ports.filter((port) => port !== undefined).length * httpConnectionsMax();
 }
 
 /** Without admin.serverAddress, a network-enabled web UI listens on the client port's address. */

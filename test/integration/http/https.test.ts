@@ -9,6 +9,7 @@ import { httpRequest } from '../../helpers/admin/admin-port.ts';
 import { awaitAuditLine } from '../../helpers/admin/audit.ts';
 import { HttpsServer } from '../../helpers/admin/https-server.ts';
 import { OWN_SERVICE } from '../../helpers/admin/registry.ts';
+import { openIdleConnections } from '../../helpers/net/idle-connections.ts';
 import { createCertificates, EXPIRED, NOT_YET_VALID } from '../../helpers/tls/certificates.ts';
 
 const certificates = await createCertificates();
@@ -117,6 +118,14 @@ describe('ports that require a certificate', () => {
       server.admin('/commands/snapshot', certificate, { headers });
     assert.match((await backup(client, { authorization: 'x509' })).text, /Not authorized/);
     assert.match((await backup(root)).text, /^ZKSN/);
+  });
+
+  it('answer despite many idle connections, from the same and another address', async (t) => {
+    for (const name of HttpsServer.PATHS.keys()) {
+      for (const from of ['127.0.0.1', '127.0.0.2'])
+        await openIdleConnections(t, server.ports[name], 24, from);
+      assert.equal((await server.request(name, board)).status, 200);
+    }
   });
 
   it('treat a plain page as a foreign origin, and know the names of the certificate', async () => {

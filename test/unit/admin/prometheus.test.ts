@@ -1,10 +1,15 @@
 /** The Prometheus endpoint, in the text format of ZooKeeper's provider. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import net from 'node:net';
 import { afterEach, describe, it } from 'node:test';
 import { PrometheusPort } from '../../../node/admin/prometheus.ts';
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
+import { HTTP_LIMITS } from '../../../node/http/limits.ts';
 import { Summary } from '../../../node/metrics/summary.ts';
+import { httpRequest } from '../../helpers/admin/admin-port.ts';
 import { FOLLOWER, LEADER } from '../../helpers/admin/server-view.ts';
+import { openIdleConnections } from '../../helpers/net/idle-connections.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 const openPorts: PrometheusPort[] = [];
@@ -139,6 +144,29 @@ describe('the metrics port', () => {
     assert.equal((await request('/metrics', 'POST')).status, 405);
     const head = await request('/metrics', 'HEAD');
     assert.deepEqual([head.status, await head.text()], [200, '']);
+  });
+
+  it('answers an address that holds many idle connections', async (t) => {
+    const { metrics } = await serve(() => LEADER);
+    await openIdleConnections(t, metrics.port, 24);
+    assert.equal((await httpRequest(metrics.port, '/metrics')).status, 200);
+  });
+
+  it('refuses only the address that tries to take every connection', async (t) => {
+    const { metrics } = await serve(() => LEADER);
+    const localAddress = '127.0.0.2';
+    await openIdleConnections(t, metrics.port, HTTP_LIMITS.connectionsMax, localAddress);
+    await assert.rejects(httpRequest(metrics.port, '/metrics', { localAddress }));
+    assert.equal((await httpRequest(metrics.port, '/metrics')).status, 200);
+  });
+
+  it('limits the scrapes that one connection can queue', async (t) => {
+    const view = t.mock.fn(() => LEADER);
+    const { metrics } = await serve(view);
+    const socket = net.connect(metrics.port, '127.0.0.1');
+    socket.end('GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n'.repeat(100));
+    await once(socket.resume(), 'close');
+    assert.equal(view.mock.callCount(), HTTP_LIMITS.pipelinedMax);
   });
 
   it('reports a port in use and names the setting to change', async () => {
