@@ -1,5 +1,4 @@
 /** Makes untrusted text from devices safe for error messages. */
-
 import { errorMessage } from '../../node/core/system-error.ts';
 import { textOf } from '../../node/formats/json.ts';
 

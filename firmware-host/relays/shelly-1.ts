@@ -2,7 +2,6 @@
  * Driver for generation 1 Shelly devices, over HTTP. The `timer` URL parameter makes the relay
  * switch back after that many seconds.
  */
-
 import { fieldOf } from '../../node/formats/json.ts';
 import { withDeviceLock } from '../serial/device-queue.ts';
 import { requestOverHttp } from './http-request.ts';

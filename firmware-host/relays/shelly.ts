@@ -1,5 +1,4 @@
 /** Driver for Shelly generation 2 and later: RPC over HTTP or MQTT. `toggle_after` sets a timer. */
-
 import { randomBytes } from 'node:crypto';
 import { fieldOf, tryParseJson } from '../../node/formats/json.ts';
 import { withDeviceLock } from '../serial/device-queue.ts';

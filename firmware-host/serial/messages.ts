@@ -3,7 +3,6 @@
  * A message that violates the specification is rejected. `boot` identifies one run (incarnation) of
  * the supervisor, `now` is its clock, and `hello` is a heartbeat.
  */
-
 import { decodeCbor, encodeCbor } from '../../node/formats/cbor.ts';
 import { isInteger } from '../../node/formats/json.ts';
 

@@ -1,5 +1,4 @@
 /** Locates the files of the installed package. */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';

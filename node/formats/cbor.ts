@@ -3,7 +3,6 @@
  * more are written as bigints, because cbor-x would write them as floats. They are read back as
  * numbers after a check that no precision is lost.
  */
-
 import { Encoder } from 'cbor-x/encode';
 import { errorMessage } from '../core/system-error.ts';
 import { isObject } from './json.ts';

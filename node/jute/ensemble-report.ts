@@ -1,5 +1,4 @@
 /** The CBOR map that two servers exchange in an ensemble probe. Unknown keys are ignored. */
-
 import { APACHE_SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import type { EnsembleId } from '../core/zab/identity.ts';
 import { encodeCbor } from '../formats/cbor.ts';

@@ -1,5 +1,4 @@
 /** Validates arguments, because JavaScript callers have no type checker to catch a typo. */
-
 import { pathProblem } from '../client/client-path.ts';
 import { isInteger } from '../formats/json.ts';
 import { PicketError } from './errors.ts';

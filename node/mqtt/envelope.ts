@@ -5,7 +5,6 @@
  * the retained message. Zxids and session ids are hex strings, as ZooKeeper prints them, because
  * they can exceed the precision of a JSON number. Times are Unix milliseconds.
  */
-
 import { isUtf8 } from 'node:buffer';
 import type { BoardView } from '../core/boards/board-report.ts';
 import { validatePath } from '../core/tree/path.ts';

@@ -2,7 +2,6 @@
  * Power commands and the host agent's responses. The same messages are used on the local socket of
  * `picket power` and between host agents over the network.
  */
-
 import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 import { fieldsOf, integerOf, itemsOf, textOf } from '../../../node/formats/json.ts';

@@ -3,7 +3,6 @@
  * DIR/ports.json stores the choice for the next start. With --base-port, the ensemble and broker
  * ports are fixed and that file is not used.
  */
-
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';

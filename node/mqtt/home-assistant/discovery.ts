@@ -6,7 +6,6 @@
  * `<base>/discovery` lists the device topics. From that list any server can remove the devices
  * later, even after Home Assistant's discovery prefix has been deleted from its configuration.
  */
-
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import type { Cancel, Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';

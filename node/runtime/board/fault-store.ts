@@ -4,7 +4,6 @@
  * (`/run`), never on disk, because a write during a power failure can destroy flash and a failing
  * disk could lose the record. A reboot clears it.
  */
-
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';

@@ -1,5 +1,4 @@
 /** One API request of the web UI: its caller, its parameters and its access to the tree. */
-
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';
 import type { JsonObject } from '../../../formats/json.ts';

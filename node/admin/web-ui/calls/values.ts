@@ -1,5 +1,4 @@
 /** Converts paths, data and ACLs between API JSON and the tree. `field` labels error messages. */
-
 import { isValidId } from '../../../core/tree/acl/access.ts';
 import { type AclList, Perms } from '../../../core/tree/acl/acl.ts';
 import { PATH_LENGTH_MAX, validatePath } from '../../../core/tree/path.ts';

@@ -1,5 +1,4 @@
 /** What the overview concludes from the board states and the events. */
-
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EventType, PeerEvent } from '../../../../node/admin/events/peer-event.ts';
