@@ -59,6 +59,18 @@ function brokenReferences({ text }: SourceFile): string[] {
   });
 }
 
+function sourcesIn(text: string): string[] {
+  return text.match(/(?<=`)[\w/.-]+\.ts(?=`)/g) ?? [];
+}
+
+/** A source file's path must start at the root, at `node`, or at a folder that the page names. */
+function missingSources({ name, text }: SourceFile): string[] {
+  const folders = ['', 'node', ...(text.match(/(?<=`)[\w/-]+(?=`)/g) ?? [])];
+  return sourcesIn(text)
+    .filter((file) => !folders.some((folder) => fs.existsSync(path.join(ROOT, folder, file))))
+    .map((file) => `${name}: ${file}`);
+}
+
 /** Fails on missing, unknown and duplicate entries. */
 function assertSame(listed: readonly string[], product: readonly string[]): void {
   const missing = product.filter((it) => !listed.includes(it));
@@ -87,18 +99,10 @@ describe('the manual', () => {
   });
 
   it('names only source files that exist', () => {
-    const sources = ['node', 'firmware-host', 'deploy', 'test'].flatMap((it) => filesIn(it, '.ts'));
-    const exists = (file: string): boolean => {
-      return sources.some(({ name }) => `/${name}`.endsWith(`/${file}`));
-    };
-    const named = pages().flatMap(({ text }) => {
-      return Array.from(text.matchAll(/`([\w/.-]+\.ts)`/g), ([, file = '']) => file);
-    });
-    assert.ok(named.length > 20);
-    assert.deepEqual(
-      named.filter((it) => !exists(it)),
-      [],
-    );
+    assert.ok(pages().flatMap(({ text }) => sourcesIn(text)).length > 20);
+    assert.deepEqual(pages().flatMap(missingSources), []);
+    const text = '`test/sim/checkers` has `responses.ts`, but no `serve.ts`; see `server/serve.ts`';
+    assert.deepEqual(missingSources({ name: 'x.md', text }), ['x.md: serve.ts']);
   });
 
   it('has a short README', () => {
