@@ -73,9 +73,7 @@ export class LabRun implements NemesisContext {
     this.note = (text) => note(`${(this.time.nowMs / 1000).toFixed(2)} ${text}`);
     this.workload = new Workload({ ...plan, workload: 'mixed', dataBytesMax: 8 });
     this.boards = lab.all.map((board) => new LabBoard(board));
-    this.clients = Array.from({ length: plan.clients }, (_, index) => {
-      return this.client(index, this.boards, () => undefined);
-    });
+    this.clients = Array.from({ length: plan.clients }, (_, index) => this.client(index));
   }
 
   /** Resolves to a one-line summary. Throws a Violation. */
@@ -118,8 +116,7 @@ export class LabRun implements NemesisContext {
     return this.time.nowMs >= atMs;
   }
 
-  /** Creates a client for these servers without starting it. `onIdle` runs after each response. */
-  client(index: number, servers: readonly LabBoard[], onIdle: (client: SimClient) => void) {
+  private client(index: number): SimClient {
     const { plan, time, history } = this;
     const prng = new Prng(plan.seed * 1000 + index);
     return new SimClient({
@@ -128,10 +125,10 @@ export class LabRun implements NemesisContext {
       time,
       network: realNetwork,
       prng,
-      servers: servers.map(({ local }) => `${local.client.port}`),
+      servers: this.boards.map(({ local }) => `${local.client.port}`),
       timeoutMs: plan.tickTimeMs * (2 + prng.below(9)),
       history,
-      onIdle,
+      onIdle: () => undefined,
     });
   }
 
