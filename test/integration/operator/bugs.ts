@@ -5,53 +5,22 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
-import { applyPatch } from '../../sim/bugs/mutant.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
+import { patchFiles } from '../../sim/bugs/patch.ts';
+import { BUGS } from './seeded-bugs.ts';
 import { runTrial, STEPS_PER_SEED } from './trial.ts';
 
-/** The file below node, a text that occurs once in its source, and the replacement. */
-type Patch = readonly [file: string, from: string, to: string];
-
 const SEEDS_MAX = 30;
-const BUGS: Readonly<Record<string, readonly Patch[]>> = {
-  'empty-file-runs-standalone': [
-    ['replica/start-decision', 'if (dynamicConfigFile === undefined ||', 'if (true ||'],
-  ],
-  'restore-reuses-epochs': [
-    [
-      'cli/backup/restored-state',
-      'skipEpochs(Math.max(backup.epoch, former.epoch))',
-      'backup.epoch',
-    ],
-  ],
-  'undialable-server-is-elected': [
-    [
-      'core/zab/election/undialable-leaders',
-      'if (attempt === null || !hasTried) return;',
-      'return;',
-    ],
-  ],
-  'stored-address-is-kept': [
-    ['runtime/moved-servers', 'if (line === undefined ||', 'if (true ||'],
-    [
-      'cli/members/change-plan',
-      'return planNewLine(current, online, joining);',
-      'return [remove(current, leaving), add(remove(current, leaving).members, joining)];',
-    ],
-  ],
-};
 
 const { values, positionals } = parseArgs({
   options: { first: { type: 'string', default: '1' } },
   allowPositionals: true,
 });
 assert.match(values.first, /^\d+$/, '--first must be a whole number');
-const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-operator-bugs-'));
-process.once('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));
-process.once('SIGINT', () => process.exit(130));
+const scratch = tempDir();
 
 for (const name of positionals.length > 0 ? positionals : Object.keys(BUGS)) {
   if (!(await hunt(name, Number(values.first)))) process.exitCode = 1;
@@ -88,10 +57,8 @@ function buildWith(name: string): string {
   ])
     fs.cpSync(path.join(REPO_DIR, part), path.join(root, part), { recursive: true });
   fs.symlinkSync(path.join(REPO_DIR, 'node_modules'), path.join(root, 'node_modules'));
-  for (const [file, from, to] of patches) {
-    const source = path.join(root, 'node', `${file}.ts`);
-    fs.writeFileSync(source, applyPatch(name, { file, from, to }, fs.readFileSync(source, 'utf8')));
-  }
+  const texts = patchFiles(path.join(root, 'node'), '.ts', [{ name, patches }]);
+  for (const [file, text] of texts) fs.writeFileSync(file, text);
   const script = "import('./scripts/bundle.js').then(({ bundle }) => bundle('dist/node'))";
   execFileSync(process.execPath, ['-e', script], { cwd: root, stdio: 'inherit' });
   return path.join(root, 'dist/node/cli/main.js');

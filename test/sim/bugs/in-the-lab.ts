@@ -4,41 +4,15 @@
  * must pass without the bug.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
-import { ClientGuarantee } from '../../../node/lab/guarantees/client-guarantees.ts';
 import type { GuaranteeResult, RunRecord } from '../../../node/lab/record.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { BUGS } from './bugs.ts';
+import { BUG_CASES, type BugCase } from './lab-cases.ts';
 import { makeMutant } from './mutant.ts';
 
-type BugCase = readonly [
-  bug: string,
-  scenario: string,
-  promise: string,
-  runsMax: number,
-  boards?: 'virtual',
-];
-
-const BUG_CASES: readonly BugCase[] = [
-  ['applied-when-proposed', 'split-brain', Guarantee.minority, 2],
-  ['quorum-minus-one', 'split-brain', Guarantee.minority, 3],
-  ['silent-leader-followed-for-ever', 'frozen-leader', Guarantee.newLeader, 2],
-  ['leader-without-touch-goes-on', 'one-way-cut', Guarantee.recovery, 2],
-  ['requests-prepared-against-the-past', 'leader-unplugged', Guarantee.noCrash, 3],
-  ['failed-multi-leaves-traces', 'leader-killed', Guarantee.noCrash, 3],
-  ['write-found-and-asked-for-again', 'leader-killed', ClientGuarantee.appliedOnce, 15],
-  ['change-while-away-not-told', 'bad-day', ClientGuarantee.watches, 8],
-  ['children-while-away-not-told', 'bad-day', ClientGuarantee.watches, 20],
-  ['truncation-omitted', 'split-brain', Guarantee.sameData, 3],
-  ['applied-wrongly-on-one-peer', 'rolling-restart', Guarantee.noCrash, 3],
-  ['never-flushed', 'all-at-once', Guarantee.powerCut, 2, 'virtual'],
-];
-
-const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bugs-'));
-process.once('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));
+const scratch = tempDir();
 // Compile separate modules: the patches apply to modules, but the server in `dist` is bundled.
 const modules = path.join(scratch, 'dist');
 execFileSync(process.execPath, ['node_modules/typescript/lib/tsc.js', '--outDir', modules], {

@@ -1,9 +1,10 @@
 /** A temporary copy of the built product and simulator, with one bug applied. */
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Bug, Patch } from './bug.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
+import type { Bug } from './bug.ts';
+import { patchFiles } from './patch.ts';
 
 /** The build directory, which contains node/ and test/. */
 const DIST = fileURLToPath(new URL('../../../', import.meta.url));
@@ -23,14 +24,7 @@ export interface Mutant {
 
 /** `buildDir` is the build directory to copy. Throws if the bug no longer applies. */
 export function makeMutant(bug: Bug, buildDir = DIST): Mutant {
-  const texts = patchesOf(bug).map((patch) => {
-    const file = path.join('node', `${patch.file}.js`);
-    return {
-      file,
-      text: applyPatch(bug.name, patch, fs.readFileSync(path.join(buildDir, file), 'utf8')),
-    };
-  });
-  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bug-'));
+  const root = tempDir();
   const dist = path.join(root, 'dist');
   for (const part of bug.test === undefined ? PARTS : [...PARTS, ...TEST_PARTS]) {
     const filter = (file: string): boolean => !file.endsWith('.map');
@@ -41,7 +35,7 @@ export function makeMutant(bug: Bug, buildDir = DIST): Mutant {
   // Tests read files next to the build directory.
   for (const part of ['test', 'deploy', 'docs'])
     fs.symlinkSync(path.join(DIST, '..', part), path.join(root, part));
-  for (const { file, text } of texts) fs.writeFileSync(path.join(dist, file), text);
+  for (const [file, text] of patchBuild(bug, dist)) fs.writeFileSync(file, text);
   return {
     main: path.join(dist, 'node/cli/main.js'),
     worker: path.join(dist, 'test/sim/campaign/worker.js'),
@@ -50,14 +44,9 @@ export function makeMutant(bug: Bug, buildDir = DIST): Mutant {
   };
 }
 
-export function patchesOf(bug: Bug): Patch[] {
-  return [bug, bug.extraPatch ?? []].flat();
-}
-
-export function applyPatch(name: string, { file, from, to }: Patch, text: string): string {
-  const count = text.split(from).length - 1;
-  if (count !== 1) {
-    throw new Error(`bug "${name}" must be updated: its text occurs ${count} times in ${file}.js`);
-  }
-  return text.replace(from, () => to);
+/** The texts of the compiled files that the bug changes, by path. */
+export function patchBuild(bug: Bug, buildDir = DIST): Map<string, string> {
+  const all = [bug, bug.extraPatch ?? []].flat();
+  const patches = all.map(({ file, from, to }) => [file, from, to] as const);
+  return patchFiles(path.join(buildDir, 'node'), '.js', [{ name: bug.name, patches }]);
 }
