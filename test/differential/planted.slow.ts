@@ -35,7 +35,7 @@ async function runWithInjectedBug(tamper: () => Tamper): Promise<Failure | null>
     return null;
   } finally {
     await session.stop();
-    for (const proxy of proxies) await proxy.close();
+    for (const proxy of proxies) proxy.close();
   }
 }
 

@@ -1,20 +1,19 @@
 /** The network between clients and their servers, as a proxy that a test can cut and make lossy. */
 import assert from 'node:assert/strict';
-import net from 'node:net';
+import type net from 'node:net';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
 import { CONFIG_PATH } from '../../../node/core/tree/special-znodes.ts';
 import { type ConnectResponse, decodeConnectResponse } from '../../../node/jute/connect.ts';
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
 import { JuteReader } from '../../../node/jute/reader.ts';
 import { writeHeaderReply } from '../../../node/jute/replies.ts';
 import { decodeRequest, encodeRequestFrame } from '../../../node/jute/requests.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Xid } from '../../../node/jute/xids.ts';
 import { framed } from '../net/raw-sockets.ts';
+import { type Link, TcpProxy } from '../net/tcp-proxy.ts';
+import { splitFrames } from './tampering-proxy.ts';
 import { WireClient } from './wire-client.ts';
-
-const FRAME_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
  * The connection closes instead of delivering the request, or its reply. A number is an error code
@@ -22,22 +21,14 @@ const FRAME_BYTES_MAX = 16 * 1024 * 1024;
  */
 export type Mishap = 'lose-request' | 'lose-reply' | number;
 
-interface Pair {
-  readonly port: number;
-  readonly sockets: readonly net.Socket[];
-  isSilent: boolean;
-}
-
-export class ClientLink {
+export class ClientLink extends TcpProxy {
   /** What the clients have sent, except pings and their watch on the members. */
   readonly requests: Request[] = [];
   eventCount = 0;
   connectionCount = 0;
   /** Decides the fate of each request. */
   interfere: (request: Request) => Mishap | undefined = () => undefined;
-  private readonly ports: readonly number[];
-  private readonly listeners: net.Server[];
-  private readonly pairs = new Set<Pair>();
+  private readonly serverPorts: readonly number[];
   private reachablePorts: readonly number[];
   private isSilent = false;
   private lastHandshake: ConnectResponse | undefined;
@@ -45,24 +36,14 @@ export class ClientLink {
   /** `ports` are the servers' client ports. */
   static async open(ports: readonly number[]): Promise<ClientLink> {
     const link = new ClientLink(ports);
-    for (const listener of link.listeners) {
-      await new Promise<void>((resolve) => listener.listen(0, '127.0.0.1', resolve));
-    }
+    for (const port of ports) await link.listen((client) => link.accept(client, port));
     return link;
   }
 
   private constructor(ports: readonly number[]) {
-    this.ports = ports;
+    super();
+    this.serverPorts = ports;
     this.reachablePorts = ports;
-    this.listeners = ports.map((port) =>
-      net.createServer({ noDelay: true }, (client) => this.accept(client, port)),
-    );
-  }
-
-  get connectString(): string {
-    return this.listeners
-      .map((listener) => `127.0.0.1:${(listener.address() as net.AddressInfo).port}`)
-      .join(',');
   }
 
   count(type: Request['type']): number {
@@ -83,25 +64,25 @@ export class ClientLink {
 
   /** Closes all connections. Clients can reconnect at once. */
   drop(): void {
-    for (const pair of this.pairs) this.destroy(pair);
+    for (const link of this.links) link.destroy();
   }
 
   /** Closes and refuses connections to all other servers; to all, if `ports` is empty. */
   restrictTo(ports: readonly number[]): void {
     this.reachablePorts = ports;
-    for (const pair of this.pairs) if (!ports.includes(pair.port)) this.destroy(pair);
+    for (const link of this.links) if (!ports.includes(link.serverPort)) link.destroy();
   }
 
   /** Delivers nothing, not even the end of a connection, like a pulled cable. */
   silence(): void {
     this.isSilent = true;
-    for (const pair of this.pairs) pair.isSilent = true;
+    for (const link of this.links) link.silence();
   }
 
   heal(): void {
     this.isSilent = false;
-    this.reachablePorts = this.ports;
-    for (const pair of this.pairs) if (pair.isSilent) this.destroy(pair);
+    this.reachablePorts = this.serverPorts;
+    for (const link of this.links) if (link.isSilent) link.destroy();
   }
 
   /** Ends the latest session without waiting for its timeout. Clients stay cut off until `heal`. */
@@ -109,28 +90,18 @@ export class ClientLink {
     assert.ok(this.lastHandshake !== undefined);
     const { session, password } = this.lastHandshake;
     this.restrictTo([]);
-    const client = await WireClient.open(this.ports[0] ?? 0);
+    const client = await WireClient.open(this.serverPorts[0] ?? 0);
     await client.handshake({ session, password });
     await client.call(1, { type: OpCode.closeSession });
     client.drop();
   }
 
-  close(): void {
-    this.drop();
-    for (const listener of this.listeners) listener.close();
-  }
-
   private accept(client: net.Socket, port: number): void {
-    client.on('error', () => undefined);
     if (!this.reachablePorts.includes(port)) return void client.destroy();
-    const server = net.connect({ port, host: '127.0.0.1', noDelay: true });
-    server.on('error', () => undefined);
-    const pair = { port, sockets: [client, server], isSilent: this.isSilent };
-    this.pairs.add(pair);
-    client.on('close', () => pair.isSilent || this.destroy(pair));
-    server.on('close', () => pair.isSilent || client.end());
+    const link = this.connect(client, port);
+    const { server } = link;
     const mishaps = new Map<number, Mishap | undefined>();
-    this.onFrames(pair, client, (frame, isHandshake) => {
+    const onClientData = onFrames(link, (frame, isHandshake) => {
       if (isHandshake) return void server.write(framed(frame));
       const reader = new JuteReader(frame);
       const xid = reader.int();
@@ -140,13 +111,13 @@ export class ClientLink {
       if (xid !== Xid.ping) this.requests.push(request);
       const mishap = this.interfere(request);
       if (mishap !== undefined) mishaps.set(xid, mishap);
-      if (mishap === 'lose-request') return this.destroy(pair);
+      if (mishap === 'lose-request') return link.destroy();
       if (typeof mishap !== 'number') return void server.write(framed(frame));
       // A harmless request keeps the place among the replies.
       const read = { type: OpCode.exists, path: '/', watch: false } as const;
       server.write(encode((writer) => encodeRequestFrame(writer, xid, read)));
     });
-    this.onFrames(pair, server, (frame, isHandshake) => {
+    const onServerData = onFrames(link, (frame, isHandshake) => {
       if (isHandshake) {
         this.connectionCount += 1;
         this.lastHandshake = decodeConnectResponse(frame);
@@ -156,32 +127,11 @@ export class ClientLink {
       const mishap = mishaps.get(xid);
       if (xid === Xid.notification) this.eventCount += 1;
       if (mishap === undefined) client.write(framed(frame));
-      else if (typeof mishap !== 'number') this.destroy(pair);
+      else if (typeof mishap !== 'number') link.destroy();
       else client.write(encode((writer) => writeHeaderReply(writer, xid, 0, mishap)));
     });
-  }
-
-  private onFrames(
-    pair: Pair,
-    socket: net.Socket,
-    onFrame: (frame: Buffer, isHandshake: boolean) => void,
-  ): void {
-    const parser = new FrameParser(FRAME_BYTES_MAX);
-    let count = 0;
-    socket.on('data', (chunk) => {
-      if (pair.isSilent) return;
-      // A four-letter word has no length prefix.
-      if (count === 0 && chunk.toString('latin1') === 'isro') return this.destroy(pair);
-      parser.push(chunk);
-      for (let frame = parser.next(); frame !== null; frame = parser.next()) {
-        if (this.pairs.has(pair)) onFrame(Buffer.from(frame), count++ === 0);
-      }
-    });
-  }
-
-  private destroy(pair: Pair): void {
-    this.pairs.delete(pair);
-    for (const socket of pair.sockets) socket.destroy();
+    link.forward({ onClientData, onServerData, onClientClose: () => link.destroy() });
+    if (this.isSilent) link.silence();
   }
 }
 
@@ -189,6 +139,16 @@ export class ClientLink {
 export function pathOf(request: Request): string {
   if ('ops' in request) return request.ops[0]?.path ?? '';
   return 'path' in request ? request.path : '';
+}
+
+function onFrames(link: Link, onFrame: (frame: Buffer, isHandshake: boolean) => void) {
+  let count = 0;
+  const push = splitFrames((frame) => link.isDestroyed || onFrame(frame, count++ === 0));
+  return (chunk: Buffer): void => {
+    // A four-letter word has no length prefix.
+    if (count === 0 && chunk.toString('latin1') === 'isro') link.destroy();
+    else push(chunk);
+  };
 }
 
 function encode(write: (writer: JuteWriter) => void): Buffer {

@@ -2,8 +2,9 @@
  * A proxy in front of each server of an ensemble. Clients pick a server at random; this lets a test
  * choose it for them, although all servers are in their connect string.
  */
-import net from 'node:net';
+import type net from 'node:net';
 import { claimPorts } from '../net/ports.ts';
+import { TcpProxy } from '../net/tcp-proxy.ts';
 import type { Ensemble } from '../servers/ensemble.ts';
 import { until } from '../system/processes.ts';
 
@@ -18,27 +19,17 @@ export interface ProxiedConnection {
   sessionId?: bigint;
 }
 
-export class SteeringProxy {
-  readonly connectString: string;
-  private readonly listeners: net.Server[] = [];
+export class SteeringProxy extends TcpProxy {
   private readonly connections = new Set<ProxiedConnection>();
   private onlySid: number | undefined;
 
   static async listen(ensemble: Ensemble): Promise<SteeringProxy> {
     const ports = await claimPorts(ensemble.servers.length);
-    const proxy = new SteeringProxy(ports);
+    const proxy = new SteeringProxy();
     for (const [i, { sid, clientPort }] of ensemble.servers.entries()) {
-      const listener = net.createServer({ noDelay: true }, (socket) => {
-        proxy.forward({ sid, socket }, clientPort);
-      });
-      proxy.listeners.push(listener);
-      await new Promise<void>((resolve) => listener.listen(ports[i], '127.0.0.1', resolve));
+      await proxy.listen((socket) => proxy.forward({ sid, socket }, clientPort), ports[i]);
     }
     return proxy;
-  }
-
-  private constructor(ports: readonly number[]) {
-    this.connectString = ports.map((port) => `127.0.0.1:${port}`).join(',');
   }
 
   /** The sessions that are connected now. */
@@ -64,32 +55,22 @@ export class SteeringProxy {
     return connections;
   }
 
-  close(): void {
-    for (const listener of this.listeners) listener.close();
-    for (const connection of this.connections) this.drop(connection);
-  }
-
   private forward(connection: ProxiedConnection, port: number): void {
     const { sid, socket } = connection;
-    if (sid !== (this.onlySid ?? sid)) {
-      socket.destroy();
-      return;
-    }
+    if (sid !== (this.onlySid ?? sid)) return void socket.destroy();
     this.connections.add(connection);
-    const upstream = net.connect({ port, host: '127.0.0.1', noDelay: true });
-    upstream.once('data', (response: Buffer) => {
+    socket.on('close', () => this.connections.delete(connection));
+    const link = this.connect(socket, port);
+    link.server.on('error', () => this.drop(connection));
+    link.server.once('data', (response: Buffer) => {
       // A timeout of 0 reports an expired session.
       if (response.readInt32BE(TIMEOUT_OFFSET) === 0) return;
       connection.sessionId = response.readBigUInt64BE(SESSION_ID_OFFSET);
     });
-    socket.pipe(upstream).pipe(socket);
-    upstream.on('error', () => this.drop(connection));
-    // Nothing reads the socket after this, so a late request would hide the client's close.
-    upstream.on('close', () => socket.destroySoon());
-    socket.on('error', () => undefined);
-    socket.on('close', () => {
-      this.connections.delete(connection);
-      upstream.destroy();
+    // Once the server has closed, nothing reads the socket: a late request would hide its end.
+    link.forward({
+      onClientClose: () => link.destroy(),
+      onServerClose: () => socket.destroySoon(),
     });
   }
 

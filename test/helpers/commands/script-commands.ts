@@ -1,18 +1,14 @@
 /** One server, a client and a directory, shared by the tests of the commands for scripts. */
 
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import fs from 'node:fs';
-import net from 'node:net';
-import os from 'node:os';
-import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { type Client, connect } from '../../../node/library/index.ts';
 import { TamperingProxy } from '../clients/tampering-proxy.ts';
-import { claimPorts } from '../net/ports.ts';
+import { TcpProxy } from '../net/tcp-proxy.ts';
 import { PicketEnsemble } from '../servers/picket.ts';
 import { MAIN } from '../servers/server-home.ts';
 import { Program } from '../system/processes.ts';
+import { tempDir } from '../system/temp-dir.ts';
 
 export interface ScriptResult {
   readonly code: number | null;
@@ -26,7 +22,7 @@ const PRELUDE = 'picket() { "$NODE" "$MAIN" "$@"; }\n';
 
 export class ScriptFixture {
   readonly client: Client;
-  readonly dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-script-'));
+  readonly dir = tempDir();
   private readonly ensemble: PicketEnsemble;
   private readonly options: { cwd: string; env: Record<string, string> };
 
@@ -73,28 +69,24 @@ export class ScriptFixture {
     const tamper = (frame: Buffer): Buffer[] => (isMuted(frame) ? [] : [frame]);
     const proxy = await TamperingProxy.listen(clientPort, () => tamper);
     t.after(() => proxy.close());
-    return `127.0.0.1:${proxy.port}`;
+    return proxy.connectString;
   }
 
   /** The address of a port that ignores its first `count` connections, and relays the rest. */
   async silentServer(t: TestContext, count = Number.POSITIVE_INFINITY): Promise<string> {
     let accepted = 0;
-    const server = net.createServer((socket) => {
-      socket.on('error', () => undefined);
+    const proxy = new TcpProxy();
+    await proxy.listen((socket) => {
       accepted += 1;
-      if (accepted <= count) return void socket.resume();
-      const upstream = net.connect(this.ensemble.server(1).clientPort, '127.0.0.1');
-      socket.pipe(upstream.on('error', () => socket.destroy())).pipe(socket);
+      if (accepted <= count) socket.resume();
+      else proxy.connect(socket, this.ensemble.server(1).clientPort).forward();
     });
-    const [port] = await claimPorts(1);
-    await once(server.listen(port, '127.0.0.1'), 'listening');
-    t.after(() => server.close());
-    return `127.0.0.1:${port}`;
+    t.after(() => proxy.close());
+    return proxy.connectString;
   }
 
   async stop(): Promise<void> {
     await this.client.close();
     await this.ensemble.stop();
-    fs.rmSync(this.dir, { recursive: true, force: true });
   }
 }

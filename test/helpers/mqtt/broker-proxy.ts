@@ -1,7 +1,6 @@
 /** An MQTT proxy that makes a real broker look like another kind, or like a faulty one. */
-import { once } from 'node:events';
-import net from 'node:net';
-import { packetBytes } from './full-queue-relay.ts';
+import type net from 'node:net';
+import { TcpProxy } from '../net/tcp-proxy.ts';
 
 export const PacketType = {
   connack: 2,
@@ -21,23 +20,17 @@ export const WITHOUT_MQTT_5 = {
   'stays silent': () => undefined,
 } satisfies Record<string, (client: net.Socket) => unknown>;
 
-export class BrokerProxy {
+export class BrokerProxy extends TcpProxy {
   /** The protocol level of each CONNECT so far. */
   readonly logins: number[] = [];
   /** If set, it handles MQTT 5 logins instead of the broker. */
   onMqtt5: ((client: net.Socket) => unknown) | undefined;
   /** Replaces or drops a packet from the broker. `login` is the connection's index in `logins`. */
   rewrite = (packet: Buffer, _type: number, _login: number): Buffer | undefined => packet;
-  port = 0;
-  private readonly server = net.createServer({ noDelay: true });
-  private readonly clients = new Set<net.Socket>();
 
   static async start(brokerPort: number): Promise<BrokerProxy> {
     const proxy = new BrokerProxy();
-    const { server } = proxy;
-    server.on('connection', (client) => proxy.accept(client, brokerPort));
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    proxy.port = (server.address() as net.AddressInfo).port;
+    await proxy.listen((client) => proxy.accept(client, brokerPort));
     return proxy;
   }
 
@@ -54,14 +47,7 @@ export class BrokerProxy {
     for (const client of this.clients) client.end();
   }
 
-  async stop(): Promise<void> {
-    for (const client of this.clients) client.destroy();
-    await once(this.server.close(), 'close');
-  }
-
   private accept(client: net.Socket, brokerPort: number): void {
-    this.clients.add(client);
-    client.on('error', () => undefined).on('close', () => this.clients.delete(client));
     client.once('data', (connect: Buffer) => {
       const level = connect.readUInt8(connect.indexOf('MQTT') + 4);
       const login = this.logins.push(level) - 1;
@@ -69,19 +55,26 @@ export class BrokerProxy {
         this.onMqtt5(client);
         return;
       }
-      const broker = net.connect({ port: brokerPort, host: '127.0.0.1', noDelay: true });
-      broker.write(connect);
-      client.on('close', () => broker.end()).pipe(broker);
-      broker.on('error', () => undefined).on('close', () => client.end());
       let rest = Buffer.alloc(0);
-      broker.on('data', (chunk: Buffer) => {
+      const onServerData = (chunk: Buffer): void => {
         rest = Buffer.concat([rest, chunk]);
         for (let bytes = packetBytes(rest); bytes <= rest.length; bytes = packetBytes(rest)) {
           const packet = this.rewrite(rest.subarray(0, bytes), rest.readUInt8(0) >> 4, login);
           if (packet !== undefined && client.writable) client.write(packet);
           rest = rest.subarray(bytes);
         }
-      });
+      };
+      this.connect(client, brokerPort).forward({ onServerData }).server.write(connect);
     });
   }
+}
+
+/** The length of the first packet; Infinity while its fixed header is incomplete. */
+function packetBytes(bytes: Buffer): number {
+  let length = 0;
+  for (const [i, byte] of bytes.subarray(1, 5).entries()) {
+    length += (byte & 0x7f) * 128 ** i;
+    if (byte < 0x80) return length + i + 2;
+  }
+  return Number.POSITIVE_INFINITY;
 }

@@ -62,7 +62,7 @@ export async function withoutMqtt5(broker: Mosquitto): Promise<Mosquitto> {
 
 export async function startProxy(brokerPort: number): Promise<BrokerProxy> {
   const proxy = await BrokerProxy.start(brokerPort);
-  cleanups.push(() => proxy.stop());
+  cleanups.push(async () => proxy.close());
   return proxy;
 }
 

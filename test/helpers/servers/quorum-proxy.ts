@@ -1,70 +1,49 @@
 /** Forwards connections to a quorum port, and can depose the leader there without telling it. */
-import net from 'node:net';
+import type net from 'node:net';
+import { TcpProxy } from '../net/tcp-proxy.ts';
 
 const CONNECT_ATTEMPTS = 100;
 const RETRY_MS = 50;
 
-interface Link {
-  readonly learner: net.Socket;
-  readonly leader: net.Socket;
-  isCut: boolean;
-}
-
-export class QuorumProxy {
-  private readonly port: number;
-  private readonly server: net.Server;
-  private readonly links = new Set<Link>();
+export class QuorumProxy extends TcpProxy {
+  private readonly open: () => void;
 
   constructor(port: number, quorumPort: number) {
-    this.port = port;
-    this.server = net.createServer({ noDelay: true }, (learner) => {
-      learner.on('error', () => undefined);
-      this.connect(learner, quorumPort, CONNECT_ATTEMPTS);
-    });
-    this.server.listen(port, '127.0.0.1');
+    super();
+    this.open = () => void this.listen((learner) => this.accept(learner, quorumPort), port);
+    this.open();
   }
 
   /** Closes only the learners' side of each link, so the leader notices nothing. */
   disconnectLearners(): void {
-    this.server.close();
-    for (const link of this.links) {
-      link.isCut = true;
-      link.learner.destroy();
-    }
-  }
-
-  close(): void {
-    this.disconnectLearners();
-    for (const { leader } of this.links) leader.destroy();
-    this.links.clear();
+    this.stopListening();
+    for (const link of this.links) link.silence();
+    for (const learner of this.clients) learner.destroy();
   }
 
   /** Lets the leader notice, and accepts learners again. */
   reopen(): void {
     this.close();
-    this.server.listen(this.port, '127.0.0.1');
+    this.open();
   }
 
   /** A new leader may not listen yet. ZooKeeper retries a refused connection, but not this one. */
-  private connect(learner: net.Socket, port: number, attempts: number): void {
-    const leader = net.connect({ port, host: '127.0.0.1', noDelay: true });
+  private accept(learner: net.Socket, port: number, attempts = CONNECT_ATTEMPTS): void {
+    const link = this.connect(learner, port);
+    const leader = link.server;
     const retry = (): void => {
-      if (attempts === 0 || !this.server.listening) learner.destroy();
-      else setTimeout(() => this.connect(learner, port, attempts - 1), RETRY_MS);
+      if (attempts === 0 || learner.destroyed) learner.destroy();
+      else setTimeout(() => this.accept(learner, port, attempts - 1), RETRY_MS);
     };
     leader.once('error', retry).once('connect', () => {
       leader.off('error', retry);
-      const link = { learner, leader, isCut: false };
-      this.links.add(link);
-      forward(link, learner, leader);
-      forward(link, leader, learner);
+      link.forward({
+        onClientData: (chunk) => leader.write(chunk),
+        onServerData: (chunk) => learner.write(chunk),
+        onClientClose: () => leader.destroy(),
+        onServerClose: () => learner.destroy(),
+      });
       if (learner.destroyed) leader.destroy();
     });
   }
-}
-
-function forward(link: Link, from: net.Socket, to: net.Socket): void {
-  from.on('data', (chunk) => link.isCut || to.write(chunk));
-  from.on('error', () => undefined);
-  from.on('close', () => link.isCut || to.destroy());
 }

@@ -14,6 +14,7 @@ import {
 } from '../../../firmware-host/host/power/protocol.ts';
 import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
+import { TcpProxy } from '../../helpers/net/tcp-proxy.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
@@ -49,40 +50,22 @@ async function startAgent(test: TestContext) {
   return { port, actions, finish };
 }
 
-/** Forwards connections to `port`, and can stop forwarding without notifying either side. */
-async function startProxy(test: TestContext, port: number) {
-  const sockets: net.Socket[] = [];
-  const route = { port };
-  const server = net.createServer((inbound) => {
-    const outbound = net.connect(route.port, host);
-    for (const socket of [inbound, outbound]) sockets.push(socket.on('error', () => undefined));
-    inbound.pipe(outbound).pipe(inbound);
-  });
-  const [proxyPort = 0] = await claimPorts(1);
-  await once(server.listen(proxyPort, host), 'listening');
-  test.after(() => {
-    for (const socket of sockets) socket.destroy();
-    server.close();
-  });
-  const stopForwarding = (): void => {
-    for (const socket of sockets) socket.unpipe();
-  };
-  return { port: proxyPort, route, forget: stopForwarding };
-}
-
 function createSender(port: number, timers = new ManualTimers()): RemoteAgents {
   return new RemoteAgents({ sid: 1, key, addresses: new Map([[2, { host, port }]]), timers });
 }
 
 /** Sends an `off`, and makes the router drop its connection while the command runs. */
 async function startInterruptedCommand(test: TestContext, port: number, nextPort = port) {
-  const proxy = await startProxy(test, port);
+  const proxy = new TcpProxy();
+  let agentPort = port;
+  await proxy.listen((client) => proxy.connect(client, agentPort).forward());
+  test.after(() => proxy.close());
   const timers = new ManualTimers();
   const lines: string[] = [];
   const result = createSender(proxy.port, timers).execute(2, OFF, (text) => lines.push(text));
   await eventually('the first step', () => lines.length === 1);
-  proxy.forget();
-  proxy.route.port = nextPort;
+  for (const link of proxy.links) link.silence();
+  agentPort = nextPort;
   timers.advance(HEARTBEAT_TIMEOUT_MS);
   await eventually('the timeout', () => /Reconnecting/.test(lines.join()));
   timers.advance(1000);

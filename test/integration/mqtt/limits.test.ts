@@ -15,10 +15,10 @@ import {
   awaitCursor,
   awaitPublished,
   cleanUp,
-  cleanups,
   listen,
   startBridge,
   startLeadingBridge,
+  startProxy,
   startTestMosquitto,
   WAIT_MS,
   withoutMqtt5,
@@ -91,11 +91,10 @@ describe('a broker that drops packets when its queue is full', {
     const tree = new FakeTree();
     for (const path of paths) tree.create(path, 'x');
     await (await startLeadingBridge(url, tree)).stop();
-    const relay = new FullQueueRelay();
-    await relay.listen(port, QUEUE_MAX);
-    cleanups.push(() => relay.stop());
+    const proxy = await startProxy(port);
+    const relay = new FullQueueRelay(proxy, QUEUE_MAX);
     if (!isObserved) tree.delete(...deletedPaths);
-    const newLeader = startBridge(relay.url, tree, 2, { limits: { sweepListingMax: QUEUE_MAX } });
+    const newLeader = startBridge(proxy.url, tree, 2, { limits: { sweepListingMax: QUEUE_MAX } });
     if (isObserved) tree.delete(...deletedPaths);
     newLeader.restart(tree.zxid);
     newLeader.lead(2, tree.zxid);

@@ -1,6 +1,5 @@
 /** Commands between host agents cannot be forged, redirected or replayed. */
 import assert from 'node:assert/strict';
-import net from 'node:net';
 import { afterEach, describe, it } from 'node:test';
 import { AgentPort } from '../../../firmware-host/host/power/agent-port.ts';
 import {
@@ -26,6 +25,7 @@ import {
 } from '../../helpers/net/cluster-keys.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { RawServer, RawSocket } from '../../helpers/net/raw-sockets.ts';
+import { TcpProxy } from '../../helpers/net/tcp-proxy.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
@@ -109,24 +109,14 @@ describe('the TCP port for other host agents', () => {
     targetPort: number,
   ): Promise<{ port: number; sent: Buffer[]; received: Buffer[] }> {
     const [sent, received]: [Buffer[], Buffer[]] = [[], []];
-    const proxy = net.createServer((socket) => {
-      const upstream = net.connect(targetPort, '127.0.0.1');
-      socket.on('data', (chunk) => {
-        sent.push(chunk);
-        upstream.write(chunk);
-      });
-      upstream.on('data', (chunk) => {
-        received.push(chunk);
-        socket.write(chunk);
-      });
-      for (const each of [socket, upstream]) each.on('error', () => undefined);
-      upstream.on('close', () => socket.destroy());
+    const proxy = new TcpProxy();
+    await proxy.listen((socket) => {
+      const { client, server } = proxy.connect(socket, targetPort).forward();
+      client.on('data', (chunk) => sent.push(chunk));
+      server.on('data', (chunk) => received.push(chunk));
     });
-    await new Promise<void>((ready) => proxy.listen(0, '127.0.0.1', ready));
-    cleanups.push(() => new Promise((closed) => proxy.close(closed)));
-    const address = proxy.address();
-    const port = typeof address === 'object' && address !== null ? address.port : 0;
-    return { port, sent, received };
+    cleanups.push(async () => proxy.close());
+    return { port: proxy.port, sent, received };
   }
 
   it('executes a command once, even if it is replayed', async () => {
