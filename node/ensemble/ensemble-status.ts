@@ -8,7 +8,7 @@ import type { BrdsResponse, VotersView } from '../admin/words/boards.ts';
 import { formatHostPort } from '../client/connect-string.ts';
 import { parseMode } from '../client/four-letter-word.ts';
 import type { Endpoint } from '../client/transport.ts';
-import type { BoardRole, BoardView } from '../core/boards/board-report.ts';
+import { type BoardRole, type BoardView, isServingRole } from '../core/boards/board-report.ts';
 import type { DomainFindings } from '../core/boards/domains.ts';
 import { NO_VOTE_RISK } from '../core/boards/failover-risks.ts';
 import { toleratedFailures } from '../core/boards/spare.ts';
@@ -64,12 +64,6 @@ interface ExpiringCertificate extends CertificateExpiry {
 }
 
 type Responses = ReadonlyMap<number, StatusResponse>;
-
-export const SERVING_ROLES: ReadonlySet<BoardRole | null> = new Set([
-  'leading',
-  'following',
-  'observing',
-]);
 
 /** Roles by `srvr` mode. */
 const MODES: ReadonlyMap<string, BoardRole> = new Map<string, BoardRole>([
@@ -150,7 +144,7 @@ export function endpointOf(
 
 /** Whether a voter counts toward the tolerated failures. A leader needs no new connections. */
 export function isDependable({ role, failoverRisk }: BoardStatus): boolean {
-  return role === 'leading' || (SERVING_ROLES.has(role) && failoverRisk === undefined);
+  return role === 'leading' || (isServingRole(role) && failoverRisk === undefined);
 }
 
 function findExpiring(
@@ -237,7 +231,7 @@ function buildBoardStatus(
     return { ...reported, role: parseRole(response.lines) ?? reported.role };
   // The query failed. Keep the leader's view if the leader reports the server as serving or
   // waiting, because then only its client port may be unreachable.
-  const isServing = view.leaderSid !== null && SERVING_ROLES.has(reported.role);
+  const isServing = view.leaderSid !== null && isServingRole(reported.role);
   return isServing || (view.leaderSid !== null && reported.role === 'waiting')
     ? reported
     : { ...reported, role: 'offline' };
@@ -258,7 +252,7 @@ function parseRole(lines: readonly string[]): BoardRole | null {
 }
 
 function isHealthy({ role, health, failoverRisk }: BoardStatus): boolean {
-  return SERVING_ROLES.has(role) && !failoverRisk && (health === 'sound' || health === null);
+  return isServingRole(role) && !failoverRisk && (health === 'sound' || health === null);
 }
 
 /**

@@ -2,10 +2,12 @@
  * Computes the state of an ensemble without one of its boards: the remaining voters, and the
  * failure that would then break the quorum.
  */
+
+import { isServingRole } from '../core/boards/board-report.ts';
 import { formatFailoverRisk } from '../core/boards/failover-risks.ts';
 import { toleratedFailures } from '../core/boards/spare.ts';
 import { MajorityVerifier } from '../core/zab/quorum-verifier.ts';
-import { type EnsembleStatus, isDependable, SERVING_ROLES } from './ensemble-status.ts';
+import { type EnsembleStatus, isDependable } from './ensemble-status.ts';
 
 /** Servers whose joint failure would break the quorum, and their failure domain, if shared. */
 export interface FatalFailure {
@@ -43,9 +45,9 @@ export function computeRemainingQuorum(
   const isObserver = voters.every((board) => board.sid !== sid);
   const others = voters.filter((board) => board.sid !== sid);
   const dependable = others.filter(isDependable).map((board) => board.sid);
-  const serving = others.filter(({ role }) => SERVING_ROLES.has(role)).map((board) => board.sid);
+  const serving = others.filter(({ role }) => isServingRole(role)).map((board) => board.sid);
   const left = isConfirmedSpare ? serving : dependable;
-  const missing = others.filter(({ role }) => !SERVING_ROLES.has(role)).map((board) => board.sid);
+  const missing = others.filter(({ role }) => !isServingRole(role)).map((board) => board.sid);
   const running = others
     .filter(({ role }) => role === 'looking' || role === 'waiting')
     .map((board) => board.sid);

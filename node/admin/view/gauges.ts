@@ -1,7 +1,6 @@
 /** The gauges that mntr and Prometheus export, under ZooKeeper's names where they exist. */
-import type { Health } from '../../core/boards/board-report.ts';
+import { type Health, isServingRole } from '../../core/boards/board-report.ts';
 import { bridgeGauges } from '../../core/bridge-report.ts';
-import { ONLINE_ROLES } from '../../runtime/board/board-reports.ts';
 import type { ServerView } from './view-types.ts';
 
 /** Names have no `zk_` prefix. Leader gauges are present only on the leader. */
@@ -58,7 +57,7 @@ function* boardGauges({ boards: view }: ServerView): Generator<[name: string, va
   if (expiresAtMs !== undefined) yield ['certificate_expiry_timestamp_seconds', expiresAtMs / 1000];
   if (view.leaderSid !== view.askedSid || view.mayFail === null) return;
   yield ['boards_that_may_fail', view.mayFail];
-  yield ['boards_missing', view.boards.filter(({ role }) => !ONLINE_ROLES.has(role)).length];
+  yield ['boards_missing', view.boards.filter(({ role }) => !isServingRole(role)).length];
 }
 
 function* leaderGauges({ leader }: ServerView): Generator<[name: string, value: number]> {

@@ -6,10 +6,10 @@ import { describeSoftware } from '../../client/srvr-response.ts';
 import { NOT_SET, SET, type SharedSettings, sharedSettings } from '../../config/config-text.ts';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import { formatAge } from '../../core/boards/board-format.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { formatVoters } from '../../core/zab/voter-list.ts';
-import { SERVING_ROLES } from '../../ensemble/ensemble-status.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
@@ -205,7 +205,7 @@ export function* clusterKeyFindings({ views, leaderView }: Survey): Findings {
   const isLeader = leaderView !== undefined && leaderView.askedSid === leaderView.leaderSid;
   for (const { askedSid, otherKeySids, boards } of isLeader ? [leaderView] : views.values()) {
     if (otherKeySids === undefined) continue;
-    const serving = boards.filter(({ role }) => SERVING_ROLES.has(role)).map(({ sid }) => sid);
+    const serving = boards.filter(({ role }) => isServingRole(role)).map(({ sid }) => sid);
     const sameKeySids = isLeader
       ? serving.filter((sid) => !otherKeySids.includes(sid))
       : [askedSid];

@@ -3,8 +3,8 @@ import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatServers } from '../../core/boards/domains.ts';
-import { SERVING_ROLES } from '../../ensemble/ensemble-status.ts';
 import { isLoopback } from '../../net/names.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
 import { type Findings, finding } from './finding.ts';
@@ -179,7 +179,7 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
   const board = boardOf(survey, sid);
   const role = board?.role ?? null;
   // The role `looking` does not count: a stopped server is still listed with it for some seconds.
-  const isAlive = isSelf || hasResponded(contact) || (role !== null && SERVING_ROLES.has(role));
+  const isAlive = isSelf || hasResponded(contact) || isServingRole(role);
   const lastReport = board?.reason ? `; its last report: ${board.reason}` : '';
   const closed = (['election', 'quorum'] as const).filter((name) => ports[name] !== 'open');
   const closedPortsText = closed
@@ -187,7 +187,7 @@ function* peerPortFindings(member: Member, survey: Survey, isSelf: boolean): Fin
     .join(' and ');
   const isRefused = closed.every((name) => ports[name] === 'refused');
   if (closed.length === 0) {
-    const isJoined = role === null || SERVING_ROLES.has(role);
+    const isJoined = role === null || isServingRole(role);
     if (isSelf || hasResponded(contact) || isJoined || survey.leaderView === undefined) return;
     const state =
       contact?.port === 'open' ? 'answers no query, so it may be hung' : 'is not serving';

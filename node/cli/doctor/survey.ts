@@ -9,9 +9,8 @@ import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import type { ServerSpec } from '../../config/peer-config.ts';
-import type { BoardView } from '../../core/boards/board-report.ts';
+import { type BoardView, isServingRole } from '../../core/boards/board-report.ts';
 import { parseServerLine } from '../../core/zab/membership/server-line.ts';
-import { SERVING_ROLES } from '../../ensemble/ensemble-status.ts';
 import { type PortState, probePort } from '../../ensemble/probe-port.ts';
 import { queryServer, type StatusResponse } from '../../ensemble/query-server.ts';
 import { isLoopback, systemResolver } from '../../net/names.ts';
@@ -118,7 +117,7 @@ export function isEnsembleHealthy(survey: Survey): boolean {
   return survey.members.every(({ sid, ports }) => {
     const role = boardOf(survey, sid)?.role ?? null;
     // Under a ZooKeeper leader, the roles of the others are unknown.
-    const serves = role === null ? survey.leaderView !== undefined : SERVING_ROLES.has(role);
+    const serves = role === null ? survey.leaderView !== undefined : isServingRole(role);
     return serves && ports?.election === 'open' && ports.quorum === 'open';
   });
 }

@@ -7,8 +7,9 @@ import type {
 import type { Endpoint } from '../../client/transport.ts';
 import { isReconfigurable } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
-import { queryEnsembleStatus, SERVING_ROLES } from '../../ensemble/ensemble-status.ts';
+import { queryEnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { queryAny } from '../../ensemble/query-any.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
 import { querySpare } from '../../ensemble/spare-answer.ts';
@@ -68,7 +69,7 @@ async function probeBoard(sid: number, addresses: Addresses): Promise<BoardProbe
   const offlineBoards = boards.filter((board) => board.role === 'offline' && board.sid !== sid);
   return {
     isResponding,
-    isOnline: leaderSid === null ? null : SERVING_ROLES.has(role),
+    isOnline: leaderSid === null ? null : isServingRole(role),
     offline: offlineBoards.map((board) => board.sid),
   };
 }

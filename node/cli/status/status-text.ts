@@ -1,7 +1,7 @@
 /** The text output of `picket status`: a headline, a table of the boards, and notes. */
 
 import { formatAge, formatVolatileStorage } from '../../core/boards/board-format.ts';
-import type { BoardRole } from '../../core/boards/board-report.ts';
+import { type BoardRole, isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import {
   formatCriticalDomain,
@@ -13,11 +13,7 @@ import { formatExpiry } from '../../core/certificate-expiry.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { bridgeNotes, hasBridgeProblem } from '../../ensemble/bridge-status.ts';
-import {
-  type BoardStatus,
-  type EnsembleStatus,
-  SERVING_ROLES,
-} from '../../ensemble/ensemble-status.ts';
+import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
 import { explainRecovery, explainSplitBrain } from '../../runtime/data-advice.ts';
 
@@ -164,7 +160,7 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
   const unreported = boards.filter(({ role, health }) => health === null && role !== 'offline');
   for (const isServing of [true, false]) {
     const sids = unreported
-      .filter(({ role }) => SERVING_ROLES.has(role) === isServing)
+      .filter(({ role }) => isServingRole(role) === isServing)
       .map(({ sid }) => sid);
     const reason = isServing
       ? 'Apache ZooKeeper and earlier versions of Picket do not report it'

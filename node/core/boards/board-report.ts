@@ -43,10 +43,9 @@ export interface BoardReport extends LinkProtection {
   readonly stats?: ServerStats;
 }
 
+export const SERVING_ROLES = ['leading', 'following', 'observing'] as const;
 export const BOARD_ROLES = [
-  'leading',
-  'following',
-  'observing',
+  ...SERVING_ROLES,
   'looking',
   /** Waiting for its board to recover: see docs/sensors.md. */
   'waiting',
@@ -54,6 +53,11 @@ export const BOARD_ROLES = [
   'offline',
 ] as const;
 export type BoardRole = (typeof BOARD_ROLES)[number];
+
+/** Whether a server in this role is the leader or has joined one. */
+export function isServingRole(role: string | null | undefined): boolean {
+  return SERVING_ROLES.some((serving) => serving === role);
+}
 
 /** The status of one board, as the leader reports it to its learners. Null means unknown. */
 export interface BoardSummary extends LinkProtection {

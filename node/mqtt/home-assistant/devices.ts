@@ -8,8 +8,8 @@
  * the leader.
  */
 import { DEFAULT_BASE, isValidBaseTopic } from '../../config/keys/mqtt-base.ts';
+import { BOARD_ROLES, SERVING_ROLES } from '../../core/boards/board-report.ts';
 import { STOPPED } from '../envelope.ts';
-import { SERVING_ROLES } from '../peer-watch.ts';
 import { ensembleTopic, peerBoardTopic, peerStateTopic } from '../topics.ts';
 
 export interface Member {
@@ -30,9 +30,13 @@ export interface DeviceOptions {
 type Component = Readonly<Record<string, unknown>>;
 
 const STATE_CHARS_MAX = 255;
-const ROLES = [...SERVING_ROLES, 'looking', 'waiting', 'offline'];
 const HEALTHS = ['healthy', 'degraded', 'failed', 'offline', 'stopped'];
-const ROLE = { name: 'Role', icon: 'mdi:account-group', device_class: 'enum', options: ROLES };
+const ROLE = {
+  name: 'Role',
+  icon: 'mdi:account-group',
+  device_class: 'enum',
+  options: BOARD_ROLES,
+};
 const HEALTH = { name: 'Health', icon: 'mdi:heart-pulse', device_class: 'enum', options: HEALTHS };
 
 /** The payloads by topic: one device for each member, and one for the ensemble. */
@@ -89,7 +93,7 @@ function selfReportedEntities(base: string, { sid }: Member): Record<string, Com
   const healths = "{'sound': 'healthy', 'degraded': 'degraded', 'failed': 'failed'}";
   const health = `(${exit} else 'offline') if m.get('state') == 'offline'`;
   return {
-    role: { ...ROLE, ...read(topic, oneOf(ROLES, "m.get('state')")) },
+    role: { ...ROLE, ...read(topic, oneOf(BOARD_ROLES, "m.get('state')")) },
     health: {
       ...HEALTH,
       ...read(topic, `${health} else ${healths}.get(m.get('health'))`),
@@ -101,7 +105,7 @@ function selfReportedEntities(base: string, { sid }: Member): Record<string, Com
 function entitiesFromSummary(options: DeviceOptions, { sid }: Member): Record<string, Component> {
   const role = `m.get('roles', {}).get('${sid}')`;
   return {
-    role: { ...ROLE, ...readSummary(options, oneOf(ROLES, role)) },
+    role: { ...ROLE, ...readSummary(options, oneOf(BOARD_ROLES, role)) },
     health: { ...HEALTH, ...readSummary(options, `'offline' if ${role} == 'offline' else none`) },
   };
 }

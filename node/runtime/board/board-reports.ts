@@ -8,14 +8,16 @@
 
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
 import type { BoardFacts } from '../../core/boards/board-facts.ts';
-import type {
-  BoardHalt,
-  BoardReport,
-  BoardRole,
-  BoardSummary,
-  BoardView,
-  EnsembleView,
-  Health,
+import {
+  type BoardHalt,
+  type BoardReport,
+  type BoardRole,
+  type BoardSummary,
+  type BoardView,
+  type EnsembleView,
+  type Health,
+  isServingRole,
+  SERVING_ROLES,
 } from '../../core/boards/board-report.ts';
 import { type LinkProtection, pickLinkProtection } from '../../core/boards/cluster-tls.ts';
 import { sharedDomainCount } from '../../core/boards/domains.ts';
@@ -85,11 +87,7 @@ const REPORT_INTERVAL_MS = 5000;
 const JITTER_MS = 100;
 /** A server in the LOOKING state repeats its notification within this time. */
 const LOOKING_TIMEOUT_MS = 10_000;
-export const ONLINE_ROLES: ReadonlySet<BoardRole | null> = new Set([
-  'leading',
-  'following',
-  'observing',
-]);
+export const ONLINE_ROLES: ReadonlySet<BoardRole | null> = new Set(SERVING_ROLES);
 /** Long enough for a failed dial to be retried, so that an outdated result causes no transfer. */
 const LOCKOUT_MS = 7000;
 /** The maximum assumed delay of a message. */
@@ -236,7 +234,7 @@ export class BoardReports {
     for (const board of message.news) {
       // A leader that missed an offline board's dying gasp reports no health for that board. In
       // that case, keep this server's own halt notice.
-      if (ONLINE_ROLES.has(board.role) || board.health !== null) this.recordHalt(board.sid, board);
+      if (isServingRole(board.role) || board.health !== null) this.recordHalt(board.sid, board);
       if (board.boot !== null && board.sid !== this.options.config.sid) {
         this.latestIncarnations.set(board.sid, board.boot);
       }
@@ -307,7 +305,7 @@ export class BoardReports {
     const own = this.options.stats?.();
     const all = new Map(own === undefined ? [] : [[config.sid, own]]);
     for (const { sid, role, health, stats: relayed } of this.currentSummaries()) {
-      if (all.has(sid) || !ONLINE_ROLES.has(role) || health === null) continue;
+      if (all.has(sid) || !isServingRole(role) || health === null) continue;
       const received = this.received.get(sid);
       const stats = zab.leading === null ? relayed : received?.report.stats;
       const ageMs = this.nowMs - ((received ?? this.leaderView)?.atMs ?? this.nowMs);

@@ -1,7 +1,9 @@
 /** What an operator can do with a board: take it down, or open its web UI. */
+
+import { isServingRole } from '../../../../core/boards/board-report.ts';
 import { formatServers } from '../../../../core/boards/domains.ts';
 import type { Board, BoardsResponse } from '../../api-types.ts';
-import { isNonMember, isOnline, type State } from './health.ts';
+import { isNonMember, type State } from './health.ts';
 
 export interface Verdict {
   readonly tone: State['tone'];
@@ -29,7 +31,7 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
     };
   }
   if (board.isSpare) {
-    if (!isOnline(board)) return safe('the quorum works without it');
+    if (!isServingRole(board.role)) return safe('the quorum works without it');
     return safe(
       board.sid === leaderSid ? 'another voter would lead' : 'the others keep the quorum',
     );
@@ -37,7 +39,7 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
   const atRisk = boards.filter((it) => it !== board && it.failoverRisk).map(({ sid }) => sid);
   if (atRisk.length > 0) return unsafe(`a failover cannot rely on ${formatServers(atRisk)}`);
   const absent = boards
-    .filter((it) => it !== board && !it.isObserver && !isOnline(it))
+    .filter((it) => it !== board && !it.isObserver && !isServingRole(it.role))
     .map(({ sid }) => sid);
   if (absent.length === 0) return unsafe('the other voters are too few for a quorum');
   return unsafe(`the quorum is already without ${formatServers(absent)}`);

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { formatAge, formatVolatileStorage } from '../../../../core/boards/board-format.ts';
+import { isServingRole } from '../../../../core/boards/board-report.ts';
 import { formatFailoverRisk } from '../../../../core/boards/failover-risks.ts';
 import { printable } from '../../../../core/printable.ts';
 import type { Board, BoardsResponse } from '../../api-types.ts';
@@ -10,7 +11,7 @@ import { outage } from '../live.ts';
 import { pluralize, toSentence } from '../parts/format.ts';
 import { Ago, clockTime } from '../parts/time.tsx';
 import { takeDownVerdict, webUiLink } from './board-advice.ts';
-import { isNonMember, isOnline, stateOf } from './health.ts';
+import { isNonMember, stateOf } from './health.ts';
 
 /** A longer reading gets a row of its own. */
 const NARROW_CHARS_MAX = 14;
@@ -76,7 +77,7 @@ function RolePill({ board, view }: Omit<Props, 'groupKind'>): VNode | null {
   if (board.sid === view.leaderSid) return <span class="pill info">Leader</span>;
   if (isNonMember(board, view)) return <span class="quiet">No vote</span>;
   if (board.isObserver) return <span class="quiet">Observer</span>;
-  return isOnline(board) ? <span class="quiet">Follower</span> : null;
+  return isServingRole(board.role) ? <span class="quiet">Follower</span> : null;
 }
 
 function Problem({ board, view }: Omit<Props, 'groupKind'>): VNode | null {
@@ -121,7 +122,7 @@ function readingsOf(board: Board, view: BoardsResponse): [name: string, text: st
 
 function explainMissingStats(board: Board): string {
   if (board.role === null) return 'No status from the leader, which may be running ZooKeeper.';
-  if (!isOnline(board)) return 'It reports its version and load once it has a leader.';
+  if (!isServingRole(board.role)) return 'It reports its version and load once it has a leader.';
   if (board.health === null) return 'It reports no health or load, like a ZooKeeper server.';
   return 'Version and load are unavailable: this server or the leader runs Picket before 0.3.0.';
 }

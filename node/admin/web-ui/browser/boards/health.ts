@@ -12,10 +12,6 @@ export interface State {
   readonly title: string;
 }
 
-export function isOnline({ role }: BoardView): boolean {
-  return role === 'leading' || role === 'following' || role === 'observing';
-}
-
 /**
  * A Picket leader sets `isSpare` (safe to take down) to true or false for every member. If it is
  * null for a board, that board is still joining or has been removed.
