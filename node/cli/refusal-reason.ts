@@ -3,7 +3,8 @@
  * the connection, so the reason must be requested with `srvr`.
  */
 import { ZooKeeperError } from '../client/client-error.ts';
-import { parseMode, sendFourLetterWord } from '../client/four-letter-word.ts';
+import { sendFourLetterWord } from '../client/four-letter-word.ts';
+import { parseSrvr } from '../client/srvr-response.ts';
 import type { Endpoint } from '../client/transport.ts';
 import { printable } from '../core/printable.ts';
 
@@ -23,11 +24,11 @@ export async function queryRefusalReason(
     return failure.message;
   }
   const response = await sendFourLetterWord('srvr', { ...server, timeoutMs: TIMEOUT_MS, signal });
-  if (parseMode(response) === 'read-only') {
+  const { kind, mode, reason } = parseSrvr(Buffer.from(response, 'latin1').toString());
+  if (mode === 'read-only') {
     return 'the server has no quorum and accepts only read-only clients';
   }
-  if (!response.includes('not currently serving requests')) return failure.message;
-  const [, reason] = /^Reason: (.+)$/m.exec(Buffer.from(response, 'latin1').toString()) ?? [];
+  if (kind !== 'notServing') return failure.message;
   const detail = reason === undefined ? '' : ` (${printable(reason.slice(0, REASON_LENGTH_MAX))})`;
   return `the server has no quorum${detail}`;
 }

@@ -39,8 +39,3 @@ export function sendFourLetterWord(
     });
   });
 }
-
-/** The `Mode:` of a `srvr` or `stat` response; undefined if the server is not serving. */
-export function parseMode(response: string): string | undefined {
-  return /^Mode: (\S+)$/m.exec(response)?.[1];
-}

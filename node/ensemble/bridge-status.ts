@@ -1,7 +1,7 @@
 /** The MQTT section of `picket status`, built from each server's bridge report. */
 import { formatServers } from '../core/boards/domains.ts';
 import type { BridgeReport } from '../core/bridge-report.ts';
-import type { StatusResponse } from './query-server.ts';
+import { type StatusResponse, srvrOf } from './query-server.ts';
 
 export interface BridgeStatus extends BridgeReport {
   readonly sid: number;
@@ -54,6 +54,5 @@ export function* bridgeNotes(
 
 /** Checks the version string, because Picket 0.1.0 otherwise responds like ZooKeeper. */
 function isApache(response: StatusResponse | undefined): boolean {
-  const [version = ''] = response?.kind === 'srvr' ? response.lines : [];
-  return version.startsWith('Zookeeper version') && !version.includes('picket');
+  return srvrOf(response).software?.product === 'Apache ZooKeeper';
 }

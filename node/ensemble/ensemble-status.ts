@@ -6,9 +6,8 @@
 
 import type { BrdsResponse, VotersView } from '../admin/words/boards.ts';
 import { formatHostPort } from '../client/connect-string.ts';
-import { parseMode } from '../client/four-letter-word.ts';
 import type { Endpoint } from '../client/transport.ts';
-import { type BoardRole, type BoardView, isServingRole } from '../core/boards/board-report.ts';
+import { type BoardView, isServingRole } from '../core/boards/board-report.ts';
 import type { DomainFindings } from '../core/boards/domains.ts';
 import { NO_VOTE_RISK } from '../core/boards/failover-risks.ts';
 import { toleratedFailures } from '../core/boards/spare.ts';
@@ -16,7 +15,7 @@ import { type CertificateExpiry, isExpiring } from '../core/certificate-expiry.t
 import { relationOf } from '../core/zab/identity.ts';
 import { MajorityVerifier } from '../core/zab/quorum-verifier.ts';
 import { type BridgeStatus, collectBridges } from './bridge-status.ts';
-import { queryServer, type StatusResponse } from './query-server.ts';
+import { queryServer, type StatusResponse, srvrOf } from './query-server.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
   /** Time since the board's health last changed. */
@@ -64,15 +63,6 @@ interface ExpiringCertificate extends CertificateExpiry {
 }
 
 type Responses = ReadonlyMap<number, StatusResponse>;
-
-/** Roles by `srvr` mode. */
-const MODES: ReadonlyMap<string, BoardRole> = new Map<string, BoardRole>([
-  ['leader', 'leading'],
-  ['standalone', 'leading'],
-  ['follower', 'following'],
-  ['observer', 'observing'],
-  ['read-only', 'looking'],
-]);
 
 /** `first` is the `brds` response of `server`, the server that was queried first. */
 export async function queryEnsembleStatus(
@@ -228,7 +218,7 @@ function buildBoardStatus(
   const reported = withDuration(board, view.timeMs);
   if (response === undefined) return reported;
   if (response.kind === 'srvr')
-    return { ...reported, role: parseRole(response.lines) ?? reported.role };
+    return { ...reported, role: srvrOf(response).role ?? reported.role };
   // The query failed. Keep the leader's view if the leader reports the server as serving or
   // waiting, because then only its client port may be unreachable.
   const isServing = view.leaderSid !== null && isServingRole(reported.role);
@@ -242,13 +232,6 @@ function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: num
   if (rejoinsAtMs === undefined) return status;
   const rejoinsInMs = rejoinsAtMs === null ? null : Math.max(0, rejoinsAtMs - timeMs);
   return { ...status, rejoinsInMs };
-}
-
-/** The role in a `srvr` response, or null if it has none. */
-function parseRole(lines: readonly string[]): BoardRole | null {
-  const mode = parseMode(lines.join('\n'));
-  if (mode !== undefined) return MODES.get(mode) ?? null;
-  return lines.some((line) => line.includes('not currently serving')) ? 'looking' : null;
 }
 
 function isHealthy({ role, health, failoverRisk }: BoardStatus): boolean {

@@ -2,7 +2,7 @@
 import type { BrdsResponse } from '../admin/words/boards.ts';
 import { TlsError } from '../client/client-error.ts';
 import { sendFourLetterWord } from '../client/four-letter-word.ts';
-import { isSrvrResponse } from '../client/srvr-response.ts';
+import { parseSrvr, type SrvrResponse } from '../client/srvr-response.ts';
 import type { Endpoint } from '../client/transport.ts';
 import { errorCode } from '../core/system-error.ts';
 import { decodeBoards, replaceControlCharacters } from './boards-response.ts';
@@ -37,5 +37,11 @@ export async function queryServer(server: Endpoint, signal?: AbortSignal): Promi
   // Skip `srvr`: a server that has just started could answer it and be mistaken for an older one.
   if (isRefused) return { kind: 'noResponse' };
   const lines = (await query('srvr')).trimEnd().split('\n').map(replaceControlCharacters);
-  return isSrvrResponse(lines) ? { kind: 'srvr', lines } : { kind: 'noResponse' };
+  const response = { kind: 'srvr', lines } as const;
+  return srvrOf(response).kind === 'unknown' ? { kind: 'noResponse' } : response;
+}
+
+/** The result is of kind `unknown` unless the query fell back to `srvr`. */
+export function srvrOf(response: StatusResponse | undefined): SrvrResponse {
+  return parseSrvr(response?.kind === 'srvr' ? response.lines.join('\n') : '');
 }

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { parseMode } from '../client/four-letter-word.ts';
+import { parseSrvr } from '../client/srvr-response.ts';
 import type { Client, ConnectOptions } from '../library/api.ts';
 import {
   badArguments,
@@ -129,8 +129,8 @@ export class ProcessEnsemble implements TestEnsemble {
       if (!this.hasMajority) {
         throw badArguments('there can be no leader without a majority; restart a server first');
       }
-      const modes = (await this.queryAll('srvr')).map(parseMode);
-      id = 1 + modes.findIndex((mode) => mode === 'leader' || mode === 'standalone');
+      const reports = (await this.queryAll('srvr')).map(parseSrvr);
+      id = 1 + reports.findIndex(({ role }) => role === 'leading');
       return id > 0;
     });
     return id;
@@ -154,7 +154,7 @@ export class ProcessEnsemble implements TestEnsemble {
     if (!server.isRunning) server.start();
     await this.until(`server ${id} to start`, async () => {
       const report = await server.query('srvr');
-      return this.hasMajority ? parseMode(report) !== undefined : report !== '';
+      return this.hasMajority ? parseSrvr(report).mode !== undefined : report !== '';
     });
   }
 
@@ -184,7 +184,7 @@ export class ProcessEnsemble implements TestEnsemble {
     this.servers.push(...ports.map((port, i) => new ServerProcess(dir, i + 1, port, config)));
     for (const server of this.servers) server.start();
     await this.until('the servers to start', async () => {
-      return (await this.queryAll('srvr')).every((report) => parseMode(report) !== undefined);
+      return (await this.queryAll('srvr')).every((report) => parseSrvr(report).mode !== undefined);
     });
     const [warning] = UNKNOWN_KEY_WARNING.exec(this.log(1)) ?? [];
     if (warning !== undefined) throw badArguments(`config: ${warning}`);

@@ -2,7 +2,7 @@
 
 import path from 'node:path';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
-import { describeSoftware } from '../../client/srvr-response.ts';
+import { parseSoftware } from '../../client/srvr-response.ts';
 import { NOT_SET, SET, type SharedSettings, sharedSettings } from '../../config/config-text.ts';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import { formatAge } from '../../core/boards/board-format.ts';
@@ -10,6 +10,7 @@ import { isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { formatVoters } from '../../core/zab/voter-list.ts';
+import { srvrOf } from '../../ensemble/query-server.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
@@ -343,11 +344,11 @@ export function* versionFindings(local: LocalServer, survey: Survey): Findings {
 /** Such as `Picket 0.3.0`; undefined if the server did not name its version. */
 export function softwareOf(contact: Contact | undefined): string | undefined {
   const response = contact?.response;
-  if (response?.kind === 'boards') {
-    return describeSoftware(`Zookeeper version: ${response.boards.version}`);
-  }
-  const [line = ''] = response?.kind === 'srvr' ? response.lines : [];
-  return line.startsWith('Zookeeper version') ? describeSoftware(line) : undefined;
+  const software =
+    response?.kind === 'boards'
+      ? parseSoftware(response.boards.version)
+      : srvrOf(response).software;
+  return software && `${software.product} ${software.version}`;
 }
 
 function lacksClusterTls(contact: Contact | undefined): boolean {

@@ -6,8 +6,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
-import { parseMode, sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { parseSrvr } from '../../client/srvr-response.ts';
 import type { Endpoint } from '../../client/transport.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
 import type { Configuration } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
@@ -185,10 +187,11 @@ export async function queryEndpoint(endpoint: Endpoint): Promise<Report> {
     sendFourLetterWord('srvr', { ...endpoint, timeoutMs: QUERY_TIMEOUT_MS }),
     queryServer(endpoint),
   ]);
+  const { mode, role, zxid } = parseSrvr(text);
   return {
     endpoint,
-    mode: /^[a-z]+$/.exec(parseMode(text) ?? '')?.[0],
-    zxid: Number(/^Zxid: (0x[0-9a-f]+)$/m.exec(text)?.[1] ?? 0),
+    mode: isServingRole(role) ? mode : undefined,
+    zxid,
     boards: response.kind === 'boards' ? response.boards : undefined,
   };
 }

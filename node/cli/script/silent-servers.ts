@@ -3,8 +3,10 @@
  * use up a shorter wait. A shorter share would instead fail on slow links.
  */
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
-import { parseMode, sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { parseSrvr } from '../../client/srvr-response.ts';
 import type { Dial } from '../../client/transport.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
 
 const SILENCE_MS = 150;
 
@@ -18,8 +20,7 @@ export function skippingSilentServers(
   const probe = async (host: HostPort): Promise<string> => {
     const signal = AbortSignal.any([done]);
     const response = await sendFourLetterWord('srvr', { ...host, dial, timeoutMs, signal });
-    const mode = parseMode(response);
-    return mode === undefined || mode === 'read-only' ? Promise.reject() : formatHostPort(host);
+    return isServingRole(parseSrvr(response).role) ? formatHostPort(host) : Promise.reject();
   };
   let serving: Promise<string | undefined> | undefined;
   return (address) => {

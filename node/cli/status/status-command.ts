@@ -4,7 +4,6 @@
  */
 
 import { formatHostPort } from '../../client/connect-string.ts';
-import { srvrStatusLines } from '../../client/srvr-response.ts';
 import { type EnsembleStatus, queryEnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { noResponseText, queryAny } from '../../ensemble/query-any.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -12,7 +11,7 @@ import { CommandError } from '../common/command-error.ts';
 import { runCommand } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveCommandTarget } from '../connection/target.ts';
-import { statusLines } from './status-text.ts';
+import { srvrStatusLines, statusLines } from './status-text.ts';
 
 export interface StatusOptions extends ConnectionOptions {
   readonly json: boolean;

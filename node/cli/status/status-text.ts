@@ -1,5 +1,6 @@
 /** The text output of `picket status`: a headline, a table of the boards, and notes. */
 
+import { parseSrvr } from '../../client/srvr-response.ts';
 import { formatAge, formatVolatileStorage } from '../../core/boards/board-format.ts';
 import { type BoardRole, isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
@@ -40,6 +41,22 @@ export function statusLines(
     '',
     ...formatTable(status.boards, showsHardware),
     ...(notes.length === 0 ? [] : ['', ...notes]),
+  ];
+}
+
+/** The output for a server that supports only `srvr`: ZooKeeper or an older Picket. */
+export function srvrStatusLines(server: string, lines: readonly string[]): string[] {
+  const { kind, software } = parseSrvr(lines.join('\n'));
+  if (kind === 'refused') {
+    return [`${server} rejects srvr: add srvr to its 4lw.commands.whitelist.`];
+  }
+  const name = software && `${software.product} ${software.version}`;
+  return [
+    `${server} runs ${name ?? 'Apache ZooKeeper or an earlier Picket'}.`,
+    'It does not report board health: query a server that runs this version of Picket.',
+    'Its response to srvr:',
+    '',
+    ...lines,
   ];
 }
 

@@ -1,5 +1,6 @@
 /** Queries a local server with the four-letter word `srvr`. */
-import { parseMode, sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { parseSrvr } from '../../client/srvr-response.ts';
 
 export interface ServerState {
   /** Also true for a server without a quorum. */
@@ -10,7 +11,7 @@ export interface ServerState {
 
 export async function queryState(port: number, timeoutMs: number): Promise<ServerState> {
   const response = await sendFourLetterWord('srvr', { host: '127.0.0.1', port, timeoutMs });
-  return { isResponding: response !== '', mode: parseMode(response) };
+  return { isResponding: response !== '', mode: parseSrvr(response).mode };
 }
 
 /** Describes the Picket or ZooKeeper server on the port; undefined for any other program. */
@@ -19,10 +20,8 @@ export async function identifyProduct(
   timeoutMs: number,
 ): Promise<string | undefined> {
   const response = await sendFourLetterWord('srvr', { host: '127.0.0.1', port, timeoutMs });
-  if (/^Zookeeper version: \S+-picket-/.test(response)) return 'another Picket server';
-  const version = /^Zookeeper version: ([\d.]{1,16})/.exec(response)?.[1];
-  if (version !== undefined) return `ZooKeeper ${version}`;
-  return response.startsWith('This ZooKeeper')
-    ? 'a ZooKeeper or Picket server without a quorum'
-    : undefined;
+  const { kind, software } = parseSrvr(response);
+  if (software?.product === 'Picket') return 'another Picket server';
+  if (software !== undefined) return `ZooKeeper ${software.version}`;
+  return kind === 'notServing' ? 'a ZooKeeper or Picket server without a quorum' : undefined;
 }

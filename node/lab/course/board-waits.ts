@@ -1,4 +1,6 @@
 /** Helpers for course workloads that control the boards directly and wait for their states. */
+
+import { parseSrvr } from '../../client/srvr-response.ts';
 import { BoardsError } from '../boards/boards.ts';
 import type { BoardState } from '../record.ts';
 import { eventsOf } from '../report/spans.ts';
@@ -15,7 +17,7 @@ export function stateOf(
 
 /** The last zxid that the board has applied; 0 if it is not serving. */
 export async function queryZxid(context: WorkloadContext, board: number): Promise<number> {
-  return Number(/^Zxid: (\w+)$/m.exec(await context.sendFourLetterWord(board, 'srvr'))?.[1] ?? 0);
+  return parseSrvr(await context.sendFourLetterWord(board, 'srvr')).zxid;
 }
 
 export async function awaitState(

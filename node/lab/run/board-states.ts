@@ -2,7 +2,9 @@
  * Tracks the state of each board. Roles come from polling `srvr`, which every ZooKeeper server
  * supports. Power and process state come from the lab's own events.
  */
-import { parseMode, sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { parseSrvr } from '../../client/srvr-response.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
 import { epochOf, type Zxid } from '../../core/zxid.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import type { Board, BoardEvent } from '../boards/boards.ts';
@@ -12,12 +14,6 @@ import type { RunClock } from './run-clock.ts';
 
 const POLL_MS = 100;
 const RESPONSE_TIMEOUT_MS = 1500;
-const ROLES: ReadonlyMap<string, BoardState> = new Map([
-  ['leader', 'leading'],
-  ['standalone', 'leading'],
-  ['follower', 'following'],
-  ['observer', 'observing'],
-]);
 
 interface BoardStatus {
   readonly state: BoardState;
@@ -111,14 +107,13 @@ export class BoardStates {
       if (this.clock.stalledMs(requestedMs, nowMs) === 0) this.setState(sid, 'silent', requestedMs);
       return;
     }
-    const role = ROLES.get(parseMode(response) ?? '');
-    const zxid = Number(/^Zxid: (0x[0-9a-f]+)$/m.exec(response)?.[1] ?? 0);
+    const { role, zxid } = parseSrvr(response);
     const knownEpoch = this.statuses.get(sid)?.event.epoch;
     const isReelected = knownEpoch !== undefined && knownEpoch !== epochOf(zxid);
     if (isReelected && !this.isFrozen) this.statuses.delete(sid);
     this.setState(sid, role ?? 'looking', nowMs);
     const status = this.statuses.get(sid);
-    if (status === undefined || role === undefined || this.isFrozen) return;
+    if (status === undefined || !isServingRole(role) || this.isFrozen) return;
     // Until its first commit, a new leader reports a zxid from the previous epoch, so record its
     // epoch only once the zxid has advanced.
     const hasCommitted =

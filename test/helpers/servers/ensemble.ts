@@ -6,7 +6,8 @@
 import type { ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { parseMode, sendFourLetterWord } from '../../../node/client/four-letter-word.ts';
+import { sendFourLetterWord } from '../../../node/client/four-letter-word.ts';
+import { parseSrvr } from '../../../node/client/srvr-response.ts';
 import type { Dial } from '../../../node/client/transport.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import { serverReport } from '../admin/four-letter.ts';
@@ -150,7 +151,7 @@ export abstract class ProcessEnsemble<Options extends ProcessEnsembleOptions> im
     const { secureDial: dial } = this.options;
     if (dial === undefined) return (await serverReport(port))?.mode;
     const request = { host: '127.0.0.1', port, dial, timeoutMs: SECURE_QUERY_TIMEOUT_MS };
-    return parseMode(await sendFourLetterWord('srvr', request));
+    return parseSrvr(await sendFourLetterWord('srvr', request)).mode;
   }
 
   async leader(): Promise<number | undefined> {

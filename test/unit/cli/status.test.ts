@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { statusLines } from '../../../node/cli/status/status-text.ts';
-import { isSrvrResponse, srvrStatusLines } from '../../../node/client/srvr-response.ts';
+import { srvrStatusLines, statusLines } from '../../../node/cli/status/status-text.ts';
+import { parseSrvr } from '../../../node/client/srvr-response.ts';
 import { formatAge } from '../../../node/core/boards/board-format.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
 import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
@@ -286,13 +286,13 @@ describe('a server without brds', () => {
   ] as const) {
     it(`is identified by its srvr response: ${first.slice(0, 40)}`, () => {
       const lines = [first, 'Mode: follower'];
-      assert.equal(isSrvrResponse(lines), true);
+      assert.notEqual(parseSrvr(lines.join('\n')).kind, 'unknown');
       assert.match(srvrStatusLines('h:1', lines)[0] ?? '', text);
     });
   }
 
   it('is distinguished from other programs', () => {
-    assert.equal(isSrvrResponse(['HTTP/1.1 400 Bad Request']), false);
-    assert.equal(isSrvrResponse(['']), false);
+    assert.equal(parseSrvr('HTTP/1.1 400 Bad Request').kind, 'unknown');
+    assert.equal(parseSrvr('').kind, 'unknown');
   });
 });

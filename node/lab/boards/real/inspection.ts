@@ -6,7 +6,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, LoginError, TlsError } from '../../../client/client-error.ts';
 import { formatHostPort } from '../../../client/connect-string.ts';
-import { parseMode, sendFourLetterWord } from '../../../client/four-letter-word.ts';
+import { sendFourLetterWord } from '../../../client/four-letter-word.ts';
+import { parseSrvr } from '../../../client/srvr-response.ts';
 import { ZooKeeperClient } from '../../../client/zookeeper-client.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { childPath, isInSubtree } from '../../../core/tree/path.ts';
@@ -51,7 +52,7 @@ async function identify(board: ListedBoard, index: number): Promise<InspectedBoa
     sendFourLetterWord(word, { ...client, timeoutMs: RESPONSE_TIMEOUT_MS, onError });
   const deadlineMs = performance.now() + SERVING_TIMEOUT_MS;
   let status = await query('srvr');
-  for (; parseMode(status) === undefined; status = await query('srvr')) {
+  for (; parseSrvr(status).mode === undefined; status = await query('srvr')) {
     if (failure instanceof TlsError) throw new BoardsError(failure.message);
     await delay(POLL_MS);
     if (performance.now() < deadlineMs) continue;
@@ -66,7 +67,12 @@ async function identify(board: ListedBoard, index: number): Promise<InspectedBoa
   const members = getJsonList(view, 'boards').map((member): [number, string] => {
     return [Number(getJsonValue(member, 'sid')), getJsonText(member, 'host') ?? ''];
   });
-  return { ...board, sid, isObserver: parseMode(status) === 'observer', members: new Map(members) };
+  return {
+    ...board,
+    sid,
+    isObserver: parseSrvr(status).mode === 'observer',
+    members: new Map(members),
+  };
 }
 
 function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]): void {
