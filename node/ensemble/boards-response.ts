@@ -9,9 +9,18 @@ import { BOARD_ROLES, type BoardView, HEALTHS } from '../core/boards/board-repor
 import { pickLinkProtection } from '../core/boards/cluster-tls.ts';
 import type { CriticalDomain } from '../core/boards/domains.ts';
 import { BRIDGE_STATES } from '../core/bridge-report.ts';
+import { replaceControlCharacters } from '../core/printable.ts';
 import { APACHE_SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { isEnsembleIdText } from '../core/zab/identity.ts';
 import { parseVoterList, type VoterList } from '../core/zab/voter-list.ts';
+import {
+  fieldsOf,
+  integerOf,
+  itemsOf,
+  type JsonObject,
+  parseFields,
+  textOf,
+} from '../formats/json.ts';
 import type { IdConflict } from '../net/peer/election-identity.ts';
 import type { RivalServer } from '../runtime/data-advice.ts';
 
@@ -22,13 +31,13 @@ const PORT_MAX = 65_535;
 
 /** Returns null if the text is not a `brds` response. */
 export function decodeBoards(text: string): BrdsResponse | null {
-  const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseObject(text);
+  const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseFields(text);
   const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
   const { ensembleId, foreignServers, splitBrain, previousIds, lastBackupSeconds: backedUp } = view;
-  const lastBackupSeconds = decodeCount(backedUp);
-  const { lethal, shared } = asObject(domains);
+  const lastBackupSeconds = integerOf(backedUp);
+  const { lethal, shared } = fieldsOf(domains);
   const sid = decodeSid(askedSid);
-  const atMs = decodeCount(timeMs);
+  const atMs = integerOf(timeMs);
   const views = decodeList(boards, decodeBoard);
   if (sid === null || atMs === null || !views.some((board) => board.sid === sid)) return null;
   return {
@@ -36,7 +45,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
     askedSid: sid,
     leaderSid: decodeSid(leaderSid),
     boards: views,
-    mayFail: decodeCount(mayFail),
+    mayFail: integerOf(mayFail),
     timeMs: atMs,
     // Default to true (hierarchical quorums), because it is unsafe to assume a majority quorum.
     hasGroups: hasGroups !== false,
@@ -55,7 +64,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...decodeSettings(view, 'settings'),
     ...decodeSettings(view, 'fingerprints'),
     ...(lastBackupSeconds === null ? {} : { lastBackupSeconds }),
-    ...(waitsFor === undefined ? {} : { waitsFor: decodeText(waitsFor, REASON_MAX) }),
+    ...(waitsFor === undefined ? {} : { waitsFor: textOf(waitsFor, REASON_MAX) }),
     ...(otherKeySids === undefined ? {} : { otherKeySids: decodeList(otherKeySids, decodeSid) }),
     ...(isEnsembleIdText(ensembleId) ? { ensembleId } : {}),
     ...(foreignServers === undefined
@@ -72,7 +81,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
 }
 
 function decodeForeignServer(value: unknown): RivalServer | null {
-  const { sid, ensembleId, relation } = asObject(value);
+  const { sid, ensembleId, relation } = fieldsOf(value);
   const validSid = decodeSid(sid);
   if (validSid === null || !isEnsembleIdText(ensembleId)) return null;
   const isRelated = relation === 'successor' || relation === 'predecessor';
@@ -83,64 +92,59 @@ function decodeIds(value: unknown): readonly string[] {
   return decodeList(value, (id) => (isEnsembleIdText(id) ? id : null));
 }
 
-/** Replaces control characters, including those that change the text direction. */
-export function replaceControlCharacters(text: string): string {
-  return text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
-}
-
-type Fields = Readonly<Record<string, unknown>>;
-
 function decodeBoard(value: unknown): BoardView | null {
-  const { sid, host, clientPort, isObserver, role, health, ...rest } = asObject(value);
+  const { sid, host, clientPort, isObserver, role, health, ...rest } = fieldsOf(value);
   const { reason, sinceMs, rejoinsAtMs, celsius, card, facts, behind, isSpare } = rest;
   const validSid = decodeSid(sid);
   if (validSid === null || decodeText(host) === '') return null;
   return {
     sid: validSid,
     host: decodeText(host),
-    clientPort: decodeCount(clientPort, 1, PORT_MAX),
+    clientPort: integerOf(clientPort, 1, PORT_MAX),
     isObserver: isObserver === true,
     role: BOARD_ROLES.find((known) => known === role) ?? null,
     health: HEALTHS.find((known) => known === health) ?? null,
     reason: decodeText(reason),
-    sinceMs: decodeCount(sinceMs),
-    ...(rejoinsAtMs === undefined ? {} : { rejoinsAtMs: decodeCount(rejoinsAtMs) }),
+    sinceMs: integerOf(sinceMs),
+    ...(rejoinsAtMs === undefined ? {} : { rejoinsAtMs: integerOf(rejoinsAtMs) }),
     celsius: typeof celsius === 'number' ? celsius : null,
     card: decodeText(card) || null,
     facts: decodeFacts(facts),
     ...pickLinkProtection(rest),
-    behind: decodeCount(behind),
+    behind: integerOf(behind),
     isSpare: typeof isSpare === 'boolean' ? isSpare : null,
   };
 }
 
-function decodeBridge({ mqtt }: Fields): Pick<BrdsResponse, 'mqtt'> {
-  const { state: name, reason, lag, resyncs } = asObject(mqtt);
+function decodeBridge({ mqtt }: JsonObject): Pick<BrdsResponse, 'mqtt'> {
+  const { state: name, reason, lag, resyncs } = fieldsOf(mqtt);
   const state = BRIDGE_STATES.find((known) => known === name);
   if (state === undefined) return {};
-  const counts = { lag: decodeCount(lag), resyncs: decodeCount(resyncs) ?? 0 };
+  const counts = { lag: integerOf(lag), resyncs: integerOf(resyncs) ?? 0 };
   return { mqtt: { state, reason: decodeText(reason), ...counts } };
 }
 
-function decodeReconfigurable({ reconfigurable }: Fields): Pick<BrdsResponse, 'reconfigurable'> {
+function decodeReconfigurable({
+  reconfigurable,
+}: JsonObject): Pick<BrdsResponse, 'reconfigurable'> {
   if (reconfigurable === undefined) return {};
-  const { quorumPort, electionPort, host } = asObject(reconfigurable);
-  const port = (value: unknown): number => decodeCount(value, 1, PORT_MAX) ?? 0;
+  const { quorumPort, electionPort, host } = fieldsOf(reconfigurable);
+  const port = (value: unknown): number => integerOf(value, 1, PORT_MAX) ?? 0;
   const ports = { quorumPort: port(quorumPort), electionPort: port(electionPort) };
   return { reconfigurable: host === undefined ? ports : { ...ports, host: decodeText(host) } };
 }
 
-function decodeReconfigured({ reconfigured }: Fields): Pick<BrdsResponse, 'reconfigured'> {
-  const { version, matchesFile, isMember } = asObject(reconfigured);
+function decodeReconfigured({ reconfigured }: JsonObject): Pick<BrdsResponse, 'reconfigured'> {
+  const { version, matchesFile, isMember } = fieldsOf(reconfigured);
   if (typeof version !== 'string' || !/^[0-9a-f]{1,16}$/.test(version)) return {};
   return {
     reconfigured: { version, matchesFile: matchesFile === true, isMember: isMember === true },
   };
 }
 
-function decodeJournal({ journal }: Fields): Pick<BrdsResponse, 'journal'> {
-  const { epoch: rawEpoch, zxid: rawZxid, isDiverged, isRestored } = asObject(journal);
-  const [epoch, zxid] = [decodeCount(rawEpoch), decodeCount(rawZxid)];
+function decodeJournal({ journal }: JsonObject): Pick<BrdsResponse, 'journal'> {
+  const { epoch: rawEpoch, zxid: rawZxid, isDiverged, isRestored } = fieldsOf(journal);
+  const [epoch, zxid] = [integerOf(rawEpoch), integerOf(rawZxid)];
   if (epoch === null || zxid === null) return {};
   return {
     journal: {
@@ -152,9 +156,9 @@ function decodeJournal({ journal }: Fields): Pick<BrdsResponse, 'journal'> {
   };
 }
 
-function decodeRecovery({ recovery }: Fields): Pick<BrdsResponse, 'recovery'> {
-  const { previousIds, zxid: rawZxid, founders, isPending, members } = asObject(recovery);
-  const zxid = decodeCount(rawZxid);
+function decodeRecovery({ recovery }: JsonObject): Pick<BrdsResponse, 'recovery'> {
+  const { previousIds, zxid: rawZxid, founders, isPending, members } = fieldsOf(recovery);
+  const zxid = integerOf(rawZxid);
   if (zxid === null || typeof members !== 'string') return {};
   return {
     recovery: {
@@ -167,27 +171,27 @@ function decodeRecovery({ recovery }: Fields): Pick<BrdsResponse, 'recovery'> {
   };
 }
 
-function decodeRefusals({ refusals }: Fields): Pick<BrdsResponse, 'refusals'> {
-  const texts = decodeList(refusals, (it) => decodeText(it, REASON_MAX) || null);
+function decodeRefusals({ refusals }: JsonObject): Pick<BrdsResponse, 'refusals'> {
+  const texts = decodeList(refusals, (it) => textOf(it, REASON_MAX) || null);
   return texts.length === 0 ? {} : { refusals: texts };
 }
 
 function decodeSettings(
-  view: Fields,
+  view: JsonObject,
   name: 'settings' | 'fingerprints',
 ): Pick<BrdsResponse, typeof name> {
-  const entries = Object.entries(asObject(view[name])).filter(([key]) => /^[\w.]{1,80}$/.test(key));
+  const entries = Object.entries(fieldsOf(view[name])).filter(([key]) => /^[\w.]{1,80}$/.test(key));
   if (entries.length === 0) return {};
   return { [name]: Object.fromEntries(entries.map(([key, it]) => [key, decodeText(it)])) };
 }
 
 /** Older versions do not report the voters. */
 function decodeVoters(value: unknown): VotersView {
-  const { own, others, remembered } = asObject(value);
+  const { own, others, remembered } = fieldsOf(value);
   return {
     own: decodeVoterList(own) ?? '',
     others: decodeList(others, (item) => {
-      const { sid, voters } = asObject(item);
+      const { sid, voters } = fieldsOf(item);
       const validSid = decodeSid(sid);
       const list = decodeVoterList(voters);
       return validSid === null || list === null ? null : { sid: validSid, voters: list };
@@ -206,47 +210,31 @@ function decodeFacts(value: unknown): BoardFacts {
 }
 
 function decodeCriticalDomain(value: unknown): CriticalDomain | null {
-  const { domain, sids, remedy } = asObject(value);
+  const { domain, sids, remedy } = fieldsOf(value);
   const servers = decodeList(sids, decodeSid);
   if (typeof domain !== 'string' || servers.length === 0) return null;
   return { domain: decodeText(domain), sids: servers, remedy: decodeText(remedy) };
 }
 
 function decodeIdConflict(value: unknown): IdConflict | null {
-  const { sid, configured, from, isDuplicate } = asObject(value);
+  const { sid, configured, from, isDuplicate } = fieldsOf(value);
   const validSid = decodeSid(sid);
   if (validSid === null) return null;
   const addresses = { configured: decodeText(configured), from: decodeText(from) };
   return { sid: validSid, ...addresses, isDuplicate: isDuplicate === true };
 }
 
-function parseObject(text: string): Fields {
-  try {
-    return asObject(JSON.parse(text));
-  } catch {
-    return {};
-  }
-}
-
-function asObject(value: unknown): Fields {
-  return typeof value === 'object' && value !== null ? (value as Fields) : {};
-}
-
 /** Decodes at most one entry per possible sid. */
 function decodeList<T>(value: unknown, decode: (item: unknown) => T | null): readonly T[] {
-  const items: readonly unknown[] = Array.isArray(value) ? value.slice(0, APACHE_SID_MAX + 1) : [];
-  return items.map(decode).filter((item) => item !== null);
-}
-
-function decodeCount(value: unknown, min = 0, max = Number.MAX_SAFE_INTEGER): number | null {
-  const isCount = typeof value === 'number' && Number.isInteger(value);
-  return isCount && value >= min && value <= max ? value : null;
+  return itemsOf(value, APACHE_SID_MAX + 1)
+    .map(decode)
+    .filter((item) => item !== null);
 }
 
 function decodeSid(value: unknown): number | null {
-  return decodeCount(value, 0, APACHE_SID_MAX);
+  return integerOf(value, 0, APACHE_SID_MAX);
 }
 
-function decodeText(value: unknown, lengthMax = TEXT_MAX): string {
-  return typeof value === 'string' ? replaceControlCharacters(value.slice(0, lengthMax)) : '';
+function decodeText(value: unknown): string {
+  return textOf(value, TEXT_MAX);
 }

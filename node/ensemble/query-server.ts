@@ -4,8 +4,9 @@ import { TlsError } from '../client/client-error.ts';
 import { sendFourLetterWord } from '../client/four-letter-word.ts';
 import { parseSrvr, type SrvrResponse } from '../client/srvr-response.ts';
 import type { Endpoint } from '../client/transport.ts';
+import { replaceControlCharacters } from '../core/printable.ts';
 import { errorCode } from '../core/system-error.ts';
-import { decodeBoards, replaceControlCharacters } from './boards-response.ts';
+import { decodeBoards } from './boards-response.ts';
 
 export type StatusResponse =
   | { readonly kind: 'boards'; readonly boards: BrdsResponse }

@@ -5,6 +5,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { ErrorCode } from '../../core/request/error-code.ts';
+import { decodeBoards } from '../../ensemble/boards-response.ts';
 import { ENSEMBLE_FILE_NAME } from '../../replica/ensemble-file.ts';
 import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { BoardsError } from '../boards/boards.ts';
@@ -97,7 +98,7 @@ export const QUORUM: Workload = {
 async function rejoinBoards(context: WorkloadContext): Promise<void> {
   const servers = context.boardIds;
   const queryEnsembleId = async (sid: number): Promise<string | undefined> =>
-    /"ensembleId":"(\w+)"/.exec(await context.sendFourLetterWord(sid, 'brds'))?.[1];
+    decodeBoards(await context.sendFourLetterWord(sid, 'brds'))?.ensembleId;
   const [survivingId, ...ids] = await Promise.all([2, ...servers].map(queryEnsembleId));
   const foreign = servers.filter(
     (_, index) => survivingId !== undefined && (ids[index] ?? survivingId) !== survivingId,

@@ -1,4 +1,6 @@
 /** Constructors for findings, and helpers for their evidence. */
+
+import { isObject, tryParseJson } from '../../formats/json.ts';
 import type { Boards } from '../boards/boards.ts';
 import { Violation } from '../checkers/violation.ts';
 import type { Finding } from '../record.ts';
@@ -62,13 +64,11 @@ export function logLines(boards: Boards, sid: number): string[] {
 
 /** Formats a JSON log line: the message first, then the fields, without the common ones. */
 function formatLogLine(line: string): string {
-  try {
-    const { msg, ...fields } = JSON.parse(line);
-    const extras = Object.entries(fields).filter(([name]) => !COMMON_FIELDS.includes(name));
-    return [msg, ...extras.map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(' ');
-  } catch {
-    return line;
-  }
+  const entry = tryParseJson(line);
+  if (!isObject(entry)) return line;
+  const { msg, ...fields } = entry;
+  const extras = Object.entries(fields).filter(([name]) => !COMMON_FIELDS.includes(name));
+  return [msg, ...extras.map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(' ');
 }
 
 function truncateEvidence(evidence: readonly string[]): string[] {

@@ -9,11 +9,12 @@ import { formatHostPort } from '../../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../../client/four-letter-word.ts';
 import { parseSrvr } from '../../../client/srvr-response.ts';
 import { ZooKeeperClient } from '../../../client/zookeeper-client.ts';
+import { replaceControlCharacters } from '../../../core/printable.ts';
 import { ErrorCode } from '../../../core/request/error-code.ts';
 import { childPath, isInSubtree } from '../../../core/tree/path.ts';
+import { decodeBoards } from '../../../ensemble/boards-response.ts';
 import { REGISTRY_SERVICE } from '../../../isos/paths.ts';
 import { BoardsError } from '../boards.ts';
-import { getJsonList, getJsonText, getJsonValue, tryParseJson } from './json.ts';
 import type { ListedBoard } from './listed-boards.ts';
 
 const RESPONSE_TIMEOUT_MS = 5000;
@@ -59,19 +60,17 @@ async function identify(board: ListedBoard, index: number): Promise<InspectedBoa
     const problem = `no server is serving at ${formatHostPort(client)}`;
     throw new BoardsError(`${problem}: all boards must be online before a run, see picket status`);
   }
-  const view = tryParseJson(await query('brds'));
-  const sid = Number(getJsonText(view, 'askedSid') ?? board.sid ?? index + 1);
+  const view = decodeBoards(await query('brds'));
+  const sid = view?.askedSid ?? board.sid ?? index + 1;
   if (board.sid !== undefined && board.sid !== sid) {
     throw new BoardsError(`${name} is server ${sid}, not ${board.sid}: correct its picket_id`);
   }
-  const members = getJsonList(view, 'boards').map((member): [number, string] => {
-    return [Number(getJsonValue(member, 'sid')), getJsonText(member, 'host') ?? ''];
-  });
+  const members = new Map(view?.boards.map((member) => [member.sid, member.host]));
   return {
     ...board,
     sid,
     isObserver: parseSrvr(status).mode === 'observer',
-    members: new Map(members),
+    members,
   };
 }
 
@@ -103,7 +102,7 @@ async function checkTree(board: ListedBoard, labZnode: string): Promise<void> {
   });
   const foreignPaths = paths.filter((path) => !['/zookeeper', labZnode].includes(path)).sort();
   if (foreignPaths.length === 0) return;
-  const examples = getJsonText(foreignPaths.slice(0, NAMES_SHOWN).join(', '));
+  const examples = replaceControlCharacters(foreignPaths.slice(0, NAMES_SHOWN).join(', '));
   const more =
     foreignPaths.length > NAMES_SHOWN ? ` and ${foreignPaths.length - NAMES_SHOWN} more` : '';
   throw new BoardsError(`${board.name} contains application data (${examples}${more}): ${remedy}`);

@@ -3,10 +3,11 @@
 import { formatHostPort, parseConnectString } from '../../../client/connect-string.ts';
 import type { Endpoint } from '../../../client/transport.ts';
 import { readTextFile, TextFileError } from '../../../config/text-file.ts';
+import { replaceControlCharacters } from '../../../core/printable.ts';
 import { errorMessage } from '../../../core/system-error.ts';
+import { fieldOf, itemsOf, tryParseJson } from '../../../formats/json.ts';
 import type { NetAddress } from '../../../net/sockets.ts';
 import { BoardsError, type Domains, type RealOptions } from '../boards.ts';
-import { getJsonList, getJsonText, getJsonValue, tryParseJson } from './json.ts';
 
 const GROUP = 'picket';
 const CLIENT_PORT = '2181';
@@ -40,6 +41,13 @@ export function loadBoardList(
   return boards.map((board) => ({ ...board, client: { ...board.client, ...access } }));
 }
 
+/** The value at a path of keys, as text. An inventory may also use a number or a boolean. */
+export function inventoryText(parent: unknown, ...keys: readonly string[]): string | undefined {
+  const value = fieldOf(parent, ...keys);
+  if (!['string', 'number', 'boolean'].includes(typeof value)) return undefined;
+  return replaceControlCharacters(String(value));
+}
+
 function parseAddresses(text: string): readonly NetAddress[] {
   if (text.includes('/')) throw new BoardsError(`${text} has a path: write host:port,host:port`);
   try {
@@ -56,12 +64,12 @@ function readInventory(file: string, isSecure: boolean): ListedBoard[] {
   } catch (error) {
     throw error instanceof TextFileError ? new BoardsError(error.message) : error;
   }
-  const hosts = getJsonValue(inventory, '_meta', 'hostvars');
+  const hosts = fieldOf(inventory, '_meta', 'hostvars');
   if (hosts === undefined)
     throw new BoardsError(`${file} is not a JSON inventory; ${INVENTORY_REMEDY}`);
   const boards = membersOf(inventory)
-    .filter((name) => getJsonText(hosts, name, 'picket_role') !== 'gone')
-    .map((name) => parseBoard(name, getJsonValue(hosts, name), isSecure));
+    .filter((name) => inventoryText(hosts, name, 'picket_role') !== 'gone')
+    .map((name) => parseBoard(name, fieldOf(hosts, name), isSecure));
   if (boards.length > 0) return boards;
   throw new BoardsError(`${file} contains no boards: list them in the group ${GROUP}`);
 }
@@ -69,7 +77,7 @@ function readInventory(file: string, isSecure: boolean): ListedBoard[] {
 /** Includes the hosts of child groups. */
 function membersOf(inventory: unknown): string[] {
   const listNames = (group: string, key: string): string[] => {
-    return getJsonList(inventory, group, key).flatMap((name) => getJsonText(name) ?? []);
+    return itemsOf(fieldOf(inventory, group, key)).flatMap((name) => inventoryText(name) ?? []);
   };
   const groups = new Set([GROUP]);
   for (const group of groups) for (const child of listNames(group, 'children')) groups.add(child);
@@ -78,7 +86,7 @@ function membersOf(inventory: unknown): string[] {
 
 function parseBoard(name: string, variables: unknown, isSecure: boolean): ListedBoard {
   const getText = (...keys: string[]): string | undefined => {
-    const value = getJsonText(variables, ...keys);
+    const value = inventoryText(variables, ...keys);
     if (value?.includes('{{') !== true) return value;
     const problem = `${keys.join('.')} of ${name} is a template`;
     throw new BoardsError(
@@ -94,13 +102,13 @@ function parseBoard(name: string, variables: unknown, isSecure: boolean): Listed
     ? parseNumber('picket_tls_port', getText('picket_tls_port') || SECURE_PORT, 65_535)
     : parseNumber('clientPort', getText('picket_settings', 'clientPort') ?? CLIENT_PORT, 65_535);
   const domains = Object.entries(DOMAINS).map(([domain, key]) => [domain, getText(key)]);
-  const isosPort = getJsonText(variables, 'picket_isos_port');
+  const isosPort = inventoryText(variables, 'picket_isos_port');
   const registry = isosPort ? { 'picket.isos.port': isosPort } : {};
   return {
     name,
     client: { host, port },
     sid: parseNumber('picket_id', getText('picket_id') ?? 'missing', 254),
     domains: Object.fromEntries(domains.filter(([, value]) => value !== undefined)),
-    settings: Object.assign({}, getJsonValue(variables, 'picket_settings'), registry),
+    settings: Object.assign({}, fieldOf(variables, 'picket_settings'), registry),
   };
 }

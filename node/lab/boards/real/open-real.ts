@@ -10,8 +10,7 @@ import {
 } from '../boards.ts';
 import { GuardedRun } from '../cleanup/guarded-run.ts';
 import { type InspectedBoard, inspect } from './inspection.ts';
-import { getJsonText } from './json.ts';
-import { loadBoardList } from './listed-boards.ts';
+import { inventoryText, loadBoardList } from './listed-boards.ts';
 import { ManualSwitcher } from './manual-switcher.ts';
 import { RealBoards } from './real-boards.ts';
 import { RelaySwitcher } from './relay-switcher.ts';
@@ -66,12 +65,12 @@ function createBoard(board: InspectedBoard, index: number, layout: Layout): Boar
     return new LayoutError(`${name} needs ${setting}: set it in the inventory's picket_settings`);
   };
   for (const [key, value] of Object.entries({ ...layout.config, ...spec?.config })) {
-    if (!TIMING_KEYS.includes(key) && getJsonText(settings, key) !== value)
+    if (!TIMING_KEYS.includes(key) && inventoryText(settings, key) !== value)
       throw missingSettingError(`${key}=${value}`);
   }
   const ports = new Map<string, NetAddress>();
   for (const key of layout.portKeys ?? []) {
-    const port = Number(getJsonText(settings, key));
+    const port = Number(inventoryText(settings, key));
     if (!Number.isInteger(port)) throw missingSettingError(key);
     ports.set(key, { host: client.host, port });
   }

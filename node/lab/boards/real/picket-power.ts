@@ -3,9 +3,9 @@ import type { ChildProcess } from 'node:child_process';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { POWER_TIMEOUTS } from '../../../../firmware-host/host/power/switch-context.ts';
+import { fieldOf, textOf, tryParseJson } from '../../../formats/json.ts';
 import { type Command, PICKET_MAIN } from '../commands.ts';
 import { waitForExit } from '../wait-for-exit.ts';
-import { getJsonText, getJsonValue, tryParseJson } from './json.ts';
 
 const RETRY_MS = 1000;
 /**
@@ -44,8 +44,8 @@ export async function runPicketPower(
     });
     const { isOk, stdout, stderr } = await waitForExit(child);
     const json = tryParseJson(stdout);
-    const problem = isOk ? undefined : (getJsonText(json, 'text') ?? stderr.trim());
-    const isBusy = getJsonValue(json, 'isBusy') === true || BUSY_TEXT.test(problem ?? '');
+    const problem = isOk ? undefined : textOf(fieldOf(json, 'text'), Infinity) || stderr.trim();
+    const isBusy = fieldOf(json, 'isBusy') === true || BUSY_TEXT.test(problem ?? '');
     if (!isBusy) retriesLeft -= 1;
     const isFinal = isOk || json === undefined || retriesLeft < 0 || performance.now() > deadlineMs;
     if (isFinal) return { problem, switchedMs, json };

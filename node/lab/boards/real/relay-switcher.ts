@@ -7,10 +7,10 @@ import { ConfigError } from '../../../config/config-error.ts';
 import { buildQuorumVerifier } from '../../../config/config-text.ts';
 import { loadConfigFile } from '../../../config/load-config.ts';
 import type { PeerConfig } from '../../../config/peer-config.ts';
+import { fieldOf, itemsOf } from '../../../formats/json.ts';
 import { type Board, BoardsError, type FaultSupport, type SwitchTimes } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import type { InspectedBoard } from './inspection.ts';
-import { getJsonList, getJsonValue } from './json.ts';
 import { removeMarker, writeMarker } from './off-markers.ts';
 import { type Launch, type PowerResult, runPicketPower } from './picket-power.ts';
 import type { Outage, Switcher } from './switcher.ts';
@@ -29,8 +29,8 @@ export class RelaySwitcher implements Switcher {
     run: GuardedRun,
   ): Promise<RelaySwitcher> {
     const relays = new RelaySwitcher(run, loadRelayConfig(file, boards));
-    for (const state of getJsonList((await relays.powerCommand('status')).json, 'boards')) {
-      if (getJsonValue(state, 'problem') === '') relays.wiredSids.add(getJsonValue(state, 'sid'));
+    for (const state of itemsOf(fieldOf((await relays.powerCommand('status')).json, 'boards'))) {
+      if (fieldOf(state, 'problem') === '') relays.wiredSids.add(fieldOf(state, 'sid'));
     }
     return relays;
   }
