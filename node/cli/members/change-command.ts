@@ -10,6 +10,7 @@ import { findServer } from '../../core/zab/membership/configuration.ts';
 import { MembershipProblem, parseMembership } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { parseConfigVersion } from '../../core/zab/voter-list.ts';
+import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -19,7 +20,7 @@ import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { runClientCommand } from '../script/failure.ts';
 import { findRisks, planChange, withSwappedHosts } from './change-plan.ts';
-import { COMMAND, EnsembleAccess, queryEndpoint } from './ensemble-access.ts';
+import { COMMAND, EnsembleAccess } from './ensemble-access.ts';
 import { awaitCaughtUp, awaitDialable, awaitMovable, awaitServing } from './readiness.ts';
 
 export interface ChangeRequest {

@@ -4,17 +4,12 @@ import { formatHostPort } from '../../client/connect-string.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { counterOf } from '../../core/zxid.ts';
+import { queryEndpoint, type Report } from '../../ensemble/member-queries.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { notify } from '../common/report.ts';
-import {
-  COMMAND,
-  type EnsembleAccess,
-  POLL_MS,
-  queryEndpoint,
-  type Report,
-} from './ensemble-access.ts';
+import { COMMAND, type EnsembleAccess, POLL_MS } from './ensemble-access.ts';
 
 const IS_BEHIND = 'is behind the leader';
 const START_REMEDY =

@@ -15,6 +15,7 @@ import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
+import { MemberQueries, queryEndpoint } from '../../ensemble/member-queries.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { decodeTxn } from '../../jute/txns.ts';
 import { OsDisk } from '../../log/os-disk.ts';
@@ -27,7 +28,6 @@ import { readVoters } from '../../replica/voters-file.ts';
 import { createLogger } from '../../runtime/logger.ts';
 import { findMoves } from '../../runtime/moved-servers.ts';
 import type { Target } from '../connection/target.ts';
-import { EnsembleAccess, queryEndpoint } from '../members/ensemble-access.ts';
 
 export interface Survivor extends JournalView {
   readonly previousIds?: readonly string[] | undefined;
@@ -146,7 +146,7 @@ export async function queryServers(
   servers: readonly ServerSpec[],
   otherLines: readonly ServerSpec[] = [],
 ): Promise<Responses> {
-  const access = new EnsembleAccess(target);
+  const access = new MemberQueries(target.hosts);
   await access.identifyNamedServers();
   const survivors: Survivor[] = [];
   const opaque: Responses['opaque'][number][] = [];

@@ -1,0 +1,121 @@
+/** Queries the members of an ensemble, at their `server.N` lines and where the user named them. */
+import type { BrdsResponse } from '../admin/words/boards.ts';
+import { formatHostPort } from '../client/connect-string.ts';
+import { sendFourLetterWord } from '../client/four-letter-word.ts';
+import { parseSrvr } from '../client/srvr-response.ts';
+import type { Endpoint } from '../client/transport.ts';
+import { isServingRole } from '../core/boards/board-report.ts';
+import type { Configuration } from '../core/zab/membership/configuration.ts';
+import type { ServerSpec } from '../core/zab/membership/server-line.ts';
+import { probePort } from './probe-port.ts';
+import { queryServer } from './query-server.ts';
+
+export interface Report {
+  readonly endpoint: Endpoint;
+  /** Undefined unless the server has a leader. */
+  readonly mode: string | undefined;
+  readonly zxid: number;
+  /** Undefined for a ZooKeeper server. */
+  readonly boards: BrdsResponse | undefined;
+}
+
+const QUERY_TIMEOUT_MS = 2000;
+
+export class MemberQueries {
+  private readonly hosts: readonly Endpoint[];
+  /** The servers that the user named, by the id that they reported. */
+  private readonly named = new Map<number, Endpoint>();
+  /** The host at which a named server reaches each member. It may not be the stored one. */
+  protected readonly reportedHosts = new Map<number, string>();
+
+  constructor(hosts: readonly Endpoint[]) {
+    this.hosts = hosts;
+  }
+
+  async identifyNamedServers(): Promise<void> {
+    const unknown = this.hosts.filter((it) => ![...this.named.values()].includes(it));
+    await Promise.all(
+      unknown.map(async (endpoint) => {
+        const response = await queryServer(endpoint);
+        if (response.kind !== 'boards') return;
+        this.named.set(response.boards.askedSid, endpoint);
+        for (const { sid, host } of response.boards.boards) this.reportedHosts.set(sid, host);
+      }),
+    );
+  }
+
+  /**
+   * The members that are serving. Excludes followers that lost their data and may not vote yet
+   * (core/zab/amnesia.ts), because they do not count toward a quorum.
+   */
+  async findOnline({ servers }: Configuration): Promise<Set<number>> {
+    const reports = await Promise.all(servers.map((server) => this.queryMember(server)));
+    const online = servers.filter(({ sid }, index) => {
+      const { mode, boards } = reports[index] ?? {};
+      const lacksVote = mode === 'follower' && boards?.hasVote === false;
+      return mode !== undefined && (boards?.askedSid ?? sid) === sid && !lacksVote;
+    });
+    return new Set(online.map(({ sid }) => sid));
+  }
+
+  /** Queries the server that this line leads to. */
+  async query(server: ServerSpec): Promise<Report> {
+    const named = this.named.get(server.sid);
+    const listed = this.endpointOf(server);
+    const isElsewhere = named !== undefined && formatHostPort(named) !== formatHostPort(listed);
+    // Use the user's address only if the election port in the `server.N` line is reachable.
+    // Otherwise the server would appear online even if its line were wrong.
+    if (
+      isElsewhere &&
+      (await probePort({ host: server.host, port: server.electionPort })) === 'open'
+    ) {
+      const report = await queryEndpoint(named);
+      if (report.boards !== undefined) return report;
+    }
+    return await queryEndpoint(listed);
+  }
+
+  /** Queries a member at every address known for it, because its stored line may be outdated. */
+  async queryMember(server: ServerSpec, otherLines: readonly ServerSpec[] = []): Promise<Report> {
+    const { sid } = server;
+    const listed = this.endpointOf(server);
+    const host = this.reportedHosts.get(sid) ?? server.host;
+    const others = [
+      this.named.get(sid) ?? listed,
+      host === server.host ? listed : { ...listed, host },
+      ...otherLines.map((line) => this.endpointOf(line)),
+    ].filter((it) => formatHostPort(it) !== formatHostPort(listed));
+    const atListed = queryEndpoint(listed);
+    return await Promise.any(
+      [atListed, ...others.map(queryEndpoint)].map(async (report) =>
+        (await report).boards?.askedSid === sid ? report : Promise.reject(),
+      ),
+    ).catch(() => atListed);
+  }
+
+  /**
+   * Finds a server's client address. A `server.N` line never has the secure port and may lack the
+   * plain one, so the port defaults to that of the first server that the user named.
+   */
+  protected endpointOf(server: ServerSpec): Endpoint {
+    const { host, clientHost = '::', clientPort } = server;
+    const [first = { host, port: 0 }] = this.hosts;
+    const isAny = clientHost === '::' || clientHost === '0.0.0.0';
+    const port = first.isSecure ? first.port : (clientPort ?? first.port);
+    return { ...first, host: isAny ? host : clientHost, port };
+  }
+}
+
+export async function queryEndpoint(endpoint: Endpoint): Promise<Report> {
+  const [text, response] = await Promise.all([
+    sendFourLetterWord('srvr', { ...endpoint, timeoutMs: QUERY_TIMEOUT_MS }),
+    queryServer(endpoint),
+  ]);
+  const { mode, role, zxid } = parseSrvr(text);
+  return {
+    endpoint,
+    mode: isServingRole(role) ? mode : undefined,
+    zxid,
+    boards: response.kind === 'boards' ? response.boards : undefined,
+  };
+}
