@@ -6,14 +6,17 @@
  * lease (lease.ts). The members are tried first only after one of them has proved reachable: behind
  * NAT or port forwarding, the client cannot reach their addresses.
  */
+
+import {
+  clientAddressOf,
+  isAnyAddress,
+  isLoopbackHost,
+} from '../core/zab/membership/client-address.ts';
 import { isReconfiguration } from '../core/zab/membership/configuration.ts';
 import { isHost, parseServerLine, type ServerSpec } from '../core/zab/membership/server-line.ts';
 import { parseConfigVersion } from '../core/zab/voter-list.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
 import { shuffleItems } from './host-rotation.ts';
-
-const WILDCARD = /^(0\.0\.0\.0|[0:]+)$/;
-const LOOPBACK = /^(localhost|127(\.\d+){3}|[0:]+:1)$/i;
 
 export class ServerList {
   private readonly configured: readonly HostPort[];
@@ -67,11 +70,10 @@ export class ServerList {
   /** Undefined if the client cannot use the address, such as a remote server's `localhost`. */
   private addressOf(server: ServerSpec, source: HostPort): HostPort | undefined {
     const listed = this.usesPlainPorts ? server : server.secureClient;
-    const { clientHost, clientPort } = listed ?? {};
-    const host = clientHost === undefined || WILDCARD.test(clientHost) ? server.host : clientHost;
-    const isRemoteLoopback = LOOPBACK.test(host) && !LOOPBACK.test(source.host);
-    if (isRemoteLoopback || WILDCARD.test(host) || !isHost(host)) return undefined;
-    return { host, port: clientPort ?? source.port };
+    const { host, port } = clientAddressOf({ ...listed, host: server.host }, source.port);
+    const isRemoteLoopback = isLoopbackHost(host) && !isLoopbackHost(source.host);
+    if (isRemoteLoopback || isAnyAddress(host) || !isHost(host)) return undefined;
+    return { host, port };
   }
 }
 

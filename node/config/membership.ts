@@ -2,6 +2,7 @@
 
 import { isIPv4 } from 'node:net';
 import { APACHE_SID_MAX, SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
+import { clientAddressOf } from '../core/zab/membership/client-address.ts';
 import { isHost, parseServerLine } from '../core/zab/membership/server-line.ts';
 import type { Membership, ServerSpec } from './peer-config.ts';
 import type { Settings } from './settings.ts';
@@ -106,10 +107,11 @@ function readServers(settings: Settings): ServerSpec[] {
 /** Detects two servers on the same address, typically a copied line with an unchanged host. */
 function checkPortsDiffer(settings: Settings, servers: readonly ServerSpec[]): void {
   const sidsByAddress = new Map<string, number>();
-  for (const { sid, host, quorumPort, electionPort, clientHost, clientPort } of servers) {
+  for (const server of servers) {
+    const { sid, host, quorumPort, electionPort } = server;
     const addresses = [quorumPort, electionPort].map((port) => `${host}:${port}`);
-    const isWildcard = clientHost === undefined || clientHost === '0.0.0.0' || clientHost === '::';
-    if (clientPort !== undefined) addresses.push(`${isWildcard ? host : clientHost}:${clientPort}`);
+    const client = clientAddressOf(server, 0);
+    if (client.port > 0) addresses.push(`${client.host}:${client.port}`);
     for (const address of addresses) {
       const ownerSid = sidsByAddress.get(address.toLowerCase());
       if (ownerSid === undefined) sidsByAddress.set(address.toLowerCase(), sid);

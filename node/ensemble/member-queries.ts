@@ -5,6 +5,7 @@ import { sendFourLetterWord } from '../client/four-letter-word.ts';
 import { parseSrvr } from '../client/srvr-response.ts';
 import type { Endpoint } from '../client/transport.ts';
 import { isServingRole } from '../core/boards/board-report.ts';
+import { clientAddressOf } from '../core/zab/membership/client-address.ts';
 import type { Configuration } from '../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../core/zab/membership/server-line.ts';
 import { probePort } from './probe-port.ts';
@@ -98,11 +99,9 @@ export class MemberQueries {
    * plain one, so the port defaults to that of the first server that the user named.
    */
   protected endpointOf(server: ServerSpec): Endpoint {
-    const { host, clientHost = '::', clientPort } = server;
-    const [first = { host, port: 0 }] = this.hosts;
-    const isAny = clientHost === '::' || clientHost === '0.0.0.0';
-    const port = first.isSecure ? first.port : (clientPort ?? first.port);
-    return { ...first, host: isAny ? host : clientHost, port };
+    const [first = { host: server.host, port: 0 }] = this.hosts;
+    const { host, port } = clientAddressOf(server, first.port);
+    return { ...first, host, port: first.isSecure ? first.port : port };
   }
 }
 

@@ -8,11 +8,11 @@
 import net from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { METRICS_HTTPS_KEY, REGISTRY_HTTPS_KEY } from '../../config/keys/https-keys.ts';
-import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import { localNames } from '../../config/local-names.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
+import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import { findListenAddress, type ListenAddress } from '../../net/listen-address.ts';
 import { isLoopback, type NameResolver } from '../../net/names.ts';
 

@@ -7,11 +7,11 @@
 import type { X509Certificate } from 'node:crypto';
 import { offersClientTls } from '../../config/keys/secure-port-keys.ts';
 import { locationKey, type TlsConfig } from '../../config/keys/tls-keys.ts';
-import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Settings } from '../../config/settings.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
+import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import { isLoopback } from '../../net/names.ts';
 import { loadCredentials, type TlsMaterial } from '../../tls/credentials.ts';
 import { explainHostMismatch, explainValidity } from '../../tls/explain.ts';

@@ -2,9 +2,9 @@
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import type { Endpoint } from '../../client/transport.ts';
-import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { isLoopback } from '../../net/names.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
 import { type Findings, finding } from './finding.ts';
@@ -253,10 +253,6 @@ function* clientPortFindings(member: Member, survey: Survey): Findings {
     const advice = `check the firewall and clientPortAddress there. If the port differs, ${remedy}`;
     yield finding('warning', 'client-port', text, advice);
   }
-}
-
-function isLoopbackHost(host: string): boolean {
-  return isLoopback(host) || host === 'localhost';
 }
 
 function isSilent({ ports, contact }: Member): boolean {

@@ -7,13 +7,13 @@ import { isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { Endpoint } from '../../client/transport.ts';
-import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import type { ServerSpec } from '../../config/peer-config.ts';
 import { type BoardView, isServingRole } from '../../core/boards/board-report.ts';
+import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import { parseServerLine } from '../../core/zab/membership/server-line.ts';
 import { type PortState, probePort } from '../../ensemble/probe-port.ts';
 import { queryServer, type StatusResponse } from '../../ensemble/query-server.ts';
-import { isLoopback, systemResolver } from '../../net/names.ts';
+import { systemResolver } from '../../net/names.ts';
 import type { LocalServer } from './local-server.ts';
 import { findServerOn } from './processes.ts';
 
@@ -180,14 +180,13 @@ async function contactMember(
   servers: readonly ServerSpec[],
   { local, endpoint, own }: Pick<SurveyContext, 'local' | 'own'> & { endpoint: Endpoint },
 ): Promise<Contact | undefined> {
-  const { clientHost = '0.0.0.0' } = line;
   const neighbor = isOnThisMachine ? findServerOn(electionPort, local.listeners) : undefined;
   const reported = viewOf(own)?.boards.find((board) => board.sid === sid)?.secureClientPort;
   const port = endpoint.isSecure
     ? reported || neighbor?.secureClientPort
     : line.clientPort || neighbor?.clientPort;
-  const usesClientHost = !isAnyAddress(clientHost) && (isOnThisMachine || !isLoopback(clientHost));
-  const address = { host: usesClientHost ? clientHost : host, port: port || endpoint.port };
+  const server = { ...line, host, clientPort: port || null };
+  const address = clientAddressOf(server, endpoint.port, !isOnThisMachine);
   const contact = await contactServer({ ...endpoint, ...address });
   const isShared = isOnThisMachine || servers.some((it) => it.sid !== sid && it.host === host);
   if (port || !isShared || viewOf(contact)?.askedSid === sid) return contact;

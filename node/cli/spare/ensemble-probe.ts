@@ -8,6 +8,7 @@ import type { Endpoint } from '../../client/transport.ts';
 import { isReconfigurable } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
+import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import { queryEnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { queryAny } from '../../ensemble/query-any.ts';
@@ -106,10 +107,9 @@ function secureAddresses(config: PeerConfig): () => Promise<Addresses> {
 /** The client address of each server. The port defaults to the local server's. */
 function plainAddresses(config: PeerConfig): Addresses {
   const addresses = new Map<number, Endpoint>();
-  for (const { sid, host, clientHost, clientPort = config.clientPort } of config.servers) {
-    const isWildcard = clientHost === undefined || ['0.0.0.0', '::', ''].includes(clientHost);
-    if (clientPort > 0)
-      addresses.set(sid, { host: isWildcard ? host : clientHost, port: clientPort });
+  for (const server of config.servers) {
+    const address = clientAddressOf(server, config.clientPort);
+    if (address.port > 0) addresses.set(server.sid, address);
   }
   const { clientPortAddress: ownHost = 'localhost', clientPort } = config;
   if (clientPort > 0) addresses.set(config.sid, { host: ownHost, port: clientPort });

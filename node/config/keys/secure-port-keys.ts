@@ -3,11 +3,12 @@
  * stays closed, and the server still votes and serves its plain clients.
  */
 import { isIP } from 'node:net';
+import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import { isHost } from '../../core/zab/membership/server-line.ts';
 import type { PeerConfig, ServerSpec } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 import { normalizePunctuation } from '../text-file.ts';
-import { isAnyAddress, readListenHost } from './zookeeper-keys.ts';
+import { readListenHost } from './zookeeper-keys.ts';
 
 const PORT_KEY = 'secureClientPort';
 const ADDRESS_KEY = 'secureClientPortAddress';

@@ -1,5 +1,6 @@
 /** ZooKeeper's keys for timeouts, the client listener and election, with ZooKeeper's defaults. */
 import { isIP } from 'node:net';
+import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import { isHost } from '../../core/zab/membership/server-line.ts';
 import type { PeerConfig, ServerSpec } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
@@ -153,10 +154,6 @@ export function readListenHost(settings: Settings, key: string): string | undefi
     settings.problem(key, 'must be an address or a name of this machine, without a port');
   }
   return host;
-}
-
-export function isAnyAddress(address: string): boolean {
-  return address === '0.0.0.0' || address === '::';
 }
 
 type ClientLimits = Pick<
