@@ -93,13 +93,14 @@ function decodeIds(value: unknown): readonly string[] {
 }
 
 function decodeBoard(value: unknown): BoardView | null {
-  const { sid, host, clientPort, isObserver, role, health, ...rest } = fieldsOf(value);
+  const { sid, host, clientHost, clientPort, isObserver, role, health, ...rest } = fieldsOf(value);
   const { reason, sinceMs, rejoinsAtMs, celsius, card, facts, behind, isSpare } = rest;
   const validSid = decodeSid(sid);
   if (validSid === null || decodeText(host) === '') return null;
   return {
     sid: validSid,
     host: decodeText(host),
+    ...(decodeText(clientHost) !== '' && { clientHost: decodeText(clientHost) }),
     clientPort: integerOf(clientPort, 1, PORT_MAX),
     isObserver: isObserver === true,
     role: BOARD_ROLES.find((known) => known === role) ?? null,

@@ -13,6 +13,7 @@ import { NO_VOTE_RISK } from '../core/boards/failover-risks.ts';
 import { toleratedFailures } from '../core/boards/spare.ts';
 import { type CertificateExpiry, isExpiring } from '../core/certificate-expiry.ts';
 import { relationOf } from '../core/zab/identity.ts';
+import { clientAddressOf, isLoopbackHost } from '../core/zab/membership/client-address.ts';
 import { MajorityVerifier } from '../core/zab/quorum-verifier.ts';
 import { type BridgeStatus, collectBridges } from './bridge-status.ts';
 import { queryServer, type StatusResponse, srvrOf } from './query-server.ts';
@@ -121,15 +122,18 @@ export async function queryEnsembleStatus(
  * the response of `server`. If the board's port is unknown, it defaults to that of `server`.
  */
 export function endpointOf(
-  board: Pick<BoardView, 'host' | 'clientPort' | 'secureClientPort'>,
+  board: Pick<BoardView, 'host' | 'clientHost' | 'clientPort' | 'secureClientPort'>,
   view: BrdsResponse,
   server: Endpoint,
 ): Endpoint {
-  const hasPortUnification = view.boards.some(
-    ({ sid, clientPort }) => sid === view.askedSid && clientPort === server.port,
-  );
-  const port = server.isSecure && !hasPortUnification ? board.secureClientPort : board.clientPort;
-  return { ...server, host: board.host, port: port ?? server.port };
+  const asked = view.boards.find(({ sid }) => sid === view.askedSid);
+  const hasPortUnification = asked?.clientPort === server.port;
+  if (server.isSecure && !hasPortUnification) {
+    return { ...server, host: board.host, port: board.secureClientPort ?? server.port };
+  }
+  // A board with the same host as the queried server is wherever that server is.
+  const isRemote = !isLoopbackHost(board.host === asked?.host ? server.host : board.host);
+  return { ...server, ...clientAddressOf(board, server.port, isRemote) };
 }
 
 /** Whether a voter counts toward the tolerated failures. A leader needs no new connections. */

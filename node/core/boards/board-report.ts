@@ -83,6 +83,8 @@ export interface BoardSummary extends LinkProtection {
 export interface BoardView extends LinkProtection {
   readonly sid: number;
   readonly host: string;
+  /** The host of its plain client port, if that is not `host`. Absent up to version 0.3.0. */
+  readonly clientHost?: string;
   /** Its client port, if the server line has one. */
   readonly clientPort: number | null;
   readonly isObserver: boolean;

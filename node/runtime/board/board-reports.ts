@@ -34,6 +34,7 @@ import type { Cancel, Clock } from '../../core/clock.ts';
 import { type Notification, PeerState } from '../../core/zab/election/vote.ts';
 import type { Input } from '../../core/zab/inputs.ts';
 import type { LearnerHandler } from '../../core/zab/leader/learner-handler.ts';
+import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import type { BoardsMessage, ZabMessage } from '../../core/zab/messages.ts';
 import type { Role } from '../../core/zab/outputs.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
@@ -605,9 +606,11 @@ export class BoardReports {
     const { sid, host, role: kind } = server;
     const secureClientPort = summary?.secureClientPort ?? this.securePorts.get(sid);
     if (secureClientPort !== undefined) this.securePorts.set(sid, secureClientPort);
+    const clientHost = clientAddressOf(server, 0).host;
     const identity = {
       sid,
       host,
+      ...(clientHost !== host && { clientHost }),
       clientPort: server.clientPort ?? null,
       ...pickLinkProtection({ secureClientPort, failoverRisk: summary?.failoverRisk }),
       isObserver: kind === 'observer',
