@@ -2,12 +2,9 @@
  * The `quorum` workload: a client on each side of a partition creates a znode, and at the end both
  * znodes are read from every board. The scenario defines the partition and the server lists.
  */
-import fs from 'node:fs';
-import path from 'node:path';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { decodeBoards } from '../../ensemble/boards-response.ts';
-import { ENSEMBLE_FILE_NAME } from '../../replica/ensemble-file.ts';
-import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
+import { lockAndSetAside } from '../../offline/set-aside.ts';
 import { BoardsError } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';
 import { createFinding, untestedFinding } from '../guarantees/findings.ts';
@@ -115,11 +112,7 @@ async function rejoinBoards(context: WorkloadContext): Promise<void> {
 function setAside(context: WorkloadContext, sid: number): void {
   const dataDir = context.dataDir(sid);
   if ('reason' in dataDir) throw new BoardsError(dataDir.reason);
-  const target = fs.mkdtempSync(path.join(dataDir.value, 'set-aside.'));
-  for (const name of ['journal', 'snapshots', ENSEMBLE_FILE_NAME, VOTERS_FILE_NAME]) {
-    const source = path.join(dataDir.value, name);
-    if (fs.existsSync(source)) fs.renameSync(source, path.join(target, name));
-  }
+  lockAndSetAside({ dataDir: dataDir.value, dataLogDir: dataDir.value });
   context.note(`Board ${sid} has data from another ensemble, which is moved aside`);
 }
 
