@@ -6,7 +6,6 @@
  * lease (lease.ts). The members are tried first only after one of them has proved reachable: behind
  * NAT or port forwarding, the client cannot reach their addresses.
  */
-
 import {
   clientAddressOf,
   isAnyAddress,

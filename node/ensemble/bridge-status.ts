@@ -16,7 +16,8 @@ export function collectBridges(
 ): { mqtt?: Bridges } {
   // The bridge pauses under an Apache ZooKeeper leader. Detect that here, because followers notice
   // the pause late and do not know its cause.
-  const hasApacheLeader = leaderSid !== null && isApache(responses.get(leaderSid));
+  const leader = leaderSid === null ? undefined : responses.get(leaderSid);
+  const hasApacheLeader = srvrOf(leader).software?.product === 'Apache ZooKeeper';
   const paused = {
     state: 'paused',
     reason: `the leader, server ${leaderSid}, is an Apache ZooKeeper server, which has no bridge`,
@@ -50,9 +51,4 @@ export function* bridgeNotes(
   for (const [reason, sids] of sidsByReason) {
     yield `Warning: MQTT bridge on ${formatServers(sids)}: ${reason}.`;
   }
-}
-
-/** Checks the version string, because Picket 0.1.0 otherwise responds like ZooKeeper. */
-function isApache(response: StatusResponse | undefined): boolean {
-  return srvrOf(response).software?.product === 'Apache ZooKeeper';
 }

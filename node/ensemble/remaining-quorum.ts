@@ -2,7 +2,6 @@
  * Computes the state of an ensemble without one of its boards: the remaining voters, and the
  * failure that would then break the quorum.
  */
-
 import { isServingRole } from '../core/boards/board-report.ts';
 import { formatFailoverRisk } from '../core/boards/failover-risks.ts';
 import { toleratedFailures } from '../core/boards/spare.ts';

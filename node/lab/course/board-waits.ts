@@ -1,5 +1,4 @@
 /** Helpers for course workloads that control the boards directly and wait for their states. */
-
 import { parseSrvr } from '../../client/srvr-response.ts';
 import { BoardsError } from '../boards/boards.ts';
 import type { BoardState } from '../record.ts';

@@ -1,5 +1,4 @@
 /** Constructors for findings, and helpers for their evidence. */
-
 import { isObject, tryParseJson } from '../../formats/json.ts';
 import type { Boards } from '../boards/boards.ts';
 import { Violation } from '../checkers/violation.ts';

@@ -66,12 +66,7 @@ async function identify(board: ListedBoard, index: number): Promise<InspectedBoa
     throw new BoardsError(`${name} is server ${sid}, not ${board.sid}: correct its picket_id`);
   }
   const members = new Map(view?.boards.map((member) => [member.sid, member.host]));
-  return {
-    ...board,
-    sid,
-    isObserver: parseSrvr(status).mode === 'observer',
-    members,
-  };
+  return { ...board, sid, isObserver: parseSrvr(status).mode === 'observer', members };
 }
 
 function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]): void {

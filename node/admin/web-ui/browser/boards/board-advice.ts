@@ -1,5 +1,4 @@
 /** What an operator can do with a board: take it down, or open its web UI. */
-
 import { isServingRole } from '../../../../core/boards/board-report.ts';
 import { formatServers } from '../../../../core/boards/domains.ts';
 import type { Board, BoardsResponse } from '../../api-types.ts';
