@@ -47,9 +47,3 @@ export function addConnectionOptions(command: Command, groups: readonly OptionGr
 export function serverOption(description: string): Option {
   return new Option('--server <host:port,...>', `${description} (default: ${SERVER_DEFAULT})`);
 }
-
-/** Lets PICKET_SERVER replace the default of --server, unless --config selects a server. */
-export function withServerVariable<T extends ConnectionOptions>(options: T): T {
-  const { PICKET_SERVER: server } = process.env;
-  return server && options.config === undefined ? { server, ...options } : options;
-}

@@ -10,7 +10,7 @@ import { querySpare } from '../../ensemble/spare-answer.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { runCommand } from '../common/report.ts';
-import { type ConnectionOptions, withServerVariable } from '../connection/connection-options.ts';
+import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveCommandTarget } from '../connection/target.ts';
 import { formatAdvice, formatSpareAnswer } from './spare-text.ts';
 
@@ -20,8 +20,7 @@ export interface SpareOptions extends ConnectionOptions {
 
 export function runSpare(board: string, { json, ...options }: SpareOptions): Promise<number> {
   return runCommand('spare', async () => {
-    const context = { opensSession: false };
-    const target = await resolveCommandTarget('spare', withServerVariable(options), context);
+    const target = await resolveCommandTarget('spare', options, { opensSession: false });
     const { hosts } = target;
     const outcome = await querySpare(board, hosts);
     switch (outcome.kind) {

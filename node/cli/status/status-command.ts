@@ -9,7 +9,7 @@ import { noResponseText, queryAny } from '../../ensemble/query-any.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { runCommand } from '../common/report.ts';
-import { type ConnectionOptions, withServerVariable } from '../connection/connection-options.ts';
+import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveCommandTarget } from '../connection/target.ts';
 import { srvrStatusLines, statusLines } from './status-text.ts';
 
@@ -29,8 +29,7 @@ const EXIT_CODES: Readonly<Record<EnsembleStatus['state'], ExitCode>> = {
 
 export function runStatus({ json, facts, ...options }: StatusOptions): Promise<number> {
   return runCommand('status', async () => {
-    const context = { opensSession: false };
-    const target = await resolveCommandTarget('status', withServerVariable(options), context);
+    const target = await resolveCommandTarget('status', options, { opensSession: false });
     const { hosts } = target;
     if (options.history === true) {
       const { runHistory } = await import('./history-command.ts');

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { it } from 'node:test';
 import { queryServer } from '../../../node/ensemble/query-server.ts';
 import { statusJson } from '../../helpers/commands/status-command.ts';
-import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 
@@ -27,22 +27,4 @@ it('status finds a server at the client host of its line while there is no leade
   assert.equal(code, 31);
   assert.equal(boards.map(({ role }) => role).join(' '), 'looking looking offline offline');
   assert.deepEqual([boards[0]?.clientHost, boards[1]?.clientHost], [undefined, '127.0.0.2']);
-});
-
-it('status and spare use PICKET_SERVER unless an option selects the server', async (t) => {
-  const ensemble = await PicketEnsemble.start(1);
-  t.after(() => ensemble.stop());
-  const server = ensemble.connectString;
-  const config = path.join(ensemble.server(1).dir, 'zoo.cfg');
-  const query = async (PICKET_SERVER: string, ...args: string[]) => {
-    const words = [`${REPO_DIR}/dist/node/cli/main.js`, ...args, '--json'];
-    const program = new Program(process.execPath, words, { env: { PICKET_SERVER } });
-    await program.exited;
-    return JSON.parse(program.output);
-  };
-  const status = await query(`${server}/chroot`, 'status');
-  assert.equal(status.server, server);
-  assert.equal((await query(server, 'spare', String(status.askedSid))).role, 'leading');
-  assert.equal((await query('in:valid', 'status', '--server', server)).server, server);
-  assert.equal((await query('in:valid', 'status', '--config', config)).server, server);
 });
