@@ -20,9 +20,9 @@ import { lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { findVolatileData } from '../../log/volatile-data.ts';
 import { journalDirectoryOf } from '../../offline/picket-data.ts';
+import { predictStart } from '../../offline/start-prediction.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { readVoters } from '../../replica/voters-file.ts';
-import { predictStart } from '../storage/start-prediction.ts';
 
 /** Records the findings in `settings`. Returns whether a server is using the directories. */
 export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in use' | 'free' {

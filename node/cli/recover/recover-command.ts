@@ -24,6 +24,7 @@ import { findJournal } from '../../log/journal/journal-files.ts';
 import { type DirectoryLock, lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { journalDirectoryOf } from '../../offline/picket-data.ts';
+import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { SUPERSEDED_FILE_NAME } from '../../replica/superseded-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -31,7 +32,6 @@ import { CommandError } from '../common/command-error.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveCommandTarget, type Target } from '../connection/target.ts';
-import { predictStart, readLocalState } from '../storage/start-prediction.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import {
   applyToData,

@@ -6,10 +6,10 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { printableLines } from '../../core/printable.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockAndSetAside, type MovedData } from '../../offline/set-aside.ts';
+import { predictStartAfter } from '../../offline/start-prediction.ts';
 import { formatObstacle, type StartDecision } from '../../replica/start-decision.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { withPicketInvocation } from '../invocation.ts';
-import { predictStartAfter } from './start-prediction.ts';
 import { runTool } from './tool-errors.ts';
 
 export function runSetAside(file: string, wantsNewEnsemble: boolean): Promise<number> {

@@ -1,14 +1,14 @@
 /** Applies the server's startup decision on behalf of a command. A server may be running. */
 import path from 'node:path';
-import { buildQuorumVerifier } from '../../config/config-text.ts';
-import { memberLines } from '../../config/members-in-force.ts';
-import type { PeerConfig } from '../../config/peer-config.ts';
-import { formatServers } from '../../core/boards/domains.ts';
-import { findServer } from '../../core/zab/membership/configuration.ts';
-import { storedInForce } from '../../core/zab/membership/configurations.ts';
-import { readJournalSummary } from '../../log/journal/journal-reader.ts';
-import { OsDisk } from '../../log/os-disk.ts';
-import { journalDirectoryOf, unlessUnreadable } from '../../offline/picket-data.ts';
+import { CommandError } from '../cli/common/command-error.ts';
+import { buildQuorumVerifier } from '../config/config-text.ts';
+import { memberLines } from '../config/members-in-force.ts';
+import type { PeerConfig } from '../config/peer-config.ts';
+import { formatServers } from '../core/boards/domains.ts';
+import { findServer } from '../core/zab/membership/configuration.ts';
+import { storedInForce } from '../core/zab/membership/configurations.ts';
+import { readJournalSummary } from '../log/journal/journal-reader.ts';
+import { OsDisk } from '../log/os-disk.ts';
 import {
   decideStart,
   EMPTY_START_STATE,
@@ -16,11 +16,11 @@ import {
   otherVoters,
   type StartDecision,
   type StartState,
-} from '../../replica/start-decision.ts';
-import { readStartState } from '../../replica/start-state.ts';
-import { readVoters } from '../../replica/voters-file.ts';
-import { ExitCode } from '../../runtime/exit-codes.ts';
-import { CommandError } from '../common/command-error.ts';
+} from '../replica/start-decision.ts';
+import { readStartState } from '../replica/start-state.ts';
+import { readVoters } from '../replica/voters-file.ts';
+import { ExitCode } from '../runtime/exit-codes.ts';
+import { journalDirectoryOf, unlessUnreadable } from './picket-data.ts';
 
 export function predictStart(config: PeerConfig): StartDecision {
   return decideStart(config, readLocalState(config));
