@@ -3,13 +3,15 @@
  * alone, no matter who started it. The server inherits this process's stdout and stderr, and keeps
  * running if this process dies.
  */
+
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
-import { KERNEL_LOCK_NAME, lockOwner } from '../../node/log/lock/lock-file.ts';
+import { KERNEL_LOCK_NAME } from '../../node/log/layout.ts';
+import { lockOwner } from '../../node/log/lock/lock-file.ts';
 import { WatchedProcess } from './watched-process.ts';
 
 export interface ServerLauncherOptions {

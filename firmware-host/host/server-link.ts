@@ -2,16 +2,17 @@
  * The host agent's end of the link to the local server. It reconnects indefinitely and resends the
  * latest sensor readings and hardware description (`facts`) on each new connection.
  */
+
 import net from 'node:net';
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import { errorCode } from '../../node/core/system-error.ts';
+import { SERVER_SOCKET } from '../../node/log/layout.ts';
 import {
   type BoardInfoMessage,
   decodeServerMessage,
   encodeHostMessage,
   type ReadingsMessage,
-  SERVER_SOCKET,
   type ServerMessage,
 } from '../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';

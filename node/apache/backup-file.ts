@@ -3,6 +3,7 @@
  * command returns in Picket or ZooKeeper. A backup has no transaction log. Its file name does not
  * matter, because its zxid is stored at the end of the file.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { znodeDigest } from '../core/tree/digest/digest.ts';
@@ -11,8 +12,9 @@ import { ownerKind } from '../core/tree/owner.ts';
 import { TreeImage } from '../core/tree/tree-image.ts';
 import { epochOf, type Zxid } from '../core/zxid.ts';
 import type { SnapshotParts } from '../jute/snapshot-body.ts';
+import { VERSION_DIRECTORY } from '../log/layout.ts';
 import { ApacheDataDamagedError, NotApacheDataError } from './errors.ts';
-import { isApacheLog, VERSION_DIRECTORY } from './files.ts';
+import { isApacheLog } from './files.ts';
 import { prepareToServe, type RestoredTree, type RestoreOptions } from './restore.ts';
 import { type ApacheSnapshotInfo, readApacheSnapshot } from './snapshot-file.ts';
 import { SNAPSHOT_MAGIC } from './snapshot-marks.ts';

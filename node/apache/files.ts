@@ -9,9 +9,8 @@ import path from 'node:path';
 import { errorCode } from '../core/system-error.ts';
 import { EPOCH_MAX, epochOf, type Zxid } from '../core/zxid.ts';
 import { explainDirectoryError } from '../log/errors.ts';
+import { MY_ID_FILE_NAME, VERSION_DIRECTORY } from '../log/layout.ts';
 import { ApacheDataDamagedError, NotApacheDataError } from './errors.ts';
-
-export const VERSION_DIRECTORY = 'version-2';
 
 export interface ApacheFile {
   readonly path: string;
@@ -145,7 +144,7 @@ function readEpoch(directory: string, name: string): number | null {
 }
 
 function readSid(base: string): number | null {
-  const text = readText(path.join(base, 'myid'))?.trim() ?? '';
+  const text = readText(path.join(base, MY_ID_FILE_NAME))?.trim() ?? '';
   return /^\d{1,3}$/.test(text) ? Number(text) : null;
 }
 

@@ -26,30 +26,23 @@ import {
 import { findExistingAncestor } from './file-system.ts';
 import { isHighWaterMarkFile } from './journal/high-water-mark.ts';
 import { segmentSeq } from './journal/segment-header.ts';
+import {
+  type DataDirs,
+  journalDirectoryOf,
+  RECOVERY_PLAN_NAME,
+  STAGING_NAME,
+  snapshotDirectoryOf,
+  VERSION_DIRECTORY,
+} from './layout.ts';
 import { type DirectoryLock, type LockOptions, lockDirectories } from './lock/lock-file.ts';
 import { OsDisk } from './os-disk.ts';
 import { inheritOwner } from './private-files.ts';
-
-/** Where Apache ZooKeeper keeps its log and its snapshots. */
-const APACHE_DIRECTORY = 'version-2';
-
-/** Staging directory of an import. The first server to start removes it. */
-export const STAGING_NAME = 'picket.unfinished';
-
-/** The plan of a `picket recover` that is in progress. No server starts while it exists. */
-export const RECOVERY_PLAN_NAME = 'picket.recovery';
 
 /** Entries that file systems and desktops create on an otherwise empty disk. */
 const SYSTEM_ENTRY = /^(\.|lost\+found$|System Volume Information$|\$RECYCLE\.BIN$)/;
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 const READ_WRITE_EXECUTE = R_OK | W_OK | X_OK;
-
-export interface DataDirs {
-  readonly dataDir: string;
-  /** The same as `dataDir` unless the journal has a dedicated disk. */
-  readonly dataLogDir: string;
-}
 
 export interface OpenedDataDirs {
   /** The directory of the segment files. */
@@ -65,13 +58,13 @@ export interface OpenedDataDirs {
  */
 export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataDirs {
   const directories = [path.resolve(dirs.dataDir), path.resolve(dirs.dataLogDir)];
-  const journalDirectory = path.join(dirs.dataLogDir, 'journal');
+  const journalDirectory = journalDirectoryOf(dirs);
   for (const directory of directories) {
     makeDirectory(new OsDisk(), directory, dirs.dataDir);
     requireAccess(directory);
     rejectApacheData(directory, journalDirectory);
   }
-  const snapshotDirectory = path.join(dirs.dataDir, 'snapshots');
+  const snapshotDirectory = snapshotDirectoryOf(dirs);
   const symlinks = [journalDirectory, snapshotDirectory].filter(isLink);
   const lock = lockDirectories([...directories, ...symlinks], options);
   try {
@@ -88,7 +81,7 @@ export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataD
 
 /** Performs the checks of `openDataDirs`, except for the lock, without changing anything. */
 export function inspectDataDirs({ dataDir, dataLogDir }: DataDirs): void {
-  const journalDirectory = path.join(dataLogDir, 'journal');
+  const journalDirectory = journalDirectoryOf({ dataLogDir });
   for (const directory of [dataDir, dataLogDir]) rejectApacheData(directory, journalDirectory);
   for (const directory of [dataDir, dataLogDir]) {
     try {
@@ -97,7 +90,7 @@ export function inspectDataDirs({ dataDir, dataLogDir }: DataDirs): void {
       throw new DirectoryNotWritableError(directory, errorCode(error));
     }
   }
-  requireUsableFiles(journalDirectory, path.join(dataDir, 'snapshots'));
+  requireUsableFiles(journalDirectory, snapshotDirectoryOf({ dataDir }));
 }
 
 function requireUsableFiles(journalDirectory: string, snapshotDirectory: string): void {
@@ -166,7 +159,7 @@ function removeStaging(directory: string): void {
 }
 
 function rejectApacheData(directory: string, journalDirectory: string): void {
-  const subdirectory = path.join(directory, APACHE_DIRECTORY);
+  const subdirectory = path.join(directory, VERSION_DIRECTORY);
   try {
     if (!fs.existsSync(subdirectory) || containsJournal(journalDirectory)) return;
     if (fs.readdirSync(subdirectory).every((name) => SYSTEM_ENTRY.test(name))) return;
@@ -179,3 +172,5 @@ function rejectApacheData(directory: string, journalDirectory: string): void {
 function containsJournal(directory: string): boolean {
   return new OsDisk().listSync(directory).some((name) => segmentSeq(name) !== null);
 }
+
+export type { DataDirs };

@@ -8,10 +8,15 @@ import path from 'node:path';
 import process from 'node:process';
 import { errorCode } from '../core/system-error.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
+import { DATA_FOLDERS, JOURNAL_NAME, SNAPSHOTS_NAME } from './layout.ts';
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 const STICKY = 0o1000;
-export const PICKET_DIRECTORIES = /^(journal|snapshots|diverged|version-2|lost\+found|picket\..*)$/;
+
+/** Whether a data directory with this folder still counts as the server's alone. */
+export function isOwnFolder(name: string): boolean {
+  return DATA_FOLDERS.includes(name) || name === 'lost+found' || name.startsWith('picket.');
+}
 
 export function accessRemedy(file: string, isDirectory = true): string {
   const absolutePath = path.resolve(file);
@@ -54,7 +59,7 @@ export function deniedFilesRemedy(directory: string): string {
 /** One `chown` command for data files owned by other users; null if none, or if it is unsafe. */
 export function ownershipRemedy(dataDirectories: readonly string[]): string | null {
   const existing = dataDirectories
-    .flatMap((it) => [it, path.join(it, 'journal'), path.join(it, 'snapshots')])
+    .flatMap((it) => [it, path.join(it, JOURNAL_NAME), path.join(it, SNAPSHOTS_NAME)])
     .filter((it) => fs.existsSync(it))
     // Resolve symbolic links, because `chown -R` does not follow them.
     .map((it) => fs.realpathSync(it));
@@ -90,7 +95,7 @@ function isSafeToChown(directory: string): boolean {
   const entries = listEntries(directory);
   const hasLockFile = entries.some(({ name }) => name === 'picket.flock');
   const { uid, mode } = fs.statSync(directory);
-  const isShared = entries.some((it) => it.isDirectory() && !PICKET_DIRECTORIES.test(it.name));
+  const isShared = entries.some((it) => it.isDirectory() && !isOwnFolder(it.name));
   return uid === 0 && hasLockFile && !isShared && (mode & STICKY) === 0;
 }
 

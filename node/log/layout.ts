@@ -15,7 +15,9 @@ export const VOTERS_FILE_NAME = 'voters';
 export const HISTORY_FILE_NAME = 'fault-history';
 export const LAST_BACKUP_FILE_NAME = 'last-backup';
 export const POWER_FILE_NAME = 'picket-power.json';
+/** The host agent listens here for commands. */
 export const POWER_SOCKET = 'picket-power.sock';
+/** The server listens here for the host agent. */
 export const SERVER_SOCKET = 'picket-peer.sock';
 export const LOCK_NAME = 'picket.lock';
 export const KERNEL_LOCK_NAME = 'picket.flock';
@@ -23,8 +25,8 @@ export const KERNEL_LOCK_NAME = 'picket.flock';
 export const STAGING_NAME = 'picket.unfinished';
 /** The plan of a `picket recover` that is in progress. No server starts while it exists. */
 export const RECOVERY_PLAN_NAME = 'picket.recovery';
-/** Followed by a number. */
-export const SET_ASIDE_PREFIX = 'set-aside.';
+/** Followed by a dot and a number. */
+export const SET_ASIDE_NAME = 'set-aside';
 /** Where Apache ZooKeeper keeps its log and its snapshots. */
 export const VERSION_DIRECTORY = 'version-2';
 

@@ -1,8 +1,8 @@
 /** Finds the data directories of a server that a power loss would erase. */
-import path from 'node:path';
+
 import { formatVolatileStorage } from '../core/boards/board-format.ts';
-import type { DataDirs } from './data-dir.ts';
 import { detectVolatileStorage } from './file-system.ts';
+import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from './layout.ts';
 
 export interface VolatileData {
   readonly key: keyof DataDirs;
@@ -17,8 +17,8 @@ export function findVolatileData({ dataDir, dataLogDir }: DataDirs): VolatileDat
   // The subdirectories may be links or mount points.
   const places = [
     ['dataDir', dataDir],
-    ['dataDir', path.join(dataDir, 'snapshots')],
-    [dataLogDir === dataDir ? 'dataDir' : 'dataLogDir', path.join(dataLogDir, 'journal')],
+    ['dataDir', snapshotDirectoryOf({ dataDir })],
+    [dataLogDir === dataDir ? 'dataDir' : 'dataLogDir', journalDirectoryOf({ dataLogDir })],
   ] as const;
   const found: VolatileData[] = [];
   for (const [key, directory] of places) {

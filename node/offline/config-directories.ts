@@ -2,13 +2,14 @@
  * Reads the directories from a ZooKeeper or Picket zoo.cfg. All other keys are ignored, so this
  * also works on a file that a server would reject.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { ConfigError, WHOLE_FILE_KEY } from '../config/config-error.ts';
 import { parseProperties } from '../config/properties.ts';
 import { decodeText } from '../config/text-file.ts';
 import { explainDirectoryError } from '../log/errors.ts';
-import type { PicketDirectories } from './picket-data.ts';
+import type { DataDirs } from '../log/layout.ts';
 
 /** A larger file is not a configuration; it may be a log. */
 const CONFIG_BYTES_MAX = 1024 * 1024;
@@ -53,10 +54,7 @@ function readProperties(file: string): Map<string, string> {
 const WHOLE_FILE = { line: undefined, key: WHOLE_FILE_KEY, value: undefined };
 
 /** Resolves the directories of a server or an export target from a zoo.cfg or a dataDir. */
-export function resolvePicketDirectories(
-  location: string,
-  logDir: string | undefined,
-): PicketDirectories {
+export function resolvePicketDirectories(location: string, logDir: string | undefined): DataDirs {
   const isConfig = isFile(location);
   // Reject a missing .cfg file, or the data would be written to a new directory with that name.
   if (!isConfig && location.endsWith('.cfg') && !fs.existsSync(location)) {

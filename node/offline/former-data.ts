@@ -2,6 +2,7 @@
  * Finds the epochs and ensemble ids of the data that a board had before a restore or recovery. That
  * data is often damaged, so each file is read on its own, and an unreadable one is skipped.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { isEnsembleIdText } from '../core/zab/identity.ts';
@@ -11,12 +12,18 @@ import { RecordType } from '../log/journal/record.ts';
 import { decodeRecord } from '../log/journal/record-body.ts';
 import { segmentSeq } from '../log/journal/segment-header.ts';
 import { decodePayload, scanSegment } from '../log/journal/segment-reader.ts';
+import {
+  type DataDirs,
+  ENSEMBLE_FILE_NAME,
+  JOURNAL_NAME,
+  SET_ASIDE_NAME,
+  SNAPSHOTS_NAME,
+} from '../log/layout.ts';
 import { OsDisk } from '../log/os-disk.ts';
 import { snapshotZxid } from '../log/snapshots/snapshot-format.ts';
-import { ENSEMBLE_FILE_NAME } from '../replica/ensemble-file.ts';
 import { fieldOf, readStateLines } from '../replica/state-file.ts';
 import { readSuccessor } from '../replica/superseded-file.ts';
-import { type PicketDirectories, unlessUnreadable } from './picket-data.ts';
+import { unlessUnreadable } from './picket-data.ts';
 
 export interface FormerData {
   /** The highest epoch found; 0 if there is no data. */
@@ -27,14 +34,14 @@ export interface FormerData {
   readonly previousIds: readonly string[];
 }
 
-const DATA_FOLDER = /^(journal|snapshots|set-aside\.\d+)$/;
+const DATA_FOLDER = new RegExp(`^(${JOURNAL_NAME}|${SNAPSHOTS_NAME}|${SET_ASIDE_NAME}\\.\\d+)$`);
 /** As in `set-aside.N/journal`. */
 const FOLDER_DEPTH = 2;
 
 const disk = new OsDisk();
 
 /** Includes what was set aside, by the operator or by an interrupted or earlier restore. */
-export function readFormerData({ dataDir, dataLogDir }: PicketDirectories): FormerData {
+export function readFormerData({ dataDir, dataLogDir }: DataDirs): FormerData {
   const folders = [...new Set([dataDir, dataLogDir])].flatMap((it) => findFolders(it));
   const ensembles = folders.flatMap(readEnsemble).sort((a, b) => b.epoch - a.epoch);
   const epochs = [

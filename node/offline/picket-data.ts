@@ -3,6 +3,7 @@
  * acknowledged transactions may not be marked as committed, so the entire history is applied, as
  * ZooKeeper does.
  */
+
 import path from 'node:path';
 import { isReconfigurable } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
@@ -20,32 +21,25 @@ import {
   readJournalSummary,
 } from '../log/journal/journal-reader.ts';
 import type { CommittedSink } from '../log/journal/replay.ts';
-import { LOCK_NAME, lockOwner } from '../log/lock/lock-file.ts';
+import {
+  type DataDirs,
+  journalDirectoryOf,
+  LOCK_NAME,
+  snapshotDirectoryOf,
+} from '../log/layout.ts';
+import { lockOwner } from '../log/lock/lock-file.ts';
 import { OsDisk } from '../log/os-disk.ts';
 import { Quarantine } from '../replica/quarantine.ts';
 import { RecoveredTree } from '../replica/recovered-tree.ts';
-
-export interface PicketDirectories {
-  readonly dataDir: string;
-  readonly dataLogDir: string;
-}
 
 export interface PicketData {
   readonly tree: DataTree;
   readonly history: JournalHistory;
 }
 
-export function journalDirectoryOf({ dataLogDir }: PicketDirectories): string {
-  return path.join(dataLogDir, 'journal');
-}
-
-export function snapshotDirectoryOf({ dataDir }: PicketDirectories): string {
-  return path.join(dataDir, 'snapshots');
-}
-
 /** Reads the journal, whatever its sid. Returns null if there is none. Throws StorageError. */
 export function readHistory(
-  directories: PicketDirectories,
+  directories: DataDirs,
   sink: CommittedSink | null = null,
 ): JournalHistory | null {
   const directory = journalDirectoryOf(directories);
@@ -55,7 +49,7 @@ export function readHistory(
 }
 
 /** Null if no membership is stored, or if the journal is unreadable, which other checks report. */
-export function tryReadStoredMembership(directories: PicketDirectories): StoredMembership | null {
+export function tryReadStoredMembership(directories: DataDirs): StoredMembership | null {
   const directory = journalDirectoryOf(directories);
   return unlessUnreadable(() => readJournalSummary(new OsDisk(), directory))?.members ?? null;
 }
@@ -76,9 +70,11 @@ export function readMembersInForce(config: PeerConfig): Configuration | null {
 }
 
 /** Takes no lock and writes nothing. Throws StorageError. */
-export function readPicketData(directories: PicketDirectories): PicketData {
+export function readPicketData(directories: DataDirs): PicketData {
   const disk = new OsDisk();
-  expectUsableData(directories, disk);
+  expectStopped(directories);
+  if (new Quarantine({ disk, ...directories }).isMarked)
+    throw new UnconfirmedDataError("this server's tree diverged from that of its quorum");
   // Build the tree while reading the journal, because the transactions could need as much memory as
   // the tree if they were all read first.
   const recoveredTree = new RecoveredTree(disk, snapshotDirectoryOf(directories));
@@ -120,11 +116,10 @@ class UnconfirmedDataError extends StorageError {
   }
 }
 
-function expectUsableData(directories: PicketDirectories, disk: OsDisk): void {
+/** Throws DataDirLockedError. */
+export function expectStopped(directories: DataDirs): void {
   for (const directory of new Set([directories.dataDir, directories.dataLogDir])) {
     const pid = lockOwner(directory);
     if (pid !== undefined) throw new DataDirLockedError(path.join(directory, LOCK_NAME), pid);
   }
-  if (!new Quarantine({ disk, ...directories }).isMarked) return;
-  throw new UnconfirmedDataError("this server's tree diverged from that of its quorum");
 }

@@ -13,13 +13,15 @@ import {
   ENSEMBLE_FILE_NAME,
   JOURNAL_NAME,
   RECOVERY_PLAN_NAME,
-  SET_ASIDE_PREFIX,
+  SET_ASIDE_NAME,
   SNAPSHOTS_NAME,
   SUPERSEDED_FILE_NAME,
   VOTERS_FILE_NAME,
 } from '../log/layout.ts';
 import { lockDirectories } from '../log/lock/lock-file.ts';
 import { OsDisk } from '../log/os-disk.ts';
+
+const PREFIX = `${SET_ASIDE_NAME}.`;
 
 export interface MovedData {
   /** The directories that now hold the data; none if there was no data. */
@@ -84,10 +86,7 @@ function wasSetAside(journal: string): boolean {
   const directory = fs.lstatSync(journal, { throwIfNoEntry: false })
     ? journal
     : path.dirname(journal);
-  return (
-    fs.existsSync(directory) &&
-    fs.readdirSync(directory).some((it) => it.startsWith(SET_ASIDE_PREFIX))
-  );
+  return fs.existsSync(directory) && fs.readdirSync(directory).some((it) => it.startsWith(PREFIX));
 }
 
 /** A symlink or mount point must stay, so that new data is written to the same disk. */
@@ -108,7 +107,7 @@ export function listDataFiles(directory: string): string[] {
 
 export function findUnusedName(parents: readonly string[]): string {
   for (let number = 1; ; number += 1) {
-    const name = `${SET_ASIDE_PREFIX}${number}`;
+    const name = `${PREFIX}${number}`;
     if (!parents.some((parent) => fs.existsSync(path.join(parent, name)))) return name;
   }
 }

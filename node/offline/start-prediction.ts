@@ -1,13 +1,15 @@
 /** Applies the server's startup decision on behalf of a command. A server may be running. */
+
 import path from 'node:path';
-import { CommandError } from '../cli/common/command-error.ts';
 import { buildQuorumVerifier } from '../config/config-text.ts';
 import { memberLines } from '../config/members-in-force.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { formatServers } from '../core/boards/domains.ts';
 import { findServer } from '../core/zab/membership/configuration.ts';
 import { storedInForce } from '../core/zab/membership/configurations.ts';
+import { StorageError } from '../log/errors.ts';
 import { readJournalSummary } from '../log/journal/journal-reader.ts';
+import { journalDirectoryOf } from '../log/layout.ts';
 import { OsDisk } from '../log/os-disk.ts';
 import {
   decideStart,
@@ -19,8 +21,7 @@ import {
 } from '../replica/start-decision.ts';
 import { readStartState } from '../replica/start-state.ts';
 import { readVoters } from '../replica/voters-file.ts';
-import { ExitCode } from '../runtime/exit-codes.ts';
-import { journalDirectoryOf, unlessUnreadable } from './picket-data.ts';
+import { unlessUnreadable } from './picket-data.ts';
 
 export function predictStart(config: PeerConfig): StartDecision {
   return decideStart(config, readLocalState(config));
@@ -28,7 +29,7 @@ export function predictStart(config: PeerConfig): StartDecision {
 
 /**
  * Predicts the start after `set-aside` (`empty`) or `restore` (`restored`). Both erase what the
- * server knows about its members, after which only its file counts. So this throws CommandError if
+ * server knows about its members, after which only its file counts. This throws SplitOffError if
  * that file would make it serve apart from those members, unless the operator wants a new ensemble.
  */
 export function predictStartAfter(
@@ -46,11 +47,7 @@ export function predictStartAfter(
       .map((it) => decideStart(config, it))
       .find((it) => it.kind === 'refuse');
     if (refusal === undefined) return next;
-    throw new CommandError(
-      refusal.reason,
-      ExitCode.invalidInvocation,
-      `Nothing was changed; ${refusal.remedy}`,
-    );
+    throw new SplitOffError(refusal.reason, `Nothing was changed; ${refusal.remedy}`);
   }
   const omitted = findOmittedVoters(config, state);
   if (omitted.length === 0 || (next.kind === 'join' && !next.hasVote)) return next;
@@ -58,13 +55,18 @@ export function predictStartAfter(
   const stored = storedInForce(config, state.members);
   const lines =
     stored === null ? '' : `. The last known members:\n${memberLines(stored).join('\n')}\n`;
-  throw new CommandError(
+  throw new SplitOffError(
     `${file} does not list ${formatServers(omitted)} among the voters, so this server would ` +
       'not rejoin the ensemble that it last ran in',
-    ExitCode.invalidInvocation,
     'Nothing was changed. Put the current server lines into the file, and try again. ' +
       `To leave that ensemble and start a new one, pass --new-ensemble${lines}`,
   );
+}
+
+export class SplitOffError extends StorageError {
+  constructor(problem: string, remedy: string) {
+    super('SplitOffError', problem, remedy);
+  }
 }
 
 /** An unreadable part counts as empty, because these commands must also work on damaged data. */

@@ -10,23 +10,21 @@ import { SEGMENT_BYTES_DEFAULT } from '../config/keys/picket-keys.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import type { EnsembleId } from '../core/zab/identity.ts';
 import type { JournalRecord } from '../core/zab/journal-record.ts';
+import {
+  type DataDirs,
+  ENSEMBLE_FILE_NAME,
+  journalDirectoryOf,
+  MY_ID_FILE_NAME,
+  snapshotDirectoryOf,
+} from '../log/layout.ts';
 import { OsDisk } from '../log/os-disk.ts';
 import { writePrivateFile } from '../log/private-files.ts';
 import { loadSnapshot } from '../log/snapshots/snapshot-reader.ts';
 import { MetricsRegistry } from '../metrics/metrics.ts';
 import { systemTimers } from '../net/system-clock.ts';
-import {
-  ENSEMBLE_FILE_NAME,
-  formatEnsembleFile,
-  writeJournalId,
-} from '../replica/ensemble-file.ts';
+import { formatEnsembleFile, writeJournalId } from '../replica/ensemble-file.ts';
 import { Store } from '../replica/store.ts';
-import {
-  journalDirectoryOf,
-  type PicketDirectories,
-  readHistory,
-  snapshotDirectoryOf,
-} from './picket-data.ts';
+import { readHistory } from './picket-data.ts';
 import { stageAndPublish, stagingDirectoryOf } from './staging.ts';
 import { TreeCheck } from './tree-check.ts';
 
@@ -41,13 +39,13 @@ export interface InitialState extends Epochs {
 
 /** Throws StorageError, for example if the directories already contain Picket data. */
 export async function writePicketData(
-  directories: PicketDirectories,
+  directories: DataDirs,
   sid: number,
   tree: DataTree,
   { ensemble, ...epochs }: InitialState,
 ): Promise<void> {
   const { dataDir, dataLogDir } = directories;
-  const idFile = path.join(dataDir, 'myid');
+  const idFile = path.join(dataDir, MY_ID_FILE_NAME);
   // Move the journal into place last: without it, a server does not start from the other files, so
   // it never uses a partial import.
   const paths = [snapshotDirectoryOf(directories), journalDirectoryOf(directories)];
@@ -60,7 +58,7 @@ export async function writePicketData(
     };
     await writeStore(staged, sid, tree, epochs);
     verifyWrittenData(staged, tree);
-    writePrivateFile(path.join(staged.dataDir, 'myid'), `${sid}\n`);
+    writePrivateFile(path.join(staged.dataDir, MY_ID_FILE_NAME), `${sid}\n`);
     if (ensemble === undefined) return;
     const journalId = writeJournalId(new OsDisk(), staged, randomBytes(16).toString('hex'));
     const text = formatEnsembleFile(ensemble, journalId);
@@ -69,7 +67,7 @@ export async function writePicketData(
 }
 
 function writeStore(
-  directories: PicketDirectories,
+  directories: DataDirs,
   sid: number,
   tree: DataTree,
   epochs: Epochs,
@@ -109,7 +107,7 @@ function writeStore(
 }
 
 /** Reads everything back as a starting server would. */
-function verifyWrittenData(directories: PicketDirectories, tree: DataTree): void {
+function verifyWrittenData(directories: DataDirs, tree: DataTree): void {
   const disk = new OsDisk();
   const snapshots = snapshotDirectoryOf(directories);
   const history = readHistory(directories);

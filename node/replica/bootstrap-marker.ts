@@ -2,10 +2,10 @@
  * ZooKeeper's bootstrap marker, the file `initialize` in dataDir. It gives a vote to a server that
  * may have lost data (see core/zab/amnesia.ts).
  */
+
 import path from 'node:path';
 import type { Disk } from '../log/disk.ts';
-
-export const BOOTSTRAP_MARKER = 'initialize';
+import { BOOTSTRAP_MARKER } from '../log/layout.ts';
 
 export function hasBootstrapMarker(disk: Disk, dataDir: string): boolean {
   return disk.listSync(dataDir).includes(BOOTSTRAP_MARKER);

@@ -9,6 +9,7 @@
  * After `picket recover`, the file also records the origin of the new id, which the other surviving
  * servers need in order to join.
  */
+
 import path from 'node:path';
 import type { Log } from '../core/log-sink.ts';
 import {
@@ -18,12 +19,10 @@ import {
   withRestore,
 } from '../core/zab/identity.ts';
 import type { Zxid } from '../core/zxid.ts';
-import type { DataDirs } from '../log/data-dir.ts';
 import type { Disk } from '../log/disk.ts';
 import { segmentSeq } from '../log/journal/segment-header.ts';
+import { type DataDirs, ENSEMBLE_FILE_NAME, journalDirectoryOf } from '../log/layout.ts';
 import { fieldOf, readStateLines } from './state-file.ts';
-
-export const ENSEMBLE_FILE_NAME = 'ensemble';
 
 const JOURNAL_ID_MARKER = /^[0-9a-f]{32}\.id$/;
 
@@ -42,7 +41,7 @@ export interface RecoveryOrigin {
  * creates a new journal.
  */
 export function readJournalId(disk: Disk, { dataLogDir }: DataDirs): string | null {
-  const directory = path.join(dataLogDir, 'journal');
+  const directory = journalDirectoryOf({ dataLogDir });
   const names = disk.listSync(directory);
   const markers = names.filter((name) => JOURNAL_ID_MARKER.test(name));
   const hasJournal = names.some((name) => segmentSeq(name) !== null);
@@ -56,7 +55,7 @@ export function readJournalId(disk: Disk, { dataLogDir }: DataDirs): string | nu
 /** Returns the settled ensemble id, or null. For tools: it never writes or flushes. */
 export function peekEnsembleId(disk: Disk, { dataDir, dataLogDir }: DataDirs): string | null {
   const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME) ?? [];
-  const names = disk.listSync(path.join(dataLogDir, 'journal'));
+  const names = disk.listSync(journalDirectoryOf({ dataLogDir }));
   const isValid = names.some((name) => lines.includes(`journal=${path.basename(name, '.id')}`));
   const id = lines.find((line) => line.startsWith('id='))?.slice('id='.length);
   return isValid && lines.includes('state=settled') && isEnsembleIdText(id) ? id : null;
@@ -71,7 +70,7 @@ export function isRestoredOrRecovered(disk: Disk, dataDir: string): boolean {
 
 /** Durably creates the marker for a new journal id, which is 32 random hexadecimal digits. */
 export function writeJournalId(disk: Disk, { dataLogDir }: DataDirs, id: string): string {
-  const directory = path.join(dataLogDir, 'journal');
+  const directory = journalDirectoryOf({ dataLogDir });
   disk.openSync(path.join(directory, `${id}.id`), 'create').closeSync();
   disk.syncDirectorySync(directory);
   return id;
@@ -146,3 +145,5 @@ export function formatEnsembleFile(
 function formatOrigin({ zxid, founders }: RecoveryOrigin): string[] {
   return [`recoveredZxid=0x${zxid.toString(16)}`, `founders=${founders.join()}`];
 }
+
+export { ENSEMBLE_FILE_NAME };

@@ -9,8 +9,15 @@
  */
 
 import path from 'node:path';
-import type { DataDirs } from '../log/data-dir.ts';
 import type { Disk } from '../log/disk.ts';
+import {
+  type DataDirs,
+  DIVERGED_NAME,
+  JOURNAL_NAME,
+  journalDirectoryOf,
+  SNAPSHOTS_NAME,
+  snapshotDirectoryOf,
+} from '../log/layout.ts';
 
 export interface QuarantineOptions extends DataDirs {
   readonly disk: Disk;
@@ -24,7 +31,7 @@ export class Quarantine {
 
   constructor(options: QuarantineOptions) {
     this.options = options;
-    this.directory = path.join(options.dataDir, 'diverged');
+    this.directory = path.join(options.dataDir, DIVERGED_NAME);
   }
 
   /** Durably marks the data as diverged. */
@@ -52,9 +59,8 @@ export class Quarantine {
   open(): boolean {
     const markers = this.options.disk.listSync(this.directory);
     if (markers.includes('found')) {
-      const { dataDir, dataLogDir } = this.options;
-      this.copy(path.join(dataLogDir, 'journal'), path.join(this.directory, 'journal'));
-      this.copy(path.join(dataDir, 'snapshots'), path.join(this.directory, 'snapshots'));
+      this.copy(journalDirectoryOf(this.options), path.join(this.directory, JOURNAL_NAME));
+      this.copy(snapshotDirectoryOf(this.options), path.join(this.directory, SNAPSHOTS_NAME));
       this.rename('found', 'copied');
       return true;
     }

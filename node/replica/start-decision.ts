@@ -2,6 +2,7 @@
  * Decides what a server does at startup, from its stored state and its configuration. The server
  * and every command that predicts a start use this one pure function, so they cannot disagree.
  */
+
 import path from 'node:path';
 import { buildQuorumVerifier, isReconfigurable } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
@@ -10,7 +11,7 @@ import { haveSameMembers } from '../core/zab/membership/configuration.ts';
 import { storedInForce } from '../core/zab/membership/configurations.ts';
 import { parseVoterList, type VoterList, voterListFromConfig } from '../core/zab/voter-list.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
-import { BOOTSTRAP_MARKER } from './bootstrap-marker.ts';
+import { BOOTSTRAP_MARKER } from '../log/layout.ts';
 import type { SuccessorEnsemble } from './superseded-file.ts';
 
 export interface StartState {

@@ -1,7 +1,8 @@
 /** Reads the stored state on which the startup decision depends. It writes nothing. */
-import type { DataDirs } from '../log/data-dir.ts';
+
 import type { Disk } from '../log/disk.ts';
 import type { JournalSummary } from '../log/journal/journal-reader.ts';
+import { type DataDirs, MY_ID_FILE_NAME } from '../log/layout.ts';
 import { hasBootstrapMarker } from './bootstrap-marker.ts';
 import { isRestoredOrRecovered, peekEnsembleId } from './ensemble-file.ts';
 import type { StartState } from './start-decision.ts';
@@ -22,7 +23,7 @@ export function readStartState(
     members,
     voters,
     hasBootstrapMarker: hasBootstrapMarker(disk, dataDir),
-    hasMyId: disk.listSync(dataDir).includes('myid'),
+    hasMyId: disk.listSync(dataDir).includes(MY_ID_FILE_NAME),
     isRestoredOrRecovered: isRestoredOrRecovered(disk, dataDir),
     // The file may outlive a journal that was deleted by hand.
     successor:

@@ -5,7 +5,6 @@
  */
 
 import { randomInt } from 'node:crypto';
-import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import type { JournalConfig } from '../config/peer-config.ts';
 import type { Timers } from '../core/clock.ts';
@@ -18,6 +17,7 @@ import { formatZxid, type Zxid } from '../core/zxid.ts';
 import type { Disk } from '../log/disk.ts';
 import type { BatchReport, Journal, JournalOptions } from '../log/journal/journal.ts';
 import { recoverJournal } from '../log/journal/recovery.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../log/layout.ts';
 import { isSnapshotDue } from '../log/snapshots/retention.ts';
 import type { SnapshotSource } from '../log/snapshots/snapshot-format.ts';
 import { writeSnapshot } from '../log/snapshots/snapshot-writer.ts';
@@ -88,11 +88,11 @@ export class Store {
   static open(options: StoreOptions): OpenedStore {
     const { summaries } = options.metrics;
     const startMs = performance.now();
-    const recoveredTree = new RecoveredTree(options.disk, snapshotDirectory(options));
+    const recoveredTree = new RecoveredTree(options.disk, snapshotDirectoryOf(options));
     const journalOptions: JournalOptions = {
       disk: options.disk,
-      directory: path.join(options.dataLogDir, 'journal'),
-      snapshotDirectory: snapshotDirectory(options),
+      directory: journalDirectoryOf(options),
+      snapshotDirectory: snapshotDirectoryOf(options),
       sid: options.sid,
       newSeed: options.newSeed ?? (() => randomInt(2 ** 32)),
       // The appends of one event-loop iteration are already batched.
@@ -212,7 +212,7 @@ export class Store {
     this.activeSnapshots += 1;
     writeSnapshot(
       disk,
-      snapshotDirectory(this.options),
+      snapshotDirectoryOf(this.options),
       sid,
       { ...this.createSnapshotSource(walk), ...throttle, journal: this.journal.end },
       (error, report) => {
@@ -291,8 +291,4 @@ function recordBatchMetrics(metrics: MetricsRegistry, batch: BatchReport): void 
     detailed.sync_processor_queue_time_ms.record(startedAtMs - appendedAtMs);
     detailed.sync_processor_queue_and_flush_time_ms.record(durableAtMs - appendedAtMs);
   }
-}
-
-function snapshotDirectory(options: StoreOptions): string {
-  return path.join(options.dataDir, 'snapshots');
 }

@@ -4,13 +4,13 @@
  * the data files stay readable by earlier versions and can be copied to seed another ensemble. The
  * `voters` file has one list per line; lines that start with # are comments.
  */
+
 import path from 'node:path';
 import { parseVoterList, type VoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';
 import { VotersFileError } from '../log/errors.ts';
+import { VOTERS_FILE_NAME } from '../log/layout.ts';
 import { readStateLines } from './state-file.ts';
-
-export const VOTERS_FILE_NAME = 'voters';
 
 const FILE_HEADER = `# The servers with a vote when this peer last served.
 # It needs a majority of them even with an old zoo.cfg: see picket members.
@@ -29,3 +29,5 @@ export function readVoters(disk: Disk, dataDir: string): readonly VoterList[] {
 export function formatVotersFile(lists: readonly VoterList[]): string {
   return `${FILE_HEADER}${lists.join('\n')}\n`;
 }
+
+export { VOTERS_FILE_NAME };

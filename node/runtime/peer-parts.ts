@@ -12,6 +12,7 @@ import type { QuorumVerifier } from '../core/zab/quorum-verifier.ts';
 import type { VoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';
 import { explainDiskError } from '../log/errors.ts';
+import { ENSEMBLE_FILE_NAME, snapshotDirectoryOf, VOTERS_FILE_NAME } from '../log/layout.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
 import { ClientPort } from '../net/client/client-port.ts';
 import type { ListenPolicy } from '../net/listener.ts';
@@ -21,7 +22,6 @@ import { LeaderService, type Proposer } from '../proposals/leader-service.ts';
 import { TreeLimit } from '../proposals/tree-limit.ts';
 import { type DivergenceActions, DivergenceGuard } from '../replica/divergence-guard.ts';
 import {
-  ENSEMBLE_FILE_NAME,
   formatEnsembleFile,
   readEnsembleId,
   readJournalId,
@@ -39,7 +39,6 @@ import { readStartState } from '../replica/start-state.ts';
 import { writeStateFileSync } from '../replica/state-file.ts';
 import { type OpenedStore, Store } from '../replica/store.ts';
 import { TransientAges } from '../replica/transient-ages.ts';
-import { VOTERS_FILE_NAME } from '../replica/voters-file.ts';
 import type { ClientService } from '../sessions/client-service.ts';
 import { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
 import { ExitCode } from './exit-codes.ts';
@@ -241,7 +240,7 @@ export function newTransientAges(
   { config, disk, clock, log }: PeerRuntimeOptions,
   replica: Replica,
 ): TransientAges {
-  const directory = path.join(config.dataDir, 'snapshots');
+  const directory = snapshotDirectoryOf(config);
   return new TransientAges({ disk, directory, replica, clock, tickTimeMs: config.tickTimeMs, log });
 }
 

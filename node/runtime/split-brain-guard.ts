@@ -12,13 +12,10 @@ import { areForeign, relationOf } from '../core/zab/identity.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import type { EnsembleReport } from '../jute/ensemble-report.ts';
+import { SUPERSEDED_FILE_NAME } from '../log/layout.ts';
 import { explainSuccessor, formatObstacle, type Obstacle } from '../replica/start-decision.ts';
 import { writeStateFileSync } from '../replica/state-file.ts';
-import {
-  formatSupersededFile,
-  SUPERSEDED_FILE_NAME,
-  type SuccessorEnsemble,
-} from '../replica/superseded-file.ts';
+import { formatSupersededFile, type SuccessorEnsemble } from '../replica/superseded-file.ts';
 import { type BoardReports, ONLINE_ROLES } from './board/board-reports.ts';
 import { explainSplitBrain, type RivalServer } from './data-advice.ts';
 import type { EnsembleNet } from './ensemble-net.ts';

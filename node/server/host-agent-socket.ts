@@ -4,17 +4,18 @@
  * sensor readings that the server cannot take itself. The server also works without an agent or
  * this socket.
  */
+
 import fs from 'node:fs';
 import net from 'node:net';
 import process from 'node:process';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
+import { SERVER_SOCKET } from '../log/layout.ts';
 import {
   type BoardInfoMessage,
   decodeHostAgentMessage,
   encodeHostMessage,
   type ReadingsMessage,
-  SERVER_SOCKET,
   type ServerMessage,
   type ServerStateMessage,
 } from '../net/local/host-messages.ts';

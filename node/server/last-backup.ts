@@ -1,13 +1,13 @@
 /** The time of this server's last verified backup. It is kept in `last-backup` in dataDir. */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
+import { LAST_BACKUP_FILE_NAME } from '../log/layout.ts';
 import { OsDisk } from '../log/os-disk.ts';
 import { readStateLines, StateFile } from '../replica/state-file.ts';
-
-const FILE_NAME = 'last-backup';
 
 export class LastBackup {
   private readonly path: string;
@@ -19,7 +19,7 @@ export class LastBackup {
 
   constructor(dataDir: string, log: Log, { PICKET_BACKUP_TIMER } = process.env) {
     const disk = new OsDisk();
-    this.path = path.join(dataDir, FILE_NAME);
+    this.path = path.join(dataDir, LAST_BACKUP_FILE_NAME);
     this.timerLink = PICKET_BACKUP_TIMER;
     const finish = (): void => {
       for (const resolve of this.waiting.splice(0)) resolve();
@@ -66,6 +66,6 @@ export class LastBackup {
 
 /** Unix time; 0 if none is stored. Throws if the file cannot be read. */
 export function readLastBackup(dataDir: string): number {
-  const [line = ''] = readStateLines(new OsDisk(), dataDir, FILE_NAME) ?? [];
+  const [line = ''] = readStateLines(new OsDisk(), dataDir, LAST_BACKUP_FILE_NAME) ?? [];
   return /^\d{1,12}$/.test(line) ? Number(line) : 0;
 }

@@ -1,13 +1,14 @@
 /** The host agent's Unix socket for `picket power` commands. Only its owner can open it. */
+
 import fs from 'node:fs';
 import net from 'node:net';
 import type { Timers } from '../../../node/core/clock.ts';
+import { POWER_SOCKET } from '../../../node/log/layout.ts';
 import { type Fields, LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
 import { closeServer } from '../../../node/net/sockets.ts';
 import {
   decodePowerCommand,
   HEARTBEAT_TIMEOUT_MS,
-  POWER_SOCKET,
   type PowerCommand,
   type PowerOutcome,
   progressMessage,

@@ -10,6 +10,7 @@ import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
+import { POWER_FILE_NAME } from '../../../node/log/layout.ts';
 import { writePrivateFile } from '../../../node/log/private-files.ts';
 
 export interface RestoreSchedulerOptions {
@@ -37,7 +38,6 @@ interface PendingRestore {
   cancel: Cancel;
 }
 
-const FILE = 'picket-power.json';
 const RETRY_MS = 5000;
 
 export class RestoreScheduler {
@@ -77,7 +77,7 @@ export class RestoreScheduler {
       this.write(this.periods());
     } catch (error) {
       // Only warn: a stale entry merely switches on a board that is already on.
-      this.options.log.warn(`cannot write ${FILE}: ${errorMessage(error)}`);
+      this.options.log.warn(`cannot write ${POWER_FILE_NAME}: ${errorMessage(error)}`);
     }
   }
 
@@ -118,7 +118,7 @@ export class RestoreScheduler {
   }
 
   private read(): OffPeriod[] {
-    const file = path.join(this.options.directory, FILE);
+    const file = path.join(this.options.directory, POWER_FILE_NAME);
     if (!fs.existsSync(file)) return [];
     try {
       const items: unknown = JSON.parse(fs.readFileSync(file, 'utf8'));
@@ -132,7 +132,7 @@ export class RestoreScheduler {
 
   /** Replaces the file atomically, even if this board loses power. */
   private write(periods: readonly OffPeriod[]): void {
-    const file = path.join(this.options.directory, FILE);
+    const file = path.join(this.options.directory, POWER_FILE_NAME);
     fs.rmSync(`${file}.tmp`, { force: true });
     writePrivateFile(`${file}.tmp`, JSON.stringify(periods));
     fs.renameSync(`${file}.tmp`, file);

@@ -13,6 +13,7 @@ import type { BridgeReport } from '../../core/bridge-report.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
 import { isFreshRestore } from '../../core/zab/identity.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { openFilesMax } from '../../net/open-files.ts';
 import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
@@ -272,13 +273,13 @@ function confView(runtime: PeerRuntime): ConfView {
   return {
     clientPort: config.clientPort === 0 ? -1 : config.clientPort,
     secureClientPort: runtime.clientPort.secureListener?.isOpen ? config.secureClientPort : -1,
-    dataDir: path.join(config.dataDir, 'snapshots'),
+    dataDir: snapshotDirectoryOf(config),
     get dataDirBytes() {
-      return directoryBytes(path.join(config.dataDir, 'snapshots'));
+      return directoryBytes(snapshotDirectoryOf(config));
     },
-    dataLogDir: path.join(config.dataLogDir, 'journal'),
+    dataLogDir: journalDirectoryOf(config),
     get dataLogBytes() {
-      return directoryBytes(path.join(config.dataLogDir, 'journal'));
+      return directoryBytes(journalDirectoryOf(config));
     },
     tickTimeMs: config.tickTimeMs,
     maxClientCnxns: config.maxClientCnxns,

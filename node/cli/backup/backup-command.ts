@@ -13,8 +13,8 @@ import { printable } from '../../core/printable.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import { detectVolatileStorage } from '../../log/file-system.ts';
+import type { DataDirs } from '../../log/layout.ts';
 import { resolvePicketDirectories } from '../../offline/config-directories.ts';
-import type { PicketDirectories } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import type { Progress } from '../common/progress.ts';
@@ -85,7 +85,7 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
  */
 async function openSource(
   options: BackupOptions,
-): Promise<{ source: BackupSource; data: PicketDirectories | null }> {
+): Promise<{ source: BackupSource; data: DataDirs | null }> {
   const { url, config } = options;
   if (url === undefined) {
     const data = resolvePicketDirectories(config, undefined);

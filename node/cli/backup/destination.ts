@@ -1,12 +1,9 @@
 /** Validates the destination of a backup, and decides how much space must stay free there. */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
-import {
-  journalDirectoryOf,
-  type PicketDirectories,
-  snapshotDirectoryOf,
-} from '../../offline/picket-data.ts';
+import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { BACKUP_SUFFIX } from './backup-names.ts';
@@ -24,7 +21,7 @@ export class Destination {
   private readonly isOnDataDisk: boolean;
 
   /** `data` are the directories of this board's server, if it has one. Throws CommandError. */
-  constructor(destination: string, data: PicketDirectories | null, allowsSameDisk: boolean) {
+  constructor(destination: string, data: DataDirs | null, allowsSameDisk: boolean) {
     if (destination === '')
       throw invalid('the destination is empty', 'Name a directory for the backups');
     const target = path.resolve(destination);
@@ -88,7 +85,7 @@ function statIfExists(file: string): fs.Stats | undefined {
 }
 
 /** Includes the `journal` and `snapshots` subdirectories, which may be symlinks to other disks. */
-function dataDirectoriesOf(data: PicketDirectories): string[] {
+function dataDirectoriesOf(data: DataDirs): string[] {
   return [data.dataDir, data.dataLogDir, journalDirectoryOf(data), snapshotDirectoryOf(data)];
 }
 

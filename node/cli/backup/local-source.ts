@@ -1,12 +1,14 @@
 /** Reads a backup from the server on this board, through the socket in its data directory. */
+
 import net from 'node:net';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { SERVER_SOCKET } from '../../log/layout.ts';
 import {
   type BackupReply,
   type BackupRequest,
   decodeBackupReply,
 } from '../../net/local/backup-messages.ts';
-import { type PingMessage, SERVER_SOCKET } from '../../net/local/host-messages.ts';
+import type { PingMessage } from '../../net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../net/local/local-link.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';

@@ -2,6 +2,7 @@
  * `picket restore BACKUP`: verifies and shows a backup, then makes it the data of this board's
  * stopped server. The previous data is kept, as with `picket set-aside`.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -23,6 +24,7 @@ import { errorCode } from '../../core/system-error.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { StorageError } from '../../log/errors.ts';
+import { MY_ID_FILE_NAME } from '../../log/layout.ts';
 import { isFile } from '../../offline/config-directories.ts';
 import { readFormerData } from '../../offline/former-data.ts';
 import { predictStartAfter } from '../../offline/start-prediction.ts';
@@ -178,13 +180,15 @@ async function showLastBackups(directory: string, progress: Progress): Promise<v
 function loadOwnConfig({ config: file, sid }: RestoreOptions): PeerConfig {
   const readText = (name: string): string | undefined => {
     const text = readTextIfExists(name);
-    if (text !== undefined || sid === undefined || path.basename(name) !== 'myid') return text;
+    if (text !== undefined || sid === undefined || path.basename(name) !== MY_ID_FILE_NAME)
+      return text;
     warn(`${name} is missing; assuming that it contains ${sid}, as given with --sid`);
     return String(sid);
   };
   const { config } = loadConfigFile(file, { readText });
   if (sid === undefined || sid === config.sid) return config;
-  const problem = `${path.join(config.dataDir, 'myid')} contains ${config.sid}, not ${sid}`;
+  const idFile = path.join(config.dataDir, MY_ID_FILE_NAME);
+  const problem = `${idFile} contains ${config.sid}, not ${sid}`;
   throw invocationError(problem, 'Correct it, or omit --sid');
 }
 

@@ -1,22 +1,17 @@
 /** Checks that `picket restore` may replace a server's data, and replaces it. */
+
 import fs from 'node:fs';
-import path from 'node:path';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import {
-  DataDirLockedError,
   ImportUnfinishedError,
   JournalMissingError,
   RecoveryUnfinishedError,
 } from '../../log/errors.ts';
-import { LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
-import {
-  journalDirectoryOf,
-  readMembersInForce,
-  snapshotDirectoryOf,
-} from '../../offline/picket-data.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
+import { expectStopped, readMembersInForce } from '../../offline/picket-data.ts';
 import { isLinkOrMount, lockAndSetAside } from '../../offline/set-aside.ts';
 import { type InitialState, writePicketData } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -25,10 +20,7 @@ import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 
 /** Changes nothing. Resolves to warnings, or rejects with the reason to refuse the restore. */
 export async function checkTarget(config: PeerConfig): Promise<string[]> {
-  for (const directory of new Set([config.dataDir, config.dataLogDir])) {
-    const pid = lockOwner(directory);
-    if (pid !== undefined) throw new DataDirLockedError(path.join(directory, LOCK_NAME), pid);
-  }
+  expectStopped(config);
   inspect(config);
   const linked = foldersOf(config).find((it) => fs.existsSync(it) && isLinkOrMount(it));
   if (linked !== undefined) {

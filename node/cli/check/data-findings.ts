@@ -16,10 +16,10 @@ import {
 } from '../../log/errors.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
 import { findJournal } from '../../log/journal/journal-files.ts';
+import { journalDirectoryOf } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { findVolatileData } from '../../log/volatile-data.ts';
-import { journalDirectoryOf } from '../../offline/picket-data.ts';
 import { predictStart } from '../../offline/start-prediction.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { readVoters } from '../../replica/voters-file.ts';

@@ -13,10 +13,18 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { listSecretFiles } from '../../config/secret-checks.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import { listAncestors, PICKET_DIRECTORIES } from '../../log/denied-access.ts';
+import { isOwnFolder, listAncestors } from '../../log/denied-access.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
-import { KERNEL_LOCK_NAME } from '../../log/lock/lock-file.ts';
-import { journalDirectoryOf, snapshotDirectoryOf } from '../../offline/picket-data.ts';
+import {
+  DATA_FOLDERS,
+  ENSEMBLE_FILE_NAME,
+  journalDirectoryOf,
+  KERNEL_LOCK_NAME,
+  MY_ID_FILE_NAME,
+  SET_ASIDE_NAME,
+  snapshotDirectoryOf,
+  VOTERS_FILE_NAME,
+} from '../../log/layout.ts';
 import { keyStoreFiles } from '../../tls/stores/split-store.ts';
 import { isWorldReadable, listExposures } from '../check/exposures.ts';
 import { listTlsConfigs } from '../check/store-findings.ts';
@@ -30,7 +38,7 @@ const { R_OK, W_OK, X_OK } = fs.constants;
 const FULL_ACCESS = R_OK | W_OK | X_OK;
 /** The most files checked per directory, to keep the child process's command line short. */
 const FILES_MAX = 200;
-const DATA_FOLDER = /^(journal|snapshots|diverged|version-2|set-aside)(\.|$)/;
+const DATA_FOLDER = new RegExp(`^(${[...DATA_FOLDERS, SET_ASIDE_NAME].join('|')})(\\.|$)`);
 /** As in `set-aside.1/diverged/journal/FILE`. */
 const DATA_DEPTH = 3;
 const AS_USER = `const [{ uid, gid, groups }, needs] = JSON.parse(process.argv[1]);
@@ -151,7 +159,9 @@ function listDataChecks(config: PeerConfig): AccessCheck[] {
     ...roots.map((it): AccessCheck => [findExistingAncestor(it), FULL_ACCESS]),
     ...[journal, snapshots].map((it): AccessCheck => [it, FULL_ACCESS]),
     ...roots.map((it): AccessCheck => [path.join(it, KERNEL_LOCK_NAME), R_OK | W_OK]),
-    ...['myid', 'voters', 'ensemble'].map((name): AccessCheck => [path.join(dataDir, name), R_OK]),
+    ...[MY_ID_FILE_NAME, VOTERS_FILE_NAME, ENSEMBLE_FILE_NAME].map(
+      (name): AccessCheck => [path.join(dataDir, name), R_OK],
+    ),
     ...filesIn(journal, R_OK | W_OK),
     ...filesIn(snapshots, R_OK),
   ];
@@ -192,7 +202,7 @@ export function accessError(file: string, mode: number): string {
 function ownershipRemedy(directories: readonly string[], { name }: ServerUser): string {
   const isShared = directories.some((directory) =>
     listOrEmpty(directory).some((entry) => {
-      const isKnown = PICKET_DIRECTORIES.test(entry) || entry.startsWith('set-aside');
+      const isKnown = isOwnFolder(entry) || entry.startsWith(SET_ASIDE_NAME);
       return !isKnown && statOf(path.join(directory, entry))?.isDirectory() === true;
     }),
   );

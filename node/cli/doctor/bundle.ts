@@ -2,6 +2,7 @@
  * Writes the archive for a bug report. It copies no file and no log: each entry is built from the
  * fields, keys and names that are listed here, so nothing that is added elsewhere can leak into it.
  */
+
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -16,7 +17,14 @@ import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { detectFileSystem } from '../../log/file-system.ts';
-import { journalDirectoryOf, snapshotDirectoryOf } from '../../offline/picket-data.ts';
+import {
+  DATA_FOLDERS,
+  ENSEMBLE_FILE_NAME,
+  journalDirectoryOf,
+  MY_ID_FILE_NAME,
+  snapshotDirectoryOf,
+  VOTERS_FILE_NAME,
+} from '../../log/layout.ts';
 import { readLocalHistory } from '../../server/fault-history.ts';
 import { CommandError } from '../common/command-error.ts';
 import { accessError } from './access-findings.ts';
@@ -45,7 +53,8 @@ const SHOWN_METRIC = anyOf(`zk_(avg|min|max)_(latency|fsynctime|election_time|jv
   zk_(znode|watch|ephemerals|open_file_descriptor|looking)_count zk_packets_(received|sent)
   zk_(num_alive_connections|outstanding_requests|approximate_data_size|global_sessions|uptime)
   zk_(learners|synced_followers)`);
-const DATA_FILE = /^(?:[0-9a-f]{16,32}\.\w{2,7}|myid|voters|ensemble|journal|snapshots|diverged)$/;
+const DATA_NAMES = [MY_ID_FILE_NAME, VOTERS_FILE_NAME, ENSEMBLE_FILE_NAME, ...DATA_FOLDERS];
+const DATA_FILE = new RegExp(`^(?:[0-9a-f]{16,32}\\.\\w{2,7}|${DATA_NAMES.join('|')})$`);
 
 /** Throws CommandError. */
 export function bundleFileName(option: string | true): string {

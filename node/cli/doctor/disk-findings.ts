@@ -1,12 +1,13 @@
 /** Checks the disks of the data directories, and the data of a stopped server. */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
 import { listOrEmpty } from '../../apache/files.ts';
 import { formatVoters, parseVoterList } from '../../core/zab/voter-list.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
+import { journalDirectoryOf, MY_ID_FILE_NAME, snapshotDirectoryOf } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
-import { journalDirectoryOf, snapshotDirectoryOf } from '../../offline/picket-data.ts';
 import { Quarantine } from '../../replica/quarantine.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { verifyData } from '../log/verify.ts';
@@ -69,7 +70,7 @@ export function* dataFindings({ config, isRunning }: LocalServer): Findings {
       `voters ${formatVoters(voters)}`;
     const remedy = 'restore the server.N lines, or else run picket members --forget';
     yield finding('error', 'members-differ', text, remedy);
-  } else if (config.servers.length === 0 && statOf(path.join(config.dataDir, 'myid'))) {
+  } else if (config.servers.length === 0 && statOf(path.join(config.dataDir, MY_ID_FILE_NAME))) {
     const text =
       `${config.file} has no server.N lines, so this server is standalone, although ` +
       `${config.dataDir}/myid suggests that it belongs to an ensemble`;

@@ -1,11 +1,12 @@
 /** Measures how long the journal's disk takes to flush one block, with a few small writes. */
+
 import fs from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
-import { journalDirectoryOf } from '../../offline/picket-data.ts';
+import { journalDirectoryOf } from '../../log/layout.ts';
 import { type Findings, finding } from './finding.ts';
 import { statOf } from './local-server.ts';
 

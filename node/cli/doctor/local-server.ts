@@ -1,11 +1,13 @@
 /** Finds out whether the server of a zoo.cfg runs, under which systemd unit, and as which user. */
+
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { KERNEL_LOCK_NAME, lockOwner } from '../../log/lock/lock-file.ts';
+import { KERNEL_LOCK_NAME, MY_ID_FILE_NAME, SNAPSHOTS_NAME } from '../../log/layout.ts';
+import { lockOwner } from '../../log/lock/lock-file.ts';
 import { CommandError } from '../common/command-error.ts';
 import { type Listener, listListeners, type ProcessInfo, readProcess } from './processes.ts';
 
@@ -111,7 +113,7 @@ function findUser(
   if (unit !== undefined) return lookUpUser(unit.get('User') || '0', false);
   if (ownUid !== 0) return lookUpUser(String(ownUid), true);
   // A server that once ran under sudo leaves root-owned files, so prefer any other owner.
-  const names = ['', KERNEL_LOCK_NAME, 'myid', 'snapshots'];
+  const names = ['', KERNEL_LOCK_NAME, MY_ID_FILE_NAME, SNAPSHOTS_NAME];
   const files = [...names.map((name) => path.join(config.dataDir, name)), config.dataLogDir];
   const owner = files.map((file) => statOf(file)?.uid).find((uid) => uid !== undefined && uid > 0);
   return lookUpUser(String(owner ?? 0), true);

@@ -9,18 +9,13 @@ import path from 'node:path';
 import process from 'node:process';
 import { readFlashDevice } from '../../../firmware-host/signals/flash-device.ts';
 import { estimateWear } from '../../../firmware-host/signals/flash-wear.ts';
-import {
-  isApacheLog,
-  isApacheSnapshot,
-  stripVersionDirectory,
-  VERSION_DIRECTORY,
-} from '../../apache/files.ts';
+import { isApacheLog, isApacheSnapshot, stripVersionDirectory } from '../../apache/files.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import { printable, printableLines } from '../../core/printable.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import type { DataDirs } from '../../log/data-dir.ts';
+import { type DataDirs, journalDirectoryOf, VERSION_DIRECTORY } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
-import { journalDirectoryOf, NotPicketDataError } from '../../offline/picket-data.ts';
+import { NotPicketDataError } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { warn } from '../common/report.ts';
@@ -150,7 +145,7 @@ function resolveDirectories(dataDir: string, { logDir }: LogOptions): DataDirs {
   if (fs.existsSync(journal)) return directories;
   refuseApacheDirectory(dataDir);
   const parent = path.dirname(path.resolve(dataDir));
-  const parentJournal = journalDirectoryOf({ dataDir: parent, dataLogDir: parent });
+  const parentJournal = journalDirectoryOf({ dataLogDir: parent });
   if (logDir === undefined && fs.existsSync(parentJournal)) {
     throw new NotPicketDataError(
       `${dataDir} is not a dataDir`,

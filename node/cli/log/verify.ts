@@ -3,6 +3,7 @@
  * (intact), torn or damaged. Torn means that a crash interrupted a write. That write was never
  * acknowledged, and the server discards it automatically.
  */
+
 import path from 'node:path';
 import { ApacheDataDamagedError, NotApacheDataError } from '../../apache/errors.ts';
 import { isApacheLog, isApacheSnapshot } from '../../apache/files.ts';
@@ -31,14 +32,10 @@ import {
   type Seal,
   scanSegment,
 } from '../../log/journal/segment-reader.ts';
+import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
 import { verifySnapshot } from '../../log/snapshots/snapshot-reader.ts';
-import {
-  journalDirectoryOf,
-  type PicketDirectories,
-  snapshotDirectoryOf,
-} from '../../offline/picket-data.ts';
 import type { DumpFields } from './fields.ts';
 
 export type FileState = 'whole' | 'torn' | 'damaged';
@@ -58,7 +55,7 @@ export interface DataReport {
 
 const disk = new OsDisk();
 
-export function verifyData(directories: PicketDirectories): DataReport {
+export function verifyData(directories: DataDirs): DataReport {
   const journal = journalDirectoryOf(directories);
   const snapshots = snapshotDirectoryOf(directories);
   const seals = readSeals(journal);

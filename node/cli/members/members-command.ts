@@ -4,6 +4,7 @@
  * servers store them. After a dynamic reconfiguration, the command shows or clears the member list
  * in the journal instead.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -14,10 +15,11 @@ import { findServer } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { formatVoters, type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
 import { VotersFileError } from '../../log/errors.ts';
+import { VOTERS_FILE_NAME } from '../../log/layout.ts';
 import { lockDirectory } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
-import { readVoters, VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
+import { readVoters } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { boardAccessOf } from '../connection/board-access.ts';

@@ -14,11 +14,10 @@ import { parseConfigVersion } from '../../core/zab/voter-list.ts';
 import { epochOf, makeZxid } from '../../core/zxid.ts';
 import { openDataDirs } from '../../log/data-dir.ts';
 import { recoverJournal } from '../../log/journal/recovery.ts';
+import { journalDirectoryOf, snapshotDirectoryOf, VOTERS_FILE_NAME } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
-import { journalDirectoryOf, snapshotDirectoryOf } from '../../offline/picket-data.ts';
 import { predictStart } from '../../offline/start-prediction.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
-import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 
 export interface MembersReport {
   /** False while the server lines of zoo.cfg are in force. */

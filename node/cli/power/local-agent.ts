@@ -1,11 +1,11 @@
 /** Sends a command to the local host agent and relays its progress until it completes. */
+
 import net from 'node:net';
 import path from 'node:path';
 import {
   decodePowerMessage,
   forwardProgress,
   HEARTBEAT_TIMEOUT_MS,
-  POWER_SOCKET,
   type PowerCommand,
   type PowerOutcome,
   type ReportProgress,
@@ -13,6 +13,7 @@ import {
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { POWER_SOCKET } from '../../log/layout.ts';
 import { LocalLink, localAddress } from '../../net/local/local-link.ts';
 import { PermissionDeniedError } from './own-config.ts';
 

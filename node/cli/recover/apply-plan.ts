@@ -15,23 +15,29 @@ import type { JournalRecord } from '../../core/zab/journal-record.ts';
 import { isReconfiguration } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { parseConfigVersion } from '../../core/zab/voter-list.ts';
-import { RECOVERY_PLAN_NAME, STAGING_NAME } from '../../log/data-dir.ts';
 import { StorageError } from '../../log/errors.ts';
 import { recoverJournal } from '../../log/journal/recovery.ts';
-import { OsDisk } from '../../log/os-disk.ts';
-import { journalDirectoryOf, snapshotDirectoryOf } from '../../offline/picket-data.ts';
-import { BOOTSTRAP_MARKER } from '../../replica/bootstrap-marker.ts';
 import {
+  BOOTSTRAP_MARKER,
   ENSEMBLE_FILE_NAME,
+  JOURNAL_NAME,
+  journalDirectoryOf,
+  RECOVERY_PLAN_NAME,
+  SNAPSHOTS_NAME,
+  STAGING_NAME,
+  SUPERSEDED_FILE_NAME,
+  snapshotDirectoryOf,
+  VOTERS_FILE_NAME,
+} from '../../log/layout.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { findUnusedName, listDataFiles, setAside } from '../../offline/set-aside.ts';
+import {
   formatEnsembleFile,
   readJournalId,
   readOrigin,
   writeJournalId,
 } from '../../replica/ensemble-file.ts';
 import { writeStateFileSync } from '../../replica/state-file.ts';
-import { SUPERSEDED_FILE_NAME } from '../../replica/superseded-file.ts';
-import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
-import { findUnusedName, listDataFiles, setAside } from '../storage/set-aside-command.ts';
 import type { RecoveryPlan } from './decision.ts';
 import { closeOpenSessions } from './open-sessions.ts';
 
@@ -67,8 +73,8 @@ export function copyData(config: PeerConfig): string {
   const inFolder = (directory: string, folder: string): { file: string; name: string }[] =>
     listDataFiles(directory).map((file) => ({ file, name: `${folder}/${path.basename(file)}` }));
   const copies = [
-    ...inFolder(journalDirectoryOf(config), 'journal'),
-    ...inFolder(snapshotDirectoryOf(config), 'snapshots'),
+    ...inFolder(journalDirectoryOf(config), JOURNAL_NAME),
+    ...inFolder(snapshotDirectoryOf(config), SNAPSHOTS_NAME),
     ...[ENSEMBLE_FILE_NAME, VOTERS_FILE_NAME].map((name) => ({
       file: path.join(dataDir, name),
       name,
@@ -86,7 +92,7 @@ export function copyData(config: PeerConfig): string {
   }
   const target = path.resolve(dataDir, findUnusedName([dataDir]));
   try {
-    const folders = ['.', 'journal', 'snapshots'].map((name) => path.join(staging, name));
+    const folders = ['.', JOURNAL_NAME, SNAPSHOTS_NAME].map((name) => path.join(staging, name));
     for (const folder of folders) disk.makeDirectorySync(folder);
     for (const { file, name } of copies) {
       fs.copyFileSync(file, path.join(staging, name));

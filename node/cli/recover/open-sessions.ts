@@ -2,24 +2,22 @@
  * Ends the sessions of a history that may lack acknowledged writes. A client whose lock was among
  * those writes would otherwise resume its session, and believe that it still holds the lock.
  */
+
 import { OpCode } from '../../core/request/op-code.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
 import { makeZxid } from '../../core/zxid.ts';
 import { encodeTxn } from '../../jute/txns.ts';
 import { JuteWriter } from '../../jute/writer.ts';
+import { type DataDirs, snapshotDirectoryOf } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
-import {
-  type PicketDirectories,
-  readHistory,
-  snapshotDirectoryOf,
-} from '../../offline/picket-data.ts';
+import { readHistory } from '../../offline/picket-data.ts';
 import { RecoveredTree } from '../../replica/recovered-tree.ts';
 
 /**
  * Returns the records to append; after an interruption, only the remaining ones. No leader ever has
  * the recovery's `epoch`, so their zxids are unique. The first leader commits them.
  */
-export function closeOpenSessions(directories: PicketDirectories, epoch: number): JournalRecord[] {
+export function closeOpenSessions(directories: DataDirs, epoch: number): JournalRecord[] {
   const recovered = new RecoveredTree(new OsDisk(), snapshotDirectoryOf(directories));
   const history = readHistory(directories, recovered);
   if (history === null) return [];

@@ -2,6 +2,7 @@
  * Locates a ZooKeeper server's data from its zoo.cfg or from directories on the command line, and
  * suggests other locations when files are missing.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheDataMissingError } from '../../apache/errors.ts';
@@ -10,10 +11,10 @@ import {
   isApacheSnapshot,
   listOrEmpty,
   stripVersionDirectory,
-  VERSION_DIRECTORY,
 } from '../../apache/files.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { Zxid } from '../../core/zxid.ts';
+import { VERSION_DIRECTORY } from '../../log/layout.ts';
 import {
   type ConfiguredDirectories,
   isFile,

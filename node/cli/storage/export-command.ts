@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { isApacheLog, VERSION_DIRECTORY } from '../../apache/files.ts';
+import { isApacheLog } from '../../apache/files.ts';
 import { readApacheSnapshot } from '../../apache/snapshot-file.ts';
 import { writeApacheSnapshot } from '../../apache/write-snapshot.ts';
 import { memberLines } from '../../config/members-in-force.ts';
@@ -15,6 +15,7 @@ import { ownerKind } from '../../core/tree/owner.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { epochOf, formatZxid } from '../../core/zxid.ts';
 import type { JournalHistory } from '../../log/journal/journal-reader.ts';
+import { MY_ID_FILE_NAME, VERSION_DIRECTORY } from '../../log/layout.ts';
 import { makePrivateDirectory, writePrivateFile } from '../../log/private-files.ts';
 import { resolvePicketDirectories } from '../../offline/config-directories.ts';
 import { readPicketData } from '../../offline/picket-data.ts';
@@ -41,7 +42,7 @@ export function runExport(source: string, options: ExportOptions): Promise<numbe
     refuseOldLog(dataLogDir);
     const currentEpoch = Math.max(history.currentEpoch, epochOf(tree.lastZxid));
     const epochs = { currentEpoch, acceptedEpoch: Math.max(history.promisedEpoch, currentEpoch) };
-    const idFile = path.join(target, 'myid');
+    const idFile = path.join(target, MY_ID_FILE_NAME);
     const paths = [path.join(target, VERSION_DIRECTORY)];
     if (!fs.existsSync(idFile)) paths.unshift(idFile);
     const members = findMembers(history, tree);
@@ -53,7 +54,7 @@ export function runExport(source: string, options: ExportOptions): Promise<numbe
       if (members !== null)
         fs.writeFileSync(path.join(directory, members.name), members.text, { flush: true });
       await writeDataDirectory(path.join(directory, VERSION_DIRECTORY), tree, epochs, progress);
-      fs.writeFileSync(path.join(directory, 'myid'), `${history.sid}\n`, { flush: true });
+      fs.writeFileSync(path.join(directory, MY_ID_FILE_NAME), `${history.sid}\n`, { flush: true });
     });
     const format = options.json ? formatJson : formatReport;
     process.stdout.write(`${format(tree, currentEpoch, target, dynamicFile)}\n`);

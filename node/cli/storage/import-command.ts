@@ -18,12 +18,12 @@ import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { isReconfiguration } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { formatZxid } from '../../core/zxid.ts';
+import { type DataDirs, MY_ID_FILE_NAME } from '../../log/layout.ts';
 import {
   isFile,
   listsServers,
   resolvePicketDirectories,
 } from '../../offline/config-directories.ts';
-import type { PicketDirectories } from '../../offline/picket-data.ts';
 import { writePicketData } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -95,7 +95,7 @@ async function restore(
 }
 
 /** Without --to, uses the directories in the source zoo.cfg, so that Picket can reuse that file. */
-function resolveTarget(location: string, options: ImportOptions): PicketDirectories {
+function resolveTarget(location: string, options: ImportOptions): DataDirs {
   const { to, toLogDir, logDir } = options;
   if (to !== undefined) return resolvePicketDirectories(to, toLogDir);
   const source = resolveApacheSource(location, logDir);
@@ -108,7 +108,7 @@ function resolveSid(
   requestedSid: number | undefined,
   defaultSid: number | null,
 ): number | string {
-  const file = path.join(dataDir, 'myid');
+  const file = path.join(dataDir, MY_ID_FILE_NAME);
   const sid = readMyId(file, readTextIfExists) ?? requestedSid ?? defaultSid;
   if (sid === null)
     return `${file} is missing: pass --sid N, where server.N is this board's line in zoo.cfg`;
@@ -130,7 +130,7 @@ const BACKUP_NEXT_STEPS = [
 
 function formatReport(
   restored: RestoredTree,
-  { dataDir, dataLogDir }: PicketDirectories,
+  { dataDir, dataLogDir }: DataDirs,
   sid: number,
   isBackup: boolean,
 ): string {

@@ -45,5 +45,3 @@ function describeStart({ mode }: PeerConfig, start: StartDecision): string {
     ? 'This server is the only voter, so it starts a new ensemble with an empty tree.'
     : 'Start the server. It copies the tree from the leader of its ensemble.';
 }
-
-export { findUnusedName, listDataFiles, setAside } from '../../offline/set-aside.ts';

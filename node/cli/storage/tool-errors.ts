@@ -9,6 +9,7 @@ import { errorCode } from '../../core/system-error.ts';
 import { explainDiskError, LOCKED_REMEDY, StorageError } from '../../log/errors.ts';
 import { NotPicketDataError } from '../../offline/picket-data.ts';
 import { TargetExistsError } from '../../offline/staging.ts';
+import { SplitOffError } from '../../offline/start-prediction.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -45,7 +46,7 @@ function toolExitCode(error: Error): number {
     error instanceof NotApacheDataError ||
     error instanceof NotPicketDataError ||
     error instanceof TargetExistsError;
-  if (isWrongPath) return ExitCode.invalidInvocation;
+  if (isWrongPath || error instanceof SplitOffError) return ExitCode.invalidInvocation;
   const code = exitCodeOf(error);
   return code === ExitCode.unexpected ? ExitCode.dataDir : code;
 }

@@ -13,6 +13,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import { DataDirLockedError, explainDirectoryError, explainDiskError } from '../errors.ts';
+import { KERNEL_LOCK_NAME, LOCK_NAME } from '../layout.ts';
 import { createPrivateFile, PRIVATE_FILE_MODE } from '../private-files.ts';
 import {
   heartbeatTimeoutMs,
@@ -31,16 +32,7 @@ import {
   isInRootPidNamespace,
   parseLockOwner,
 } from './lock-owner.ts';
-import {
-  findOldLockOwner,
-  LOCK_NAME,
-  readOldLock,
-  removeOldLock,
-  writeOldLock,
-} from './old-lock.ts';
-
-export { LOCK_NAME };
-export const KERNEL_LOCK_NAME = 'picket.flock';
+import { findOldLockOwner, readOldLock, removeOldLock, writeOldLock } from './old-lock.ts';
 
 /** Retry this long: tools take the lock briefly, and a stopping server may still hold it. */
 const LOCK_TIMEOUT_MS = 2000;
@@ -257,3 +249,5 @@ function formatFallbackWarning(fallbackReasons: readonly string[], beatMs: numbe
     `next start may wait for ${heartbeatTimeoutMs(beatMs) / 1000} s`
   );
 }
+
+export { KERNEL_LOCK_NAME, LOCK_NAME };

@@ -12,6 +12,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import { DataDirLockedError, explainDiskError, LockNotAFileError } from '../errors.ts';
+import { LOCK_NAME } from '../layout.ts';
 import { writePrivateFile } from '../private-files.ts';
 import {
   findProcess,
@@ -20,8 +21,6 @@ import {
   type Owner,
   parseLockOwner,
 } from './lock-owner.ts';
-
-export const LOCK_NAME = 'picket.lock';
 
 /** The file's contents, or null if it does not exist. */
 export function readOldLock(directory: string): string | null {

@@ -2,15 +2,16 @@
  * A `LocalServer` for a real server: it sends messages over the server's socket and stops it with
  * signals.
  */
+
 import net from 'node:net';
 import process from 'node:process';
 import type { LocalServer } from '../../../firmware-host/host/component.ts';
+import { SERVER_SOCKET } from '../../../node/log/layout.ts';
 import {
   type BoardInfoMessage,
   decodeServerMessage,
   encodeHostMessage,
   type ReadingsMessage,
-  SERVER_SOCKET,
   type ServerStateMessage,
 } from '../../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../../node/net/local/local-link.ts';

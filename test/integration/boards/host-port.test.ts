@@ -1,16 +1,17 @@
 /**
  * The messages that a real server sends to its host agent over the socket in its data directory.
  */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { SERVER_SOCKET } from '../../../node/log/layout.ts';
 import {
   decodeServerMessage,
   encodeHostMessage,
-  SERVER_SOCKET,
   type ServerMessage,
   type ServerStateMessage,
 } from '../../../node/net/local/host-messages.ts';

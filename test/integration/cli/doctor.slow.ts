@@ -12,8 +12,8 @@ import { after, before, describe, it } from 'node:test';
 import { encodeHistory } from '../../../node/admin/events/event-format.ts';
 import type { DoctorReport } from '../../../node/cli/doctor/examination.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
+import { HISTORY_FILE_NAME } from '../../../node/log/layout.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
-import { HISTORY_FILE_NAME } from '../../../node/server/fault-history.ts';
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import {

@@ -6,10 +6,10 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { listDataFiles } from '../../../node/cli/storage/set-aside-command.ts';
 import { inspectDataDirs } from '../../../node/log/data-dir.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
 import { readPicketData } from '../../../node/offline/picket-data.ts';
+import { listDataFiles } from '../../../node/offline/set-aside.ts';
 import { readJournalId } from '../../../node/replica/ensemble-file.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import {

@@ -1,4 +1,5 @@
 /** `picket backup` and `picket restore` on a real ensemble. The cases build on each other. */
+
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,7 +9,7 @@ import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import { SERVER_SOCKET } from '../../../node/net/local/host-messages.ts';
+import { SERVER_SOCKET } from '../../../node/log/layout.ts';
 import { LocalLink } from '../../../node/net/local/local-link.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import {

@@ -1,4 +1,5 @@
 /** Writing a tree as Picket data and reading it back, including failures and interruptions. */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -8,7 +9,8 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { recordOf } from '../../../node/core/tree/table/znode.ts';
 import { openDataDirs } from '../../../node/log/data-dir.ts';
 import { DataDirLockedError } from '../../../node/log/errors.ts';
-import { KERNEL_LOCK_NAME, lockDirectory } from '../../../node/log/lock/lock-file.ts';
+import { KERNEL_LOCK_NAME } from '../../../node/log/layout.ts';
+import { lockDirectory } from '../../../node/log/lock/lock-file.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
 import { readPicketData } from '../../../node/offline/picket-data.ts';
 import { TargetExistsError } from '../../../node/offline/staging.ts';

@@ -1,11 +1,13 @@
 /** When the host agent restarts its server, with real processes that exit in various ways. */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { ServerLauncher } from '../../../firmware-host/host/server-launcher.ts';
-import { KERNEL_LOCK_NAME, lockDirectory } from '../../../node/log/lock/lock-file.ts';
+import { KERNEL_LOCK_NAME } from '../../../node/log/layout.ts';
+import { lockDirectory } from '../../../node/log/lock/lock-file.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';

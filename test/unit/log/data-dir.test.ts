@@ -13,7 +13,7 @@ import {
   JournalMissingError,
 } from '../../../node/log/errors.ts';
 import { recoverJournal } from '../../../node/log/journal/recovery.ts';
-import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/log/lock/lock-file.ts';
+import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/log/layout.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
 import { exitCodeOf } from '../../../node/runtime/halt.ts';
 

@@ -1,4 +1,5 @@
 /** Directory locking with real processes, in separate pid namespaces where available. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -6,13 +7,8 @@ import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it, mock } from 'node:test';
 import { DataDirLockedError } from '../../../node/log/errors.ts';
-import {
-  KERNEL_LOCK_NAME,
-  LOCK_NAME,
-  type LockOptions,
-  lockDirectory,
-  lockOwner,
-} from '../../../node/log/lock/lock-file.ts';
+import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/log/layout.ts';
+import { type LockOptions, lockDirectory, lockOwner } from '../../../node/log/lock/lock-file.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 
 const MODULE = new URL('../../../node/log/lock/lock-file.js', import.meta.url).href;

@@ -1,9 +1,11 @@
 /** One local board: its files and its server process. */
+
 import type { ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
+import { MY_ID_FILE_NAME } from '../../../log/layout.ts';
 import type { NetAddress } from '../../../net/sockets.ts';
 import {
   type Board,
@@ -93,7 +95,7 @@ export class LocalBoard implements Board {
     makeSensors(this.files.sensors);
     fs.writeFileSync(this.files.log, '');
     fs.mkdirSync(this.dataDir, { recursive: true });
-    fs.writeFileSync(path.join(this.dataDir, 'myid'), `${this.sid}\n`);
+    fs.writeFileSync(path.join(this.dataDir, MY_ID_FILE_NAME), `${this.sid}\n`);
     await this.localEnv.hardware.cards?.flush(this.sid);
   }
 

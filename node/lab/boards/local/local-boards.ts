@@ -2,12 +2,14 @@
  * Injects and undoes faults on local boards (plain processes or virtual boards). A board's state is
  * derived from all active faults, so undoing one fault leaves the others in effect.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { formatHostPort } from '../../../client/connect-string.ts';
 import { errorCode } from '../../../core/system-error.ts';
 import { readJournal } from '../../../log/journal/journal-reader.ts';
+import { JOURNAL_NAME, snapshotDirectoryOf } from '../../../log/layout.ts';
 import { OsDisk } from '../../../log/os-disk.ts';
 import {
   type BoardKind,
@@ -256,8 +258,8 @@ function readBoardJournal({ sid, name, dataDir, program }: LocalBoard): ValueOrR
   try {
     const reading = readJournal({
       disk: new OsDisk(),
-      directory: path.join(dataDir, 'journal'),
-      snapshotDirectory: path.join(dataDir, 'snapshots'),
+      directory: path.join(dataDir, JOURNAL_NAME),
+      snapshotDirectory: snapshotDirectoryOf({ dataDir }),
       sid,
     });
     if (reading === null) return { reason: `${name} has no journal` };

@@ -2,9 +2,11 @@
  * Tracks when each incarnation (one run of a server process) ended, and checks the host agents'
  * dying gasps against that. Servers report their incarnation id on their host agent socket.
  */
+
 import assert from 'node:assert/strict';
 import net from 'node:net';
-import { decodeServerMessage, SERVER_SOCKET } from '../../../../node/net/local/host-messages.ts';
+import { SERVER_SOCKET } from '../../../../node/log/layout.ts';
+import { decodeServerMessage } from '../../../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../../../node/net/local/local-link.ts';
 import type { SupervisedBoard, SupervisedBoards } from './boards.ts';
 
