@@ -16,6 +16,9 @@ export type ReadDone = (error: Error | null, bytes: Uint8Array | null) => void;
  */
 export type OpenMode = 'create' | 'update' | 'durable' | 'read';
 
+/** For a new file that is not server data: its mode before the umask, or an exact mode and owner. */
+export type Permissions = number | Readonly<Record<'mode' | 'uid' | 'gid', number>>;
+
 export interface DiskFile {
   readonly path: string;
   /** Writes the buffers consecutively from `offset`. A partial write is an error. */
@@ -41,7 +44,7 @@ export interface Disk {
   readFileSync(path: string): Uint8Array;
   /** Durably creates the directory and its parents. */
   makeDirectorySync(directory: string): void;
-  openSync(path: string, mode: OpenMode): DiskFile;
+  openSync(path: string, mode: OpenMode, permissions?: Permissions): DiskFile;
   /** Replaces `to` if it exists. Like `remove`, it is durable only after a directory sync. */
   renameSync(from: string, to: string): void;
   removeSync(path: string): void;

@@ -5,7 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { deflateRaw } from 'node:zlib';
 import { errorCode } from '../core/system-error.ts';
-import type { Disk, DiskFile, Done, FileDone, OpenMode, ReadDone } from './disk.ts';
+import type { Disk, DiskFile, Done, FileDone, OpenMode, Permissions, ReadDone } from './disk.ts';
 import {
   createPrivateFile,
   findOwnerToInherit,
@@ -67,8 +67,9 @@ export class OsDisk implements Disk {
     }
   }
 
-  openSync(file: string, mode: OpenMode): DiskFile {
-    const fd = mode === 'create' ? createPrivateFile(file) : fs.openSync(file, FLAGS[mode]);
+  openSync(file: string, mode: OpenMode, permissions?: Permissions): DiskFile {
+    const fd =
+      mode === 'create' ? createPrivateFile(file, permissions) : fs.openSync(file, FLAGS[mode]);
     return this.wrapFile(file, fd, mode);
   }
 

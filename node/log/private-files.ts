@@ -3,10 +3,12 @@
  * access. Each takes the owner and group of its directory, so that the server can use what a
  * command has written under sudo.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { listAncestors } from './denied-access.ts';
+import type { Permissions } from './disk.ts';
 
 export const PRIVATE_FILE_MODE = 0o640;
 const PRIVATE_DIRECTORY_MODE = 0o750;
@@ -30,10 +32,21 @@ export function privateMode(entry: string, base = PRIVATE_FILE_MODE): number {
 }
 
 /** Returns a descriptor for reading and writing. The file must not exist. */
-export function createPrivateFile(file: string): number {
-  const fd = fs.openSync(file, 'wx+', privateMode(file));
-  inheritOwner(fd, path.dirname(file));
-  return fd;
+export function createPrivateFile(file: string, permissions?: Permissions): number {
+  if (typeof permissions !== 'object') {
+    const fd = fs.openSync(file, 'wx+', permissions ?? privateMode(file));
+    if (permissions === undefined) inheritOwner(fd, path.dirname(file));
+    return fd;
+  }
+  const fd = fs.openSync(file, 'wx+', 0o600);
+  try {
+    fs.fchownSync(fd, permissions.uid, permissions.gid);
+    fs.fchmodSync(fd, permissions.mode);
+    return fd;
+  } catch (error) {
+    fs.closeSync(fd);
+    throw error;
+  }
 }
 
 /** The file must not exist. */

@@ -1,6 +1,6 @@
 /** Atomically replaces a small file: after power loss, either the old or the new version exists. */
 import path from 'node:path';
-import type { Done } from './disk.ts';
+import type { Disk, Done, Permissions } from './disk.ts';
 import { type CallbackDisk, TEMPORARY_SUFFIX } from './journal/segment-pool.ts';
 
 /**
@@ -35,4 +35,40 @@ export function replaceFile(
     };
     nextStep(null);
   });
+}
+
+export interface ReplaceOptions {
+  readonly permissions?: Permissions;
+  /** A path beside the target. A file there is deleted. */
+  readonly temporary?: string;
+  /** Called instead of the rename. */
+  readonly publish?: (temporary: string, target: string) => void;
+}
+
+/** Blocks until the file is durable. A symlink at `target` is replaced, not followed. */
+export function replaceFileSync(
+  disk: Disk,
+  target: string,
+  text: string,
+  { permissions, temporary = `${target}${TEMPORARY_SUFFIX}`, publish }: ReplaceOptions = {},
+): void {
+  removeIfExists(disk, temporary);
+  try {
+    const file = disk.openSync(temporary, 'create', permissions);
+    try {
+      file.writeSync([new TextEncoder().encode(text)], 0);
+      file.syncSync();
+    } finally {
+      file.closeSync();
+    }
+    if (publish === undefined) disk.renameSync(temporary, target);
+    else publish(temporary, target);
+  } finally {
+    removeIfExists(disk, temporary);
+  }
+  disk.syncDirectorySync(path.dirname(target));
+}
+
+export function removeIfExists(disk: Disk, file: string): void {
+  if (disk.listSync(path.dirname(file)).includes(path.basename(file))) disk.removeSync(file);
 }

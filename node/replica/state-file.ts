@@ -2,10 +2,11 @@
  * A small text file in dataDir that is replaced atomically, such as `ensemble`. Lines that
  * start with # are comments. If several writes are queued, only the last one is performed.
  */
+
 import path from 'node:path';
 import type { Disk } from '../log/disk.ts';
 import { TEMPORARY_SUFFIX } from '../log/journal/segment-pool.ts';
-import { replaceFile } from '../log/replace-file.ts';
+import { removeIfExists, replaceFile, replaceFileSync } from '../log/replace-file.ts';
 
 /** Returns the lines without comments, or null if the file does not exist. */
 export function readStateLines(disk: Disk, dataDir: string, name: string): string[] | null {
@@ -21,17 +22,7 @@ export function fieldOf(lines: readonly string[], key: string): string {
 
 /** Replaces a file atomically and durably. It blocks, so a serving server uses `StateFile`. */
 export function writeStateFileSync(disk: Disk, dataDir: string, name: string, text: string): void {
-  const temporary = path.join(dataDir, `${name}${TEMPORARY_SUFFIX}`);
-  if (disk.listSync(dataDir).includes(path.basename(temporary))) disk.removeSync(temporary);
-  const file = disk.openSync(temporary, 'create');
-  try {
-    file.writeSync([new TextEncoder().encode(text)], 0);
-    file.syncSync();
-  } finally {
-    file.closeSync();
-  }
-  disk.renameSync(temporary, path.join(dataDir, name));
-  disk.syncDirectorySync(dataDir);
+  replaceFileSync(disk, path.join(dataDir, name), text);
 }
 
 export class StateFile {
@@ -55,9 +46,7 @@ export class StateFile {
     this.onStored = onStored;
     this.onFailed = onFailed;
     disk.makeDirectorySync(path.dirname(file));
-    const temporary = `${file}${TEMPORARY_SUFFIX}`;
-    if (disk.listSync(path.dirname(file)).includes(path.basename(temporary)))
-      disk.removeSync(temporary);
+    removeIfExists(disk, `${file}${TEMPORARY_SUFFIX}`);
   }
 
   /** `token` identifies this write. It is passed to `onStored` once the text is on disk. */

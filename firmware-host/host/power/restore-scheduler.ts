@@ -10,8 +10,10 @@ import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
+import { fieldsOf, isInteger } from '../../../node/formats/json.ts';
 import { POWER_FILE_NAME } from '../../../node/log/layout.ts';
-import { writePrivateFile } from '../../../node/log/private-files.ts';
+import { OsDisk } from '../../../node/log/os-disk.ts';
+import { replaceFileSync } from '../../../node/log/replace-file.ts';
 
 export interface RestoreSchedulerOptions {
   /** The server's dataDir. */
@@ -133,23 +135,13 @@ export class RestoreScheduler {
   /** Replaces the file atomically, even if this board loses power. */
   private write(periods: readonly OffPeriod[]): void {
     const file = path.join(this.options.directory, POWER_FILE_NAME);
-    fs.rmSync(`${file}.tmp`, { force: true });
-    writePrivateFile(`${file}.tmp`, JSON.stringify(periods));
-    fs.renameSync(`${file}.tmp`, file);
-    const directory = fs.openSync(this.options.directory, 'r');
-    try {
-      fs.fsyncSync(directory);
-    } finally {
-      fs.closeSync(directory);
-    }
+    replaceFileSync(new OsDisk(), file, JSON.stringify(periods));
   }
 }
 
 function parseOffPeriod(item: unknown): OffPeriod[] {
-  if (typeof item !== 'object' || item === null) return [];
-  const { sid, sinceMs, forMs, hasTimer }: Partial<Record<keyof OffPeriod, unknown>> = item;
-  if (typeof sid !== 'number' || typeof sinceMs !== 'number' || typeof forMs !== 'number')
+  const { sid, sinceMs, forMs, hasTimer } = fieldsOf(item);
+  if (!isInteger(sid, 0, SID_MAX) || typeof sinceMs !== 'number' || typeof forMs !== 'number')
     return [];
-  if (!Number.isInteger(sid) || sid < 0 || sid > SID_MAX) return [];
   return [{ sid, sinceMs, forMs, hasTimer: hasTimer === true }];
 }

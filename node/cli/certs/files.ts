@@ -1,10 +1,12 @@
 /** The layout of a certificate directory, and durable access to its files. */
+
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import process from 'node:process';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { errorCode } from '../../core/system-error.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { replaceFileSync } from '../../log/replace-file.ts';
 import type { Role } from './issue.ts';
 
 export const BUNDLE_FILE = 'ca-bundle.pem';
@@ -70,14 +72,10 @@ export class CertsDirectory {
     fs.mkdirSync(this.root, { recursive: true });
     fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
     const temporary = path.join(folder, `.${randomBytes(8).toString('hex')}.tmp`);
-    try {
-      const mode = isPrivate ? 0o600 : 0o644;
-      fs.writeFileSync(temporary, text, { mode, flag: 'wx', flush: true });
-      publish(temporary, target);
-    } finally {
-      fs.rmSync(temporary, { force: true });
-    }
-    for (const each of new Set([folder, this.root])) syncFolder(each);
+    const disk = new OsDisk();
+    const permissions = isPrivate ? 0o600 : 0o644;
+    replaceFileSync(disk, target, text, { permissions, temporary, publish });
+    if (isPrivate) disk.syncDirectorySync(this.root);
     this.isChanged = true;
   }
 }
@@ -100,15 +98,5 @@ export function parseKey(text: string, certificate: X509Certificate): string | u
     return key.export({ type: 'pkcs8', format: 'pem' }).toString();
   } catch {
     return undefined;
-  }
-}
-
-function syncFolder(folder: string): void {
-  if (process.platform === 'win32') return;
-  const fd = fs.openSync(folder, 'r');
-  try {
-    fs.fsyncSync(fd);
-  } finally {
-    fs.closeSync(fd);
   }
 }

@@ -2,6 +2,7 @@
  * Puts the recovered members into zoo.cfg and its dynamicConfigFile. Lines that no longer apply
  * become comments, and all others stay as they are.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { loadConfig } from '../../config/load-config.ts';
@@ -17,6 +18,7 @@ import {
 } from '../../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { replaceFileSync } from '../../log/replace-file.ts';
 
 export interface FileEdit {
   readonly file: string;
@@ -84,21 +86,8 @@ export function isWritable({ file }: FileEdit): boolean {
 /** Replaces the file atomically and durably, and keeps its owner and mode. */
 export function writeEdit({ file, text }: FileEdit): void {
   const target = fs.realpathSync(file);
-  const { mode, uid, gid } = fs.statSync(target);
-  const temporary = `${target}.recovery`;
-  fs.rmSync(temporary, { force: true });
-  const fd = fs.openSync(temporary, 'wx', 0o600);
-  try {
-    fs.writeFileSync(fd, text);
-    fs.fchownSync(fd, uid, gid);
-    fs.fchmodSync(fd, mode);
-    fs.fsyncSync(fd);
-    fs.renameSync(temporary, target);
-  } finally {
-    fs.closeSync(fd);
-    fs.rmSync(temporary, { force: true });
-  }
-  new OsDisk().syncDirectorySync(path.dirname(target));
+  const options = { permissions: fs.statSync(target), temporary: `${target}.recovery` };
+  replaceFileSync(new OsDisk(), target, text, options);
 }
 
 export function describeEdit({ file, removedKeys, addedLines }: FileEdit): string {
