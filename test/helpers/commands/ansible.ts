@@ -2,12 +2,16 @@
  * Makes the collection in `ansible/` available to Ansible and Python under the directory layout
  * that they expect. Their state goes into the same temporary folder, never into the user's home.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { REPO_DIR } from '../servers/picket.ts';
 import { Program, run } from '../system/processes.ts';
+import { tempDir } from '../system/temp-dir.ts';
 
 export const COLLECTION_DIR = path.join(REPO_DIR, 'ansible');
+export const PYTHON = '/usr/bin/python3';
+export const PYTHON_SKIP_REASON = !fs.existsSync(PYTHON) && `there is no ${PYTHON}`;
 
 const PLAYBOOK_TIMEOUT_MS = 180_000;
 
@@ -28,6 +32,13 @@ export function linkCollection(dir: string): Readonly<Record<string, string>> {
     PYTHONPATH: dir,
     PYTHONDONTWRITEBYTECODE: '1',
   };
+}
+
+/** Runs Python `code` with `args` and the names of peer/data.py. Resolves to its output. */
+export function runWithPeerData(code: string, ...args: string[]): Promise<string> {
+  const module = 'ansible_collections.picket.cluster.plugins.module_utils.peer.data';
+  const script = `import sys; from ${module} import *; args = sys.argv[1:]; ${code}`;
+  return run(PYTHON, ['-c', script, ...args], { env: linkCollection(tempDir()) });
 }
 
 /** Runs a playbook locally, with Ansible's state in `dir`. Resolves to its output. */

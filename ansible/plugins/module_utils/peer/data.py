@@ -12,10 +12,12 @@ from . import places, system
 ASIDE = 'set-aside'
 # The files hold every znode, whatever its ACL is.
 DIRECTORY_MODE = 0o750
-# `voters` comes first, because it is what says that the peer has served.
-NAMES = ('voters', 'ensemble', 'journal', 'snapshots', 'ages', 'diverged*', 'initialize', 'myid',
-         'picket.*lock', 'picket.unfinished', 'picket-*.sock', 'picket-power.json',
-         'picket.recovery', 'fault-history', 'last-backup', 'superseded')
+# The names of node/log/layout.ts. Up to `snapshots`, the order is that of `picket set-aside`, in
+# which an interrupted move cannot let the server vote with partial data.
+NAMES = ('initialize', 'journal', 'ensemble', 'superseded', 'voters', 'diverged*', 'snapshots',
+         'picket.recovery', 'picket.unfinished', 'myid', 'picket.lock', 'picket.flock',
+         'picket-peer.sock', 'picket-power.sock', 'picket-power.json', 'fault-history',
+         'last-backup')
 
 
 @dataclass(frozen=True)
@@ -67,17 +69,26 @@ class Data:
             system.run('chown', '--recursive', '--no-dereference', owner, str(entry))
         system.flush(*self.directories)
 
-    def set_aside(self) -> None:
-        """Afterwards the peer would start as one with a new card, and nothing is deleted."""
-        asides = {Path(each): unused(Path(each, ASIDE)) for each in self.directories}
+    def set_aside(self, keeps_links: bool = True) -> None:
+        """Like `picket set-aside`, but also moves `myid` and the other files of the server."""
+        self._require_journal()
+        entries: list[Path] = []
         for entry in self.entries():
-            aside, owner = asides[entry.parent], entry.parent.stat()
+            # A link or mount point stays, so that new data is written to the same disk.
+            is_elsewhere = (entry.is_symlink() or entry.is_mount()) and not entry.is_file()
+            entries += _data_files(entry) if keeps_links and is_elsewhere else [entry]
+        names = (f'{ASIDE}.{number}' for number in itertools.count(1))
+        name = next(it for it in names
+                    if not any(os.path.lexists(entry.parent / it) for entry in entries))
+        for entry in entries:
+            aside, owner = entry.parent / name, entry.parent.stat()
             durable.make_directory(aside, DIRECTORY_MODE)
             os.chown(aside, owner.st_uid, owner.st_gid)
             durable.move(entry, aside / entry.name)
 
     def copy_to(self, target: 'Data') -> None:
-        target.set_aside()
+        # A link may lead to the source, and `give_to_peer` does not follow links.
+        target.set_aside(keeps_links=False)
         for entry in self.entries():
             directory = target.log_dir if entry.name == 'journal' else target.data_dir
             durable.make_directory(directory, DIRECTORY_MODE)
@@ -88,6 +99,23 @@ class Data:
     def delete(self) -> None:
         for entry in self.entries((*NAMES, f'{ASIDE}.*')):
             durable.remove(entry)
+
+    def _require_journal(self) -> None:
+        """A journal on an unmounted disk would reappear later, without its ensemble id."""
+        journal, snapshots = Path(self.log_dir, 'journal'), Path(self.data_dir, 'snapshots')
+        parent = journal if os.path.lexists(journal) else journal.parent
+        was_interrupted = any(parent.glob(f'{ASIDE}.*')) or self.entries(('picket.unfinished',))
+        if _data_files(snapshots) and not _data_files(journal) and not was_interrupted:
+            raise system.Failure(
+                f'{journal} contains no journal, but {snapshots} exists. Mount the disk of the '
+                f'journal. Only if the journal is permanently lost, move {snapshots} away.'
+            )
+
+
+def _data_files(folder: Path) -> list[Path]:
+    """Oldest first: the server refuses a journal that lacks its beginning, but not its end."""
+    files = (it for it in folder.glob('*') if it.is_file() and not it.is_symlink())
+    return sorted(it for it in files if not it.name.startswith('picket.'))
 
 
 def unused(path: Path) -> Path:
