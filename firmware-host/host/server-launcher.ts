@@ -5,11 +5,11 @@
  */
 
 import { spawn } from 'node:child_process';
-import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
+import { statOf } from '../../node/formats/optional-files.ts';
 import { KERNEL_LOCK_NAME } from '../../node/log/layout.ts';
 import { lockOwner } from '../../node/log/lock/lock-file.ts';
 import { WatchedProcess } from './watched-process.ts';
@@ -182,10 +182,6 @@ export class ServerLauncher {
 
   /** A server that was killed or had to halt leaves the lock file non-empty. */
   private hasExitedCleanly(): boolean {
-    try {
-      return fs.statSync(path.join(this.options.directory, KERNEL_LOCK_NAME)).size === 0;
-    } catch {
-      return false;
-    }
+    return statOf(path.join(this.options.directory, KERNEL_LOCK_NAME))?.size === 0;
   }
 }

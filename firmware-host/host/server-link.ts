@@ -2,7 +2,6 @@
  * The host agent's end of the link to the local server. It reconnects indefinitely and resends the
  * latest sensor readings and hardware description (`facts`) on each new connection.
  */
-
 import net from 'node:net';
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';

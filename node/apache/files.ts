@@ -117,15 +117,6 @@ function listMatchingFiles(directory: string, pattern: RegExp): ApacheFile[] {
   return files.sort((a, b) => a.zxid - b.zxid);
 }
 
-/** Returns an empty list if the directory is missing or unreadable. */
-export function listOrEmpty(directory: string): string[] {
-  try {
-    return fs.readdirSync(directory);
-  } catch {
-    return [];
-  }
-}
-
 function listFiles(directory: string): string[] {
   try {
     return fs.readdirSync(directory);

@@ -4,7 +4,8 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { type ApacheFiles, listOrEmpty } from './files.ts';
+import { listOrEmpty } from '../formats/optional-files.ts';
+import type { ApacheFiles } from './files.ts';
 
 /** The pid of a process that has a log open for writing, or null if this user can see none. */
 export function findWriterPid({ logs }: ApacheFiles): number | null {

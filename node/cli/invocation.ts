@@ -7,6 +7,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
+import { realPath } from '../formats/optional-files.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
 import { PACKAGE_DIR } from './package-files.ts';
 
@@ -67,13 +68,5 @@ function findNpmFolder(directory: string): string {
       fs.existsSync(path.join(folder, it)),
     );
     if (isFound || folder === path.dirname(folder)) return folder;
-  }
-}
-
-function realPath(file: string): string | undefined {
-  try {
-    return fs.realpathSync(file);
-  } catch {
-    return undefined;
   }
 }

@@ -1,8 +1,8 @@
 /** The memory available to this process: the minimum of RAM, cgroup limits and address space. */
-import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
+import { readOrEmpty } from '../formats/optional-files.ts';
 
 /** Of a 32-bit process's 3 GiB of address space, 1 GiB goes to code, stacks and fragmentation. */
 const ADDRESS_SPACE_BYTES = 2 * 1024 ** 3;
@@ -41,13 +41,5 @@ function* cgroupLimits(root: string): Generator<number> {
       directory = path.join(directory, name);
       for (const file of files) yield Number(readOrEmpty(path.join(directory, file)));
     }
-  }
-}
-
-function readOrEmpty(file: string): string {
-  try {
-    return fs.readFileSync(file, 'utf8');
-  } catch {
-    return '';
   }
 }

@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { errorCode } from '../core/system-error.ts';
+import { attempt } from '../formats/optional-files.ts';
 import { shellQuote } from '../formats/shell-quote.ts';
 import { DATA_FOLDERS, JOURNAL_NAME, SNAPSHOTS_NAME } from './layout.ts';
 
@@ -108,11 +109,7 @@ function isOwnedByOtherUser(file: string): boolean {
 }
 
 function listEntries(directory: string): fs.Dirent[] {
-  try {
-    return fs.readdirSync(directory, { withFileTypes: true });
-  } catch {
-    return [];
-  }
+  return attempt(() => fs.readdirSync(directory, { withFileTypes: true })) ?? [];
 }
 
 function describeUser(): string {

@@ -3,7 +3,6 @@
  * access. Each takes the owner and group of its directory, so that the server can use what a
  * command has written under sudo.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';

@@ -1,5 +1,4 @@
 /** Finds the data directories of a server that a power loss would erase. */
-
 import { formatVolatileStorage } from '../core/boards/board-format.ts';
 import { detectVolatileStorage } from './file-system.ts';
 import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from './layout.ts';

@@ -2,7 +2,6 @@
  * Reads the directories from a ZooKeeper or Picket zoo.cfg. All other keys are ignored, so this
  * also works on a file that a server would reject.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import { ConfigError, WHOLE_FILE_KEY } from '../config/config-error.ts';

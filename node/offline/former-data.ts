@@ -2,7 +2,6 @@
  * Finds the epochs and ensemble ids of the data that a board had before a restore or recovery. That
  * data is often damaged, so each file is read on its own, and an unreadable one is skipped.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import { isEnsembleIdText } from '../core/zab/identity.ts';

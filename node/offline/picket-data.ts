@@ -3,7 +3,6 @@
  * acknowledged transactions may not be marked as committed, so the entire history is applied, as
  * ZooKeeper does.
  */
-
 import path from 'node:path';
 import { isReconfigurable } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';

@@ -1,5 +1,4 @@
 /** Applies the server's startup decision on behalf of a command. A server may be running. */
-
 import path from 'node:path';
 import { buildQuorumVerifier } from '../config/config-text.ts';
 import { memberLines } from '../config/members-in-force.ts';

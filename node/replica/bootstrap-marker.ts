@@ -2,7 +2,6 @@
  * ZooKeeper's bootstrap marker, the file `initialize` in dataDir. It gives a vote to a server that
  * may have lost data (see core/zab/amnesia.ts).
  */
-
 import path from 'node:path';
 import type { Disk } from '../log/disk.ts';
 import { BOOTSTRAP_MARKER } from '../log/layout.ts';

@@ -9,7 +9,6 @@
  * After `picket recover`, the file also records the origin of the new id, which the other surviving
  * servers need in order to join.
  */
-
 import path from 'node:path';
 import type { Log } from '../core/log-sink.ts';
 import {

@@ -2,7 +2,6 @@
  * Decides what a server does at startup, from its stored state and its configuration. The server
  * and every command that predicts a start use this one pure function, so they cannot disagree.
  */
-
 import path from 'node:path';
 import { buildQuorumVerifier, isReconfigurable } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';

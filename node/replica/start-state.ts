@@ -1,5 +1,4 @@
 /** Reads the stored state on which the startup decision depends. It writes nothing. */
-
 import type { Disk } from '../log/disk.ts';
 import type { JournalSummary } from '../log/journal/journal-reader.ts';
 import { type DataDirs, MY_ID_FILE_NAME } from '../log/layout.ts';

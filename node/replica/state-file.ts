@@ -2,7 +2,6 @@
  * A small text file in dataDir that is replaced atomically, such as `ensemble`. Lines that
  * start with # are comments. If several writes are queued, only the last one is performed.
  */
-
 import path from 'node:path';
 import type { Disk } from '../log/disk.ts';
 import { TEMPORARY_SUFFIX } from '../log/journal/segment-pool.ts';

@@ -3,7 +3,6 @@
  * ensemble. It keeps the server from voting, so that lost boards cannot form their old quorum while
  * the survivors are unreachable. It applies only to the ensemble id that it names.
  */
-
 import { isEnsembleIdText } from '../core/zab/identity.ts';
 import type { Disk } from '../log/disk.ts';
 import { SUPERSEDED_FILE_NAME } from '../log/layout.ts';

@@ -4,7 +4,6 @@
  * the data files stay readable by earlier versions and can be copied to seed another ensemble. The
  * `voters` file has one list per line; lines that start with # are comments.
  */
-
 import path from 'node:path';
 import { parseVoterList, type VoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';

@@ -4,7 +4,6 @@
  * sensor readings that the server cannot take itself. The server also works without an agent or
  * this socket.
  */
-
 import fs from 'node:fs';
 import net from 'node:net';
 import process from 'node:process';

@@ -1,5 +1,4 @@
 /** The time of this server's last verified backup. It is kept in `last-backup` in dataDir. */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';

@@ -1,5 +1,4 @@
 /** The host agent's Unix socket for `picket power` commands. Only its owner can open it. */
-
 import fs from 'node:fs';
 import net from 'node:net';
 import type { Timers } from '../../../node/core/clock.ts';

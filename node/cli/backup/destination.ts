@@ -1,5 +1,4 @@
 /** Validates the destination of a backup, and decides how much space must stay free there. */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';

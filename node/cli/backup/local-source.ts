@@ -1,5 +1,4 @@
 /** Reads a backup from the server on this board, through the socket in its data directory. */
-
 import net from 'node:net';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';

@@ -1,5 +1,4 @@
 /** Checks that `picket restore` may replace a server's data, and replaces it. */
-
 import fs from 'node:fs';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';

@@ -1,5 +1,4 @@
 /** The layout of a certificate directory, and durable access to its files. */
-
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';

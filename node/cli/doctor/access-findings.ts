@@ -7,11 +7,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { listOrEmpty } from '../../apache/files.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { listSecretFiles } from '../../config/secret-checks.ts';
 import { errorCode } from '../../core/system-error.ts';
+import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { isOwnFolder, listAncestors } from '../../log/denied-access.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
@@ -30,7 +30,7 @@ import { isWorldReadable, listExposures } from '../check/exposures.ts';
 import { listTlsConfigs } from '../check/store-findings.ts';
 import { CommandError } from '../common/command-error.ts';
 import { type Finding, type Findings, finding } from './finding.ts';
-import { type LocalServer, nameOfUser, outputOf, type ServerUser, statOf } from './local-server.ts';
+import { type LocalServer, nameOfUser, outputOf, type ServerUser } from './local-server.ts';
 
 type AccessCheck = readonly [file: string, mode: number];
 

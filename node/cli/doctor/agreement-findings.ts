@@ -11,13 +11,14 @@ import { formatServers } from '../../core/boards/domains.ts';
 import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import { formatVoters } from '../../core/zab/voter-list.ts';
 import { srvrOf } from '../../ensemble/query-server.ts';
+import { statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { explainSplitBrain } from '../../runtime/data-advice.ts';
 import { packageVersion } from '../package-files.ts';
 import { type Findings, finding } from './finding.ts';
-import { type LocalServer, statOf } from './local-server.ts';
+import type { LocalServer } from './local-server.ts';
 import {
   type Contact,
   isEnsembleHealthy,

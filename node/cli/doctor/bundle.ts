@@ -8,7 +8,6 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { gzipSync } from 'node:zlib';
-import { listOrEmpty } from '../../apache/files.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { WHOLE_FILE_KEY } from '../../config/config-error.ts';
 import { configText } from '../../config/config-text.ts';
@@ -16,6 +15,7 @@ import { canonicalKey, findKnownKey } from '../../config/keys/known-keys.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
+import { listOrEmpty, readOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { detectFileSystem } from '../../log/file-system.ts';
 import {
   DATA_FOLDERS,
@@ -30,8 +30,6 @@ import { CommandError } from '../common/command-error.ts';
 import { accessError } from './access-findings.ts';
 import type { Examination } from './examination.ts';
 import type { Finding } from './finding.ts';
-import { statOf } from './local-server.ts';
-import { readOrEmpty } from './processes.ts';
 import { reportLines } from './report-text.ts';
 import { hasResponded, QUERY_TIMEOUT_MS, type Survey } from './survey.ts';
 import { packTar } from './tar.ts';

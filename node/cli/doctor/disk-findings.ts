@@ -3,8 +3,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
-import { listOrEmpty } from '../../apache/files.ts';
 import { formatVoters, parseVoterList } from '../../core/zab/voter-list.ts';
+import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
 import { journalDirectoryOf, MY_ID_FILE_NAME, snapshotDirectoryOf } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
@@ -13,7 +13,7 @@ import { readVoters } from '../../replica/voters-file.ts';
 import { verifyData } from '../log/verify.ts';
 import { accessError } from './access-findings.ts';
 import { type Findings, finding } from './finding.ts';
-import { type LocalServer, statOf } from './local-server.ts';
+import type { LocalServer } from './local-server.ts';
 
 /** The free space that even a small tree needs: see docs/storage.md. */
 const FREE_BYTES_MIN = 100e6;

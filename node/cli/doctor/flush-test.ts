@@ -6,9 +6,9 @@ import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
+import { statOf } from '../../formats/optional-files.ts';
 import { journalDirectoryOf } from '../../log/layout.ts';
 import { type Findings, finding } from './finding.ts';
-import { statOf } from './local-server.ts';
 
 export type FlushResult =
   | { readonly count: number; readonly medianMs: number; readonly maxMs: number }

@@ -6,6 +6,7 @@ import path from 'node:path';
 import process from 'node:process';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { statOf } from '../../formats/optional-files.ts';
 import { KERNEL_LOCK_NAME, MY_ID_FILE_NAME, SNAPSHOTS_NAME } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -70,15 +71,6 @@ export function outputOf(program: string, ...args: string[]): string {
   const options = { encoding: 'utf8', timeout: PROGRAM_TIMEOUT_MS, env } as const;
   const { status, stdout } = spawnSync(program, args, options);
   return status === 0 ? stdout : '';
-}
-
-/** Undefined if the file does not exist or cannot be reached. */
-export function statOf(file: string): fs.Stats | undefined {
-  try {
-    return fs.statSync(file);
-  } catch {
-    return undefined;
-  }
 }
 
 export function nameOfUser(uid: number): string {

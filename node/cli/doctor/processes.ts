@@ -4,10 +4,10 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { listOrEmpty } from '../../apache/files.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { attempt, listOrEmpty, readOrEmpty } from '../../formats/optional-files.ts';
 
 export interface ProcessInfo {
   readonly pid: number;
@@ -55,7 +55,7 @@ export function listListeners(): Listener[] {
     .filter((fields) => fields[3] === LISTEN_STATE);
   const pidsBySocket = new Map<string, number>();
   for (const pid of listOrEmpty('/proc').filter((name) => /^\d+$/.test(name))) {
-    for (const fd of listDescriptors(pid)) {
+    for (const fd of listOrEmpty(`/proc/${pid}/fd`)) {
       pidsBySocket.set(readLink(`/proc/${pid}/fd/${fd}`), Number(pid));
     }
   }
@@ -84,26 +84,6 @@ export function describeProcess(pid: number | undefined): string {
   return `process ${pid} (${kind})`;
 }
 
-export function readOrEmpty(file: string): string {
-  try {
-    return fs.readFileSync(file, 'utf8');
-  } catch {
-    return '';
-  }
-}
-
-function listDescriptors(pid: string): string[] {
-  try {
-    return fs.readdirSync(`/proc/${pid}/fd`);
-  } catch {
-    return [];
-  }
-}
-
 function readLink(file: string): string {
-  try {
-    return fs.readlinkSync(file);
-  } catch {
-    return '';
-  }
+  return attempt(() => fs.readlinkSync(file)) ?? '';
 }

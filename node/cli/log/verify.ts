@@ -3,7 +3,6 @@
  * (intact), torn or damaged. Torn means that a crash interrupted a write. That write was never
  * acknowledged, and the server discards it automatically.
  */
-
 import path from 'node:path';
 import { ApacheDataDamagedError, NotApacheDataError } from '../../apache/errors.ts';
 import { isApacheLog, isApacheSnapshot } from '../../apache/files.ts';

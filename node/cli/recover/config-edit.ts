@@ -2,7 +2,6 @@
  * Puts the recovered members into zoo.cfg and its dynamicConfigFile. Lines that no longer apply
  * become comments, and all others stay as they are.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import { loadConfig } from '../../config/load-config.ts';

@@ -2,7 +2,6 @@
  * Ends the sessions of a history that may lack acknowledged writes. A client whose lock was among
  * those writes would otherwise resume its session, and believe that it still holds the lock.
  */
-
 import { OpCode } from '../../core/request/op-code.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
 import { makeZxid } from '../../core/zxid.ts';

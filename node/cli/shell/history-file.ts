@@ -6,6 +6,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { readOrEmpty, statOf } from '../../formats/optional-files.ts';
 
 export const HISTORY_LINES_MAX = 1_000;
 const HISTORY_BYTES_MAX = 1024 * 1024;
@@ -20,13 +21,9 @@ export function historyFile(env: NodeJS.ProcessEnv = process.env): string {
 
 /** Newest first, as node:readline expects. */
 export function loadHistory(file: string): string[] {
-  try {
-    if (fs.statSync(file).size > HISTORY_BYTES_MAX) return [];
-    const lines = fs.readFileSync(file, 'utf8').split('\n');
-    return lines.filter((line) => line !== '').slice(0, HISTORY_LINES_MAX);
-  } catch {
-    return [];
-  }
+  if ((statOf(file)?.size ?? 0) > HISTORY_BYTES_MAX) return [];
+  const lines = readOrEmpty(file).split('\n');
+  return lines.filter((line) => line !== '').slice(0, HISTORY_LINES_MAX);
 }
 
 /** Replaces the file, which only its owner can read. Returns whether that succeeded. */

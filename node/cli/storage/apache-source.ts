@@ -6,14 +6,10 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheDataMissingError } from '../../apache/errors.ts';
-import {
-  isApacheLog,
-  isApacheSnapshot,
-  listOrEmpty,
-  stripVersionDirectory,
-} from '../../apache/files.ts';
+import { isApacheLog, isApacheSnapshot, stripVersionDirectory } from '../../apache/files.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { Zxid } from '../../core/zxid.ts';
+import { listOrEmpty, realPath } from '../../formats/optional-files.ts';
 import { VERSION_DIRECTORY } from '../../log/layout.ts';
 import {
   type ConfiguredDirectories,
@@ -125,7 +121,7 @@ interface Config {
 
 /** Finds nearby and default zoo.cfg files that set this `dataDir` and a separate dataLogDir. */
 function findConfigs(dataDir: string): Config[] {
-  const realDataDir = realPath(dataDir);
+  const realDataDir = realPath(dataDir) ?? path.resolve(dataDir);
   const nearbyFiles = [realDataDir, path.dirname(realDataDir)].flatMap((directory) =>
     ['zoo.cfg', 'conf/zoo.cfg'].map((name) => path.join(directory, name)),
   );
@@ -145,17 +141,9 @@ function findConfigs(dataDir: string): Config[] {
   return found;
 }
 
-function realPath(name: string): string {
-  try {
-    return fs.realpathSync(name);
-  } catch {
-    return path.resolve(name);
-  }
-}
-
 /** The subdirectories and siblings of `dataDir`. */
 function listNearbyDirectories(dataDir: string): string[] {
-  const realDataDir = realPath(dataDir);
+  const realDataDir = realPath(dataDir) ?? path.resolve(dataDir);
   return [realDataDir, path.dirname(realDataDir)]
     .flatMap((parent) => listOrEmpty(parent).map((name) => path.join(parent, name)))
     .filter((it) => it !== realDataDir && path.basename(it) !== VERSION_DIRECTORY);

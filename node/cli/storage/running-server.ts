@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { listOrEmpty } from '../../apache/files.ts';
+import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { readConfiguredDirectories } from '../../offline/config-directories.ts';
 
 const MAIN_CLASS =
@@ -42,10 +42,6 @@ function readServerDataDir(proc: string): string {
 
 /** Device and inode, which are the same for all paths to a directory. */
 function readDirectoryId(directory: string): string | null {
-  try {
-    const { dev, ino } = fs.statSync(directory);
-    return `${dev} ${ino}`;
-  } catch {
-    return null;
-  }
+  const stat = statOf(directory);
+  return stat === undefined ? null : `${stat.dev} ${stat.ino}`;
 }

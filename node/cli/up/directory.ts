@@ -8,7 +8,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { SecretFileError } from '../../config/secret-file.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
-import { fieldsOf, isInteger, itemsOf } from '../../formats/json.ts';
+import { fieldsOf, isInteger, itemsOf, tryParseJson } from '../../formats/json.ts';
+import { readOrEmpty } from '../../formats/optional-files.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { makePrivateDirectory, PRIVATE_FILE_MODE } from '../../log/private-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -162,12 +163,7 @@ function processListFile(dir: string): string {
 
 /** An invalid file is ignored: the ports and the directory locks still protect the data. */
 function readProcessList(dir: string): RecordedProcess[] {
-  try {
-    const text = fs.readFileSync(processListFile(dir), 'utf8');
-    return itemsOf(JSON.parse(text)).filter(isRecordedProcess);
-  } catch {
-    return [];
-  }
+  return itemsOf(tryParseJson(readOrEmpty(processListFile(dir)))).filter(isRecordedProcess);
 }
 
 function isRecordedProcess(value: unknown): value is RecordedProcess {

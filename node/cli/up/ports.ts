@@ -6,7 +6,8 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
-import { isInteger } from '../../formats/json.ts';
+import { isInteger, parseFields } from '../../formats/json.ts';
+import { readOrEmpty } from '../../formats/optional-files.ts';
 import { CommandError } from '../common/command-error.ts';
 import { upCommand } from './messages.ts';
 import {
@@ -112,14 +113,10 @@ function savedPortsFile({ dir }: UpPlan): string {
 
 /** Ignores unreadable or invalid entries, so those ports are chosen again. */
 function readSavedPorts(plan: UpPlan): ChosenPorts {
-  try {
-    const entries = Object.entries<number>(
-      JSON.parse(fs.readFileSync(savedPortsFile(plan), 'utf8')),
-    );
-    return Object.fromEntries(entries.filter(([, port]) => isInteger(port, PORT_MIN, PORT_MAX)));
-  } catch {
-    return {};
-  }
+  const entries = Object.entries(parseFields(readOrEmpty(savedPortsFile(plan))));
+  return Object.fromEntries(
+    entries.flatMap(([name, port]) => (isInteger(port, PORT_MIN, PORT_MAX) ? [[name, port]] : [])),
+  );
 }
 
 async function nextFreePort(unavailable: number, reserved: ReadonlySet<number>): Promise<number> {

@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { errorCode } from '../../core/system-error.ts';
+import { readOrEmpty } from '../../formats/optional-files.ts';
 
 export interface Owner {
   /** In the pid namespace of that process. */
@@ -119,9 +120,5 @@ function readNamespacePid(pid: string): number {
 }
 
 function readProc(name: string): string {
-  try {
-    return fs.readFileSync(`/proc/${name}`, 'utf8');
-  } catch {
-    return '';
-  }
+  return readOrEmpty(`/proc/${name}`);
 }

@@ -1,6 +1,7 @@
 /** Reads Linux's process table; see proc(5). */
 import fs from 'node:fs';
 import process from 'node:process';
+import { readOrEmpty } from '../../formats/optional-files.ts';
 
 export interface ProcessEntry {
   readonly pid: number;
@@ -55,9 +56,5 @@ export function readProcess(which: number | 'self'): ProcessEntry | undefined {
 
 /** Empty if the process has exited, or if the file is not readable. */
 export function readProcFile(pid: number | 'self', name: string): string {
-  try {
-    return fs.readFileSync(`/proc/${pid}/${name}`, 'latin1');
-  } catch {
-    return '';
-  }
+  return readOrEmpty(`/proc/${pid}/${name}`, 'latin1');
 }

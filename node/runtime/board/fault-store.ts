@@ -11,6 +11,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { SIGNALS, type SignalName } from '../../../firmware-host/signals/signal.ts';
 import { parseFields } from '../../formats/json.ts';
+import { readOrEmpty } from '../../formats/optional-files.ts';
 
 /** `power` is a SIGPWR, and `card` is a failed write or flush. */
 export type FaultCause = SignalName | 'power' | 'card';
@@ -158,13 +159,9 @@ function listRecordFiles(directory: string): string[] {
 
 /** Returns null if there is no valid record. */
 function readRecord(file: string): Fault | null {
-  try {
-    const fault = parseFault(fs.readFileSync(file, 'utf8'));
-    // A container may keep its /run across a reboot: a time in the future is from an earlier boot.
-    return fault !== null && fault.atSeconds <= os.uptime() ? fault : null;
-  } catch {
-    return null;
-  }
+  const fault = parseFault(readOrEmpty(file));
+  // A container may keep its /run across a reboot: a time in the future is from an earlier boot.
+  return fault !== null && fault.atSeconds <= os.uptime() ? fault : null;
 }
 
 function isInMemory(directory: string): boolean {

@@ -2,7 +2,6 @@
  * A `LocalServer` for a real server: it sends messages over the server's socket and stops it with
  * signals.
  */
-
 import net from 'node:net';
 import process from 'node:process';
 import type { LocalServer } from '../../../firmware-host/host/component.ts';

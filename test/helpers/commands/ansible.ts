@@ -2,7 +2,6 @@
  * Makes the collection in `ansible/` available to Ansible and Python under the directory layout
  * that they expect. Their state goes into the same temporary folder, never into the user's home.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import { REPO_DIR } from '../servers/picket.ts';

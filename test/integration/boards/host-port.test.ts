@@ -1,7 +1,6 @@
 /**
  * The messages that a real server sends to its host agent over the socket in its data directory.
  */
-
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import net from 'node:net';

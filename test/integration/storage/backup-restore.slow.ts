@@ -1,5 +1,4 @@
 /** `picket backup` and `picket restore` on a real ensemble. The cases build on each other. */
-
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';

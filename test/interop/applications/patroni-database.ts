@@ -1,5 +1,4 @@
 /** Database helpers for the Patroni tests: start three nodes, write rows and check replication. */
-
 import { withTempDir } from '../../helpers/interop/harness.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';
 import { until } from '../../helpers/system/processes.ts';

@@ -1,5 +1,4 @@
 /** Runs the collection's Python unit tests, the `test_*.py` files in this folder. */
-
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { describe, it } from 'node:test';

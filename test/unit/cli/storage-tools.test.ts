@@ -1,5 +1,4 @@
 /** Writing a tree as Picket data and reading it back, including failures and interruptions. */
-
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';

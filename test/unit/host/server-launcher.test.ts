@@ -1,5 +1,4 @@
 /** When the host agent restarts its server, with real processes that exit in various ways. */
-
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';

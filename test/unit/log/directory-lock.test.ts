@@ -1,5 +1,4 @@
 /** Directory locking with real processes, in separate pid namespaces where available. */
-
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';

@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
+import { readOrEmpty, statOf } from '../../../formats/optional-files.ts';
 
 /** The environment variable that holds the name of the run. */
 export const RUN_MARKER_ENV = 'PICKET_LAB_RUN';
@@ -45,12 +46,8 @@ export async function killProcesses(run: string): Promise<number[]> {
 }
 
 function readProcEntry(name: string): RunProcess[] {
-  try {
-    if (!/^\d+$/.test(name) || fs.statSync(`/proc/${name}`).uid !== process.getuid?.()) return [];
-    return parseMarker(name, fs.readFileSync(`/proc/${name}/environ`, 'latin1').split('\0'));
-  } catch {
-    return [];
-  }
+  if (!/^\d+$/.test(name) || statOf(`/proc/${name}`)?.uid !== process.getuid?.()) return [];
+  return parseMarker(name, readOrEmpty(`/proc/${name}/environ`, 'latin1').split('\0'));
 }
 
 function listWithPs(): RunProcess[] {

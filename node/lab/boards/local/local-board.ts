@@ -1,5 +1,4 @@
 /** One local board: its files and its server process. */
-
 import type { ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';

@@ -2,7 +2,6 @@
  * Injects and undoes faults on local boards (plain processes or virtual boards). A board's state is
  * derived from all active faults, so undoing one fault leaves the others in effect.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';

@@ -2,7 +2,6 @@
  * Tracks when each incarnation (one run of a server process) ended, and checks the host agents'
  * dying gasps against that. Servers report their incarnation id on their host agent socket.
  */
-
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { SERVER_SOCKET } from '../../../../node/log/layout.ts';
