@@ -3,7 +3,6 @@
  * alone, no matter who started it. The server inherits this process's stdout and stderr, and keeps
  * running if this process dies.
  */
-
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';

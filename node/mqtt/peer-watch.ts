@@ -8,6 +8,7 @@
  * - A server that was removed from the ensemble while it was down cannot clear its own topics.
  */
 import type { EnsembleView } from '../core/boards/board-report.ts';
+import { isServingRole } from '../core/boards/board-report.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
 import { decodePeerState, encodeBoard, type PeerState, parsePeerState } from './envelope.ts';
 import type { BridgeLimits } from './limits.ts';
@@ -136,7 +137,7 @@ export class PeerWatch {
     if (member === undefined)
       return this.mayClearNonMembers(view) ? ['clear', offlineGraceMs] : undefined;
     if (state === undefined) return undefined;
-    if (isServing(member.role) || sid === view.leaderSid) {
+    if (isServingRole(member.role) || sid === view.leaderSid) {
       // The server reported its exit but is serving again. If it stays silent for longer than a
       // reconnect takes, it has no bridge now (it may run Apache ZooKeeper), so clear its topics.
       return state.reason === undefined ? undefined : ['clear', 2 * backoffMaxMs];
@@ -178,10 +179,4 @@ export class PeerWatch {
       outbox.publish(peerBoardTopic(base, sid), '', true);
     }
   }
-}
-
-export const SERVING_ROLES: readonly string[] = ['leading', 'following', 'observing'];
-
-export function isServing(role: string | null): boolean {
-  return role !== null && SERVING_ROLES.includes(role);
 }

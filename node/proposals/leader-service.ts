@@ -8,7 +8,6 @@
  * requests of one client.
  */
 
-import { Buffer } from 'node:buffer';
 import type { Cancel, Clock } from '../core/clock.ts';
 import { LIMITS } from '../core/limits.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -27,6 +26,7 @@ import type { Zxid } from '../core/zxid.ts';
 import { JuteError, UnknownOpCodeError } from '../jute/errors.ts';
 import { JuteReader } from '../jute/reader.ts';
 import { decodeRequest } from '../jute/requests.ts';
+import { asBuffer } from '../jute/txns.ts';
 import { SizeStats } from '../metrics/summary.ts';
 import type { Replica } from '../replica/replica.ts';
 import {
@@ -493,9 +493,4 @@ function decodeWrite(opCode: number, body: Uint8Array): WriteRequest | ErrorCode
 
 function isWriteRequest(request: Request): request is Extract<Request, { type: WriteOpCode }> {
   return isWrite(request.type);
-}
-
-function asBuffer(bytes: Uint8Array): Buffer {
-  if (Buffer.isBuffer(bytes)) return bytes;
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -7,6 +7,7 @@
  * running, and both sides report a split brain.
  */
 
+import { isServingRole } from '../core/boards/board-report.ts';
 import type { Cancel } from '../core/clock.ts';
 import { areForeign, relationOf } from '../core/zab/identity.ts';
 import type { Input } from '../core/zab/inputs.ts';
@@ -16,7 +17,7 @@ import { SUPERSEDED_FILE_NAME } from '../log/layout.ts';
 import { explainSuccessor, formatObstacle, type Obstacle } from '../replica/start-decision.ts';
 import { writeStateFileSync } from '../replica/state-file.ts';
 import { formatSupersededFile, type SuccessorEnsemble } from '../replica/superseded-file.ts';
-import { type BoardReports, ONLINE_ROLES } from './board/board-reports.ts';
+import type { BoardReports } from './board/board-reports.ts';
 import { explainSplitBrain, type RivalServer } from './data-advice.ts';
 import type { EnsembleNet } from './ensemble-net.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
@@ -226,7 +227,7 @@ export class SplitBrainGuard {
     const absent = boards
       .view()
       .boards.filter(({ sid, role }) =>
-        zab.isServing ? role !== null && !ONLINE_ROLES.has(role) : net?.election.isUp(sid) !== true,
+        zab.isServing ? role !== null && !isServingRole(role) : net?.election.isUp(sid) !== true,
       );
     return absent.map(({ sid }) => sid);
   }

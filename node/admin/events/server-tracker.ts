@@ -4,6 +4,7 @@
  * can miss a quick restart, so this server's own election connections fill the gaps.
  */
 import type { BoardView } from '../../core/boards/board-report.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
 import type { Cancel, Timers } from '../../core/clock.ts';
 
 /** How long a live server may take to reconnect after losing its election connection. */
@@ -67,7 +68,11 @@ export class ServerTracker {
       this.servers.set(board.sid, server);
       // A serving server has no reason to reopen a lost election connection. Restart its grace
       // period now that it has stopped serving.
-      if (server.lostLink?.isConfirmed && isServing(server.board) && !isServing(board))
+      if (
+        server.lostLink?.isConfirmed &&
+        isServingRole(server.board.role) &&
+        !isServingRole(board.role)
+      )
         this.awaitReconnect(server);
       server.board = board;
       this.checkIncarnation(server, incarnations?.get(board.sid));
@@ -113,7 +118,7 @@ export class ServerTracker {
     const { role, health, reason, sinceMs } = board;
     if (health === 'failed') this.set(server, 'stopped', { reason });
     else if (health === 'degraded') this.set(server, 'degraded', { reason });
-    else if (lostLink?.isConfirmed && !isServing(board)) {
+    else if (lostLink?.isConfirmed && !isServingRole(board.role)) {
       if (state !== 'stopped') this.set(server, 'offline', { timeMs: lostLink.atMs });
     } else if (role === 'offline') {
       if (state !== undefined)
@@ -121,7 +126,10 @@ export class ServerTracker {
       // This tracker has never seen the server. With `sinceMs`, it failed before tracking began.
       // Without, it is probably still starting, so report nothing.
       else if (sinceMs !== null) this.set(server, 'offline', { timeMs: sinceMs });
-    } else if (health !== null || ((state ?? 'offline') === 'offline' && isServing(board))) {
+    } else if (
+      health !== null ||
+      ((state ?? 'offline') === 'offline' && isServingRole(board.role))
+    ) {
       // ZooKeeper servers do not report their health, so they count as healthy once they serve.
       this.set(server, 'online');
     }
@@ -137,8 +145,4 @@ export class ServerTracker {
     const defaults = { reason: '', timeMs, isLeaderReportOnly: false };
     this.onChange({ sid: board.sid, state, previous, ...defaults, ...details });
   }
-}
-
-function isServing({ role }: BoardView): boolean {
-  return role === 'leading' || role === 'following' || role === 'observing';
 }

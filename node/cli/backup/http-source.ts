@@ -26,23 +26,18 @@ export async function openHttpSource(
   warn: (message: string) => void,
 ): Promise<BackupSource> {
   const url = parseUrl(text);
-  try {
-    const tls = url.protocol === 'https:' ? await resolveClientTls(options) : undefined;
-    const login = options.loginFile && readLoginFile('--login-file', options.loginFile, warn);
-    const host = hostOf(url);
-    if (login && tls === undefined && host !== 'localhost' && !isLoopback(host))
-      warn(`the login and the backup are not encrypted; use https://${url.host}`);
-    // Node.js sends headers as Latin-1, so pass it the UTF-8 bytes as Latin-1 characters.
-    const authorization = login
-      ? Buffer.from(`digest ${login.user}:${login.password}`).toString('latin1')
-      : tls?.cert === undefined
-        ? 'ip'
-        : 'x509';
-    return { download: (sink) => download(url, tls, authorization, sink) };
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    throw new CommandError(error.message, ExitCode.invalidInvocation, 'No backup was written');
-  }
+  const tls = url.protocol === 'https:' ? await resolveClientTls(options) : undefined;
+  const login = options.loginFile && readLoginFile('--login-file', options.loginFile, warn);
+  const host = hostOf(url);
+  if (login && tls === undefined && host !== 'localhost' && !isLoopback(host))
+    warn(`the login and the backup are not encrypted; use https://${url.host}`);
+  // Node.js sends headers as Latin-1, so pass it the UTF-8 bytes as Latin-1 characters.
+  const authorization = login
+    ? Buffer.from(`digest ${login.user}:${login.password}`).toString('latin1')
+    : tls?.cert === undefined
+      ? 'ip'
+      : 'x509';
+  return { download: (sink) => download(url, tls, authorization, sink) };
 }
 
 function parseUrl(text: string): URL {

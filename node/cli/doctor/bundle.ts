@@ -2,7 +2,6 @@
  * Writes the archive for a bug report. It copies no file and no log: each entry is built from the
  * fields, keys and names that are listed here, so nothing that is added elsewhere can leak into it.
  */
-
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';

@@ -1,5 +1,4 @@
 /** Checks the disks of the data directories, and the data of a stopped server. */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';

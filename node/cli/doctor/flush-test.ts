@@ -1,5 +1,4 @@
 /** Measures how long the journal's disk takes to flush one block, with a few small writes. */
-
 import fs from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';

@@ -1,5 +1,4 @@
 /** Finds out whether the server of a zoo.cfg runs, under which systemd unit, and as which user. */
-
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';

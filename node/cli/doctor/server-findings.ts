@@ -12,6 +12,7 @@ import { formatServers } from '../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
+import { srvrOf } from '../../ensemble/query-server.ts';
 import { readOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
@@ -244,8 +245,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
     yield finding('error', 'mqtt', text, remedy);
   }
   for (const { sid, contact } of survey.members) {
-    const lines = contact?.response.kind === 'srvr' ? contact.response.lines : [];
-    if (!lines.some((line) => line.includes('not currently serving'))) continue;
+    if (srvrOf(contact?.response).kind !== 'notServing') continue;
     yield finding('error', 'not-serving', `server ${sid} is not serving`, 'read its log');
   }
 }

@@ -2,7 +2,6 @@
  * Locates a ZooKeeper server's data from its zoo.cfg or from directories on the command line, and
  * suggests other locations when files are missing.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheDataMissingError } from '../../apache/errors.ts';

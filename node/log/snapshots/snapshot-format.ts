@@ -10,6 +10,7 @@ import { crc32 } from 'node:zlib';
 import { SessionId } from '../../core/session-id.ts';
 import { TextMap } from '../../core/text-map.ts';
 import type { Acl, AclList } from '../../core/tree/acl/acl.ts';
+import type { ZnodeRecord } from '../../core/tree/table/znode-table.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import {
   CborError,
@@ -30,20 +31,7 @@ export const FRAME_HEADER_BYTES = 8;
 export const FRAME_BYTES_MAX = 256 * 1024 * 1024;
 
 /** A znode as returned by a tree walk. */
-export interface SnapshotNode {
-  readonly path: string;
-  readonly data: Uint8Array | null;
-  readonly acl: AclList;
-  readonly czxid: Zxid;
-  readonly mzxid: Zxid;
-  readonly ctime: number;
-  readonly mtime: number;
-  readonly version: number;
-  readonly cversion: number;
-  readonly aversion: number;
-  readonly ephemeralOwner: SessionId;
-  readonly pzxid: Zxid;
-}
+export type SnapshotNode = ZnodeRecord;
 
 /** A position in the journal. It only ever advances. */
 export interface JournalEnd {

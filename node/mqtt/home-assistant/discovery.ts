@@ -7,13 +7,13 @@
  * later, even after Home Assistant's discovery prefix has been deleted from its configuration.
  */
 import type { EnsembleView } from '../../core/boards/board-report.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
 import type { Cancel, Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { parseFields } from '../../formats/json.ts';
 import { type PeerState, STOPPED } from '../envelope.ts';
 import type { BridgeLimits } from '../limits.ts';
 import type { Outbox } from '../outbox.ts';
-import { isServing } from '../peer-watch.ts';
 import { discoveryTopic, ensembleTopic } from '../topics.ts';
 import { deviceMessages, isDeviceTopic } from './devices.ts';
 import { type BatchResult, type OpenLink, publishBatch } from './publish-batch.ts';
@@ -197,7 +197,7 @@ function reporterOf({ view: { leaderSid }, states }: DiscoveryInput): number | u
     if (sid === leaderSid) return 0;
     // Probably a former leader that lost power, and whose last will has not arrived yet.
     if (role === 'leading' && leaderSid !== null) return 3;
-    return isServing(role) ? 1 : 2;
+    return isServingRole(role) ? 1 : 2;
   };
   const [first] = [...states]
     .filter(([, { state, homeAssistant }]) => homeAssistant && state !== 'offline')

@@ -17,7 +17,6 @@ import {
   type EnsembleView,
   type Health,
   isServingRole,
-  SERVING_ROLES,
 } from '../../core/boards/board-report.ts';
 import { type LinkProtection, pickLinkProtection } from '../../core/boards/cluster-tls.ts';
 import { sharedDomainCount } from '../../core/boards/domains.ts';
@@ -88,7 +87,6 @@ const REPORT_INTERVAL_MS = 5000;
 const JITTER_MS = 100;
 /** A server in the LOOKING state repeats its notification within this time. */
 const LOOKING_TIMEOUT_MS = 10_000;
-export const ONLINE_ROLES: ReadonlySet<BoardRole | null> = new Set(SERVING_ROLES);
 /** Long enough for a failed dial to be retried, so that an outdated result causes no transfer. */
 const LOCKOUT_MS = 7000;
 /** The maximum assumed delay of a message. */

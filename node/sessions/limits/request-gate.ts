@@ -10,16 +10,6 @@ import type { ThrottleRules } from '../../config/keys/throttle-rules.ts';
 import { PendingQueue } from '../../core/pending-queue.ts';
 import { isWrite, OpCode } from '../../core/request/op-code.ts';
 
-/** ZooKeeper's defaults: no request limit. */
-export const NO_THROTTLE: ThrottleRules = {
-  maxRequests: 0,
-  stallTimeMs: 100,
-  dropsStale: true,
-  checksLatency: false,
-  checksConnection: true,
-  throttledOpWaitMs: 0,
-};
-
 /** A connection with its session. */
 export interface Requester {
   readonly isDisconnected: boolean;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ConfigError } from '../../../node/config/config-error.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
-import { NO_THROTTLE } from '../../../node/sessions/limits/request-gate.ts';
+import { NO_THROTTLE } from '../../helpers/clients/no-throttle.ts';
 
 function load(lines = '') {
   const text = `dataDir=/d\nclientPort=2181\n${lines}`;

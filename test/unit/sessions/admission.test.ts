@@ -6,7 +6,7 @@ import { SessionId } from '../../../node/core/session-id.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { Admission } from '../../../node/sessions/limits/admission.ts';
-import { NO_THROTTLE } from '../../../node/sessions/limits/request-gate.ts';
+import { NO_THROTTLE } from '../../helpers/clients/no-throttle.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 
 const SESSION = new SessionId(1, 1);

@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { readOrEmpty } from '../../../../node/formats/optional-files.ts';
 import { PICKET_MAIN } from '../../../../node/lab/boards/commands.ts';
 import { WAIT_MS } from '../../../helpers/lab/lab-boards.ts';
 import { until } from '../../../helpers/system/processes.ts';
