@@ -26,7 +26,7 @@ export interface FlashMonitorOptions {
   readonly processBytes: () => number;
 }
 
-/** Journal writes since the server started. */
+/** Totals of journal writes, excluding snapshots. */
 export interface JournalTotals {
   readonly txns: number;
   readonly txnBytes: number;

@@ -9,6 +9,7 @@ import { OpCode } from '../core/request/op-code.ts';
 import {
   AddWatchMode,
   CreateMode,
+  isSequentialMode,
   type PathWatchRequest,
   type Request,
   WatcherType,
@@ -17,7 +18,6 @@ import type { JuteReader } from '../jute/reader.ts';
 import { decodeEmptyReply, decodeIntReply, decodeWatcherEvent } from '../jute/reply-decoder.ts';
 import { hasCode, ZooKeeperError } from './client-error.ts';
 import { pathProblem, prependChroot, stripChroot } from './client-path.ts';
-import { isSequentialMode } from './create-request.ts';
 import {
   type WatchEvent,
   type WatchEventType,

@@ -26,14 +26,6 @@ export function createRequest(
   };
 }
 
-export function isSequentialMode(flags: number): boolean {
-  return (
-    flags === CreateMode.persistentSequential ||
-    flags === CreateMode.ephemeralSequential ||
-    flags === CreateMode.persistentSequentialWithTtl
-  );
-}
-
 export function toData(data: Data | string): Data {
   return typeof data === 'string' ? Buffer.from(data) : data;
 }

@@ -1,9 +1,8 @@
 /** Creates znodes and their ancestors, and finds the outcome of a create whose reply was lost. */
 
 import { formatHostPort } from '../client/connect-string.ts';
-import { isSequentialMode } from '../client/create-request.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
-import { CreateMode, isEphemeralMode } from '../core/request/requests.ts';
+import { CreateMode, isEphemeralMode, isSequentialMode } from '../core/request/requests.ts';
 import { type AclList, Perms } from '../core/tree/acl/acl.ts';
 import { childPath, nameOf, parentOf } from '../core/tree/path.ts';
 import type { Created } from './api.ts';

@@ -122,7 +122,7 @@ export function listAncestors(file: string): string[] {
   return parent === file ? [] : [...listAncestors(parent), parent];
 }
 
-function accessErrorCode(file: string, mode: number): string {
+export function accessErrorCode(file: string, mode: number): string {
   try {
     fs.accessSync(file, mode);
     return '';

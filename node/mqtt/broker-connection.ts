@@ -6,6 +6,7 @@
 import { Socket } from 'node:net';
 import mqtt, { type IClientOptions, type IConnackPacket, type MqttClient, type Packet } from 'mqtt';
 import { errorMessage } from '../core/system-error.ts';
+import { asBuffer } from '../jute/txns.ts';
 import type { Connect } from '../tls/broker-dialer.ts';
 import type {
   ConnectionLoss,
@@ -214,7 +215,7 @@ export class BrokerConnection {
     const qos = this.connackProperties.maximumQoS === 0 ? 0 : 1;
     const retain = isRetained && this.connackProperties.retainAvailable !== false;
     const options = { qos, retain, ...(properties && libraryProperties(properties)) } as const;
-    const data = typeof payload === 'string' ? payload : toBuffer(payload);
+    const data = typeof payload === 'string' ? payload : asBuffer(payload);
     this.corkForTick();
     this.runGuarded(() => {
       if (qos === 0) {
@@ -370,11 +371,7 @@ function libraryProperties({ responseTopic, correlationData }: MessageProperties
   return {
     properties: {
       ...(responseTopic === undefined ? {} : { responseTopic }),
-      ...(correlationData === undefined ? {} : { correlationData: toBuffer(correlationData) }),
+      ...(correlationData === undefined ? {} : { correlationData: asBuffer(correlationData) }),
     },
   };
-}
-
-function toBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

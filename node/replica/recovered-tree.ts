@@ -6,12 +6,12 @@
 import { performance } from 'node:perf_hooks';
 import { DataTree } from '../core/tree/data-tree.ts';
 import { TreeImage } from '../core/tree/tree-image.ts';
-import { DEFAULT_WINDOW_LIMITS } from '../core/zab/history.ts';
+import { DEFAULT_WINDOW_LIMITS, type HistoryEntry } from '../core/zab/history.ts';
 import { TxnWindow } from '../core/zab/txn-window.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { decodeTxn } from '../jute/txns.ts';
 import type { Disk } from '../log/disk.ts';
-import type { CommittedSink, HistoryTxn } from '../log/journal/replay.ts';
+import type { CommittedSink } from '../log/journal/replay.ts';
 import { loadSnapshot } from '../log/snapshots/snapshot-reader.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
 import { HASH_KEY } from './hash-key.ts';
@@ -44,7 +44,7 @@ export class RecoveredTree implements CommittedSink {
     this.loadMs = this.loadedAtMs - startMs;
   }
 
-  apply({ zxid, txn }: HistoryTxn): void {
+  apply({ zxid, txn }: HistoryEntry): void {
     const decoded = decodeTxn(txn);
     this.tree.apply(decoded.header, decoded.txn);
     this.appliedCount += 1;
@@ -53,7 +53,7 @@ export class RecoveredTree implements CommittedSink {
   }
 
   /** Oldest first. */
-  get txns(): readonly HistoryTxn[] {
+  get txns(): readonly HistoryEntry[] {
     return this.window.entriesAfter(this.base);
   }
 

@@ -4,6 +4,7 @@ import type { OpCode } from '../../core/request/op-code.ts';
 import type { SessionId } from '../../core/session-id.ts';
 import type { DigestEntry } from '../../core/tree/digest/digest-log.ts';
 import type { Zxid } from '../../core/zxid.ts';
+import type { SessionSet } from '../../sessions/local-sessions.ts';
 import type { BoardsView } from '../words/boards.ts';
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only';
@@ -54,15 +55,9 @@ export interface ConnectionView {
   readonly session: ConnectionSessionView | undefined;
 }
 
-export interface SessionSetView {
-  /** Unix milliseconds. */
-  readonly expiresAtMs: number;
-  readonly ids: readonly SessionId[];
-}
-
 /** A leader or standalone server groups sessions by expiry (`tracked`). Learners only list them. */
 export type GlobalSessionsView =
-  | { readonly kind: 'tracked'; readonly sets: readonly SessionSetView[] }
+  | { readonly kind: 'tracked'; readonly sets: readonly SessionSet[] }
   | {
       readonly kind: 'known';
       readonly sessions: Iterable<readonly [id: SessionId, timeoutMs: number]>;
@@ -71,7 +66,7 @@ export type GlobalSessionsView =
 export interface SessionsView {
   readonly global: GlobalSessionsView;
   /** Null while local sessions are off. */
-  readonly local: readonly SessionSetView[] | null;
+  readonly local: readonly SessionSet[] | null;
 }
 
 /** Counts data and existence watches, the kinds that wchs, wchc and wchp show. */

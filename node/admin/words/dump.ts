@@ -1,11 +1,7 @@
 /** Output of dump, dirs, wchs, wchc and wchp, as in ZooKeeper but listing oldest entries first. */
 import { NO_SESSION, type SessionId } from '../../core/session-id.ts';
-import type {
-  ConnectionView,
-  ServerView,
-  SessionSetView,
-  SessionsView,
-} from '../view/view-types.ts';
+import type { SessionSet } from '../../sessions/local-sessions.ts';
+import type { ConnectionView, ServerView, SessionsView } from '../view/view-types.ts';
 import { formatJavaDate } from './java-date.ts';
 import { addressText } from './stat.ts';
 
@@ -54,7 +50,7 @@ function* sessionsText({ local, global }: SessionsView): Generator<string> {
   yield* sessionSetsText(global.sets);
 }
 
-function* sessionSetsText(sets: readonly SessionSetView[]): Generator<string> {
+function* sessionSetsText(sets: readonly SessionSet[]): Generator<string> {
   const items = sets.map(({ expiresAtMs, ids }) => ({ expiresAtMs, items: ids }));
   yield 'Session ';
   yield* setsText(items, String);

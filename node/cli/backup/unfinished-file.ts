@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { errorCode } from '../../core/system-error.ts';
+import { processExists } from '../../log/lock/lock-owner.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { TargetExistsError } from '../../offline/staging.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -101,9 +101,5 @@ function removeLeftovers(directory: string, prefix: string): void {
 }
 
 function isOtherLiveProcess(pid: number): boolean {
-  try {
-    return pid !== process.pid && process.kill(pid, 0);
-  } catch (error) {
-    return errorCode(error) === 'EPERM';
-  }
+  return pid !== process.pid && processExists(pid);
 }

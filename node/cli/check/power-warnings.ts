@@ -3,6 +3,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { statOf } from '../../formats/optional-files.ts';
+import { accessErrorCode } from '../../log/denied-access.ts';
 
 /** These folders are on the host agent's PATH, but may be missing from the user's. */
 const SYSTEM_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
@@ -41,10 +43,5 @@ function isInstalled(program: string): boolean {
 }
 
 function isExecutable(file: string): boolean {
-  try {
-    fs.accessSync(file, fs.constants.X_OK);
-    return fs.statSync(file).isFile();
-  } catch {
-    return false;
-  }
+  return statOf(file)?.isFile() === true && accessErrorCode(file, fs.constants.X_OK) === '';
 }

@@ -10,10 +10,9 @@ import process from 'node:process';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { listSecretFiles } from '../../config/secret-checks.ts';
-import { errorCode } from '../../core/system-error.ts';
 import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import { isOwnFolder, listAncestors } from '../../log/denied-access.ts';
+import { accessErrorCode, isOwnFolder, listAncestors } from '../../log/denied-access.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
 import {
   DATA_FOLDERS,
@@ -168,7 +167,7 @@ function listDataChecks(config: PeerConfig): AccessCheck[] {
 }
 
 function listReadable(directory: string): string[] {
-  if (accessError(directory, R_OK) !== '') return [];
+  if (accessErrorCode(directory, R_OK) !== '') return [];
   const names = listOrEmpty(directory).filter((name) => !/^(\.|lost\+found$)/.test(name));
   return names.slice(0, FILES_MAX);
 }
@@ -178,7 +177,7 @@ function listReadable(directory: string): string[] {
  */
 function findDenied(checks: readonly AccessCheck[], user: ServerUser): AccessCheck[] | null {
   const ownUid = process.getuid?.();
-  if (ownUid === user.uid) return checks.filter((it) => accessError(...it) === 'EACCES');
+  if (ownUid === user.uid) return checks.filter((it) => accessErrorCode(...it) === 'EACCES');
   if (ownUid !== 0) {
     throw new CommandError(`the server runs as user ${user.name}; run this with sudo`);
   }
@@ -186,16 +185,6 @@ function findDenied(checks: readonly AccessCheck[], user: ServerUser): AccessChe
   if (output === '') return null;
   const indexes = (output.match(/^\d+$/gm) ?? []).map(Number);
   return checks.filter((_, index) => indexes.includes(index));
-}
-
-/** The system's error code; empty if the access is allowed. */
-export function accessError(file: string, mode: number): string {
-  try {
-    fs.accessSync(file, mode);
-    return '';
-  } catch (error) {
-    return errorCode(error);
-  }
 }
 
 /** Never suggests `chown -R` for a directory that has other uses. */

@@ -15,6 +15,7 @@ import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { listOrEmpty, readOrEmpty, statOf } from '../../formats/optional-files.ts';
+import { accessErrorCode } from '../../log/denied-access.ts';
 import { detectFileSystem } from '../../log/file-system.ts';
 import {
   DATA_FOLDERS,
@@ -26,7 +27,6 @@ import {
 } from '../../log/layout.ts';
 import { readLocalHistory } from '../../server/fault-history.ts';
 import { CommandError } from '../common/command-error.ts';
-import { accessError } from './access-findings.ts';
 import type { Examination } from './examination.ts';
 import type { Finding } from './finding.ts';
 import { reportLines } from './report-text.ts';
@@ -62,7 +62,7 @@ export function bundleFileName(option: string | true): string {
     throw new CommandError(`--bundle ${file}: ${remedy}`);
   }
   if (fs.existsSync(file)) throw new CommandError(`--bundle: ${file} exists; choose another name`);
-  const code = accessError(path.dirname(file), fs.constants.W_OK);
+  const code = accessErrorCode(path.dirname(file), fs.constants.W_OK);
   if (code !== '') throw writeError(file, code);
   return file;
 }

@@ -4,13 +4,13 @@ import path from 'node:path';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
 import { formatVoters, parseVoterList } from '../../core/zab/voter-list.ts';
 import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
+import { accessErrorCode } from '../../log/denied-access.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
 import { journalDirectoryOf, MY_ID_FILE_NAME, snapshotDirectoryOf } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { Quarantine } from '../../replica/quarantine.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { verifyData } from '../log/verify.ts';
-import { accessError } from './access-findings.ts';
 import { type Findings, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';
 
@@ -44,7 +44,7 @@ export function* diskFindings({ config, user }: LocalServer): Findings {
     const disk = `the disk of ${configuredDirectory}`;
     const free = `${formatBytes(freeBytes)} free`;
     if (reported.has(device)) continue;
-    if (accessError(directory, fs.constants.W_OK) === 'EROFS') {
+    if (accessErrorCode(directory, fs.constants.W_OK) === 'EROFS') {
       yield finding('error', 'disk-read-only', `${disk} is read-only`, READ_ONLY_REMEDY);
     } else if (freeBytes <= neededBytes) {
       const text = `${disk} is full: ${free}, and the next file needs ${formatBytes(neededBytes)}`;

@@ -4,6 +4,7 @@
  */
 
 import type { FlashDevice } from '../../../firmware-host/signals/flash-device.ts';
+import type { JournalTotals } from '../../../firmware-host/signals/flash-monitor.ts';
 import {
   ASSUMED_REWRITES,
   formatBytes,
@@ -15,22 +16,14 @@ import { RecordType } from '../../log/journal/record.ts';
 import { scanSegment } from '../../log/journal/segment-reader.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 
-/** Totals over the existing segments, excluding snapshots. */
-export interface JournalCost {
-  readonly txns: number;
-  readonly txnBytes: number;
-  readonly flushes: number;
-  readonly journalBytes: number;
-}
-
 export interface WearReport {
   readonly device: FlashDevice | null;
   readonly estimate: WearEstimate | null;
-  readonly journal: JournalCost;
+  readonly journal: JournalTotals;
 }
 
 /** Throws JournalDamagedError. */
-export function measureJournalCost(directory: string): JournalCost {
+export function measureJournalCost(directory: string): JournalTotals {
   const cost = { txns: 0, txnBytes: 0, flushes: 0, journalBytes: 0 };
   for (const { segment, seal } of readSegments(new OsDisk(), directory)) {
     if (segment === null) continue;

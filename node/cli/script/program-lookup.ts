@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
+import { accessErrorCode } from '../../log/denied-access.ts';
 
 const HEAD_BYTES = 256;
 
@@ -26,12 +27,7 @@ export function isRunnable(program: string): boolean {
     const head = readHead(file);
     if (head === null) return false;
     const [, interpreter = file] = /^#![ \t]*([^ \t\n]+)/.exec(head) ?? [];
-    try {
-      for (const each of [file, interpreter]) fs.accessSync(each, fs.constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
+    return [file, interpreter].every((it) => accessErrorCode(it, fs.constants.X_OK) === '');
   });
 }
 

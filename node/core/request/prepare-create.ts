@@ -8,7 +8,13 @@ import { ErrorCode } from './error-code.ts';
 import { OpCode } from './op-code.ts';
 import { viewOf } from './overlay.ts';
 import { errorTxn, type PrepareScope } from './prepare-scope.ts';
-import { CreateMode, type CreateRequest, isEphemeralMode, isTtlMode } from './requests.ts';
+import {
+  CreateMode,
+  type CreateRequest,
+  isEphemeralMode,
+  isSequentialMode,
+  isTtlMode,
+} from './requests.ts';
 
 export function prepareCreate(scope: PrepareScope, request: CreateRequest): SingleTxn {
   const { overlay, context } = scope;
@@ -25,7 +31,7 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
   const parent = overlay.get(parentPath);
   if (parent === null) return errorTxn(ErrorCode.noNode);
   if (!scope.isAllowed(parent.acl, Perms.create)) return errorTxn(ErrorCode.noAuth);
-  const path = isSequential(request)
+  const path = isSequentialMode(request.flags)
     ? request.path + formatSequence(parent.cversion)
     : request.path;
   if (validatePath(path, false) !== null || path.length > PATH_LENGTH_MAX) {
@@ -70,14 +76,6 @@ export function formatSequence(cversion: number): string {
 function isValidMode({ type, flags, ttlMs }: CreateRequest): boolean {
   if (type === OpCode.createTtl) return isTtlMode(flags) && isTtl(ttlMs);
   return Number.isInteger(flags) && flags >= 0 && flags <= CreateMode.container;
-}
-
-function isSequential({ flags }: CreateRequest): boolean {
-  return (
-    flags === CreateMode.persistentSequential ||
-    flags === CreateMode.ephemeralSequential ||
-    flags === CreateMode.persistentSequentialWithTtl
-  );
 }
 
 /** The op code takes precedence over the flags: only create and create2 can make an ephemeral. */

@@ -204,3 +204,11 @@ export const WatcherType = {
 
 /** The authenticated ids of a connection, `ip` first. */
 export type Ids = readonly Id[];
+
+export function isSequentialMode(flags: number): boolean {
+  return (
+    flags === CreateMode.persistentSequential ||
+    flags === CreateMode.ephemeralSequential ||
+    flags === CreateMode.persistentSequentialWithTtl
+  );
+}

@@ -6,15 +6,9 @@
  */
 
 import { assertNever } from '../../core/invariant.ts';
-import { isNext } from '../../core/zab/history.ts';
+import { type Ancestor, isNext } from '../../core/zab/history.ts';
 import type { JournalRecord, StoredMembership } from '../../core/zab/journal-record.ts';
 import { epochOf, formatZxid, type Zxid } from '../../core/zxid.ts';
-
-export interface EpochBase {
-  readonly epoch: number;
-  /** The last zxid of the leader's history at the start of `epoch`. */
-  readonly base: Zxid;
-}
 
 export interface ZxidRange {
   readonly first: Zxid;
@@ -27,7 +21,7 @@ export interface FoldState {
   readonly promisedEpoch: number;
   readonly currentEpoch: number;
   /** The epochs that this server joined, oldest first, back to the older of `snapshots`. */
-  readonly epochs: readonly EpochBase[];
+  readonly epochs: readonly Ancestor[];
   /** The highest zxid known to be committed. Nothing up to it is ever truncated. */
   readonly committed: Zxid;
   /**
@@ -77,7 +71,7 @@ function copyRanges(ranges: readonly ZxidRange[]): MutableRange[] {
 export class Fold {
   private promisedEpoch: number;
   private currentEpoch: number;
-  private epochs: readonly EpochBase[];
+  private epochs: readonly Ancestor[];
   private committedZxid: Zxid;
   private confirmedZxid: Zxid;
   private pending: MutableRange[];
@@ -214,7 +208,7 @@ export class Fold {
     else this.pending.push({ first: zxid, last: zxid });
   }
 
-  private joinEpoch(epochBase: EpochBase): void {
+  private joinEpoch(epochBase: Ancestor): void {
     this.promisedEpoch = Math.max(this.promisedEpoch, epochBase.epoch);
     this.currentEpoch = epochBase.epoch;
     // Rejoining an epoch at a later zxid does not change its base.

@@ -2,17 +2,18 @@
  * Reads a journal without modifying it: validates and replays every record, selects the base
  * snapshot, and computes the first batch of the next segment.
  */
+import type { Ancestor, HistoryEntry } from '../../core/zab/history.ts';
 import { membersIn, type StoredMembership } from '../../core/zab/journal-record.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { Disk } from '../disk.ts';
 import { JournalDamagedError, OldJournalError } from '../errors.ts';
 import type { LogSize } from '../snapshots/retention.ts';
-import { type EpochBase, Fold, type FoldState } from './fold.ts';
+import { Fold, type FoldState } from './fold.ts';
 import { readHighWaterMarks } from './high-water-mark.ts';
 import { findJournal, readSegment } from './journal-files.ts';
 import { type RecordKey, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
-import { type CommittedSink, chooseBaseSnapshot, type HistoryTxn, Replay } from './replay.ts';
+import { type CommittedSink, chooseBaseSnapshot, Replay } from './replay.ts';
 import type { FirstBatch } from './segment-image.ts';
 import {
   decodePayload,
@@ -41,7 +42,7 @@ export interface JournalHistory {
   readonly promisedEpoch: number;
   readonly currentEpoch: number;
   /** The epochs joined, oldest first. */
-  readonly epochs: readonly EpochBase[];
+  readonly epochs: readonly Ancestor[];
   /** The highest zxid known to be committed; at least `snapshotZxid`, at most the last txn's. */
   readonly committed: Zxid;
   /** See `FoldState.confirmed`. */
@@ -50,7 +51,7 @@ export interface JournalHistory {
   readonly snapshotZxid: Zxid;
   readonly snapshotBytes: number;
   /** The transactions above the snapshot, in order, except those passed to a sink. */
-  readonly txns: readonly HistoryTxn[];
+  readonly txns: readonly HistoryEntry[];
   /** Size of a batch torn by a crash. It was never acknowledged. */
   readonly tornBytesDropped: number;
   /** Error messages for the snapshots that were skipped. Callers should log them. */

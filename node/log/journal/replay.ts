@@ -4,6 +4,7 @@
  * memory, because a journal may hold a million transactions.
  */
 import { invariant } from '../../core/invariant.ts';
+import type { HistoryEntry } from '../../core/zab/history.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import type { Disk } from '../disk.ts';
@@ -15,18 +16,12 @@ import { type PlacedRecord, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
 import { decodePayload, type OpenedSegment } from './segment-reader.ts';
 
-export interface HistoryTxn {
-  readonly zxid: Zxid;
-  /** The bytes of the PROPOSAL. */
-  readonly txn: Uint8Array;
-}
-
 /** Receives the committed part of the history while the journal is being read. */
 export interface CommittedSink {
   /** Called first, with the zxid of the verified base snapshot; 0 for the empty tree. */
   begin(snapshotZxid: Zxid): void;
   /** The next transaction. Its bytes are valid only during the call. */
-  apply(txn: HistoryTxn): void;
+  apply(txn: HistoryEntry): void;
 }
 
 /** The snapshot from which replay starts. */
@@ -65,7 +60,7 @@ export class Replay {
   /** The journal contains every transaction after this zxid. */
   private contiguousAfter: Zxid;
   /** Transactions above the base that have not been passed to the sink. */
-  private txns: HistoryTxn[] = [];
+  private txns: HistoryEntry[] = [];
   /** The committed zxid in the current batch's mark, the record that starts every batch. */
   private markCommitted: Zxid = 0;
   private size: LogSize = { writtenBytes: 0, allocatedBytes: 0 };
@@ -102,7 +97,7 @@ export class Replay {
   }
 
   /** Returns the transactions not passed to the sink. Throws if there is a gap after the base. */
-  finish(directory: string): readonly HistoryTxn[] {
+  finish(directory: string): readonly HistoryEntry[] {
     if (this.isContiguous) return this.txns;
     const expected = `a valid snapshot at or above ${formatZxid(this.contiguousAfter)}`;
     const reasons = this.base.damaged.map((damage) => ` (${damage})`).join('');

@@ -15,6 +15,7 @@
  * record for a torn write and drop it. To keep downgrades possible, a journal moves to version 3
  * only just before its first membership record.
  */
+import type { Ancestor } from '../../core/zab/history.ts';
 import {
   CborError,
   type CborMap,
@@ -26,7 +27,7 @@ import {
   readList,
   readMap,
 } from '../../formats/cbor.ts';
-import type { EpochBase, FoldState, ZxidRange } from './fold.ts';
+import type { FoldState, ZxidRange } from './fold.ts';
 import { readCborZxid, readEpoch, readOptionalMembers } from './record-body.ts';
 
 export const SEGMENT_VERSION = 2;
@@ -183,7 +184,7 @@ function readState(map: CborMap): FoldState {
   };
 }
 
-function readEpochBase(value: unknown): EpochBase {
+function readEpochBase(value: unknown): Ancestor {
   const [epoch, base] = readList(value, 'epoch and base');
   return { epoch: readEpoch(epoch, 'epoch'), base: readCborZxid(base, 'base') };
 }

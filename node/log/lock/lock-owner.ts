@@ -91,7 +91,7 @@ function hasProc(): boolean {
   return fs.existsSync('/proc/self/stat');
 }
 
-function processExists(pid: number): boolean {
+export function processExists(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;
