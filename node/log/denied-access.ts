@@ -101,11 +101,8 @@ function isSafeToChown(directory: string): boolean {
 }
 
 function isOwnedByOtherUser(file: string): boolean {
-  try {
-    return process.getuid !== undefined && fs.lstatSync(file).uid !== process.getuid();
-  } catch {
-    return false;
-  }
+  const uid = attempt(() => fs.lstatSync(file).uid);
+  return uid !== undefined && process.getuid !== undefined && uid !== process.getuid();
 }
 
 function listEntries(directory: string): fs.Dirent[] {

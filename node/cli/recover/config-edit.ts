@@ -16,6 +16,8 @@ import {
   sidsWithRole,
 } from '../../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { realPath } from '../../formats/optional-files.ts';
+import { accessErrorCode } from '../../log/denied-access.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { replaceFileSync } from '../../log/replace-file.ts';
 
@@ -73,13 +75,8 @@ export function validateEdits(config: PeerConfig, edits: readonly FileEdit[]): v
 }
 
 export function isWritable({ file }: FileEdit): boolean {
-  try {
-    const target = fs.realpathSync(file);
-    for (const it of [target, path.dirname(target)]) fs.accessSync(it, fs.constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  const target = realPath(file) ?? file;
+  return [target, path.dirname(target)].every((it) => !accessErrorCode(it, fs.constants.W_OK));
 }
 
 /** Replaces the file atomically and durably, and keeps its owner and mode. */

@@ -7,10 +7,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { SecretFileError } from '../../config/secret-file.ts';
-import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { fieldsOf, isInteger, itemsOf, tryParseJson } from '../../formats/json.ts';
 import { readOrEmpty } from '../../formats/optional-files.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
+import { processExists } from '../../log/lock/lock-owner.ts';
 import { makePrivateDirectory, PRIVATE_FILE_MODE } from '../../log/private-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -174,12 +175,7 @@ function isRecordedProcess(value: unknown): value is RecordedProcess {
 function isRunning(pid: number, mark: string): boolean {
   // Windows reuses pids quickly, and terminates the servers together with `picket up`.
   if (pid === process.pid || process.platform === 'win32') return false;
-  try {
-    process.kill(pid, 0);
-  } catch (error) {
-    // EPERM means that the process exists but belongs to another user.
-    if (errorCode(error) !== 'EPERM') return false;
-  }
+  if (!processExists(pid)) return false;
   try {
     // The pid may have been reused. Only Linux has this file.
     return fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').includes(mark);

@@ -101,12 +101,12 @@ export function processExists(pid: number): boolean {
 }
 
 function bootId(): string {
-  return readProc('sys/kernel/random/boot_id').trim();
+  return readOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 }
 
 /** Empty if the process is not running. */
 function readStartTime(pid: number | string): string {
-  const stat = readProc(`${pid}/stat`);
+  const stat = readOrEmpty(`/proc/${pid}/stat`);
   // The program name, in parentheses, may contain any character; the later fields cannot.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const state = fields[STATE_FIELD] ?? '';
@@ -115,10 +115,6 @@ function readStartTime(pid: number | string): string {
 
 /** The process's pid in its innermost namespace. */
 function readNamespacePid(pid: string): number {
-  const [, numbers = ''] = /^NSpid:\s*(.*)$/m.exec(readProc(`${pid}/status`)) ?? [];
+  const [, numbers = ''] = /^NSpid:\s*(.*)$/m.exec(readOrEmpty(`/proc/${pid}/status`)) ?? [];
   return Number(numbers.split(/\s+/).at(-1));
-}
-
-function readProc(name: string): string {
-  return readOrEmpty(`/proc/${name}`);
 }
