@@ -172,5 +172,3 @@ function rejectApacheData(directory: string, journalDirectory: string): void {
 function containsJournal(directory: string): boolean {
   return new OsDisk().listSync(directory).some((name) => segmentSeq(name) !== null);
 }
-
-export type { DataDirs };

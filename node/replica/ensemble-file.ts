@@ -144,5 +144,3 @@ export function formatEnsembleFile(
 function formatOrigin({ zxid, founders }: RecoveryOrigin): string[] {
   return [`recoveredZxid=0x${zxid.toString(16)}`, `founders=${founders.join()}`];
 }
-
-export { ENSEMBLE_FILE_NAME };

@@ -28,5 +28,3 @@ export function readVoters(disk: Disk, dataDir: string): readonly VoterList[] {
 export function formatVotersFile(lists: readonly VoterList[]): string {
   return `${FILE_HEADER}${lists.join('\n')}\n`;
 }
-
-export { VOTERS_FILE_NAME };

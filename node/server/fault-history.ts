@@ -6,6 +6,7 @@
  * in the systemd unit's runtime directory (in RAM) for the next start. An error in reading or
  * writing the history must never stop the server.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -20,14 +21,12 @@ import type { PeerEvent } from '../admin/events/peer-event.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
-import type { DataDirs } from '../log/data-dir.ts';
 import { type CallbackDisk, TEMPORARY_SUFFIX } from '../log/journal/segment-pool.ts';
+import { type DataDirs, HISTORY_FILE_NAME } from '../log/layout.ts';
 import { lockOwner } from '../log/lock/lock-file.ts';
 import { replaceFile } from '../log/replace-file.ts';
 import { RamFile, RunDirectoryFaultStore } from '../runtime/board/fault-store.ts';
 import { inferStop, type PreviousRun, readPreviousRun } from './previous-run.ts';
-
-export const HISTORY_FILE_NAME = 'fault-history';
 
 const CARRY_OVER_PREFIX = 'history';
 const WRITE_INTERVAL_MS = 60_000;

@@ -4,12 +4,12 @@
  * file only in a clean shutdown, and the kernel's boot id in that file distinguishes a reboot from
  * a crash.
  */
+
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import type { PeerEvent } from '../admin/events/peer-event.ts';
-import type { DataDirs } from '../log/data-dir.ts';
-import { KERNEL_LOCK_NAME, LOCK_NAME } from '../log/lock/lock-file.ts';
+import { type DataDirs, journalDirectoryOf, KERNEL_LOCK_NAME, LOCK_NAME } from '../log/layout.ts';
 import { currentProcessOwner, parseLockOwner } from '../log/lock/lock-owner.ts';
 import type { Fault } from '../runtime/board/fault-store.ts';
 
@@ -36,7 +36,7 @@ export function readPreviousRun(dirs: DataDirs, fault: Fault | null): PreviousRu
     if (fs.statSync(lockFile, { throwIfNoEntry: false })?.isFile() !== true)
       return { end: 'shutdown', endMs: modifiedMs(dataDir, KERNEL_LOCK_NAME) };
     const startMs = modifiedMs(lockFile);
-    const journal = path.join(dataLogDir, 'journal');
+    const journal = journalDirectoryOf({ dataLogDir });
     const segments = fs.existsSync(journal) ? fs.readdirSync(journal) : [];
     const aliveMs = Math.max(startMs, ...segments.map((name) => modifiedMs(journal, name)));
     const bootMs = Math.round(Date.now() - 1000 * os.uptime());

@@ -11,9 +11,6 @@ import type { Fields } from '../../../node/net/local/local-link.ts';
 export const POWER_ACTIONS = ['status', 'on', 'off', 'cycle', 'busy', 'shutDown'] as const;
 export type PowerAction = (typeof POWER_ACTIONS)[number];
 
-/** The host agent's command socket, in the server's dataDir. */
-export const POWER_SOCKET = 'picket-power.sock';
-
 /** The longest off time, which is the maximum that the supervisor allows. */
 export const OFF_MS_MAX = 24 * 3_600_000;
 /** The shortest off time. After a shorter cut, a board might not restart. */

@@ -10,6 +10,7 @@ import { SecretFileError } from '../../config/secret-file.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { fieldsOf, isInteger, itemsOf, tryParseJson } from '../../formats/json.ts';
 import { readOrEmpty } from '../../formats/optional-files.ts';
+import { MY_ID_FILE_NAME } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { processExists } from '../../log/lock/lock-owner.ts';
 import { makePrivateDirectory, PRIVATE_FILE_MODE } from '../../log/private-files.ts';
@@ -138,7 +139,7 @@ function writeServerFiles(plan: UpPlan, server: ServerPlan, login: Login): void 
   makePrivateDirectory(server.dataDir);
   const text = generateZooCfg(plan, server, login.digest);
   fs.writeFileSync(server.configFile, text, { mode: PRIVATE_FILE_MODE });
-  const myid = path.join(server.dataDir, 'myid');
+  const myid = path.join(server.dataDir, MY_ID_FILE_NAME);
   if (!fs.existsSync(myid)) fs.writeFileSync(myid, `${server.sid}\n`);
   const log = fs.statSync(server.logFile, { throwIfNoEntry: false });
   if (log !== undefined && log.size > LOG_BYTES_MAX) {
@@ -155,7 +156,7 @@ function findUnusedSibling({ dir, peers }: UpPlan): string {
 }
 
 function isServerDir(dir: string, name: string): boolean {
-  return /^[1-9]\d*$/.test(name) && fs.existsSync(path.join(dir, name, 'data', 'myid'));
+  return /^[1-9]\d*$/.test(name) && fs.existsSync(path.join(dir, name, 'data', MY_ID_FILE_NAME));
 }
 
 function processListFile(dir: string): string {

@@ -13,7 +13,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import { DataDirLockedError, explainDirectoryError, explainDiskError } from '../errors.ts';
-import { KERNEL_LOCK_NAME, LOCK_NAME } from '../layout.ts';
+import { KERNEL_LOCK_NAME } from '../layout.ts';
 import { createPrivateFile, PRIVATE_FILE_MODE } from '../private-files.ts';
 import {
   heartbeatTimeoutMs,
@@ -249,5 +249,3 @@ function formatFallbackWarning(fallbackReasons: readonly string[], beatMs: numbe
     `next start may wait for ${heartbeatTimeoutMs(beatMs) / 1000} s`
   );
 }
-
-export { KERNEL_LOCK_NAME, LOCK_NAME };

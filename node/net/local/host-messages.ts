@@ -2,9 +2,6 @@
 import { fieldsOf, itemsOf, textOf } from '../../formats/json.ts';
 import type { Fields } from './local-link.ts';
 
-/** The socket in dataDir on which the server listens for the host agent. */
-export const SERVER_SOCKET = 'picket-peer.sock';
-
 /** The server's state, sent when the host agent connects and on every change. */
 export interface ServerStateMessage {
   readonly type: 'peer';
