@@ -127,7 +127,8 @@ def restore(board: Board, sid: int, checksum: str, min_epoch: int) -> None:
     if min_epoch and not (can_restore and '--min-epoch' in usage):
         raise system.Failure('picket_min_epoch needs a Picket version after 0.3.0, and a backup '
                              'with one snapshot. Upgrade the package, or omit the variable.')
-    board.data.set_aside()
+    # `picket restore` cannot replace a linked folder.
+    board.data.set_aside(keeps_links=False)
     if can_restore:
         system.run(places.PROGRAM, 'restore', source, '--config', places.CONFIG, '--sid', str(sid),
                    '--yes', *(['--min-epoch', str(min_epoch)] if min_epoch else []))
