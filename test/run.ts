@@ -1,39 +1,41 @@
-/**
- * Runs test files. Without arguments (`npm test`) it runs all but the slow ones; `--slow` and
- * `--interop` select those suites. Other arguments select files by a part of their path, including
- * slow files and those in `interop/ecosystem`, which CI does not run.
- */
+/** `npm test`: selects test files by tier and path, and runs them. README.md has the options. */
 import os from 'node:os';
-import path from 'node:path';
 import process from 'node:process';
 import { runFiles } from './helpers/runner/runner.ts';
-import { groupFiles, TESTS_DIR, testFiles } from './helpers/runner/test-files.ts';
+import { groupFiles, nameOf, selectFiles, TIERS } from './helpers/runner/test-files.ts';
 
 /** The longest files start first, so that none of them runs alone at the end. */
-const START_ORDER = ['sim/', 'integration/operator/', 'tidy/manual/', 'integration/', ''];
+const START_ORDER = [/^sim\/|\/(mixed|playbooks)\./, /operator\/|manual\//, /^inte/, /./];
+const FLAGS = [...Object.keys(TIERS), '--all', '--list'];
 
 const args = process.argv.slice(2);
-const parts = args.filter((it) => it !== '--slow' && it !== '--interop');
-const isInterop = args.includes('--interop');
+const parts = args.filter((it) => !it.startsWith('--'));
+const unknown = args.find((it) => it.startsWith('--') && !FLAGS.includes(it));
+if (unknown !== undefined) refuse(`unknown option ${unknown}; choose from ${FLAGS.join(', ')}`);
+const unmatched = parts.find((it) => selectFiles(['--all', it]).length === 0);
+if (unmatched !== undefined) refuse(`no test file has ${unmatched} in its path; see --list`);
 
-const nameOf = (file: string): string => path.relative(TESTS_DIR, file).replaceAll(path.sep, '/');
-const rank = (file: string): number => START_ORDER.findIndex((it) => nameOf(file).startsWith(it));
+const hasTier = args.some((it) => Object.hasOwn(TIERS, it));
+const files = selectFiles(args.includes('--list') && !hasTier ? ['--all', ...parts] : args);
+const others = selectFiles(['--all', ...parts]).filter((it) => !files.includes(it));
+const listOf = (list: string[]): string => list.map((it) => `test/${nameOf(it)}\n`).join('');
+const hint = `Add --all to include these files of other tiers:\n${listOf(others)}`;
+if (files.length === 0) refuse(`No file of this tier matches. ${hint}`);
 
-const tiers = isInterop ? ['interop'] : args.includes('--slow') ? ['slow'] : ['test'];
-if (parts.length > 0 && tiers[0] === 'test') tiers.push('slow');
-const files = tiers
-  .flatMap((tier) => testFiles(['.'], `.${tier}.js`))
-  .filter((file) => parts.length === 0 || parts.some((part) => nameOf(file).includes(part)));
-if (files.length === 0) {
-  process.stderr.write(`no test file has ${parts.join(' or ')} in its path\n`);
-  process.exitCode = 2;
-} else if (isInterop) {
-  // Most of these files start several JVMs.
-  await runFiles(files, 2);
+if (args.includes('--list')) {
+  process.stdout.write(listOf(files));
 } else {
-  // Every process would read these certificates at startup, and no test needs them.
-  Reflect.deleteProperty(process.env, 'NODE_EXTRA_CA_CERTS');
-  // Tests mostly wait for elections and processes, so more of them run than there are CPUs.
-  const concurrency = 2 * os.availableParallelism() + 1;
+  if (!hasTier && parts.length > 0 && others.length > 0) process.stdout.write(`${hint}\n`);
+  const has = (suffix: string): boolean => files.some((it) => it.endsWith(`${suffix}.js`));
+  // Every process would read these certificates at startup, and only downloads need them.
+  if (!has('.long') && !has('.interop')) Reflect.deleteProperty(process.env, 'NODE_EXTRA_CA_CERTS');
+  // Interop tests start several JVMs. Earlier tiers mostly wait for elections and processes.
+  const concurrency = has('.long') ? 1 : has('.interop') ? 2 : 2 * os.availableParallelism() + 1;
+  const rank = (file: string): number => START_ORDER.findIndex((it) => it.test(nameOf(file)));
   await runFiles(groupFiles(files.sort((a, b) => rank(a) - rank(b))), concurrency);
+}
+
+function refuse(message: string): never {
+  process.stderr.write(`${message.trimEnd()}\n`);
+  process.exit(2);
 }

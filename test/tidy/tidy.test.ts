@@ -14,7 +14,7 @@ import {
   readFile,
   type SourceFile,
 } from '../helpers/repository/source-files.ts';
-import { TESTS_DIR, testFiles } from '../helpers/runner/test-files.ts';
+import { nameOf, selectFiles } from '../helpers/runner/test-files.ts';
 
 const LINE_MAX = 100;
 
@@ -129,8 +129,8 @@ function hasDefaultExport(text: string): boolean {
   return /\bexport\s+default\b|\bas\s+default\b/.test(codeOf(text));
 }
 
-/** Lines that the formatter cannot break: test titles and regular expressions. */
-const UNBREAKABLE = /^\s*(?:(?:test|it|describe)\(['`]|\/\S)/;
+/** Lines that the formatter cannot break: imports, test titles and regular expressions. */
+const UNBREAKABLE = /^\s*(?:(?:test|it|describe)\(['`]|\/\S|import )/;
 
 function longLines(text: string): number[] {
   const lines = text
@@ -225,9 +225,9 @@ describe('imports', () => {
 
 describe('npm test', () => {
   it('finds every test file, and no stale ones', () => {
-    const written = tests.map(({ name }) => name).filter((name) => name.endsWith('.test.ts'));
-    const run = testFiles().map((file) => path.posix.join('test', path.relative(TESTS_DIR, file)));
-    assert.deepEqual(run.map((name) => name.replace(/js$/, 'ts')).sort(), written.sort());
+    const written = tests.filter(({ name }) => /\.(test|slow|interop|long)\.ts$/.test(name));
+    const run = selectFiles(['--all']).map((file) => `test/${nameOf(file)}`);
+    assert.deepEqual(run.sort(), written.map(({ name }) => name).sort());
     assert.match(readFile('package.json').text, /"test": "node .*dist\/test\/run\.js"/);
   });
 });

@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { type TestContext, test } from 'node:test';
-import { TESTS_DIR } from '../helpers/runner/test-files.ts';
+import { test } from 'node:test';
+import { selectFiles, TESTS_DIR } from '../helpers/runner/test-files.ts';
+import { tempDir } from '../helpers/system/temp-dir.ts';
+import { BENCHMARKS, SUITES, TOOLS } from '../suite-list.ts';
 
+const STEPS = Object.values({ ...SUITES, ...BENCHMARKS, ...TOOLS }).flatMap(({ steps }) =>
+  steps.map((it) => it.split(/\s+/)),
+);
 const TESTS = `
 import { describe, it } from 'node:test';
 describe('a suite', () => {
@@ -19,9 +23,8 @@ for (let each = 0; each < 100; each += 1) it('a later test', (t) => t.diagnostic
 it('an optional test', { skip: 'needs mosquitto' }, () => {});
 `;
 
-function report(t: TestContext, ...texts: string[]) {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-runner-'));
-  t.after(() => fs.rmSync(dir, { recursive: true }));
+function report(...texts: string[]) {
+  const dir = tempDir();
   const files = texts.map((text, index) => {
     fs.writeFileSync(path.join(dir, `${index}.mjs`), text);
     return path.join(dir, `${index}.mjs`);
@@ -33,15 +36,15 @@ function report(t: TestContext, ...texts: string[]) {
   return spawnSync(process.execPath, [main, ...files], { encoding: 'utf8', env: {} });
 }
 
-test('a passing run prints only the reasons for skipping and the totals', (t) => {
-  const { status, stdout } = report(t, PASSING);
+test('a passing run prints only the reasons for skipping and the totals', () => {
+  const { status, stdout } = report(PASSING);
   assert.match(stdout, /^Running tests\.\.\.\n# SKIPPED: needs mosquitto\n# tests 101\n/);
   assert.ok(stdout.split('\n').length < 15, stdout);
   assert.equal(status, 0);
 });
 
-test('a failure is printed in full, and again briefly before the totals', (t) => {
-  const { status, stdout } = report(t, TESTS, PASSING);
+test('a failure is printed in full, and again briefly before the totals', () => {
+  const { status, stdout } = report(TESTS, PASSING);
   assert.equal(stdout.match(/^ {2}a line of a log$/gm)?.length, 500);
   const end = stdout.split('\n').slice(-40).join('\n');
   assert.match(end, /# FAILED: an early test \(.*0\.mjs:4:3\)\n# {3}no leader\n/);
@@ -50,8 +53,8 @@ test('a failure is printed in full, and again briefly before the totals', (t) =>
   assert.equal(status, 1);
 });
 
-test('a file that crashes is reported with its error', (t) => {
-  const { status, stdout } = report(t, "import './missing.mjs';");
+test('a file that crashes is reported with its error', () => {
+  const { status, stdout } = report("import './missing.mjs';");
   assert.match(stdout, /# FAILED: .*0\.mjs[\s\S]*Cannot find module/);
   assert.equal(status, 1);
 });
@@ -60,10 +63,34 @@ test('npm run suite lists suites whose programs exist, and rejects other names',
   const file = path.join(TESTS_DIR, 'suites.js');
   const listed = spawnSync(process.execPath, [file], { encoding: 'utf8' });
   assert.match(listed.stdout, /^ {2}slow +\w.*\n {2}interop +\w/m);
-  const programs = fs.readFileSync(file, 'utf8').match(/(?<=['`])[a-z]+(\/[a-z-]+)+/g) ?? [];
+  const programs = STEPS.flatMap(([it = '']) => (it.includes('/') ? it : []));
   assert.ok(programs.length > 20);
   for (const it of programs) assert.ok(fs.existsSync(path.join(TESTS_DIR, `${it}.js`)), it);
   const unknown = spawnSync(process.execPath, [file, 'constructor'], { encoding: 'utf8' });
   assert.match(unknown.stderr, /^unknown suite "constructor"\nusage/);
   assert.equal(unknown.status, 2);
+});
+
+test('every test file is in a suite, and every path of a suite selects a file', () => {
+  const selections = STEPS.filter(([first]) => first?.startsWith('--'));
+  assert.deepEqual([...new Set(selections.flatMap(selectFiles))].sort(), selectFiles(['--all']));
+  for (const args of selections) {
+    const files = selectFiles(args).join(' ');
+    for (const part of args) assert.ok(part.startsWith('--') || files.includes(part), part);
+  }
+});
+
+test('npm test finds a subject in every tier, and refuses what selects nothing', () => {
+  const run = (...args: string[]) =>
+    spawnSync(process.execPath, [path.join(TESTS_DIR, 'run.js'), ...args], { encoding: 'utf8' });
+  assert.match(run('--list', 'reconfig').stdout, /under-load\.long\.ts\n.*\.slow\.ts.*\.test\.ts/s);
+  for (const [args, message] of [
+    [['under-load'], /--all.*\ntest\/integration\/membership\/reconfiguration-under-load/],
+    [['catalog', 'nothing-like-it'], /no test file has nothing-like-it/],
+    [['catalog', '--slwo'], /unknown option --slwo/],
+  ] as const) {
+    const { status, stderr } = run(...args);
+    assert.match(stderr, message);
+    assert.equal(status, 2);
+  }
 });

@@ -1,9 +1,15 @@
 /** Finds the compiled test files, and groups them into processes. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { REPO_DIR } from '../servers/picket.ts';
 
-export const TESTS_DIR = path.join(REPO_DIR, 'dist/test');
+export const TESTS_DIR = path.resolve(import.meta.dirname, '../..');
+/** The option that selects each tier, and the suffix of its files. */
+export const TIERS = {
+  '--quick': '.test',
+  '--slow': '.slow',
+  '--interop': '.interop',
+  '--long': '.long',
+};
 
 /** Folders of `test/unit` whose files leave no state behind that the next file could notice. */
 const STATELESS = new Set(
@@ -12,15 +18,25 @@ const STATELESS = new Set(
 );
 const GROUPS_DIR = path.join(TESTS_DIR, 'groups');
 
-/** All test files, or those below the given folders of `test`. */
-export function testFiles(folders: readonly string[] = ['.'], suffix = '.test.js'): string[] {
-  return folders.flatMap((folder) =>
-    fs
-      .readdirSync(path.join(TESTS_DIR, folder), { recursive: true, encoding: 'utf8' })
-      .filter((name) => name.endsWith(suffix))
-      .sort()
-      .map((name) => path.join(TESTS_DIR, folder, name)),
-  );
+/** The files that these arguments of `npm test` select. */
+export function selectFiles(args: readonly string[]): string[] {
+  const parts = args.filter((it) => !it.startsWith('--'));
+  const named = Object.entries(TIERS).filter(([it]) => args.includes(it) || args.includes('--all'));
+  const defaults = parts.length > 0 ? ['.test', '.slow'] : ['.test'];
+  const suffixes = named.length > 0 ? named.map(([, suffix]) => suffix) : defaults;
+  const matches = (file: string): boolean =>
+    parts.some((part) => nameOf(file).includes(part.replace(/^(\.\/)?test\//, '')));
+  return fs
+    .readdirSync(TESTS_DIR, { recursive: true, encoding: 'utf8' })
+    .filter((name) => suffixes.some((suffix) => name.endsWith(`${suffix}.js`)))
+    .sort()
+    .map((name) => path.join(TESTS_DIR, name))
+    .filter((file) => parts.length === 0 || matches(file));
+}
+
+/** The path of a compiled file's source, below `test`. */
+export function nameOf(file: string): string {
+  return path.relative(TESTS_DIR, file).replaceAll(path.sep, '/').replace(/js$/, 'ts');
 }
 
 /**

@@ -1,4 +1,4 @@
-/** The manual's Spring example. Its control is in the ecosystem folder. */
+/** The manual's Spring example. Its control is spring-control.long.ts. */
 import { onApache } from '../../helpers/interop/harness.ts';
 import { applicationTest } from './maven-application.ts';
 import { springScenario } from './spring-scenario.ts';

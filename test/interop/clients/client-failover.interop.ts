@@ -1,4 +1,4 @@
-/** Curator and kazoo while Picket's leader is killed. The control is in `ecosystem`. */
+/** Curator and kazoo while Picket's leader is killed. The control: client-controls.long.ts. */
 import { clientFailoverTests } from './leader-kills.ts';
 
 clientFailoverTests('Picket');

@@ -6,12 +6,9 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
-import { TESTS_DIR, testFiles } from '../../../helpers/runner/test-files.ts';
+import { nameOf, selectFiles } from '../../../helpers/runner/test-files.ts';
 import { REPO_DIR } from '../../../helpers/servers/picket.ts';
 import { binaryOf, installNodeVersions, NODE_VERSIONS } from './node-lines.ts';
-
-const SUITES = ['unit', 'scenario'];
-const LIBRARY_GUIDE = 'package-library.slow.js';
 
 const { PATH = '' } = process.env;
 
@@ -39,8 +36,8 @@ function runTests(line: string, files: readonly string[]): boolean {
 
 installNodeVersions();
 const parts = process.argv.slice(2);
-const files = [...testFiles(SUITES), ...testFiles(['integration'], LIBRARY_GUIDE)].filter(
-  (file) => parts.length === 0 || parts.some((it) => path.relative(TESTS_DIR, file).includes(it)),
+const files = selectFiles(['unit/', 'scenario/', 'package-library']).filter(
+  (file) => parts.length === 0 || parts.some((it) => nameOf(file).includes(it)),
 );
 if (files.length === 0) {
   print('versions: no test file in dist matches');

@@ -1,0 +1,125 @@
+/** `npm run suite -- release`: runs the suites that have not passed on this commit. */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { stripVTControlCharacters } from 'node:util';
+import { formatTable } from '../../../node/cli/common/table-lines.ts';
+import { parseFields } from '../../../node/formats/json.ts';
+import { readOrEmpty } from '../../../node/formats/optional-files.ts';
+import { LOCKED_REMEDY, StorageError } from '../../../node/log/errors.ts';
+import { lockDirectories } from '../../../node/log/lock/lock-file.ts';
+import { OsDisk } from '../../../node/log/os-disk.ts';
+import { replaceFileSync } from '../../../node/log/replace-file.ts';
+import { runSteps, type Step } from './suite-process.ts';
+
+interface Outcome {
+  readonly result: string;
+  readonly commit: string;
+  readonly seconds: number;
+}
+
+/** Ignored by git. */
+const RESULTS_DIR = 'test-results';
+const DIRTY = '-dirty';
+/** In the totals of Node's test runner, or from a program that leaves out a part. */
+const SKIPPED = /^[#ℹ] (skipped [1-9]|tests 0$|SKIPPED)|skipped: needs/m;
+
+/** Works in the current directory's repository. Resolves to 0 if the requested suites passed. */
+export async function runRelease(
+  suites: ReadonlyMap<string, readonly Step[]>,
+  args: readonly string[],
+  stop: AbortSignal,
+): Promise<number> {
+  const all = [...suites.keys()];
+  const named = args.filter((it) => it !== '--table');
+  const unknown = named.find((it) => !suites.has(it));
+  if (unknown !== undefined)
+    return refuse(`${JSON.stringify(unknown)} is neither --table nor one of ${all.join(', ')}`);
+  const commit = currentCommit();
+  if (commit === '') return refuse('results belong to a commit, so run this in a git clone');
+  const resultOf = (name: string): string | undefined => {
+    const outcome = readOutcome(name);
+    return outcome?.commit === commit && !commit.endsWith(DIRTY) ? outcome.result : undefined;
+  };
+  const hasPassed = (name: string): boolean => resultOf(name) === 'passed';
+
+  if (!args.includes('--table')) {
+    if (commit.endsWith(DIRTY)) return refuse('commit or stash your changes first: see git status');
+    if (!lockResults()) return refuse('another release run is using this clone; wait for it');
+    // Failed suites come last, so that they do not delay those that have no result yet.
+    const rank = (name: string): number => Number(resultOf(name) === 'failed');
+    const due = all.filter((it) => !hasPassed(it)).sort((a, b) => rank(a) - rank(b));
+    for (const name of named.length > 0 ? named : due) {
+      if (stop.aborted || currentCommit() !== commit) break;
+      await runAndRecord(name, suites.get(name) ?? [], commit, stop);
+    }
+    if (currentCommit() !== commit) refuse('the checkout has changed during the run; start again');
+  }
+
+  const rows = all.map((name) => {
+    const outcome = readOutcome(name);
+    if (outcome === undefined) return [name, 'not run'];
+    const result = resultOf(name) ?? `outdated (${outcome.result})`;
+    return [name, result, outcome.commit, (outcome.seconds / 60).toFixed(1)];
+  });
+  const table = formatTable([['suite', 'result', 'commit', 'minutes'], ...rows], '').join('\n');
+  const total = `${all.filter(hasPassed).length} of ${all.length} suites passed on ${commit}`;
+  process.stdout.write(`\n${table}\n\n${total}\n`);
+  if (stop.aborted) return stop.reason;
+  return (named.length > 0 ? named : all).every(hasPassed) ? 0 : 1;
+}
+
+async function runAndRecord(
+  name: string,
+  steps: readonly Step[],
+  commit: string,
+  stop: AbortSignal,
+): Promise<void> {
+  const startMs = performance.now();
+  const record = (result: string): void => {
+    const seconds = Math.round((performance.now() - startMs) / 1000);
+    const tested = currentCommit() === commit ? commit : commit + DIRTY;
+    const text = JSON.stringify({ result, commit: tested, seconds } satisfies Outcome);
+    replaceFileSync(new OsDisk(), path.join(RESULTS_DIR, `${name}.json`), text);
+  };
+  record('unfinished');
+  const logFile = path.join(RESULTS_DIR, `${name}.log`);
+  process.stdout.write(`Running ${name}; its output is in ${logFile}\n`);
+  const log = fs.openSync(logFile, 'w');
+  const code = await runSteps(steps, stop, log);
+  fs.closeSync(log);
+  if (stop.aborted) return record('unfinished');
+  const isSkipped = SKIPPED.test(stripVTControlCharacters(fs.readFileSync(logFile, 'utf8')));
+  record(code !== 0 ? 'failed' : isSkipped ? 'skipped' : 'passed');
+}
+
+/** A damaged record counts as none. */
+function readOutcome(name: string): Outcome | undefined {
+  const { result, commit, seconds } = parseFields(readOrEmpty(`${RESULTS_DIR}/${name}.json`));
+  if (typeof result !== 'string' || typeof commit !== 'string') return undefined;
+  return { result, commit, seconds: Number(seconds) };
+}
+
+/** Empty outside a repository. */
+function currentCommit(): string {
+  const git = (...args: string[]): string => `${spawnSync('git', args).stdout ?? ''}`.trim();
+  return git('rev-parse', '--short=10', 'HEAD') + (git('status', '--porcelain') && DIRTY);
+}
+
+function lockResults(): boolean {
+  fs.mkdirSync(RESULTS_DIR, { recursive: true });
+  try {
+    const lock = lockDirectories([RESULTS_DIR]);
+    process.once('exit', () => lock.releaseAtExit());
+    return true;
+  } catch (error) {
+    if (error instanceof StorageError && error.remedy === LOCKED_REMEDY) return false;
+    throw error;
+  }
+}
+
+function refuse(message: string): number {
+  process.stderr.write(`release: ${message}\n`);
+  return 2;
+}

@@ -1,0 +1,229 @@
+/** What `npm run suite` can run: test suites, benchmarks and tools. */
+
+export interface Suite {
+  readonly about: string;
+  /**
+   * Run in order; the last also gets the user's arguments. A step is a tier of `npm test` with
+   * paths, a program below `test` with arguments, `npm …`, or `suites NAME`.
+   */
+  readonly steps: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** The arguments that `release` passes. */
+  readonly releaseArgs?: string;
+}
+
+type Suites = Readonly<Record<string, Suite>>;
+
+const INSTALL = 'helpers/interop/install';
+
+/** `release` runs all of these. */
+export const SUITES: Suites = {
+  quick: {
+    about: 'lint and the quick tests (in CI)',
+    steps: ['npm run lint', `${INSTALL} zookeeper kazoo`, '--quick'],
+  },
+  slow: {
+    about: 'simulations, lab runs and the longest tests with real processes (in CI)',
+    steps: ['sim/main --first 7 --seeds 44 --seconds 20', '--slow'],
+  },
+  interop: {
+    about:
+      'ZooKeeper, its clients, browsers, packages and playbooks (in CI; installs with apt-get)',
+    steps: [INSTALL, '--interop'],
+  },
+  'interop-3.8': {
+    about: "the main interop tests with Debian's ZooKeeper 3.8, Curator and kazoo",
+    steps: [
+      INSTALL,
+      `--interop admin-server apache bad-records curator differential kazoo migrate mixed
+        quorum-wire zkcli`,
+    ],
+    env: { PICKET_ZOOKEEPER: '3.8' },
+  },
+  ecosystem: {
+    about: 'interop, interop-3.8, and applications such as Kafka, also on ZooKeeper as the control',
+    steps: ['suites interop', 'suites interop-3.8', `${INSTALL} kafka`, '--long interop/'],
+  },
+  'interop-kills': {
+    about: 'recipes, clients and Patroni while the leader is killed repeatedly; 10 minutes',
+    steps: [INSTALL, '--interop kills'],
+    env: { PICKET_KILLS: '4' },
+  },
+  differential: {
+    about: 'random requests to Picket and ZooKeeper [--ops N --seed S --ensemble --reconfig]',
+    steps: [`${INSTALL} zookeeper`, 'differential/main'],
+    releaseArgs: '--ops 100000',
+  },
+  recovery: {
+    about: '`picket recover` with several survivors, after reconfigurations, and with new disks',
+    steps: ['--long membership/recover'],
+  },
+  'interrupted-recovery': {
+    about: '`picket recover`, killed before each of its file operations',
+    steps: ['--long membership/interrupted-recovery'],
+  },
+  doctor: {
+    about: 'picket doctor on broken boards in network namespaces (needs root)',
+    steps: [`${INSTALL} iptables`, '--long cli/doctor'],
+  },
+  durability: {
+    about: '100,000 acknowledged writes while the leader is killed three times',
+    steps: ['--quick replication/writes'],
+    env: { PICKET_WRITES: '100000' },
+  },
+  long: {
+    about: 'more simulator seeds of each kind, and seeded bugs that need many seeds; 10 minutes',
+    steps: [
+      'sim/main --first 7 --seeds 134 --seconds 20',
+      'sim/main --first 4 --seeds 15 --seconds 40 --leaders',
+      'sim/main --first 3 --seeds 16 --seconds 20 --cards',
+      'sim/main --first 2 --seeds 32 --seconds 20 --relapses',
+      'sim/main --first 2 --seeds 6 --seconds 8 --corrupted',
+      'sim/main --first 13 --seeds 5 --boards',
+      'sim/main --first 2 --seeds 24 --seconds 60 --hosts',
+      'sim/main --first 1 --seeds 32 --seconds 20 --words',
+      'sim/main --first 3 --seeds 40 --seconds 60 --members',
+      `sim/bugs/main applied-when-proposed applied-wrongly-on-one-peer digests-not-compared
+        amnesiac-acknowledges list-guards-only-after-its-commit uncommitted-tail-recovered
+        container-deleted-over-a-create requests-prepared-against-the-past`,
+      '--quick --slow sim/failover replication/writes',
+    ],
+    env: { PICKET_FAILOVER_SEEDS: '6', PICKET_WRITES: '8000' },
+  },
+  soak: {
+    about: 'the simulator with random seeds, like `npm run soak`',
+    steps: ['sim/main'],
+    releaseArgs: '--minutes 30',
+  },
+  bugs: {
+    about: 'injects each seeded bug and checks that the simulator finds it [BUG...]',
+    steps: ['sim/bugs/main'],
+  },
+  'recipe-bugs': {
+    about: "seeds bugs in the library and checks that the recipes' checkers find them [BUG...]",
+    steps: ['integration/library/recipes/bugs'],
+  },
+  lab: {
+    about: 'servers in network namespaces under random faults; root [--minutes N --seed S --gap N]',
+    steps: ['integration/lab/random-faults/main'],
+  },
+  'lab-bugs': {
+    about: 'injects seeded bugs into real servers and checks that `picket lab` reports them',
+    steps: ['sim/bugs/in-the-lab'],
+  },
+  'lab-kills': {
+    about: 'kills `picket lab` at every step and checks that it leaves nothing behind; root',
+    steps: ['--long lab/killed/kills', 'integration/boards/supervised/lab --all'],
+  },
+  operator: {
+    about: 'random maintenance and mistakes on real servers; root [--minutes N --first S --seed S]',
+    steps: ['integration/operator/main'],
+  },
+  'operator-bugs': {
+    about: 'removes safeguards and checks that the random operator notices; root [BUG...]',
+    steps: ['integration/operator/bugs'],
+  },
+  security: {
+    about: 'upgrades, TLS stages and key rotations under load, and other long security tests',
+    steps: [
+      INSTALL,
+
+      '--long security/',
+    ],
+  },
+  'home-assistant': {
+    about: "discovery and the manual's recipes in Home Assistant; root, micromamba, 10 minutes",
+    steps: [`${INSTALL} homeAssistant mosquitto zookeeper`, '--long mqtt/home-assistant/discovery'],
+  },
+  reconfig: {
+    about: 'reconfiguration under load, with other software, and in the simulator [--minutes N]',
+    steps: [
+      `${INSTALL} zookeeper kazoo curator`,
+      '--long membership/reconfiguration',
+      'sim/main --reconfig --seeds 200 --seconds 20',
+    ],
+  },
+  supervised: {
+    about: 'random faults of servers, host agents and the supervisor [--faults N --seed S]',
+    steps: ['integration/boards/supervised/faults'],
+  },
+  mqtt: {
+    about: "long MQTT tests, Node-RED, conda-forge's Mosquitto and MQTT 3.1.1; needs micromamba",
+    steps: ['suites node-red', `${INSTALL} mosquitto condaMosquitto`, 'integration/mqtt/brokers'],
+  },
+  'mqtt-chaos': {
+    about: 'MQTT while leaders are killed and the broker restarts [--minutes 10 --seed S]',
+    steps: [`${INSTALL} mosquitto`, 'integration/mqtt/chaos/main'],
+  },
+  'node-red': {
+    about: "the manual's flow in Node-RED",
+    steps: [`${INSTALL} mosquitto nodeRed`, '--long mqtt/node-red'],
+  },
+  provisioning: {
+    about: 'package and playbooks on boards with systemd; root, 2 hours [TRIAL --only PATTERN]',
+    steps: [INSTALL, 'provisioning/main'],
+  },
+  arm: {
+    about: 'the arm64 package on an emulated board with 1 GB; root, QEMU [PAGE-KIB...]',
+    steps: [`${INSTALL} boards qemu`, 'provisioning/arm/main'],
+  },
+  containers: {
+    about: 'the container image and its Compose files under podman; root, 10 minutes',
+    steps: [`${INSTALL} podman zookeeper packaging`, '--long packaging/containers/podman'],
+  },
+  alerts: {
+    about: 'the alert rules and the dashboard in Prometheus, with injected faults; root',
+    steps: [
+      `${INSTALL} prometheus mosquitto`,
+      '--quick alert-rules',
+      '--long http/monitoring/alerts',
+    ],
+  },
+  packages: {
+    about: 'npm installs from git, and the three Debian packages under lintian and emulation',
+    steps: [INSTALL, '--long packaging/git-install', '--long packaging/debian-release'],
+  },
+  versions: {
+    about: "unit and scenario tests and the library's guide on Node.js 20, 22 and 24 [PART...]",
+    steps: ['integration/packaging/versions/run'],
+  },
+  windows: {
+    about: 'the Windows commands; on Linux under Wine [PATH/node.exe]',
+    steps: [`${INSTALL} wine`, 'integration/packaging/windows/main'],
+  },
+  'bench-regression': {
+    about: 'CPU and memory beside the last release',
+    steps: ['bench/regression'],
+  },
+};
+
+export const BENCHMARKS: Suites = {
+  'bench-observers': { about: 'reads with 0, 2 and 6 observers; root', steps: ['bench/observers'] },
+  'bench-failover': { about: 'write outage when the leader fails', steps: ['bench/failover'] },
+  'bench-unplug': {
+    about: 'the same with host agents and supervisor',
+    steps: ['integration/boards/supervised/gaps'],
+  },
+  'bench-tls': { about: 'cost of TLS between servers [--against COMMIT]', steps: ['bench/tls'] },
+  'bench-waits': { about: 'latency caused by other clients [tls]', steps: ['bench/waits'] },
+  'bench-endurance': {
+    about: 'an hour of load on a million znodes [--minutes N]',
+    steps: ['bench/endurance'],
+  },
+  'bench-registry': { about: 'cost of service registry leases', steps: ['bench/registry'] },
+  'bench-library': { about: 'the library beside other clients', steps: ['bench/library'] },
+  'bench-page': { about: 'load time and cost of the web UI', steps: ['bench/page'] },
+  'bench-mqtt': { about: 'speed and cost of the MQTT bridge', steps: ['bench/mqtt'] },
+};
+
+export const TOOLS: Suites = {
+  install: { about: 'installs the software that tests need [NAME...]', steps: [INSTALL] },
+  screenshot: {
+    about: 'redraws docs/web-ui.png [MINUTES]',
+    steps: ['integration/http/screenshot'],
+  },
+  screenshots: {
+    about: 'pictures of the web UI, for review',
+    steps: ['integration/http/screenshots'],
+  },
+};
