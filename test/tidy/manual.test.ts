@@ -101,7 +101,7 @@ describe('the manual', () => {
   it('names only source files that exist', () => {
     assert.ok(pages().flatMap(({ text }) => sourcesIn(text)).length > 20);
     assert.deepEqual(pages().flatMap(missingSources), []);
-    const text = '`test/sim/checkers` has `responses.ts`, but no `serve.ts`; see `server/serve.ts`';
+    const text = '`node/lab/checkers` has `responses.ts`, but no `serve.ts`; see `server/serve.ts`';
     assert.deepEqual(missingSources({ name: 'x.md', text }), ['x.md: serve.ts']);
   });
 
