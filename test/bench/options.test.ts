@@ -1,16 +1,15 @@
 /** `npm run bench` refuses what it cannot do before it measures or overwrites anything. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Program } from '../helpers/system/processes.ts';
+import { tempDir } from '../helpers/system/temp-dir.ts';
 import { PAGE } from './docs-page.ts';
 
 const MAIN = path.join(import.meta.dirname, './main.js');
-const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bench-options-'));
-after(() => fs.rmSync(dir, { recursive: true, force: true }));
+const dir = tempDir();
 
 async function runAndGetError(...args: string[]): Promise<string> {
   const program = new Program(process.execPath, [MAIN, '--node', process.execPath, ...args]);

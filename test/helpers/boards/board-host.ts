@@ -2,9 +2,9 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
+import { MAIN } from '../commands/run-picket.ts';
 import { claimPorts } from '../net/ports.ts';
 import type { Ensemble } from '../servers/ensemble.ts';
-import { MAIN } from '../servers/server-home.ts';
 import { Program, SOURCE_MAPS } from '../system/processes.ts';
 import { NO_FAULT_STORE_ENV } from './no-fault-store.ts';
 import { assertNoPoweroff } from './no-poweroff.ts';

@@ -19,10 +19,10 @@ import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-probe.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import type { Clock } from '../../../node/core/clock.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
-import type { StatusOutput } from '../commands/status-command.ts';
+import { runPicket } from '../commands/run-picket.ts';
 import { claimPorts } from '../net/ports.ts';
-import { PicketEnsemble, REPO_DIR } from '../servers/picket.ts';
-import { Program } from '../system/processes.ts';
+import { PicketEnsemble } from '../servers/picket.ts';
+import type { ServerExit } from '../servers/server-home.ts';
 import { RecordingLog } from '../system/recording-log.ts';
 import type { Plug } from './plug-relay.ts';
 
@@ -133,7 +133,7 @@ export class PowerBoards {
   }
 
   /** Runs `picket power …` as a separate process on the board of server `sid`. */
-  async runCli(sid: number, ...args: readonly (string | number)[]): Promise<StatusOutput> {
+  async runCli(sid: number, ...args: readonly (string | number)[]): Promise<ServerExit> {
     return await runPicketPower(this.configOf(sid), ...args);
   }
 
@@ -143,17 +143,17 @@ export class PowerBoards {
     action: PowerCliAction,
     board?: number,
     options: Partial<PowerCommandOptions> = {},
-  ): Promise<StatusOutput> {
-    let text = '';
+  ): Promise<ServerExit> {
+    let output = '';
     const print = (chunk: string): void => {
-      text += chunk;
+      output += chunk;
     };
     const commandOptions = { config: this.configOf(sid), now: false, json: false, ...options };
     const code = await runPower(action, board?.toString(), commandOptions, {
       print,
       printError: print,
     });
-    return { code, text };
+    return { code, output };
   }
 
   async stopHosts(): Promise<void> {
@@ -171,18 +171,6 @@ export class PowerBoards {
   }
 }
 
-export async function runPicketPower(
-  config: string,
-  ...args: readonly (string | number)[]
-): Promise<StatusOutput> {
-  const main = `${REPO_DIR}/dist/node/cli/main.js`;
-  const program = new Program(process.execPath, [
-    main,
-    'power',
-    ...args.map(String),
-    '--config',
-    config,
-  ]);
-  const { code } = await program.exited;
-  return { code, text: program.output };
+export function runPicketPower(config: string, ...args: readonly (string | number)[]) {
+  return runPicket(['power', ...args.map(String), '--config', config]);
 }

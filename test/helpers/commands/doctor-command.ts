@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import type { DoctorReport } from '../../../node/cli/doctor/examination.ts';
 import type { FindingCode } from '../../../node/cli/doctor/finding.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
-import { MAIN } from '../servers/server-home.ts';
-import { Program, until } from '../system/processes.ts';
+import { until } from '../system/processes.ts';
+import { MAIN, runPicket } from './run-picket.ts';
 
 export interface DoctorCall {
   readonly file: string;
@@ -14,16 +14,17 @@ export interface DoctorCall {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-export async function runDoctor({ file, args = [], prefix = [], env = {} }: DoctorCall) {
-  const [command = '', ...rest] = [...prefix, process.execPath, MAIN, 'doctor', file, ...args];
-  const program = new Program(command, rest, { env });
-  return { code: (await program.exited).code, text: program.output };
+export function runDoctor({ file, args = [], prefix = [], env = {} }: DoctorCall) {
+  return runPicket(['doctor', file, ...args], {
+    env,
+    program: [...prefix, process.execPath, MAIN],
+  });
 }
 
 export async function doctorReport(call: DoctorCall): Promise<DoctorReport> {
-  const { code, text } = await runDoctor({ ...call, args: [...(call.args ?? []), '--json'] });
-  assert.ok(text.startsWith('{'), text);
-  const report: DoctorReport = JSON.parse(text);
+  const { code, output } = await runDoctor({ ...call, args: [...(call.args ?? []), '--json'] });
+  assert.ok(output.startsWith('{'), output);
+  const report: DoctorReport = JSON.parse(output);
   const hasError = report.findings.some(({ severity }) => severity === 'error');
   assert.equal(code, hasError ? ExitCode.problemFound : ExitCode.ok);
   return report;

@@ -6,8 +6,9 @@ import { queryServer } from '../../../node/ensemble/query-server.ts';
 import { readHistory } from '../../../node/offline/picket-data.ts';
 import { connectClient } from '../clients/client-tree.ts';
 import { awaitEqualZxids, type Ensemble } from '../servers/ensemble.ts';
-import { MAIN, type ServerExit } from '../servers/server-home.ts';
-import { Program, until } from '../system/processes.ts';
+import type { ServerExit } from '../servers/server-home.ts';
+import { until } from '../system/processes.ts';
+import { MAIN, runPicket } from './run-picket.ts';
 
 const WAIT_MS = 60_000;
 const KILLER = path.join(import.meta.dirname, 'kill-at-step.js');
@@ -17,15 +18,10 @@ export function fileOf(ensemble: Ensemble, sid: number, name = 'zoo.cfg'): strin
 }
 
 /** With `killAtStep`, the exit code is null unless the command needs fewer file operations. */
-export async function recover(
-  file: string,
-  flags: readonly string[] = [],
-  killAtStep = 0,
-): Promise<ServerExit> {
-  const args = ['--import', KILLER, MAIN, 'recover', file, ...flags];
-  const program = new Program(process.execPath, args, { env: { KILL_AT_STEP: `${killAtStep}` } });
-  const { code } = await program.exited;
-  return { code, output: program.output };
+export function recover(file: string, flags: readonly string[] = [], killAtStep = 0) {
+  const program = [process.execPath, '--import', KILLER, MAIN];
+  const env = { KILL_AT_STEP: `${killAtStep}` };
+  return runPicket(['recover', file, ...flags], { program, env });
 }
 
 export function assertExit({ code, output }: ServerExit, expected: number, pattern: RegExp): void {

@@ -6,9 +6,9 @@ import { type Client, connect } from '../../../node/library/index.ts';
 import { TamperingProxy } from '../clients/tampering-proxy.ts';
 import { TcpProxy } from '../net/tcp-proxy.ts';
 import { PicketEnsemble } from '../servers/picket.ts';
-import { MAIN } from '../servers/server-home.ts';
 import { Program } from '../system/processes.ts';
 import { tempDir } from '../system/temp-dir.ts';
+import { MAIN } from './run-picket.ts';
 
 export interface ScriptResult {
   readonly code: number | null;

@@ -1,28 +1,33 @@
-/** Runs `picket status` as a subprocess and parses its output. */
+/** The arguments and JSON results of `picket status` and `picket spare`. */
 import type { EnsembleStatus } from '../../../node/ensemble/ensemble-status.ts';
-import { REPO_DIR } from '../servers/picket.ts';
-import { Program } from '../system/processes.ts';
+import type { SpareAnswer } from '../../../node/ensemble/spare-answer.ts';
+import { runPicket } from './run-picket.ts';
 
-export interface StatusOutput {
-  readonly code: number | null;
-  readonly text: string;
+/** A loopback port, or a value for `--server`. */
+type Server = string | number;
+type WithCode<T> = T & { readonly code: number | null };
+
+function serverOption(server: Server): string[] {
+  return ['--server', typeof server === 'number' ? `127.0.0.1:${server}` : server];
 }
 
-/** `server` is a loopback port, or a value for `--server`. */
-export async function picketStatus(
-  server: string | number,
-  ...extraArgs: string[]
-): Promise<StatusOutput> {
-  const name = typeof server === 'number' ? `127.0.0.1:${server}` : server;
-  const args = [`${REPO_DIR}/dist/node/cli/main.js`, 'status', '--server', name, ...extraArgs];
-  const program = new Program(process.execPath, args);
-  const { code } = await program.exited;
-  return { code, text: program.output };
+export function picketStatus(server: Server, ...args: string[]) {
+  return runPicket(['status', ...serverOption(server), ...args]);
 }
 
-export async function statusJson(
-  server: string | number,
-): Promise<EnsembleStatus & Pick<StatusOutput, 'code'>> {
-  const { code, text } = await picketStatus(server, '--json');
-  return { ...JSON.parse(text), code };
+export function picketSpare(board: string | number, server: Server, ...args: string[]) {
+  return runPicket(['spare', String(board), ...serverOption(server), ...args]);
+}
+
+export async function statusJson(server: Server): Promise<WithCode<EnsembleStatus>> {
+  const { code, output } = await picketStatus(server, '--json');
+  return { ...JSON.parse(output), code };
+}
+
+export async function spareJson(
+  board: string | number,
+  server: Server,
+): Promise<WithCode<SpareAnswer>> {
+  const { code, output } = await picketSpare(board, server, '--json');
+  return { ...JSON.parse(output), code };
 }

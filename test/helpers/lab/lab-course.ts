@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import type { RunRecord } from '../../../node/lab/record.ts';
 import { ROOT, readFile } from '../repository/source-files.ts';
+import { tempDir } from '../system/temp-dir.ts';
 
 export interface CourseRun extends RunRecord {
   readonly html: string;
@@ -18,19 +18,15 @@ export async function runCourse(
   outcome: RunRecord['outcome'],
   edit = (text: string): string => text,
 ): Promise<CourseRun> {
-  const cwd = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-course-'));
-  try {
-    fs.writeFileSync(path.join(cwd, 'own.yaml'), edit(readFile(`deploy/lab/${name}.yaml`).text));
-    const args = [path.join(ROOT, 'deploy/bin/picket.js'), 'lab', 'run', 'own.yaml', '--json'];
-    const [json, view] = await new Promise<[string, string]>((resolve) => {
-      execFile(process.execPath, args, { cwd, maxBuffer: 2 ** 26 }, (_, ...output) =>
-        resolve(output),
-      );
-    });
-    const record: RunRecord & { report: string } = JSON.parse(json || '{}');
-    assert.equal(record.outcome, outcome, view);
-    return { ...record, html: fs.readFileSync(path.resolve(cwd, record.report), 'utf8') };
-  } finally {
-    fs.rmSync(cwd, { recursive: true, force: true });
-  }
+  const cwd = tempDir();
+  fs.writeFileSync(path.join(cwd, 'own.yaml'), edit(readFile(`deploy/lab/${name}.yaml`).text));
+  const args = [path.join(ROOT, 'deploy/bin/picket.js'), 'lab', 'run', 'own.yaml', '--json'];
+  const [json, view] = await new Promise<[string, string]>((resolve) => {
+    execFile(process.execPath, args, { cwd, maxBuffer: 2 ** 26 }, (_, ...output) =>
+      resolve(output),
+    );
+  });
+  const record: RunRecord & { report: string } = JSON.parse(json || '{}');
+  assert.equal(record.outcome, outcome, view);
+  return { ...record, html: fs.readFileSync(path.resolve(cwd, record.report), 'utf8') };
 }

@@ -7,9 +7,10 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { MqttBridge, type MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
 import type { BridgeLimits } from '../../../node/mqtt/limits.ts';
 import { stateTopic } from '../../../node/mqtt/topics.ts';
+import { runPicket } from '../commands/run-picket.ts';
 import { claimPorts } from '../net/ports.ts';
-import { awaitExit, MAIN, type ServerExit, ServerHome } from '../servers/server-home.ts';
-import { Program, until } from '../system/processes.ts';
+import { ServerHome } from '../servers/server-home.ts';
+import { type Program, until } from '../system/processes.ts';
 import { BrokerProxy, WITHOUT_MQTT_5 } from './broker-proxy.ts';
 import {
   type FakeTree,
@@ -135,15 +136,11 @@ export async function connect(port: number): Promise<ZooKeeperClient> {
   return client;
 }
 
-export function runPicket(...args: string[]): Promise<ServerExit> {
-  return awaitExit(new Program(process.execPath, [MAIN, ...args]));
-}
-
 /** Waits until the output of `picket status` matches, ignoring line wrapping. */
 export async function awaitStatus(server: string, pattern: RegExp): Promise<void> {
   let text = '';
   await until(String(pattern), WAIT_MS, async () => {
-    text = (await runPicket('status', '--server', server)).output.replace(/\s+/g, ' ');
+    text = (await runPicket(['status', '--server', server])).output.replace(/\s+/g, ' ');
     return pattern.test(text);
   }).catch((error) => assert.fail(`${error}: ${text}`));
 }

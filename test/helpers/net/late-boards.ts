@@ -6,7 +6,8 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { assertNoPoweroff } from '../boards/no-poweroff.ts';
-import { MAIN, ServerHome } from '../servers/server-home.ts';
+import { MAIN } from '../commands/run-picket.ts';
+import { ServerHome } from '../servers/server-home.ts';
 import { Program, until } from '../system/processes.ts';
 
 export const AVAHI = '/usr/sbin/avahi-daemon';

@@ -4,14 +4,13 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { NO_FAULT_STORE_ENV } from '../boards/no-fault-store.ts';
+import { MAIN } from '../commands/run-picket.ts';
 import { claimPorts } from '../net/ports.ts';
 import { killOnExit, SOURCE_MAPS } from '../system/processes.ts';
 import { type EnsembleServer, ProcessEnsemble, type ProcessEnsembleOptions } from './ensemble.ts';
 
 /** The repository root, resolved from the compiled file in dist. */
 export const REPO_DIR = path.resolve(import.meta.dirname, '../../../..');
-
-const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 
 /** zoo.cfg lines with which a busy machine causes no election, unless it exceeds syncLimit. */
 export const STABLE_LEADER: readonly string[] = [

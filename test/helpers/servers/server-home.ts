@@ -7,10 +7,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { lockOwner } from '../../../node/log/lock/lock-file.ts';
-import { Program, SOURCE_MAPS, withTimeout } from '../system/processes.ts';
-import { REPO_DIR } from './picket.ts';
+import { startPicket } from '../commands/run-picket.ts';
+import type { Program } from '../system/processes.ts';
 
-export const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const EXIT_TIMEOUT_MS = 20_000;
 
 export interface ServerExit {
@@ -57,7 +56,7 @@ export class ServerHome {
   }
 
   start(file = this.configFile, env: Readonly<Record<string, string>> = {}): Program {
-    return new Program(process.execPath, [...SOURCE_MAPS, MAIN, 'server', file], { env });
+    return startPicket(['server', file], { env });
   }
 
   /** Starts and waits until the client port is served. */
@@ -88,19 +87,8 @@ export class ServerHome {
 
 /** Waits for a process to exit by itself. */
 export async function awaitExit(program: Program): Promise<ServerExit> {
-  try {
-    const { code } = await withTimeout(
-      EXIT_TIMEOUT_MS,
-      `${program.name} to exit`,
-      program.exited,
-      () => {
-        return program.output;
-      },
-    );
-    return { code, output: program.output };
-  } finally {
-    await program.stop();
-  }
+  const { code, output } = await program.awaitExit(EXIT_TIMEOUT_MS);
+  return { code, output };
 }
 
 /** Inverts one byte of a file. */

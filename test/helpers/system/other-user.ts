@@ -1,6 +1,6 @@
 /** Runs `picket server` as a user other than root, who may be unable to read this checkout. */
 import path from 'node:path';
-import { MAIN } from '../servers/server-home.ts';
+import { MAIN } from '../commands/run-picket.ts';
 import { Program } from './processes.ts';
 
 /** As root, the process loads the modules and then switches to `uid`. Other users do not switch. */

@@ -62,6 +62,7 @@ export class Program {
   readonly exited: Promise<ProcessExit>;
   private readonly child: ChildProcessWithoutNullStreams;
   private text = '';
+  private readonly streams = { stdout: '', stderr: '' };
   /** `waitFor` has consumed the output before this offset. */
   private consumed = 0;
   private end: ProcessExit | undefined;
@@ -76,9 +77,10 @@ export class Program {
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
     });
     killOnExit(this.child);
-    for (const stream of [this.child.stdout, this.child.stderr]) {
-      stream.setEncoding('utf8').on('data', (chunk: string) => {
+    for (const name of ['stdout', 'stderr'] as const) {
+      this.child[name].setEncoding('utf8').on('data', (chunk: string) => {
         this.text += chunk;
+        this.streams[name] += chunk;
         this.wake();
       });
     }
@@ -147,6 +149,21 @@ export class Program {
       throw new Error(`${this.name} exited with ${end.code ?? end.signal}:\n${this.text}`);
     }
     return this.text;
+  }
+
+  /** Waits for any exit. Kills the program and rejects after `timeoutMs`. */
+  async awaitExit(timeoutMs: number) {
+    try {
+      const end = await withTimeout(
+        timeoutMs,
+        `${this.name} to exit`,
+        this.exited,
+        () => this.text,
+      );
+      return { code: end.code, output: this.text, ...this.streams };
+    } finally {
+      await this.stop();
+    }
   }
 
   /** Signals the program and its children, and waits for it to exit. */

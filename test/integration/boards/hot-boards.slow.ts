@@ -4,7 +4,6 @@
  * acknowledged write is lost.
  */
 import assert from 'node:assert/strict';
-import process from 'node:process';
 import { after, before, test } from 'node:test';
 import {
   FAKE_SIGNALS_ONLY,
@@ -13,11 +12,11 @@ import {
 } from '../../helpers/boards/mounted-board.ts';
 import { connectClient, readTree } from '../../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
+import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus } from '../../helpers/commands/status-command.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, until, withTimeout } from '../../helpers/system/processes.ts';
+import { until, withTimeout } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];
@@ -108,15 +107,15 @@ test('a critically hot leader halts immediately, and waits after a restart', {
   });
   assert.notEqual(await ensemble.mode(leaderSid), 'follower');
   const { env } = boardOf(1);
-  const board = new Program(process.execPath, [MAIN, 'board'], { env });
+  const board = startPicket(['board'], { env });
   await board.waitFor(/a server on this board halted \d+ s ago: the processor was at 107 °C/);
   boardOf(leaderSid).setTemperature(50);
   const otherPort = ensemble.server(leaderSid === 1 ? 2 : 1).clientPort;
   await until('the status to show the current reading', WAIT_MS, async () => {
-    const { text } = await picketStatus(otherPort);
-    return /waiting +failed +50 °C.*has recovered.*rejoins in \d/s.test(text);
+    const { output } = await picketStatus(otherPort);
+    return /waiting +failed +50 °C.*has recovered.*rejoins in \d/s.test(output);
   });
-  const clear = new Program(process.execPath, [MAIN, 'board', '--clear'], { env });
+  const clear = startPicket(['board', '--clear'], { env });
   await clear.waitFor(/^cleared: the processor was at 107 °C/);
   await ensemble.awaitServing([leaderSid]);
   await awaitEqualZxids(ensemble);

@@ -1,13 +1,13 @@
 /** Power control in host agent processes that are killed or stopped. No server runs. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, it } from 'node:test';
 import { runPicketPower } from '../../helpers/boards/power-boards.ts';
-import type { StatusOutput } from '../../helpers/commands/status-command.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
+import type { ServerExit } from '../../helpers/servers/server-home.ts';
 import { killAll, Program } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const PROGRAM = path.join(import.meta.dirname, '../../helpers/boards/power-host-program.js');
 const WAIT_MS = 20_000;
@@ -17,7 +17,7 @@ let dir = '';
 let relay = '';
 
 beforeEach(async () => {
-  dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-power-'));
+  dir = tempDir();
   relay = path.join(dir, 'relay');
   fs.writeFileSync(relay, '');
   const [port, client] = await claimPorts(2);
@@ -39,7 +39,6 @@ beforeEach(async () => {
 
 afterEach(() => {
   killAll();
-  fs.rmSync(dir, { recursive: true, force: true });
 });
 
 function configOf(sid: number): string {
@@ -60,11 +59,11 @@ function relayCommands(): string[] {
 /**
  * Switches a board off with `--anyway`, because no server is running to confirm that this is safe.
  */
-async function switchOff(sid: number, board: number): Promise<StatusOutput> {
+async function switchOff(sid: number, board: number): Promise<ServerExit> {
   const off = ['off', board, '--now', '--for', '3h'] as const;
   const refusal = await runPicketPower(configOf(sid), ...off);
-  assert.equal(refusal.code, 35, refusal.text);
-  const [, number = ''] = /--anyway (\d+)$/m.exec(refusal.text) ?? [];
+  assert.equal(refusal.code, 35, refusal.output);
+  const [, number = ''] = /--anyway (\d+)$/m.exec(refusal.output) ?? [];
   return await runPicketPower(configOf(sid), ...off, '--anyway', number);
 }
 
@@ -78,13 +77,16 @@ function advanceTime(ms: number): void {
 
 it('a killed host agent restores power on restart if the off time has passed', async () => {
   const first = await startHost(1, 2);
-  const { code, text } = await switchOff(1, 2);
-  assert.equal(code, 0, text);
+  const { code, output } = await switchOff(1, 2);
+  assert.equal(code, 0, output);
   await first.stop('SIGKILL');
   advanceTime(2 * HOUR_MS);
 
   const second = await startHost(1, 2);
-  assert.match((await runPicketPower(configOf(1), 'status')).text, /^2 +\S+ +off +2 h.* +60 min /m);
+  assert.match(
+    (await runPicketPower(configOf(1), 'status')).output,
+    /^2 +\S+ +off +2 h.* +60 min /m,
+  );
   await second.stop('SIGKILL');
   assert.deepEqual(relayCommands(), ['off']);
   advanceTime(HOUR_MS);
@@ -104,12 +106,12 @@ it('a hung host agent does not block commands', { timeout: 45_000 }, async () =>
   const remoteResult = await runPicketPower(configOf(1), 'on', 3);
   assert.equal(remoteResult.code, 36);
   assert.match(
-    remoteResult.text,
+    remoteResult.output,
     /no relay is configured for board 3: .* board 2 does not respond\./,
   );
   const localResult = await runPicketPower(configOf(2), 'status');
   assert.equal(localResult.code, 36);
-  assert.match(localResult.text, /the local host agent has stopped responding/);
+  assert.match(localResult.output, /the local host agent has stopped responding/);
   await hungHost.stop('SIGKILL');
   await healthyHost.stop('SIGKILL');
 });

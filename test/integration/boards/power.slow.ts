@@ -78,23 +78,23 @@ describe('picket power', () => {
     await boards.startHost(leader);
     await boards.startHost(entrySid);
     await boards.startHost(relaySid, { relays: new Map([[leader, relay]]) });
-    const { code, text } = await boards.runCli(entrySid, 'off', leader, '--for', '20m');
-    assert.equal(code, 0, text);
-    assert.match(text, new RegExp(`^Board ${leader} is off\\. .* returns in 20 min\\.$`, 'm'));
-    assert.doesNotMatch(text, /stop it first/);
+    const { code, output } = await boards.runCli(entrySid, 'off', leader, '--for', '20m');
+    assert.equal(code, 0, output);
+    assert.match(output, new RegExp(`^Board ${leader} is off\\. .* returns in 20 min\\.$`, 'm'));
+    assert.doesNotMatch(output, /stop it first/);
     assert.deepEqual(relay.commands, ['off 1200000']);
     // A killed process would have no exit code.
     assert.equal(boards.ensemble.exitCode(leader), 0);
     assert.notEqual(await awaitLeader(boards.ensemble), leader);
 
     const status = await boards.power(entrySid, 'status');
-    assert.match(status.text, new RegExp(`^${leader} .* off +\\d+ s +20 min +the relay of`, 'm'));
+    assert.match(status.output, new RegExp(`^${leader} .* off +\\d+ s +20 min +the relay of`, 'm'));
     const on = await boards.power(entrySid, 'on', leader);
-    assert.equal(on.code, 0, on.text);
-    assert.match(on.text, /is on, and its server is online\.$/m);
+    assert.equal(on.code, 0, on.output);
+    assert.match(on.output, /is on, and its server is online\.$/m);
     assert.deepEqual(relay.commands, ['off 1200000', 'on']);
     assert.match(
-      (await boards.power(relaySid, 'status')).text,
+      (await boards.power(relaySid, 'status')).output,
       new RegExp(`^${leader} .* on `, 'm'),
     );
   });
@@ -111,12 +111,12 @@ describe('picket power', () => {
     await boards.startHost(targetSid);
     await boards.startHost(entrySid, await lcusOptions(`${device.cable.path}.absent`));
     const noRelayResult = await boards.power(entrySid, 'off', targetSid);
-    assert.match(noRelayResult.text, /cannot open .*absent/);
+    assert.match(noRelayResult.output, /cannot open .*absent/);
     assert.ok(fs.existsSync(boards.kernelFileOf(targetSid)), 'the board must not be shut down');
 
     await boards.startHost(relaySid, await lcusOptions(device.cable.path));
-    const { code, text } = await boards.power(entrySid, 'off', targetSid);
-    assert.equal(code, 0, text);
+    const { code, output } = await boards.power(entrySid, 'off', targetSid);
+    assert.equal(code, 0, output);
     await until('the power to be cut', WAIT_MS, () => !device.isOn);
   });
 
@@ -143,7 +143,7 @@ describe('picket power', () => {
     // The target forwarded its `off` to the other board with the lower sid, so cancel through the
     // one with the higher sid.
     const on = await boards.power(Math.max(entrySid, thirdSid), 'on', targetSid);
-    assert.equal(on.code, 0, on.text);
+    assert.equal(on.code, 0, on.output);
     assert.equal(await off, 36);
     assert.match(output, /^Canceled: the power was not cut/m);
     assert.deepEqual(relay.commands, []);
@@ -160,8 +160,8 @@ describe('picket power', () => {
       timeouts,
     });
     const pid = boards.ensemble.pid(targetSid);
-    const { code, text } = await boards.power(entrySid, 'cycle', targetSid, NOW);
-    assert.equal(code, 0, text);
+    const { code, output } = await boards.power(entrySid, 'cycle', targetSid, NOW);
+    assert.equal(code, 0, output);
     assert.equal(boards.ensemble.exitCode(targetSid), null);
     assert.notEqual(boards.ensemble.pid(targetSid), pid);
     assert.equal(relay.commands.at(-1), 'on');
@@ -185,14 +185,14 @@ describe('picket power', () => {
     await killServer(killedSid, targetSid, entrySid);
     const numbers: string[] = [];
     for (let attempt = 0; attempt < 2; attempt += 1) {
-      const { code, text } = await boards.power(entrySid, 'off', targetSid, NOW);
-      assert.equal(code, 35, text);
-      assert.match(text, /^No\. /m);
-      numbers.push(/--anyway (\d{4})$/m.exec(text)?.[1] ?? '');
+      const { code, output } = await boards.power(entrySid, 'off', targetSid, NOW);
+      assert.equal(code, 35, output);
+      assert.match(output, /^No\. /m);
+      numbers.push(/--anyway (\d{4})$/m.exec(output)?.[1] ?? '');
     }
     assert.equal(relay.commands.length, 3);
     const [, last = ''] = numbers;
-    const { code, text } = await boards.runCli(
+    const { code, output } = await boards.runCli(
       entrySid,
       'off',
       targetSid,
@@ -200,7 +200,7 @@ describe('picket power', () => {
       '--anyway',
       last,
     );
-    assert.equal(code, 0, text);
+    assert.equal(code, 0, output);
     assert.deepEqual(relay.commands.slice(3), ['off 600000']);
   });
 
@@ -209,11 +209,14 @@ describe('picket power', () => {
     const invertedOptions = { isInverted: true, reportsState: false };
     const relay = createRelay(targetSid, invertedOptions);
     await boards.startHost(entrySid, { relays: new Map([[targetSid, relay]]), clock: FAST_CLOCK });
-    const { code, text } = await boards.power(entrySid, 'off', targetSid, { now: true, for: 5000 });
+    const { code, output } = await boards.power(entrySid, 'off', targetSid, {
+      now: true,
+      for: 5000,
+    });
     assert.equal(code, 36);
-    assert.match(text, /its server still responds\. The relay contact is inverted/);
+    assert.match(output, /its server still responds\. The relay contact is inverted/);
     // No switch-on is scheduled: with an inverted contact, it would cut the board's power.
-    assert.match((await boards.power(entrySid, 'status')).text, /unknown +– +– /);
+    assert.match((await boards.power(entrySid, 'status')).output, /unknown +– +– /);
     assert.deepEqual(relay.commands, ['off 5000']);
   });
 
@@ -223,10 +226,13 @@ describe('picket power', () => {
     await boards.startHost(localSid, { relays: new Map([[localSid, relay]]) });
     const localResult = await boards.power(localSid, 'off', localSid);
     assert.equal(localResult.code, 36);
-    assert.match(localResult.text, /cannot cut its own power once it is down: another board must/);
+    assert.match(
+      localResult.output,
+      /cannot cut its own power once it is down: another board must/,
+    );
     await boards.startHost(targetSid, { relays: new Map([[localSid, relay]]) });
-    const { code, text } = await boards.power(localSid, 'off', localSid);
-    assert.equal(code, 0, text);
+    const { code, output } = await boards.power(localSid, 'off', localSid);
+    assert.equal(code, 0, output);
     assert.equal(boards.ensemble.exitCode(localSid), 0);
   });
 
@@ -235,9 +241,9 @@ describe('picket power', () => {
     const relay = createRelay(targetSid, { isInverted: true });
     await boards.startHost(entrySid, { relays: new Map([[targetSid, relay]]) });
     for (const action of ['off', 'on', 'cycle'] as const) {
-      const { code, text } = await boards.power(entrySid, action, targetSid, NOW);
+      const { code, output } = await boards.power(entrySid, action, targetSid, NOW);
       assert.equal(code, 36);
-      assert.match(text, /reports that it is off, but its server responds/);
+      assert.match(output, /reports that it is off, but its server responds/);
     }
     assert.deepEqual(relay.commands, []);
   });
@@ -246,10 +252,10 @@ describe('picket power', () => {
     const [leader, entrySid, targetSid] = await findRoles();
     const miswiredRelay = createRelay(targetSid);
     await boards.startHost(entrySid, { relays: new Map([[leader, miswiredRelay]]) });
-    const { code, text } = await boards.power(entrySid, 'off', leader, NOW);
+    const { code, output } = await boards.power(entrySid, 'off', leader, NOW);
     assert.equal(code, 36);
     assert.match(
-      text,
+      output,
       new RegExp(`board ${targetSid} went offline instead, and its power was restored`),
     );
     assert.deepEqual(miswiredRelay.commands, ['off 600000', 'on']);
@@ -263,7 +269,7 @@ describe('picket power', () => {
     const noAgentResult = await boards.power(entrySid, 'off', targetSid);
     assert.equal(noAgentResult.code, 36);
     assert.match(
-      noAgentResult.text,
+      noAgentResult.output,
       /The host agent of board \d does not respond\. Its power was not cut/,
     );
 
@@ -275,7 +281,7 @@ describe('picket power', () => {
     try {
       const hungResult = await boards.power(entrySid, 'off', targetSid);
       assert.equal(hungResult.code, 36);
-      assert.match(hungResult.text, /does not respond\. Its power was not cut; --now cuts it/);
+      assert.match(hungResult.output, /does not respond\. Its power was not cut; --now cuts it/);
     } finally {
       hungServer.close();
     }
@@ -293,11 +299,11 @@ describe('picket power', () => {
     const refusal = `host agent of board ${targetSid} rejects commands from this board: .*keyFile`;
     const forwardedResult = await boards.power(entrySid, 'off', thirdSid, NOW);
     assert.equal(forwardedResult.code, 36);
-    assert.match(forwardedResult.text, new RegExp(refusal));
+    assert.match(forwardedResult.output, new RegExp(refusal));
     const shutdownResult = await boards.power(entrySid, 'off', targetSid);
     assert.equal(shutdownResult.code, 36);
     assert.match(
-      shutdownResult.text,
+      shutdownResult.output,
       new RegExp(`^The ${refusal}.* Its power was not cut\\.$`, 'm'),
     );
     assert.ok(boards.log.lines.some((line) => /not valid under the cluster key/.test(line)));
@@ -309,13 +315,13 @@ describe('picket power', () => {
     const localResult = await boards.power(thirdSid, 'off', targetSid, NOW);
     assert.equal(localResult.code, 36);
     assert.match(
-      localResult.text,
+      localResult.output,
       /Without picket\.cluster\.keyFile, .* cannot switch other boards/,
     );
     const selfResult = await boards.power(thirdSid, 'off', thirdSid);
     assert.equal(selfResult.code, 36);
     assert.match(
-      selfResult.text,
+      selfResult.output,
       /another board must do it, which requires picket\.cluster\.keyFile/,
     );
     const isOpen = await new Promise((resolve) => {
@@ -339,7 +345,7 @@ describe('picket power', () => {
       boards.power(second, 'off', first, NOW),
     ]);
     const done = results.filter(({ code }) => code === 0);
-    assert.ok(done.length <= 1, results.map(({ text }) => text).join('\n'));
+    assert.ok(done.length <= 1, results.map(({ output }) => output).join('\n'));
     assert.ok(firstRelay.commands.length + secondRelay.commands.length <= 1);
     assert.equal(await awaitLeader(boards.ensemble), leader);
   });

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { picketOutput, startPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, run, until } from '../../helpers/system/processes.ts';
+import { type Program, until } from '../../helpers/system/processes.ts';
 
 const QUICK = ['--duration', '1', '--connections', '4', '--outstanding', '4'];
 
@@ -19,7 +19,7 @@ interface Results {
 }
 
 function bench(...args: readonly string[]): Program {
-  return new Program(process.execPath, [MAIN, 'bench', ...QUICK, ...args]);
+  return startPicket(['bench', ...QUICK, ...args]);
 }
 
 describe('picket bench', () => {
@@ -40,7 +40,7 @@ describe('picket bench', () => {
 
   it('measures every workload under a chroot and removes its znodes', async () => {
     const args = ['bench', ...QUICK, '--server', `${server.connectString}/app`, '--json'];
-    const { results }: Results = JSON.parse(await run(process.execPath, [MAIN, ...args]));
+    const { results }: Results = JSON.parse(await picketOutput(args));
     assert.deepEqual(
       results.map(({ workload }) => workload),
       ['write', 'create', 'read', 'mixed', 'watch'],

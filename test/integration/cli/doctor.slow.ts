@@ -115,8 +115,8 @@ describe('picket doctor on an ensemble', () => {
     const env = { PLANTED: 'planted-variable' };
     const archive = path.join(dir, 'report.tar.gz');
     try {
-      const { text } = await runDoctor({ ...on(1), args: ['--bundle', archive], env });
-      assert.match(text, /planted-line/);
+      const { output } = await runDoctor({ ...on(1), args: ['--bundle', archive], env });
+      assert.match(output, /planted-line/);
     } finally {
       fs.writeFileSync(on(1).file, original);
       await client.close();
@@ -132,7 +132,7 @@ describe('picket doctor on an ensemble', () => {
     }
     assert.equal(fs.statSync(archive).mode & 0o777, 0o600);
     const again = await runDoctor({ ...on(1), args: ['--bundle', archive] });
-    assert.deepEqual([again.code, /exists/.test(again.text)], [ExitCode.invalidInvocation, true]);
+    assert.deepEqual([again.code, /exists/.test(again.output)], [ExitCode.invalidInvocation, true]);
   });
 
   describe('with servers that are set up differently', () => {
@@ -275,8 +275,8 @@ describe('picket doctor without a server', () => {
     const { PATH } = process.env;
     const env = { ...board.env, PATH: `${programs.directory}:${PATH}` };
     const text = await until('every sensor to answer in time', 30_000, async () => {
-      const output = await runDoctor({ file, prefix: board.commandPrefix, env });
-      return /vcgencmd get_throttled: throttled=0x0/.test(output.text) && output.text;
+      const { output } = await runDoctor({ file, prefix: board.commandPrefix, env });
+      return /vcgencmd get_throttled: throttled=0x0/.test(output) && output;
     });
     assert.match(text, /^Found .*\n\nerror: .*86 °C.*\n {2}remedy: improve the cooling/);
     assert.match(text, /\/sys\/class\/thermal\/thermal_zone0\/temp: 86000\n/);
@@ -285,9 +285,9 @@ describe('picket doctor without a server', () => {
 
   it('reports a missing zoo.cfg, and rejects an unsuitable name for the bundle', async () => {
     await awaitFirstFinding({ file: `${file}.missing` }, 'config', /cannot be read/);
-    const { code, text } = await runDoctor({ file, args: ['--bundle', file] });
-    assert.deepEqual([code, /name a \.tar\.gz/.test(text)], [ExitCode.invalidInvocation, true]);
+    const { code, output } = await runDoctor({ file, args: ['--bundle', file] });
+    assert.deepEqual([code, /name a \.tar\.gz/.test(output)], [ExitCode.invalidInvocation, true]);
     const lost = await runDoctor({ file, args: ['--bundle', `${file}.missing/report.tgz`] });
-    assert.match(lost.text, /^picket doctor: --bundle: cannot write .*ENOENT/);
+    assert.match(lost.output, /^picket doctor: --bundle: cannot write .*ENOENT/);
   });
 });

@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
+import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { claimMembers, PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { awaitExit, MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { awaitExit } from '../../helpers/servers/server-home.ts';
+import { type Program, until } from '../../helpers/system/processes.ts';
 
 function picket(t: TestContext, line: string): Program {
-  const program = new Program(process.execPath, [MAIN, ...line.split(' ')]);
+  const program = startPicket(line.split(' '));
   t.after(() => program.stop());
   return program;
 }

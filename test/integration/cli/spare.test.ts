@@ -7,7 +7,7 @@ import { afterEach, describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../../node/core/boards/board-report.ts';
 import { APACHE_VERSION } from '../../helpers/admin/server-view.ts';
 import { board, boardsView, ensemble, FourLetterStub } from '../../helpers/boards/board-views.ts';
-import { picketSpare, spareJson } from '../../helpers/commands/spare-command.ts';
+import { picketSpare, spareJson } from '../../helpers/commands/status-command.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
@@ -42,10 +42,10 @@ describe('picket spare', () => {
   it('reports the remaining servers and the failure that would break the quorum', async () => {
     const { clientPort } = await startLeader([{}, {}]);
     for (const name of ['2', 'board2', 'Board2.local']) {
-      const { code, text } = await picketSpare(name, clientPort);
+      const { code, output } = await picketSpare(name, clientPort);
       assert.equal(code, 0);
       assert.equal(
-        text,
+        output,
         'Yes. Servers 1 and 3 continue without server 2 (board2.local). ' +
           'A failure of server 1 or 3 would then break the quorum.\n',
       );
@@ -54,20 +54,20 @@ describe('picket spare', () => {
 
   it('explains how to take the leader down', async () => {
     const { clientPort } = await startLeader([{}, {}]);
-    const { code, text } = await picketSpare(1, clientPort);
+    const { code, output } = await picketSpare(1, clientPort);
     assert.equal(code, 0);
     assert.match(
-      text,
+      output,
       / Server 1 is the leader: stop it first, so that it transfers leadership\.\n$/,
     );
   });
 
   it('exits with code 35 and lists offline servers if the others are not a quorum', async () => {
     const { clientPort } = await startLeader([{ isSpare: false }, { role: 'offline' }]);
-    const { code, text } = await picketSpare(2, clientPort);
+    const { code, output } = await picketSpare(2, clientPort);
     assert.equal(code, 35);
     assert.equal(
-      text,
+      output,
       'No. Without server 2 (board2.local), only server 1 would be left, and 2 are needed. ' +
         'Server 3 is offline.\n',
     );
@@ -75,15 +75,15 @@ describe('picket spare', () => {
 
   it('trusts the leader when a server is online but not in sync', async () => {
     const { clientPort } = await startLeader([{ isSpare: false }, {}]);
-    const { code, text } = await picketSpare(2, clientPort);
+    const { code, output } = await picketSpare(2, clientPort);
     assert.equal(code, 35);
-    assert.match(text, /^No\. Some of the other servers are not in sync yet, /);
+    assert.match(output, /^No\. Some of the other servers are not in sync yet, /);
   });
 
   it('names the shared failure domain when one more failure is tolerated', async () => {
     const { clientPort } = await startLeader([{}, {}, {}, {}]);
     assert.match(
-      (await picketSpare(2, clientPort)).text,
+      (await picketSpare(2, clientPort)).output,
       /tolerate 1 more failure; a failure of servers 1 and 3 together would break the quorum\.$/m,
     );
     const view = boardsView(
@@ -101,7 +101,7 @@ describe('picket spare', () => {
     const stub = await FourLetterStub.start({ boards: view });
     cleanups.push(() => stub.stop());
     assert.match(
-      (await picketSpare(2, stub.clientPort)).text,
+      (await picketSpare(2, stub.clientPort)).output,
       /a failure of power=ups1 \(servers 4 and 5\) would break the quorum\.$/m,
     );
   });
@@ -123,9 +123,9 @@ describe('picket spare', () => {
   it('refuses while there is no leader', async () => {
     const boards = [1, 2, 3].map((sid) => board(sid, { role: 'looking', isSpare: true }));
     const { clientPort } = await startServer(ensemble({ leaderSid: null, mayFail: null, boards }));
-    const { code, text } = await picketSpare(3, clientPort);
+    const { code, output } = await picketSpare(3, clientPort);
     assert.equal(code, 35);
-    assert.match(text, /^No\. The ensemble has no leader/);
+    assert.match(output, /^No\. The ensemble has no leader/);
   });
 
   it('counts ZooKeeper servers by `srvr`, and unreachable ones as missing', async () => {
@@ -148,16 +148,19 @@ describe('picket spare', () => {
 
   it('exits with code 32 if no server lists the others, and 2 for an unknown board', async () => {
     const zooKeeper = await startServer(null, { version: APACHE_VERSION, mode: 'leader' });
-    const { code, text } = await picketSpare(1, zooKeeper.clientPort);
+    const { code, output } = await picketSpare(1, zooKeeper.clientPort);
     assert.equal(code, 32);
-    assert.match(text, /cannot list the other servers/);
+    assert.match(output, /cannot list the other servers/);
     const { clientPort } = await startServer(ensemble());
     const unknownResult = await picketSpare('board9', clientPort);
     assert.equal(unknownResult.code, 2);
-    assert.match(unknownResult.text, /unknown board board9: the boards are 1 \(127\.0\.0\.1\), 2 /);
+    assert.match(
+      unknownResult.output,
+      /unknown board board9: the boards are 1 \(127\.0\.0\.1\), 2 /,
+    );
     const shared = await picketSpare('127.0.0.1', clientPort);
     assert.equal(shared.code, 2);
-    assert.match(shared.text, /is the host of servers 1, 2 and 3; specify the server id/);
+    assert.match(shared.output, /is the host of servers 1, 2 and 3; specify the server id/);
   });
 });
 

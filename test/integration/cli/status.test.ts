@@ -42,10 +42,10 @@ const UNKNOWN: Partial<BoardView> = { role: null, health: null, celsius: null, c
 describe('picket status', () => {
   it('queries one server and exits with code 0 if the ensemble is healthy', async () => {
     const { clientPort } = await startStub(ensemble());
-    const { code, text } = await picketStatus(clientPort);
+    const { code, output } = await picketStatus(clientPort);
     assert.equal(code, 0);
-    assert.match(text, /^Healthy\. Leader: server 2\. Tolerates 1 failure\.\n/);
-    assert.match(text, /^3 +127\.0\.0\.1 +following +healthy +53 °C +0 +mmcblk0, 3 % used$/m);
+    assert.match(output, /^Healthy\. Leader: server 2\. Tolerates 1 failure\.\n/);
+    assert.match(output, /^3 +127\.0\.0\.1 +following +healthy +53 °C +0 +mmcblk0, 3 % used$/m);
   });
 
   it('exits with code 30 if a board is degraded or missing', async () => {
@@ -132,7 +132,7 @@ describe('picket status', () => {
     ]);
     assert.deepEqual([status.code, status.leaderSid, status.mayFail], [0, 2, 1]);
     assert.match(
-      (await picketStatus(clientPort)).text,
+      (await picketStatus(clientPort)).output,
       /health of servers 2 and 3 is unknown: Apache ZooKeeper/,
     );
     await follower.stop();
@@ -160,10 +160,10 @@ describe('picket status', () => {
   it('prints the `srvr` response of an older server and exits with code 32', async () => {
     const version = '3.9.5-picket-0.1.0, built on 2026-01-01';
     const { clientPort } = await startStub(null, { version });
-    const { code, text } = await picketStatus(clientPort);
+    const { code, output } = await picketStatus(clientPort);
     assert.equal(code, 32);
-    assert.match(text, /runs Picket 0\.1\.0\.\nIt does not report board health/);
-    assert.match(text, /^Mode: follower$/m);
+    assert.match(output, /runs Picket 0\.1\.0\.\nIt does not report board health/);
+    assert.match(output, /^Mode: follower$/m);
   });
 
   it('does not take a server that starts during the query for an older one', async () => {
@@ -193,14 +193,14 @@ describe('picket status', () => {
   });
 
   it('reports that no server responds and exits with code 32', async () => {
-    const { code, text } = await picketStatus(await unresponsivePort());
+    const { code, output } = await picketStatus(await unresponsivePort());
     assert.equal(code, 32);
-    assert.match(text, /^picket status: no server responds at 127\.0\.0\.1:\d+; check that/);
+    assert.match(output, /^picket status: no server responds at 127\.0\.0\.1:\d+; check that/);
   });
 
   it('rejects an invalid server address with exit code 2', async () => {
-    const { code, text } = await picketStatus('a:b');
-    assert.deepEqual([code, /port must be a number/.test(text)], [2, true]);
+    const { code, output } = await picketStatus('a:b');
+    assert.deepEqual([code, /port must be a number/.test(output)], [2, true]);
   });
 });
 

@@ -5,8 +5,9 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { shellQuote } from '../../../node/formats/shell-quote.ts';
+import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { awaitExit, ServerHome } from '../../helpers/servers/server-home.ts';
 import { Program, run } from '../../helpers/system/processes.ts';
 
 const HOSTILE = '\u001b]0;owned\u0007\u009b2J\rover';
@@ -31,10 +32,6 @@ after(async () => {
   home.remove();
 });
 
-function picket(...args: string[]) {
-  return awaitExit(new Program(process.execPath, [MAIN, ...args]));
-}
-
 async function shell(input: string | Buffer): Promise<string> {
   const file = path.join(home.dir, 'commands');
   fs.writeFileSync(file, input);
@@ -49,9 +46,9 @@ function runOnTerminal(...args: string[]): Promise<string> {
 }
 
 test('accepts options with typographic dashes and quotes', async () => {
-  const { output } = await picket('cli', '–server', `“${server}”`, 'create', '–s', '/slide');
+  const { output } = await runPicket(['cli', '–server', `“${server}”`, 'create', '–s', '/slide']);
   assert.match(output, /^Created \/slide\d{10}$/m);
-  const status = await picket('status', `—server=‘${server}’`, '––json');
+  const status = await runPicket(['status', `—server=‘${server}’`, '––json']);
   assert.equal(status.code, 0, status.output);
   JSON.parse(status.output);
 });
@@ -91,13 +88,13 @@ test('data and names are escaped on a terminal, and raw in a pipe', async () => 
 
 test('an error message escapes the name that it quotes', async () => {
   for (const args of [[], ['spare', '--server', server], ['bench']]) {
-    const { output } = await picket(...args, HOSTILE);
+    const { output } = await runPicket([...args, HOSTILE]);
     assert.ok(output.includes('\\u001b]0;owned\\u0007'), JSON.stringify(output));
   }
 });
 
 test('a journal dump escapes terminal controls and spreadsheet formulas', async () => {
-  const { output } = await picket('log', 'dump', home.dataDir);
+  const { output } = await runPicket(['log', 'dump', home.dataDir]);
   assert.ok(output.includes('\\u009b2J') && output.includes('\\u202egpj'), output);
   assert.ok(output.includes('"a,\\u003dcmd|x;\\u0040SUM(1) -5"'), output);
 });
@@ -105,8 +102,11 @@ test('a journal dump escapes terminal controls and spreadsheet formulas', async 
 test("a copy of a running server's directory is not reported as in use", async () => {
   const copy = path.join(home.dir, 'copy');
   await run('cp', ['-a', home.dataDir, copy]);
-  assert.match((await picket('log', 'verify', home.dataDir)).output, /is using this directory/);
-  assert.doesNotMatch((await picket('log', 'verify', copy)).output, /is using this directory/);
+  assert.match(
+    (await runPicket(['log', 'verify', home.dataDir])).output,
+    /is using this directory/,
+  );
+  assert.doesNotMatch((await runPicket(['log', 'verify', copy])).output, /is using this directory/);
 });
 
 test('log verify recognizes a ZooKeeper directory and a journal folder', async () => {
@@ -114,10 +114,10 @@ test('log verify recognizes a ZooKeeper directory and a journal folder', async (
   fs.mkdirSync(apache, { recursive: true });
   fs.writeFileSync(path.join(apache, 'log.1'), '');
   for (const directory of [apache, path.dirname(apache)]) {
-    const { code, output } = await picket('log', 'verify', directory);
+    const { code, output } = await runPicket(['log', 'verify', directory]);
     assert.equal(code, 2);
     assert.match(output, /contains Apache ZooKeeper files.*log verify .*log\.1.* import /);
   }
-  const { output } = await picket('log', 'verify', path.join(home.dataDir, 'journal'));
+  const { output } = await runPicket(['log', 'verify', path.join(home.dataDir, 'journal')]);
   assert.ok(output.includes(`Specify its parent directory: ${home.dataDir}`), output);
 });

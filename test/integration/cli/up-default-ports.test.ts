@@ -1,19 +1,19 @@
 /** `picket up` when the default ports are in use. Runs in a private network namespace. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
+import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { MOSQUITTO_PROGRAM, mosquittoSkipReason } from '../../helpers/mqtt/mqtt.ts';
-import { awaitExit, MAIN } from '../../helpers/servers/server-home.ts';
+import { awaitExit } from '../../helpers/servers/server-home.ts';
 import { Program } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const hasNamespaces = spawnSync('unshare', ['-n', 'ip', 'link']).status === 0;
 const skip = mosquittoSkipReason() || (!hasNamespaces && 'needs root and iproute2');
 
 test('starts although a mosquitto and another ensemble are running', { skip }, async (context) => {
-  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-up-'));
+  const root = tempDir();
   const broker = new Program('unshare', [
     '-n',
     'sh',
@@ -23,7 +23,6 @@ test('starts although a mosquitto and another ensemble are running', { skip }, a
   const programs = [broker];
   context.after(async () => {
     for (const program of programs.reverse()) await program.stop('SIGTERM');
-    fs.rmSync(root, { recursive: true, force: true });
   });
   await broker.waitFor(/running/);
   const start = (dir: string, ...options: string[]): Program => {

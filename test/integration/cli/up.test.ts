@@ -2,25 +2,22 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import net from 'node:net';
-import os from 'node:os';
 import path from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { connectAsync } from 'mqtt';
 import { makePlan, type UpPlan } from '../../../node/cli/up/plan.ts';
 import { runUp, type UpArguments } from '../../../node/cli/up/up-command.ts';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
+import { MAIN, picketOutput, startPicket } from '../../helpers/commands/run-picket.ts';
 import { freeBasePort } from '../../helpers/commands/up.ts';
 import { Listener } from '../../helpers/mqtt/mqtt.ts';
-import { REPO_DIR } from '../../helpers/servers/picket.ts';
-import { Program, SOURCE_MAPS, until } from '../../helpers/system/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
-const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const WAIT_MS = 30_000;
-const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-up-'));
+const root = tempDir();
 let directories = 0;
-
-after(() => fs.rmSync(root, { recursive: true, force: true }));
 
 /** A plan whose ports are all currently free. */
 async function freePlan(peers: number): Promise<UpPlan & { basePort: number }> {
@@ -35,12 +32,11 @@ function up(plan: UpPlan & { basePort: number }, ...options: string[]): Program 
   const count = ['--peers', String(peers.length)];
   const locationArgs = ['--dir', dir, '--base-port', String(basePort)];
   const args = [...count, ...locationArgs, ...options];
-  return new Program(process.execPath, [...SOURCE_MAPS, MAIN, 'up', ...args]);
+  return startPicket(['up', ...args]);
 }
 
 async function cli(plan: UpPlan, ...commandArgs: string[]): Promise<string> {
-  const args = [...SOURCE_MAPS, MAIN, 'cli', '-server', plan.connectString, ...commandArgs];
-  return await new Program(process.execPath, args).awaitSuccess();
+  return await picketOutput(['cli', '-server', plan.connectString, ...commandArgs]);
 }
 
 /** Runs `picket up` in-process, expecting it to fail. Returns its exit code and output. */
@@ -84,7 +80,7 @@ describe('picket up', () => {
     await cli(plan, 'set', '/osgi', 'again');
     await subscriber.until('the event', () => subscriber.events().some((e) => e.data === 'again'));
 
-    const manual = new Program(process.execPath, [MAIN, 'server', dead.configFile]);
+    const manual = startPicket(['server', dead.configFile]);
     context.after(() => manual.stop());
     await first.waitFor(new RegExp(`server ${dead.sid} is back`), WAIT_MS);
     assert.deepEqual(await first.stop('SIGINT'), { code: 0, signal: null });

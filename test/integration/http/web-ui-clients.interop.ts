@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
-import process from 'node:process';
 import type { EventsResponse } from '../../../node/admin/web-ui/api-types.ts';
 import { type Client, connect } from '../../../node/library/index.ts';
 import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
@@ -16,12 +15,12 @@ import {
   WebUiClient,
 } from '../../helpers/admin/web-ui.ts';
 import { LoginClient } from '../../helpers/clients/login-client.ts';
+import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import { hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { connectSuperUser, RECONFIG_LINES } from '../../helpers/servers/reconfigurable.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 import { BrowserUser, PHONE } from './web-ui-user.ts';
 
 const WAIT_MS = 60_000;
@@ -133,7 +132,7 @@ interopTest('clients, locks and events in the web UI', ['chromium'], async (t) =
     async (t) => {
       const env = { PICKET_SERVER: hostPort(ensemble.server(1)), PICKET_LOGIN_FILE: '' };
       const command = ['lock', '--id', 'cron', '/pump', '--', 'true'];
-      const script = new Program(process.execPath, [MAIN, ...command], { env });
+      const script = startPicket(command, { env });
       const visitor = await BrowserUser.open(t, browser, base, PHONE);
       await visitor.link('Clients').tap();
       const expectRow = async (label: string, name: string): Promise<void> => {

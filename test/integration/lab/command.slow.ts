@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { openBoards } from '../../../node/lab/boards/open-boards.ts';
@@ -12,6 +11,7 @@ import { addressOf } from '../../../node/lab/run/lab-tree.ts';
 import { awaitLeader, boardOf, withClient } from '../../helpers/lab/lab-boards.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { killAll, killOnExit, until, withTimeout } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 const MINUTE_MS = 60_000;
@@ -54,7 +54,7 @@ class Lab {
 
 describe('picket lab', () => {
   before(() => {
-    home = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-user-'));
+    home = tempDir();
     fs.chmodSync(home, 0o755);
     const { files }: { files: string[] } = JSON.parse(
       fs.readFileSync(path.join(REPO_DIR, 'package.json'), 'utf8'),
@@ -68,7 +68,6 @@ describe('picket lab', () => {
   });
   after(() => {
     killAll();
-    fs.rmSync(home, { recursive: true, force: true });
   });
 
   it('runs the introductory scenario within a minute and explains it', async () => {

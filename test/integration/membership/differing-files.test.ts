@@ -7,13 +7,14 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus } from '../../helpers/commands/status-command.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { type ServerLine, serverLines } from '../../helpers/servers/ensemble.ts';
 import { LocalServer } from '../../helpers/servers/local-ensemble.ts';
 import { claimMembers } from '../../helpers/servers/picket.ts';
-import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { eventually, Program } from '../../helpers/system/processes.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
+import { eventually } from '../../helpers/system/processes.ts';
 
 async function start(
   t: TestContext,
@@ -44,20 +45,13 @@ function serving(...peers: readonly LocalServer[]): Promise<void> {
 }
 
 async function cli({ clientPort }: LocalServer, ...commands: readonly string[]): Promise<void> {
-  const program = new Program(process.execPath, [
-    MAIN,
-    'cli',
-    '-server',
-    `127.0.0.1:${clientPort}`,
-  ]);
-  program.write(`${commands.join('\n')}\n`);
-  program.closeInput();
-  await program.exited;
+  const input = `${commands.join('\n')}\n`;
+  await runPicket(['cli', '-server', `127.0.0.1:${clientPort}`], { input });
 }
 
 async function queryStatus({ clientPort }: LocalServer): Promise<string> {
-  const { code, text } = await picketStatus(clientPort);
-  return `${text.replace(/\s+/g, ' ')}exit ${code}`;
+  const { code, output } = await picketStatus(clientPort);
+  return `${output.replace(/\s+/g, ' ')}exit ${code}`;
 }
 
 test('observers listed only in their own zoo.cfg join, and do not count toward a quorum', async (t) => {

@@ -8,9 +8,10 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { epochOf } from '../../../node/core/zxid.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
-import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 
@@ -45,12 +46,6 @@ function awaitEnsembleId(ensemble: PicketEnsemble, sid: number): Promise<string>
     const text = fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '';
     return /^id=(\w+)\nstate=settled$/m.exec(text)?.[1];
   });
-}
-
-async function picket(...args: string[]): Promise<{ code: number | null; text: string }> {
-  const program = new Program(process.execPath, [`${REPO_DIR}/dist/node/cli/main.js`, ...args]);
-  const { code } = await program.exited;
-  return { code, text: program.output };
 }
 
 /** The arguments of the first matching command that the server's log suggests. */
@@ -89,23 +84,23 @@ test('a disk from another ensemble is refused, and the server joins after set-as
   assert.deepEqual([status.code, status.ensembleId], [30, ownId]);
   assert.deepEqual(status.foreignServers, [{ sid: 3, ensembleId: foreignId }]);
   for (const sid of [1, 3]) {
-    const { text } = await picketStatus(own.server(sid).clientPort);
-    assert.match(text, new RegExp(`ensemble,?\\s${foreignId}[^]*picket\\sset-aside`));
+    const { output } = await picketStatus(own.server(sid).clientPort);
+    assert.match(output, new RegExp(`ensemble,?\\s${foreignId}[^]*picket\\sset-aside`));
   }
   assert.equal(
-    (await picket(...command)).code,
+    (await runPicket(command)).code,
     22,
     'set-aside is refused while the server is running',
   );
 
   await own.kill(3, 'SIGTERM');
-  assert.equal((await picket(...command)).code, 0);
-  assert.match((await picket(...command)).text, /no data to set aside/);
+  assert.equal((await runPicket(command)).code, 0);
+  assert.match((await runPicket(command)).output, /no data to set aside/);
   await own.restart(3);
   assert.deepEqual(await listChildren(own, 3), ['own']);
   assert.equal(await awaitEnsembleId(own, 3), ownId);
-  const dump = await picket('log', 'dump', path.join(dataDir(own, 3), 'set-aside.1'));
-  assert.match(dump.text, /\/foreign/);
+  const dump = await runPicket(['log', 'dump', path.join(dataDir(own, 3), 'set-aside.1')]);
+  assert.match(dump.output, /\/foreign/);
 });
 
 test('a server with writes that the others lost exits with 29 and lists them', async (context) => {
@@ -149,8 +144,8 @@ test('a server with writes that the others lost exits with 29 and lists them', a
     });
   }
   const list = await awaitSuggestedCommand(ensemble, 1, /picket (log dump \S+ --after 0x\w+)/);
-  assert.deepEqual((await picket(...list)).text.match(/\/(kept|lost|new)/g), ['/lost']);
-  assert.match((await picket(...list.slice(0, -1), '12')).text, /zxid in hexadecimal/);
+  assert.deepEqual((await runPicket(list)).output.match(/\/(kept|lost|new)/g), ['/lost']);
+  assert.match((await runPicket([...list.slice(0, -1), '12'])).output, /zxid in hexadecimal/);
 });
 
 test('set-aside needs a stopped server and a mounted journal disk, and keeps the journal there', async (context) => {
@@ -159,19 +154,19 @@ test('set-aside needs a stopped server and a mounted journal disk, and keeps the
   await create(ensemble, 1, '/old');
   const id = await awaitEnsembleId(ensemble, 1);
   const { dir } = ensemble.server(1);
-  const inUse = await picket('set-aside', path.join(dir, 'zoo.cfg'));
-  assert.match(inUse.text, /is using this directory .*Stop the server, then run this command/);
+  const inUse = await runPicket(['set-aside', path.join(dir, 'zoo.cfg')]);
+  assert.match(inUse.output, /is using this directory .*Stop the server, then run this command/);
   await ensemble.kill(1);
   const [link, disk] = [path.join(dataDir(ensemble, 1), 'journal'), path.join(dir, 'disk')];
   fs.renameSync(link, disk);
   fs.symlinkSync(disk, link);
   const names = fs.readdirSync(disk);
   fs.renameSync(disk, `${disk}-unmounted`);
-  const refused = await picket('set-aside', path.join(dir, 'zoo.cfg'));
-  assert.equal(refused.code, 3, refused.text);
+  const refused = await runPicket(['set-aside', path.join(dir, 'zoo.cfg')]);
+  assert.equal(refused.code, 3, refused.output);
   assert.equal(await awaitEnsembleId(ensemble, 1), id);
   fs.renameSync(`${disk}-unmounted`, disk);
-  assert.equal((await picket('set-aside', path.join(dir, 'zoo.cfg'))).code, 0);
+  assert.equal((await runPicket(['set-aside', path.join(dir, 'zoo.cfg')])).code, 0);
   assert.deepEqual(fs.readdirSync(path.join(disk, 'set-aside.1')), names);
   await ensemble.restart(1);
   assert.deepEqual(await listChildren(ensemble, 1), []);
@@ -188,7 +183,8 @@ test('a standalone server grows to three, and keeps its tree and its id', async 
   const id = await awaitEnsembleId(standalone, 1);
   await standalone.kill(1);
   copyData(dataDir(standalone, 1), dataDir(three, 1));
-  for (const sid of [2, 3]) await picket('set-aside', path.join(three.server(sid).dir, 'zoo.cfg'));
+  for (const sid of [2, 3])
+    await runPicket(['set-aside', path.join(three.server(sid).dir, 'zoo.cfg')]);
   fs.writeFileSync(path.join(dataDir(three, 2), 'initialize'), '');
   for (const sid of [1, 2, 3]) await three.restart(sid, false);
   await three.awaitServing();

@@ -1,19 +1,15 @@
 /** Real servers store their last known voters, and `picket members --forget` clears them. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { awaitExit, ServerHome } from '../../helpers/servers/server-home.ts';
 import { until } from '../../helpers/system/processes.ts';
-
-function runMembers(...args: readonly string[]) {
-  return spawnSync(process.execPath, [MAIN, 'members', ...args], { encoding: 'utf8' });
-}
 
 test('a former ensemble member refuses to serve alone until it forgets its voters', async (t) => {
   const ensemble = await PicketEnsemble.start(3);
@@ -37,18 +33,18 @@ test('a former ensemble member refuses to serve alone until it forgets its voter
   const refused = await home.runToExit();
   assert.equal(refused.code, ExitCode.invalidInvocation, refused.output);
   assert.match(refused.output, /last ran in an ensemble with other servers \(2, 3\)/);
-  const listing = runMembers(home.configFile);
-  assert.equal(listing.status, ExitCode.ok, listing.stderr);
+  const listing = await runPicket(['members', home.configFile]);
+  assert.equal(listing.code, ExitCode.ok, listing.stderr);
   assert.match(listing.stdout, /configured voters +1\nlast known voters +1, 2, 3\n/);
 
-  const forgetResult = runMembers(home.configFile, '--forget');
+  const forgetResult = await runPicket(['members', home.configFile, '--forget']);
   assert.match(forgetResult.stdout, /^Forgot .* 1, 2, 3\.\n[\s\S]*must never start again/);
   const standalone = await home.serve();
   const reader = await connectClient(ensemble, [1]);
   assert.equal(String((await reader.getData('/kept')).data), 'here');
   await reader.close();
-  const inUse = runMembers(home.configFile, '--forget');
-  assert.equal(inUse.status, ExitCode.dataDirInUse, inUse.stderr);
+  const inUse = await runPicket(['members', home.configFile, '--forget']);
+  assert.equal(inUse.code, ExitCode.dataDirInUse, inUse.stderr);
   await standalone.stop();
 });
 
@@ -61,6 +57,6 @@ test('a damaged voters file prevents startup', async (t) => {
   const exit = await awaitExit(home.start());
   assert.equal(exit.code, ExitCode.dataDir, exit.output);
   assert.match(exit.output, /valid list of the last known voters.*picket(\.js)? members --forget/);
-  assert.equal(runMembers(home.configFile, '--forget').status, ExitCode.ok);
+  assert.equal((await runPicket(['members', home.configFile, '--forget'])).code, ExitCode.ok);
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'voters')));
 });

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import process from 'node:process';
 import { after, before, describe, it } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, type EnsembleServer, hostPort } from '../../helpers/servers/ensemble.ts';
-import { claimMembers, PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
+import { claimMembers, PicketEnsemble } from '../../helpers/servers/picket.ts';
 import {
   connectSuperUser,
   linesOf,
@@ -16,9 +16,6 @@ import {
   SUPER_LOGIN,
   startNewcomer,
 } from '../../helpers/servers/reconfigurable.ts';
-import { Program } from '../../helpers/system/processes.ts';
-
-const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 
 describe('picket members', { timeout: 300_000 }, () => {
   let first: PicketEnsemble;
@@ -36,9 +33,9 @@ describe('picket members', { timeout: 300_000 }, () => {
     const file = path.join(first.server(1).dir, `login-${fileCount}`);
     fs.writeFileSync(file, `\ufeff${login}\r\n`, { mode: 0o600 });
     const options = ['--server', servers.map((it) => hostPort(it)).join(), '--login-file', file];
-    const program = new Program(process.execPath, [MAIN, 'members', ...args, ...options]);
-    assert.equal((await program.exited).code, code, program.output);
-    assert.match(program.output, message);
+    const result = await runPicket(['members', ...args, ...options]);
+    assert.equal(result.code, code, result.output);
+    assert.match(result.output, message);
   }
 
   async function assertVoters(expected: readonly number[], sid = 4): Promise<void> {
@@ -164,8 +161,8 @@ describe('picket members', { timeout: 300_000 }, () => {
 
   it('prints the list in force as JSON', async () => {
     const file = path.join(fourth.server(4).dir, 'zoo.cfg');
-    const program = new Program(process.execPath, [MAIN, 'members', '--json', file]);
-    const { isReconfigured, version, lines } = JSON.parse(await program.awaitSuccess(60_000));
+    const json = await picketOutput(['members', '--json', file]);
+    const { isReconfigured, version, lines } = JSON.parse(json);
     assert.deepEqual([isReconfigured, lines.length], [true, 3]);
     assert.match(`${version} ${lines.at(-1)}`, /^[0-9a-f]{9} server\.5=[^;]+$/);
   });

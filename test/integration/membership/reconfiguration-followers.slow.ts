@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import dgram from 'node:dgram';
 import { once } from 'node:events';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { after, before, describe, it } from 'node:test';
@@ -21,8 +20,8 @@ import {
   withLogin,
 } from '../../helpers/admin/admin-port.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
+import { runPicket, startPicket } from '../../helpers/commands/run-picket.ts';
 import { readRetained, TestBroker } from '../../helpers/mqtt/mqtt.ts';
-import { runPicket } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { Tasmota } from '../../helpers/relays/network-devices.ts';
 import { type EnsembleServer, hostPort } from '../../helpers/servers/ensemble.ts';
@@ -33,12 +32,12 @@ import {
   SUPER_LOGIN,
   startNewcomer,
 } from '../../helpers/servers/reconfigurable.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { type Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const WAIT_MS = 60_000;
 const login = { scheme: 'digest', credentials: SUPER_LOGIN };
-const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-followers-'));
+const directory = tempDir();
 const ensembles = new Map<number, PicketEnsemble>();
 const cleanups: (() => unknown)[] = [];
 let broker: TestBroker;
@@ -54,7 +53,7 @@ function editFile(sid: number, edit: (text: string) => string): void {
 }
 
 function startProgram(...args: string[]): Program {
-  const program = new Program(process.execPath, [MAIN, ...args]);
+  const program = startPicket(args);
   cleanups.push(() => program.stop());
   return program;
 }
@@ -153,7 +152,6 @@ describe('after a reconfiguration', { timeout: 300_000 }, () => {
     for (const cleanup of cleanups) await cleanup();
     for (const ensemble of new Set(ensembles.values())) await ensemble.stop();
     await broker.stop();
-    fs.rmSync(directory, { recursive: true });
   });
 
   it("the HTTP ports accept a new member's host name", async () => {
@@ -178,7 +176,7 @@ describe('after a reconfiguration', { timeout: 300_000 }, () => {
     await awaitPower(/server 9 is on 127\.0\.0\.10, but its relay is configured for 127\.0\.0\.9/);
     assert.equal((await power('off', '9')).code, ExitCode.notSwitched);
     editFile(1, (text) => `${text}server.9=127.0.0.9:${absentPorts};1\n`);
-    const { output } = await runPicket('check', fileOf(1));
+    const { output } = await runPicket(['check', fileOf(1)]);
     assert.match(output, /picket\.power\.9.*is not used while server 9 is on 127\.0\.0\.10/);
     editFile(1, (text) => text.replace(oldPlug.url, newPlug.url).replace('.0.9:', '.0.10:'));
     await awaitPower(/^9 +127\.0\.0\.10 +on /m);
@@ -271,7 +269,7 @@ describe('after a reconfiguration', { timeout: 300_000 }, () => {
     const votingView = JSON.parse((await get(4, '/commands/voting_view')).text);
     assert.deepEqual(Object.keys(votingView.current_config), ['4', '5', '6']);
     const status = async (): Promise<string> =>
-      (await runPicket('status', '--server', hostPort(serverOf(4)))).output.replace(/\s+/g, ' ');
+      (await runPicket(['status', '--server', hostPort(serverOf(4))])).output.replace(/\s+/g, ' ');
     assert.match(await status(), /those of reconfiguration \w+, not those in/);
     const lines = [4, 5, 6].map(
       (sid) => `${linesOf([serverOf(sid)])}\npicket.domain.${sid}=power=${sid === 6 ? 'b' : 'a'}\n`,
@@ -290,7 +288,7 @@ describe('after a reconfiguration', { timeout: 300_000 }, () => {
     await fs.promises.writeFile(backup, response);
     await ensembleOf(4).kill(4, 'SIGTERM');
     const exported = path.join(directory, 'exported');
-    const { output } = await runPicket('export', fileOf(4), '--to', exported);
+    const { output } = await runPicket(['export', fileOf(4), '--to', exported]);
     const [, dynamicFile = ''] = /^dynamicConfigFile=(.*)$/m.exec(output) ?? [];
     assert.match(fs.readFileSync(dynamicFile, 'utf8'), /^(server\.[456]=.*\n){3}$/);
     const line = `server.1=127.0.0.1:${absentPorts.replace('observer', 'participant')}`;
@@ -300,7 +298,7 @@ describe('after a reconfiguration', { timeout: 300_000 }, () => {
     ] as const;
     for (const [source, config, members] of cases) {
       const dataDir = `${source}-data`;
-      const result = await runPicket('import', source, '--to', dataDir, '--sid', '1');
+      const result = await runPicket(['import', source, '--to', dataDir, '--sid', '1']);
       assert.match(result.output, /had been reconfigured.*\n(server\.[456]=.*\n){3}/);
       const restored = await PicketEnsemble.start(1, { dataDirs: [dataDir], config });
       cleanups.push(() => restored.stop());

@@ -2,17 +2,15 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import process from 'node:process';
 import { test } from 'node:test';
 import { digestUser } from '../../../node/lab/clients/identity.ts';
 import { connect } from '../../../node/library/index.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import { ApacheEnsemble, apacheUnavailableReason } from '../../helpers/apache/apache.ts';
-import { runPicket } from '../../helpers/mqtt/mqtt-bridge.ts';
+import { runPicket, startPicket } from '../../helpers/commands/run-picket.ts';
 import { awaitEqualZxids, awaitLeader, hostPort } from '../../helpers/servers/ensemble.ts';
 import { linesOf, RECONFIG_LINES, SUPER_LOGIN } from '../../helpers/servers/reconfigurable.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 90_000;
 const skip = apacheUnavailableReason() ?? false;
@@ -47,9 +45,9 @@ test('a reconfigured ZooKeeper ensemble moves to Picket', { skip }, async (t) =>
     // ZooKeeper has moved the server lines of this file into a dynamicConfigFile.
     const file = path.join(dir, 'zoo.cfg');
     assert.match(fs.readFileSync(file, 'utf8'), /^dynamicConfigFile=/m);
-    const { output } = await runPicket('import', file);
+    const { output } = await runPicket(['import', file]);
     assert.match(output, /equal to ZooKeeper's\n.*had been reconfigured.*\n(server\..*\n){2}$/s);
-    const server = new Program(process.execPath, [MAIN, 'server', file]);
+    const server = startPicket(['server', file]);
     t.after(() => server.stop());
   }
   for (const { clientPort } of others) {

@@ -10,9 +10,10 @@ import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
+import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, type EnsembleServer, hostPort } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble, REPO_DIR, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import {
   connectSuperUser,
   linesOf,
@@ -22,10 +23,9 @@ import {
   SUPER_LOGIN,
   startNewcomer,
 } from '../../helpers/servers/reconfigurable.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
-const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const RELEASE = RELEASES.find(({ version }) => version === '0.2.0');
 const OPTIONS = { config: [...RECONFIG_LINES, ...STABLE_LEADER], clientAddresses: true };
 const NEWCOMERS = [4, 5, 6, 7, 8];
@@ -54,8 +54,8 @@ async function connect(sid: number): Promise<ZooKeeperClient> {
 }
 
 async function picket(args: readonly string[], main = MAIN): Promise<[number | null, string]> {
-  const program = new Program(process.execPath, [main, ...args]);
-  return [(await program.exited).code, program.output.replace(/\s+/g, ' ')];
+  const { code, output } = await runPicket(args, { program: [process.execPath, main] });
+  return [code, output.replace(/\s+/g, ' ')];
 }
 
 /** A server's journal and reports lag behind its replies. */

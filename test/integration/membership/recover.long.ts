@@ -17,6 +17,7 @@ import {
   startAll,
   writeTo,
 } from '../../helpers/commands/recover-command.ts';
+import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import {
   connectSuperUser,
@@ -26,7 +27,6 @@ import {
   reconfigureWhenReady,
   startNewcomer,
 } from '../../helpers/servers/reconfigurable.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;

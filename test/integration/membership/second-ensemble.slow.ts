@@ -16,6 +16,7 @@ import {
   startAll,
   writeTo,
 } from '../../helpers/commands/recover-command.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus } from '../../helpers/commands/status-command.ts';
 import { serverLines } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
@@ -25,8 +26,8 @@ import {
   RECONFIG_LINES,
   reconfigureWhenReady,
 } from '../../helpers/servers/reconfigurable.ts';
-import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const { ok, invalidInvocation, notRecovered } = ExitCode;
@@ -43,10 +44,6 @@ async function start(t: TestContext, lines: readonly string[] = [], count = 3) {
   return ensemble;
 }
 
-function picket(...args: string[]) {
-  return awaitExit(new Program(process.execPath, [MAIN, ...args]));
-}
-
 /** Replaces the server lines. */
 function rewrite(file: string, lines: readonly string[]): void {
   const kept = fs.readFileSync(file, 'utf8').replace(/^server\..*\n/gm, '');
@@ -55,9 +52,9 @@ function rewrite(file: string, lines: readonly string[]): void {
 
 function awaitStatus(ensemble: PicketEnsemble, sid: number, pattern: RegExp) {
   return until(`${pattern} from server ${sid}`, WAIT_MS, async () => {
-    const { code, text } = await picketStatus(ensemble.server(sid).clientPort);
-    const output = text.replace(/\s+/g, ' ');
-    return pattern.test(output) && { code, output };
+    const status = await picketStatus(ensemble.server(sid).clientPort);
+    const output = status.output.replace(/\s+/g, ' ');
+    return pattern.test(output) && { code: status.code, output };
   });
 }
 
@@ -85,7 +82,7 @@ test('an empty dynamic file stops a member, and every command gives the same rea
   fs.writeFileSync(dynamic, '');
   const reason = /members is empty, but this server last ran .* other servers \(2, 3\)/;
   for (const command of ['server', 'check', 'set-aside'])
-    assertExit(await picket(command, file), invalidInvocation, reason);
+    assertExit(await runPicket([command, file]), invalidInvocation, reason);
   assertExit(await recover(file), notRecovered, reason);
   await awaitFirstFinding({ file }, 'config', reason);
   fs.writeFileSync(dynamic, serverLines(ensemble.servers, true).join('\n'));
@@ -125,7 +122,7 @@ test('set-aside refuses the one-server file of a recovered ensemble that has gro
   const client = await connectSuperUser(ensemble, 1);
   t.after(() => client.close());
   for (const sid of [2, 3]) {
-    assertExit(await picket('set-aside', fileOf(ensemble, sid)), ok, /copies the tree/);
+    assertExit(await runPicket(['set-aside', fileOf(ensemble, sid)]), ok, /copies the tree/);
     rewrite(fileOf(ensemble, sid), serverLines(ensemble.servers.slice(0, sid), true));
     await ensemble.restart(sid);
     await writeTo(ensemble, [1, sid], '/all');
@@ -133,10 +130,10 @@ test('set-aside refuses the one-server file of a recovered ensemble that has gro
   }
   await client.close();
   await ensemble.kill(1);
-  const refusal = await picket('set-aside', file);
+  const refusal = await runPicket(['set-aside', file]);
   assertExit(refusal, invalidInvocation, /does not list servers 2 and 3/);
   rewrite(file, refusal.output.match(/^server\..*$/gm) ?? []);
-  assertExit(await picket('set-aside', file), ok, /copies the tree/);
+  assertExit(await runPicket(['set-aside', file]), ok, /copies the tree/);
   await ensemble.restart(1);
   assert.deepEqual(await listRoot(ensemble, 1), ['all']);
   // Only servers that joined after the recovery can have passed this on.
@@ -144,7 +141,7 @@ test('set-aside refuses the one-server file of a recovered ensemble that has gro
 
   await killAll(ensemble, [1, 2, 3]);
   rewrite(file, serverLines([ensemble.server(1)], true));
-  assertExit(await picket('set-aside', file, '--new-ensemble'), ok, /starts a new ensemble/);
+  assertExit(await runPicket(['set-aside', file, '--new-ensemble']), ok, /starts a new ensemble/);
   await ensemble.restart(1);
   assert.deepEqual(await listRoot(ensemble, 1), []);
 });
@@ -160,7 +157,7 @@ test('with db.autocreate=false, a wiped server that lists only itself waits', as
   await startAll(ensemble, [1]);
   const reason = /db.autocreate is false.* create the file (\S+);/;
   assertExit(await awaitStatus(ensemble, 1, /./), ExitCode.noQuorum, reason);
-  const { output } = await picket('check', file);
+  const { output } = await runPicket(['check', file]);
   await ensemble.kill(1);
   fs.writeFileSync(reason.exec(output)?.[1] ?? '', '');
   await ensemble.restart(1);
@@ -177,12 +174,12 @@ test('lost servers that have met their successor stay out until the recovery is 
   // A restore of the recovered ensemble must not forget which one it replaced.
   const backup = fileOf(ensemble, 1, 'tree.backup');
   assertExit(
-    await picket('backup', backup, '--config', first, '--allow-same-disk'),
+    await runPicket(['backup', backup, '--config', first, '--allow-same-disk']),
     ok,
     /verified/,
   );
   await ensemble.kill(1);
-  assertExit(await picket('restore', backup, '--config', first, '--yes'), ok, /restored/);
+  assertExit(await runPicket(['restore', backup, '--config', first, '--yes']), ok, /restored/);
   await ensemble.restart(1);
   await writeTo(ensemble, [1], '/all');
   const { epoch = 0 } = (await awaitBoards(ensemble, 1)).journal ?? {};
@@ -199,14 +196,14 @@ test('lost servers that have met their successor stay out until the recovery is 
       assertExit(await recover(second, ['--reinstate']), notRecovered, /server 1 still runs/);
     await ensemble.kill(1);
   }
-  assertExit(await picket('check', second), ok, advice);
+  assertExit(await runPicket(['check', second]), ok, advice);
   await awaitFirstFinding({ file: second }, 'foreign-data', advice);
 
   assertExit(await recover(second), notRecovered, /server 1 has already recovered/);
   fs.writeFileSync(fileOf(ensemble, 3, 'data/superseded'), '');
 
   fs.writeFileSync(first, original);
-  assertExit(await picket('set-aside', first), ok, /set-aside\.3/);
+  assertExit(await runPicket(['set-aside', first]), ok, /set-aside\.3/);
   fs.cpSync(fileOf(ensemble, 1, 'data/set-aside.1'), fileOf(ensemble, 1, 'data'), {
     recursive: true,
   });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { CreateMode } from '../../../node/core/request/requests.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { FakeTree, mosquittoSkipReason, readRetained, retain } from '../../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
@@ -10,7 +11,6 @@ import {
   BridgedServer,
   cleanUp,
   listen,
-  runPicket,
   startLeadingBridge,
   startTestMosquitto,
   WAIT_MS,
@@ -86,9 +86,9 @@ describe('MQTT bridge when other clients modify the cursor', {
     await awaitRetained(url, CURSOR, /^(?!.*resync).*ensemble/);
     await awaitRetained(url, 'picket/state/a', /"x"/);
     const args = [`${server.home.dir}/tree.backup`, '--config', server.home.configFile];
-    assert.equal((await runPicket('backup', ...args, '--allow-same-disk')).code, 0);
+    assert.equal((await runPicket(['backup', ...args, '--allow-same-disk'])).code, 0);
     await server.process?.stop('SIGTERM');
-    assert.equal((await runPicket('restore', ...args, '--yes')).code, 0);
+    assert.equal((await runPicket(['restore', ...args, '--yes'])).code, 0);
     await server.start(url);
     await until('the removal of the ephemeral znode', WAIT_MS, async () => {
       return (await readRetained(url, 'picket/state/a')).size === 0;
@@ -103,7 +103,7 @@ describe('MQTT bridge when other clients modify the cursor', {
     await awaitRetained(url, 'picket/state/a', /"x"/);
     await retain(url, 'picket/state/a', '');
     const resync = (...extraArgs: string[]) =>
-      runPicket('mqtt', 'resync', server.home.configFile, ...extraArgs);
+      runPicket(['mqtt', 'resync', server.home.configFile, ...extraArgs]);
     const result = await resync();
     assert.deepEqual([result.code, /has been republished/.test(result.output)], [0, true]);
     assert.equal((await readRetained(url, 'picket/state/a')).size, 1);

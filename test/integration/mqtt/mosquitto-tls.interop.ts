@@ -3,19 +3,18 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import process from 'node:process';
 import { openRelay } from '../../../firmware-host/relays/open-relay.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import { systemTimers } from '../../../node/net/system-clock.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
+import { picketOutput, startPicket } from '../../helpers/commands/run-picket.ts';
 import { freeBasePort } from '../../helpers/commands/up.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import { Listener, startMosquitto } from '../../helpers/mqtt/mqtt.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { Tasmota } from '../../helpers/relays/network-devices.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, run, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 import { createCertificates, EXPIRED } from '../../helpers/tls/certificates.ts';
 
 interopTest('MQTT over TLS with client certificates', ['mosquitto'], async (t) => {
@@ -66,8 +65,8 @@ interopTest('MQTT over TLS with client certificates', ['mosquitto'], async (t) =
     const status = async (lines: readonly string[]): Promise<string> => {
       const file = path.join(directory, 'zoo.cfg');
       fs.writeFileSync(file, zooCfg(lines));
-      const args = [MAIN, 'mqtt', 'status', file, '--ensemble', '0123456789abcdef'];
-      return await run(process.execPath, args).catch(String);
+      const args = ['mqtt', 'status', file, '--ensemble', '0123456789abcdef'];
+      return await picketOutput(args).catch(String);
     };
     const wss = `wss://127.0.0.1:${wssPort}`;
     const foreign = await foreignCa.client('stranger');
@@ -103,8 +102,8 @@ interopTest('MQTT over TLS with client certificates', ['mosquitto'], async (t) =
   });
 
   await t.test('picket up passes the files to its servers', async (t) => {
-    const up = new Program(process.execPath, [
-      ...[MAIN, 'up', '--peers', '1', '--dir', path.join(directory, 'up')],
+    const up = startPicket([
+      ...['up', '--peers', '1', '--dir', path.join(directory, 'up')],
       ...['--base-port', String(await freeBasePort(1)), '--mqtt', url, '--mqtt-topic', 'up'],
       ...['--mqtt-ca-file', boardCa.file, '--mqtt-key-store', client.file],
     ]);

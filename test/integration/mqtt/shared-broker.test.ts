@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { FakeTree, mosquittoSkipReason, readRetained, retain } from '../../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
@@ -16,8 +17,8 @@ import {
   WAIT_MS,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
+import { type Program, until } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 function createTree(path: string): FakeTree {
@@ -57,8 +58,7 @@ describe('a shared broker', { skip: mosquittoSkipReason() }, () => {
     const first = await startServer(url, '/kitchen');
     await awaitOnlyRetained('/kitchen');
     const { home, server } = await startServer(url, '/garage');
-    const command = (...args: string[]) =>
-      awaitExit(new Program(process.execPath, [MAIN, 'mqtt', ...args, home.configFile]));
+    const command = (...args: string[]) => runPicket(['mqtt', ...args, home.configFile]);
     await server.waitFor(/belongs to another ensemble.*picket\.mqtt\.topic/, WAIT_MS);
     const status = await command('status');
     assert.equal(status.code, 2);

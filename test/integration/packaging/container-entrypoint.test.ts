@@ -5,20 +5,19 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { describe, it, type TestContext } from 'node:test';
+import { describe, it } from 'node:test';
 import { loadConfig } from '../../../node/config/load-config.ts';
+import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const SCRIPTS = path.join(REPO_DIR, 'deploy/container');
 const skip = process.platform !== 'linux' && 'needs bash and the GNU tools';
 
-function createContainer(t: TestContext) {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-entrypoint-'));
-  t.after(() => fs.rmSync(dir, { recursive: true }));
+function createContainer() {
+  const dir = tempDir();
   for (const name of ['bin', 'conf', 'data', 'datalog', 'run']) fs.mkdirSync(path.join(dir, name));
   const write = (name: string, content: string | Buffer): void =>
     fs.writeFileSync(path.join(dir, name), content, { mode: 0o755 });
@@ -47,8 +46,8 @@ function createContainer(t: TestContext) {
 const configOf = (text: string) => loadConfig(text, { file: 'zoo.cfg' }).config;
 
 describe("the container's entry point", { skip }, () => {
-  it('writes zoo.cfg and myid from the variables, and keeps both afterward', (t) => {
-    const { dir, start } = createContainer(t);
+  it('writes zoo.cfg and myid from the variables, and keeps both afterward', () => {
+    const { dir, start } = createContainer();
     const first = start({
       ZOO_DATA_DIR: `${dir}/data\r`,
       ZOO_MY_ID: '2\r',
@@ -74,8 +73,8 @@ describe("the container's entry point", { skip }, () => {
     assert.equal(configOf(second.stdout).sid, 2);
   });
 
-  it('adds the properties of JVMFLAGS to a mounted file, and names the other flags', (t) => {
-    const { dir, write, start } = createContainer(t);
+  it('adds the properties of JVMFLAGS to a mounted file, and names the other flags', () => {
+    const { dir, write, start } = createContainer();
     const mounted = Buffer.from('\ufeffdataDir=/d\r\nmaxCnxns=5', 'utf16le');
     write('conf/zoo.cfg', mounted);
     write('conf/java.env', 'SERVER_JVMFLAGS=-Djava.security.auth.login.config=/conf/jaas');
@@ -96,8 +95,8 @@ describe("the container's entry point", { skip }, () => {
     assert.deepEqual(fs.readFileSync(`${dir}/conf/zoo.cfg`), mounted);
   });
 
-  it('takes the JAAS file in every form that Java does', (t) => {
-    const { dir, write, start } = createContainer(t);
+  it('takes the JAAS file in every form that Java does', () => {
+    const { dir, write, start } = createContainer();
     write('conf/a b', 'Server { M required user_a="b"; };');
     const { stdout } = start({
       JVMFLAGS: `-Djava.security.auth.login.config=file:${dir}/conf/a%20b`,
@@ -106,8 +105,8 @@ describe("the container's entry point", { skip }, () => {
       assert.equal(configOf(stdout.replace('file:', prefix)).sasl.jaasFile, `${dir}/conf/a b`);
   });
 
-  it('names the variables that have no effect, without their values', (t) => {
-    const { start } = createContainer(t);
+  it('names the variables that have no effect, without their values', () => {
+    const { start } = createContainer();
     const warningsFor = (env: Record<string, string>) => start(env, ['true']).stderr;
     const used = { ZOO_CFG_EXTRA: 'maxCnxns=7 a=b', ZOO_TICK_TIME: '500' };
     const serviceLinks = {
@@ -123,8 +122,8 @@ describe("the container's entry point", { skip }, () => {
     }
   });
 
-  it('takes neither a comment nor the value of another key for the setting of a variable', (t) => {
-    const { write, start } = createContainer(t);
+  it('takes neither a comment nor the value of another key for the setting of a variable', () => {
+    const { write, start } = createContainer();
     write(
       'conf/zoo.cfg',
       '#a=true\nb=false\ntickTime=5000\n4lw.commands.whitelist = srvr, mntr\r\n',
@@ -139,15 +138,15 @@ describe("the container's entry point", { skip }, () => {
     assert.deepEqual(stderr.match(/ZOO_\w+/g), Object.keys(ignored));
   });
 
-  it('links a mounted file that needs no additions, so that the server sees its changes', (t) => {
-    const { dir, write, start } = createContainer(t);
+  it('links a mounted file that needs no additions, so that the server sees its changes', () => {
+    const { dir, write, start } = createContainer();
     write('conf/zoo.cfg', 'admin.serverAddress=127.0.0.1\n');
     assert.equal(start({}).stdout, 'admin.serverAddress=127.0.0.1\n');
     assert.equal(fs.readlinkSync(`${dir}/run/zoo.cfg`), `${dir}/conf/zoo.cfg`);
   });
 
-  it('keeps the journal in /data if only that volume outlives the container', (t) => {
-    const { dir, write, start } = createContainer(t);
+  it('keeps the journal in /data if only that volume outlives the container', () => {
+    const { dir, write, start } = createContainer();
     write('bin/findmnt', '#!/bin/sh\nprintenv "ROOT_$(basename "$5")"\n');
     const anonymous = `/var/lib/docker/volumes/${'0f'.repeat(32)}/_data`;
     const named = '/var/lib/docker/volumes/zk/_data';
@@ -163,8 +162,8 @@ describe("the container's entry point", { skip }, () => {
     assert.equal(hasLogDir(named, anonymous), true);
   });
 
-  it('writes no myid for a bad id or for a tool, and refuses a directory as zoo.cfg', (t) => {
-    const { dir, start } = createContainer(t);
+  it('writes no myid for a bad id or for a tool, and refuses a directory as zoo.cfg', () => {
+    const { dir, start } = createContainer();
     for (const id of ['zoo1', '255', '-1']) {
       const { status, stderr } = start({ ZOO_MY_ID: id });
       assert.equal(status, 2);
@@ -184,7 +183,7 @@ describe('the image on a stock Raspberry Pi OS', { skip }, () => {
   it('selects its package with and without TARGETARCH', (t) => {
     const arch = spawnSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).stdout?.trim();
     if (!arch) return t.skip('needs dpkg');
-    const { dir, write } = createContainer(t);
+    const { dir, write } = createContainer();
     const [, source, select = ''] =
       /^COPY packages\/(\S+).*?^RUN (.*?)dpkg-deb/ms.exec(read('Containerfile')) ?? [];
     const copy = `rm -f run/*; cp ${source} run`;

@@ -1,8 +1,9 @@
 /** Checks a Debian package without installing it: lintian, and a run under emulation. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { Program, run } from '../../helpers/system/processes.ts';
 
 const SLOW_MS = 300_000;
@@ -36,9 +37,9 @@ export async function assertServesEmulated(
   const server = new Program(qemu, [...node, ...args, 'server', home.configFile]);
   try {
     await server.waitFor(/picket is up/, SLOW_MS);
-    const cli = [MAIN, 'cli', '-server', `127.0.0.1:${port}`];
-    await run(process.execPath, [...cli, 'create', '/arm', 'emulated']);
-    assert.match(await run(process.execPath, [...cli, 'get', '/arm']), /^emulated$/m);
+    const cli = ['cli', '-server', `127.0.0.1:${port}`];
+    await picketOutput([...cli, 'create', '/arm', 'emulated']);
+    assert.match(await picketOutput([...cli, 'get', '/arm']), /^emulated$/m);
     assert.equal((await server.stop('SIGTERM')).code, 0);
   } finally {
     await server.stop();

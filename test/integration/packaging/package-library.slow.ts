@@ -4,7 +4,6 @@
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect } from '../../../node/library/index.ts';
@@ -12,6 +11,7 @@ import { type Block, patternOf, programsOf } from '../../helpers/repository/page
 import { filesIn, readFile } from '../../helpers/repository/source-files.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, run } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const TSC = path.join(REPO_DIR, 'node_modules/typescript/lib/tsc.js');
 const INSTALL = ['install', '--offline', '--no-audit', '--no-fund', '--no-update-notifier'];
@@ -28,7 +28,7 @@ const SERVER_SOURCE = /zab|data-tree|prepare|\btable/;
 const CONFIG_PARSER = /zab\/(?:membership\/(?:server-line|configuration)|voter-list)\.ts$/;
 
 describe('the library in an empty project', { timeout: 600_000 }, () => {
-  const project = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-project-'));
+  const project = tempDir();
   const installed = path.join(project, 'node_modules/picket-zk');
   let ensemble: PicketEnsemble;
 
@@ -63,7 +63,6 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
   });
   after(async () => {
     await ensemble?.stop();
-    fs.rmSync(project, { recursive: true, force: true });
   });
 
   test('is one copy for import and require, and exports nothing else', async () => {

@@ -1,9 +1,8 @@
 /** Installs the `npm pack` tarball offline, outside the checkout, and uses it. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { before, describe, test } from 'node:test';
 import { manualFiles } from '../../../deploy/debian/documentation.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import { NO_SOCAT, SerialCable } from '../../helpers/boards/serial-cable.ts';
@@ -11,6 +10,7 @@ import { runInShell, runPrintedCommands } from '../../helpers/commands/as-printe
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const INSTALL = ['install', '--offline', '--no-audit', '--no-fund', '--no-update-notifier'];
 
@@ -18,14 +18,13 @@ const manifest = fs.readFileSync(path.join(REPO_DIR, 'package.json'), 'utf8');
 const { version }: { version: string } = JSON.parse(manifest);
 
 describe('the package', { timeout: 300_000 }, () => {
-  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-package-'));
+  const root = tempDir();
   const tarball = path.join(root, `picket-zk-${version}.tgz`);
 
   // The tests run after a build, so the prepare script is not needed.
   before(() =>
     run('npm', ['pack', '--ignore-scripts', '--pack-destination', root], { cwd: REPO_DIR }),
   );
-  after(() => fs.rmSync(root, { recursive: true, force: true }));
 
   test('works when installed locally, using the commands that it prints', async () => {
     const folder = path.join(root, 'folder');

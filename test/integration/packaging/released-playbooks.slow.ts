@@ -4,15 +4,15 @@
  * released playbooks also install later versions. Current playbooks use `--json`.
  */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { checkConfig, formatFinding, listFindings } from '../../../node/cli/check/check-command.ts';
 import type { NameResolver } from '../../../node/net/names.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
 
 const NAME_ON_LOOPBACK = /^warning: .*server\.\d+: \S+ leads to \S+ here/m;
 const NAME_UNAVAILABLE = new RegExp(
@@ -31,10 +31,6 @@ beforeEach(() => {
   home = new ServerHome();
 });
 afterEach(() => home.remove());
-
-function picket(...args: string[]) {
-  return spawnSync(process.execPath, [MAIN, ...args], { encoding: 'utf8' });
-}
 
 /** Checks the zoo.cfg of board1 with a fake resolver. Returns the warning about its host name. */
 async function hostWarning(lookUp: NameResolver['lookUp'], isOwn: boolean) {
@@ -78,23 +74,26 @@ test('the startup message, the port-in-use warning and the export report match t
   const server = home.start();
   t.after(() => server.stop());
   await server.waitFor(/picket is up/);
-  assert.equal(picket('cli', '-server', `127.0.0.1:${port}`, 'create', '/a').status, 0);
+  assert.equal((await runPicket(['cli', '-server', `127.0.0.1:${port}`, 'create', '/a'])).code, 0);
 
   const other = path.join(home.dir, 'other.cfg');
   fs.writeFileSync(other, `${fs.readFileSync(home.configFile)}dataDir=${home.dir}/other\n`);
-  const { stdout } = picket('check', other);
+  const { stdout } = await runPicket(['check', other]);
   assert.match(stdout, /^warning: .* is taken now$/m);
   assert.match(stdout, /^note: /m);
-  const { valid, findings } = JSON.parse(picket('check', '--json', other).stdout);
+  const { valid, findings } = JSON.parse((await runPicket(['check', '--json', other])).stdout);
   const inUse = findings.find(({ code }: { code?: string }) => code === 'port-in-use');
   assert.deepEqual([valid, inUse.key, inUse.port], [true, 'clientPort', port]);
 
   await server.stop('SIGTERM');
-  const report = picket('export', home.dataDir, '--to', path.join(home.dir, 'export')).stdout;
+  const report = (await runPicket(['export', home.dataDir, '--to', path.join(home.dir, 'export')]))
+    .stdout;
   for (const line of [/^tree/m, /^state .* zxid (0x[0-9a-f]+)/m, /^digest/m]) {
     assert.match(report, line);
   }
-  const json = picket('export', '--json', home.dataDir, '--to', path.join(home.dir, 'json')).stdout;
+  const json = (
+    await runPicket(['export', '--json', home.dataDir, '--to', path.join(home.dir, 'json')])
+  ).stdout;
   const { znodes, ephemerals, sessions, epoch, zxid, digest } = JSON.parse(json);
   assert.deepEqual(report.split('\n', 3), [
     `tree      ${znodes} znodes, ${ephemerals} of them ephemeral, ${sessions} sessions`,

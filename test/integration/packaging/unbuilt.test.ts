@@ -1,20 +1,19 @@
 /** If the program is not built or cannot run, `picket` prints the commands that fix it. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, test } from 'node:test';
+import { beforeEach, test } from 'node:test';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, run } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const INSTALLED_FILES = ['package.json', 'deploy'];
 const CLONE_FILES = [...INSTALLED_FILES, 'package-lock.json', 'scripts'];
 
 let root = '';
 beforeEach(() => {
-  root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-unbuilt-')));
+  root = fs.realpathSync(tempDir());
 });
-afterEach(() => fs.rmSync(root, { recursive: true, force: true }));
 
 /** Copies these files of the repository into a folder in `root`. */
 function copyFiles(files: readonly string[], name = 'picket'): string {

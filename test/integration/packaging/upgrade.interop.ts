@@ -13,6 +13,7 @@ import {
 } from '../../helpers/apache/released.ts';
 import { assertEqualTrees } from '../../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
+import { MAIN, startPicket } from '../../helpers/commands/run-picket.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import {
@@ -22,8 +23,7 @@ import {
   reconfigureWhenReady,
 } from '../../helpers/servers/reconfigurable.ts';
 import { stageLines } from '../../helpers/servers/secured-ensemble.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 import { Scratch } from '../lab/killed/scratch.ts';
 
 const SIDS = [1, 2, 3];
@@ -133,7 +133,7 @@ for (const release of RELEASES) {
       t.after(() => scratch.remove());
       const other = buildReleased(release).directory;
       const flags = ['--other', other, '--boards', 'processes', '--reports', scratch.dir, '--json'];
-      const lab = new Program(process.execPath, [MAIN, 'lab', 'run', 'upgrade', ...flags]);
+      const lab = startPicket(['lab', 'run', 'upgrade', ...flags]);
       t.after(() => lab.stop());
       assert.equal((await lab.exited).code, 0, lab.output);
       const record: RunRecord = JSON.parse(/^\{.*$/m.exec(lab.output)?.[0] ?? '');

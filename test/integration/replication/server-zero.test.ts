@@ -1,15 +1,15 @@
 /** Server 0 in an ensemble of real processes: no code may treat its id as "none". */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { Writer } from '../../helpers/clients/writer.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { statusJson } from '../../helpers/commands/status-command.ts';
 import { readRetained, TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import { awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
@@ -48,10 +48,9 @@ test('server 0 votes, leads, publishes, sends a dying gasp and can be exported',
       ensemble.log(1, 400).includes('0 is stopping: SIGPWR'),
     );
 
-    const picket = (...args: string[]): unknown =>
-      execFileSync(process.execPath, [MAIN, ...args], { cwd: home.dir });
-    picket('export', path.join(ensemble.server(0).dir, 'data'), '--to', 'apache');
-    picket('import', 'apache', '--to', 'data', '--sid', '0', '--log-is-complete');
+    const picket = (...args: string[]) => picketOutput(args, { cwd: home.dir });
+    await picket('export', path.join(ensemble.server(0).dir, 'data'), '--to', 'apache');
+    await picket('import', 'apache', '--to', 'data', '--sid', '0', '--log-is-complete');
     for (const name of ['apache/myid', 'data/myid']) {
       assert.equal(fs.readFileSync(path.join(home.dir, name), 'utf8'), '0\n');
     }

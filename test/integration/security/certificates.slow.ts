@@ -13,11 +13,12 @@ import { parseCertificateExpiries } from '../../../node/core/certificate-expiry.
 import { loadCredentials } from '../../../node/tls/credentials.ts';
 import { loadedExpiries } from '../../../node/tls/expiry.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
+import { until } from '../../helpers/system/processes.ts';
 import {
   createCertificates,
   createTestAuthority,
@@ -281,8 +282,7 @@ describe('the security summary of picket check', () => {
 
   it('is neither a warning nor a reason to fail, in text or JSON', async () => {
     home.configure(port, ['picket.trial=true', 'picket.mqtt.url=mqtt://broker.invalid']);
-    const run = (...flags: string[]) =>
-      awaitExit(new Program(process.execPath, [MAIN, 'check', home.configFile, ...flags]));
+    const run = (...flags: string[]) => runPicket(['check', home.configFile, ...flags]);
     const text = await run();
     assert.match(text.output, /^security: still open .*\n {2}the connection to the MQTT broker/m);
     assert.doesNotMatch(text.output, /^warning/m);
@@ -350,10 +350,10 @@ describe('expiry on a running server', () => {
       status.boards[2]?.certificates?.[0]?.expiresAtMs,
       Date.UTC(9999, 11, 31, 23, 59, 59),
     );
-    const { code, text } = await picketStatus(clientPort);
+    const { code, output } = await picketStatus(clientPort);
     assert.equal(code, 0);
     assert.match(
-      text.replaceAll('\n', ' '),
+      output.replaceAll('\n', ' '),
       /^Healthy.* needs renewal.*CN=soon in ssl.keyStore.location of server 2 expires in 29 days/,
     );
     const metrics = parseMntr(await fourLetter(ensemble.server(1).clientPort, 'mntr'));

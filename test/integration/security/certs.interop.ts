@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import process from 'node:process';
 import { ZKCLI_JAVA_ARGS } from '../../helpers/apache/apache.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
 import { PYTHON } from '../../helpers/interop/software.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { FAKETIME, fakeDateEnv, setDate } from '../../helpers/system/faked-date.ts';
 import { run } from '../../helpers/system/processes.ts';
 
@@ -37,8 +37,8 @@ interopTest(
     // Without the second setting, faketime makes Java's timed waits spin.
     const env = { ...fakeDateEnv(home.dir), FAKETIME_FORCE_MONOTONIC_FIX: '0' };
     const file = (name: string): string => path.join(home.dir, 'tls', name);
-    const certs = [MAIN, 'certs', file(''), '--board', 'pi1', '--client', 'Acme, Inc'];
-    const output = await run(process.execPath, certs, { env });
+    const certs = ['certs', file(''), '--board', 'pi1', '--client', 'Acme, Inc'];
+    const output = await picketOutput(certs, { env });
     fs.copyFileSync(file('boards/pi1.pem'), file('board.pem'));
     const [port = 0, securePort = 0] = await claimPorts(2);
     const lines = Array.from(output.matchAll(/^ +([\w.]+=.*)$/gm), ([, line = '']) =>

@@ -42,7 +42,7 @@ async function awaitStatus(expected: string): Promise<void> {
 }
 
 async function statusText(): Promise<string> {
-  return (await picketStatus(ensemble.server(1).clientPort)).text.replaceAll('\n', ' ');
+  return (await picketStatus(ensemble.server(1).clientPort)).output.replaceAll('\n', ' ');
 }
 
 async function transferLeadership(): Promise<void> {

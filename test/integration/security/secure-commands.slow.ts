@@ -6,10 +6,10 @@ import { after, before, describe, it } from 'node:test';
 import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-probe.ts';
 import { EmbeddedBroker } from '../../../node/cli/up/broker.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
+import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import { NOT_YET_VALID } from '../../helpers/tls/certificates.ts';
 import { BOB, createSecureSetup, type SecureSetup } from '../../helpers/tls/secure-clients.ts';
@@ -29,7 +29,7 @@ describe('an ensemble without a plain port', () => {
   /** Starts `picket`, or one of ZooKeeper's scripts. */
   function start(line: string, env: Env = {}): Program {
     const [name = '', ...args] = line.split(' ');
-    if (!name.endsWith('.sh')) return new Program(process.execPath, [MAIN, name, ...args], { env });
+    if (!name.endsWith('.sh')) return startPicket([name, ...args], { env });
     const options = { env: { ...env, PICKET_NODE: process.execPath } };
     return new Program('bash', [path.join(REPO_DIR, 'deploy/bin', name), ...args], options);
   }

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { ApacheEnsemble, apacheUnavailableReason } from '../../helpers/apache/apache.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
 import { run } from '../../helpers/system/processes.ts';
 import {
   checkLibraryLogins,
@@ -59,7 +59,7 @@ describe('TLS and SASL with ZooKeeper', { skip: apacheUnavailableReason() ?? fal
         `picket.sasl.jaasFile=${jaasFile}`,
       ]);
       const args = ['cli', '-server', secure, '-client-configuration', file, 'whoami'];
-      const output = await run(process.execPath, [MAIN, ...args]);
+      const output = await picketOutput(args);
       assert.match(output, /^(?=.*x509: CN=client)(?=.*sasl: board)/s);
     }
   });

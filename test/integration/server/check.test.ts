@@ -9,8 +9,9 @@ import { checkConfig } from '../../../node/cli/check/check-command.ts';
 import { checkPortNumbers } from '../../../node/cli/check/port-findings.ts';
 import { formatProblem } from '../../../node/config/config-error.ts';
 import { readConfig, readConfigText } from '../../../node/config/load-config.ts';
+import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
 
 const PROMETHEUS = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider';
 /** Addresses that are reserved for documentation. Nothing is sent to them. */
@@ -68,33 +69,33 @@ test('warns if the service registry uses the default AdminServer or host agent p
   }
 });
 
-test('--json prints errors on stdout and keeps the exit code', () => {
+test('--json prints errors on stdout and keeps the exit code', async () => {
   for (const [file, key] of [
     [write('zoo.cfg', `dataDir=${home.dataDir}\ntickTime=soon`), 'tickTime'],
     [path.join(home.dir, 'missing.cfg'), 'file'],
   ] as const) {
-    const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, 'check', '--json', file]);
-    const { valid, findings } = JSON.parse(String(stdout));
-    assert.deepEqual([status, valid, String(stderr)], [2, false, '']);
+    const { code, stdout, stderr } = await runPicket(['check', '--json', file]);
+    const { valid, findings } = JSON.parse(stdout);
+    assert.deepEqual([code, valid, stderr], [2, false, '']);
     assert.deepEqual([findings[0].severity, findings[0].key], ['error', key]);
   }
 });
 
-test('says so if no client port is configured', () => {
-  const command = [MAIN, 'check', write('zoo.cfg', `dataDir=${home.dataDir}`)];
-  assert.match(spawnSync(process.execPath, command).stdout.toString(), /server 1, no client port,/);
+test('says so if no client port is configured', async () => {
+  const command = ['check', write('zoo.cfg', `dataDir=${home.dataDir}`)];
+  assert.match((await runPicket(command)).stdout, /server 1, no client port,/);
 });
 
-test('accepts clientPortAddress after the plain port is removed', () => {
-  const run = (...extra: string[]) => {
+test('accepts clientPortAddress after the plain port is removed', async () => {
+  const run = async (...extra: string[]) => {
     const lines = [`dataDir=${home.dataDir}`, 'secureClientPort=2281', 'picket.isos.port=2058'];
     const file = write('zoo.cfg', [...lines, 'clientPortAddress=127.0.0.1', ...extra].join('\n'));
-    const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, 'check', file]);
-    assert.equal(status, 0, String(stderr));
+    const { code, stdout, stderr } = await runPicket(['check', file]);
+    assert.equal(code, 0, stderr);
     return `${stderr}${stdout}`;
   };
-  assert.match(run(), /clientPortAddress: does not apply to the secure port/);
-  const confined = run('secureClientPortAddress=127.0.0.1');
+  assert.match(await run(), /clientPortAddress: does not apply to the secure port/);
+  const confined = await run('secureClientPortAddress=127.0.0.1');
   assert.doesNotMatch(confined, /does not apply/);
   assert.match(confined, /server 1, TLS clients on port 2281,/);
   // The registry stays on loopback, where other users of the board still reach it.

@@ -5,14 +5,14 @@
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
+import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, SOURCE_MAPS, until } from '../../helpers/system/processes.ts';
+import { type Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const WAIT_MS = 30_000;
 
@@ -20,18 +20,17 @@ let root: string;
 const running: Program[] = [];
 
 beforeEach(() => {
-  root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-course-'));
+  root = tempDir();
 });
 
 afterEach(async () => {
   await Promise.all(running.splice(0).map((program) => program.stop()));
-  fs.rmSync(root, { recursive: true, force: true });
 });
 
 function start(name: string, text: string): Program {
   const file = path.join(root, name);
   fs.writeFileSync(file, text);
-  const program = new Program(process.execPath, [...SOURCE_MAPS, MAIN, 'server', file]);
+  const program = startPicket(['server', file]);
   running.push(program);
   return program;
 }

@@ -6,10 +6,10 @@ import net from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import {
   awaitExit,
-  MAIN,
   mountSkipReason,
   mountTmpfs,
   type ServerExit,
@@ -110,7 +110,7 @@ test('invalid arguments exit with code 2', async () => {
     ['serve'],
     ['server', '--port', '1', 'a'],
   ]) {
-    const exit = await awaitExit(new Program(process.execPath, [MAIN, ...args]));
+    const exit = await runPicket(args);
     assertExit(exit, ExitCode.invalidInvocation, /error: /);
   }
 });
@@ -118,7 +118,7 @@ test('invalid arguments exit with code 2', async () => {
 test('picket check and the server report an unknown four-letter word in the whitelist', async () => {
   home.configure(clientPort, ['4lw.commands.whitelist=mntr,rouk']);
   const expected = /4lw\.commands\.whitelist: unknown command: rouk/;
-  const check = await awaitExit(new Program(process.execPath, [MAIN, 'check', home.configFile]));
+  const check = await runPicket(['check', home.configFile]);
   assertExit(check, ExitCode.ok, expected);
   const program = await home.serve();
   assert.match(program.output, expected);

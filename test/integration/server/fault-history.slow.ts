@@ -7,10 +7,10 @@ import type { PeerEvent } from '../../../node/admin/events/peer-event.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { MountedBoard, mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { awaitBoards, fileOf, killAll, writeTo } from '../../helpers/commands/recover-command.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { picketStatus } from '../../helpers/commands/status-command.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const QUICK_BOARD = path.join(import.meta.dirname, '../../helpers/boards/quick-board.js');
@@ -24,7 +24,7 @@ test('faults outlast a restart, a power cut is inferred, and damage stops nothin
   const readFile = (): string => (fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '');
   const readTexts = async (): Promise<string> => {
     await awaitBoards(ensemble, 1);
-    const { servers } = JSON.parse((await picketStatus(clientPort, '--history', '--json')).text);
+    const { servers } = JSON.parse((await picketStatus(clientPort, '--history', '--json')).output);
     return servers[0].events.map(({ text }: PeerEvent) => text).join('\n');
   };
   await writeTo(ensemble, [1, 2, 3], '/secret');
@@ -38,8 +38,8 @@ test('faults outlast a restart, a power cut is inferred, and damage stops nothin
   assert.equal(ensemble.exitCode(1), ExitCode.failStop);
   assert.doesNotMatch(readFile(), /SIGPWR|secret|127\.0/);
   const local = ['status', '--history', '--config', fileOf(ensemble, 1)];
-  const reader = new Program(process.execPath, [MAIN, ...local]);
-  assert.match(await reader.awaitSuccess(), /^\d{4}-\d\d-\d\d [\d:]{8} {2}Server 3 went offline$/m);
+  const history = await picketOutput(local);
+  assert.match(history, /^\d{4}-\d\d-\d\d [\d:]{8} {2}Server 3 went offline$/m);
 
   // The lock file is that of another boot.
   fs.writeFileSync(fileOf(ensemble, 1, 'data/picket.lock'), '0123 456 another-boot\n');
@@ -74,10 +74,10 @@ test('a stop is not written while heat holds back snapshots', { skip }, async (t
   const file = fileOf(ensemble, 1, 'data/fault-history');
   assert.doesNotMatch(fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '', /SIGTERM/);
   // The event is in the runtime directory.
-  const args = [MAIN, 'status', '--history', '--config', fileOf(ensemble, 1)];
-  const reader = new Program(process.execPath, args, { env: board.env });
-  assert.match(await reader.awaitSuccess(), /This server stopped: shutdown requested by SIGTERM/);
+  const args = ['status', '--history', '--config', fileOf(ensemble, 1)];
+  const history = await picketOutput(args, { env: board.env });
+  assert.match(history, /This server stopped: shutdown requested by SIGTERM/);
   await ensemble.restart(1);
-  const { text } = await picketStatus(ensemble.server(1).clientPort, '--history');
-  assert.match(text, /This server stopped: shutdown requested by SIGTERM/);
+  const { output } = await picketStatus(ensemble.server(1).clientPort, '--history');
+  assert.match(output, /This server stopped: shutdown requested by SIGTERM/);
 });

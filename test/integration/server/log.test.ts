@@ -5,10 +5,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { fourLetter, parseMntr, serverReport } from '../../helpers/admin/four-letter.ts';
+import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import {
   awaitExit,
-  MAIN,
   mountSkipReason,
   mountTmpfs,
   ServerHome,

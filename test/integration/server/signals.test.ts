@@ -8,9 +8,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
+import { MAIN, startPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
-import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { awaitExit, ServerHome } from '../../helpers/servers/server-home.ts';
 import { killAll, Program, until } from '../../helpers/system/processes.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
@@ -36,7 +37,7 @@ function commandSucceeds(command: string, ...args: string[]): boolean {
 
 for (const command of ['server', 'host']) {
   test(`picket ${command} survives SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2`, { skip }, async () => {
-    const program = new Program(process.execPath, [MAIN, command, home.configFile]);
+    const program = startPicket([command, home.configFile]);
     await program.waitFor(/picket is up/);
     process.kill(program.pid, 'SIGUSR2');
     for (const signal of ['SIGHUP', 'SIGQUIT', 'SIGUSR1']) {

@@ -6,9 +6,8 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program } from '../../helpers/system/processes.ts';
 
 let ensemble: PicketEnsemble;
 let client: ZooKeeperClient;
@@ -24,10 +23,8 @@ after(async () => {
 });
 
 function shell(...commands: string[]): Promise<string> {
-  const program = new Program(process.execPath, [MAIN, 'cli', '-server', ensemble.connectString]);
-  program.write(`${commands.join('\n')}\n`);
-  program.closeInput();
-  return program.awaitSuccess();
+  const input = `${commands.join('\n')}\n`;
+  return picketOutput(['cli', '-server', ensemble.connectString], { input });
 }
 
 test('a null ACL in a multi fails only its own operation', async () => {

@@ -16,10 +16,10 @@ import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
+import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
-import { Program, until } from '../../helpers/system/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const SIDS = [1, 2, 3];
@@ -137,7 +137,7 @@ test('picket cli -r keeps reading, and writes when the quorum returns', async ()
   await ensemble.kill(3);
   await awaitReadOnly(1);
   const hosts = connectStringOf(ensemble, SIDS);
-  const cli = new Program(process.execPath, [MAIN, 'cli', '-server', hosts, '-r']);
+  const cli = startPicket(['cli', '-server', hosts, '-r']);
   await cli.waitFor(/^WatchedEvent state:ConnectedReadOnly type:None path:null$/m);
   cli.write('get /a\n');
   await cli.waitFor(/^two$/m);

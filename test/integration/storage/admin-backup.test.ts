@@ -21,9 +21,10 @@ import {
 } from '../../helpers/admin/admin-port.ts';
 import { PASSWORDS, writeJaasFile } from '../../helpers/clients/login-client.ts';
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { eventually, run, until } from '../../helpers/system/processes.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
+import { eventually, until } from '../../helpers/system/processes.ts';
 
 const SNAPSHOT = '/commands/snapshot?streaming=true';
 const SUPER = withLogin(SUPER_LOGIN);
@@ -117,9 +118,9 @@ describe('a backup over HTTP', () => {
     fs.writeFileSync(file, await buffer(await startBackup()));
     const [config, dataDir] = [path.join(home.dir, 'three.cfg'), path.join(home.dir, 'second')];
     fs.writeFileSync(config, `dataDir=${dataDir}\nserver.1=a:1:2\nserver.2=b:1:2\n`);
-    const args = [MAIN, 'import', file, '--to', config];
-    await assert.rejects(run(process.execPath, args), /myid is missing: pass --sid N/);
-    assert.match(await run(process.execPath, [...args, '--sid', '2']), /for server 2/);
+    const args = ['import', file, '--to', config];
+    await assert.rejects(picketOutput(args), /myid is missing: pass --sid N/);
+    assert.match(await picketOutput([...args, '--sid', '2']), /for server 2/);
   });
 
   it('is aborted if too much changes while its reader is stalled', async () => {
@@ -152,8 +153,8 @@ describe('a backup over HTTP', () => {
 
     const dataDirs = ['1', '2'].map((sid) => path.join(home.dir, sid));
     for (const dir of dataDirs) {
-      const args = [MAIN, 'import', file, '--to', dir, '--sid', path.basename(dir)];
-      const report = await run(process.execPath, args);
+      const args = ['import', file, '--to', dir, '--sid', path.basename(dir)];
+      const report = await picketOutput(args);
       assert.match(report, new RegExp(`zxid ${zxid}\ndigest +${digest}, equal to the backup's`));
     }
     const config = [...ADMIN_CONFIG, 'admin.rateLimiterIntervalInMS=600000'];

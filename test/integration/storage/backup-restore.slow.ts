@@ -1,6 +1,5 @@
 /** `picket backup` and `picket restore` on a real ensemble. The cases build on each other. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';
@@ -18,12 +17,12 @@ import {
   SUPER_LOGIN,
 } from '../../helpers/admin/admin-port.ts';
 import { fourLetter, parseMntr, serverReport } from '../../helpers/admin/four-letter.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitEqualZxids, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import {
   flipByte,
-  MAIN,
   mountSkipReason,
   mountTmpfs,
   remount,
@@ -44,18 +43,10 @@ interface Report {
   readonly digest: string;
 }
 
-/** `output` is stdout followed by stderr: the order in which two pipes are read is arbitrary. */
-function picket(...args: string[]): Promise<{ code: unknown; stdout: string; output: string }> {
-  return new Promise((resolve) => {
-    execFile(process.execPath, [MAIN, ...args], (error, stdout, stderr) => {
-      resolve({ code: error === null ? 0 : error.code, stdout, output: stdout + stderr });
-    });
-  });
-}
-
 async function assertFails(code: number, message: RegExp, args: readonly string[]): Promise<void> {
-  const result = await picket(...args);
-  assert.match(result.output, message);
+  const result = await runPicket(args);
+  // The order in which two pipes are read is arbitrary.
+  assert.match(result.stdout + result.stderr, message);
   assert.equal(result.code, code, result.output);
 }
 
@@ -75,7 +66,7 @@ describe('picket backup and restore', () => {
     return ['restore', good.file, '--config', configOf(sid), ...args];
   };
   const backUp = async (...args: string[]): Promise<Report> => {
-    const { code, stdout, output } = await picket(...backupArgs('--json', '--wait', '60', ...args));
+    const { code, stdout, output } = await runPicket(backupArgs('--json', '--wait', '60', ...args));
     assert.equal(code, 0, output);
     return JSON.parse(stdout);
   };
@@ -203,7 +194,7 @@ describe('picket backup and restore', () => {
     await assertFails(ExitCode.dataDirInUse, /Stop the server/, restoreArgs(1, '--yes'));
     // Without --yes, an attempt on which the others answer too late changes nothing.
     const refusal = await until('the refusal', WAIT_MS, async () => {
-      const result = await picket(...restoreArgs(3));
+      const result = await runPicket(restoreArgs(3));
       return /the ensemble is serving/.test(result.output) && result;
     });
     assert.equal(refusal.code, ExitCode.rejected);
@@ -249,7 +240,7 @@ describe('picket backup and restore', () => {
     const owner = process.getuid?.() || 4711;
     fs.chownSync(dataOf(2), owner, -1);
     for (const { code, output } of await Promise.all(
-      [1, 2, 3].map((sid) => picket(...restoreArgs(sid, '--yes', '--sid', String(sid)))),
+      [1, 2, 3].map((sid) => runPicket(restoreArgs(sid, '--yes', '--sid', String(sid)))),
     ))
       assert.equal(code, 0, output);
     assert.ok(fs.existsSync(path.join(dataOf(1), 'set-aside.1/journal')));
@@ -272,7 +263,7 @@ describe('picket backup and restore', () => {
     assert.equal(first.digest, good.digest);
     const damaged = await backUp(backups);
     flipByte(damaged.file, 1000);
-    const { code, output } = await picket('restore', backups, '--dry-run');
+    const { code, output } = await runPicket(['restore', backups, '--dry-run']);
     const listed = Array.from(output.matchAll(/^backup +(.*)/gm), ([, file]) => file);
     assert.deepEqual([code, listed], [0, [first.file, good.file]], output);
     const args = ['restore', damaged.file, '--config', configOf(1), '--yes'];

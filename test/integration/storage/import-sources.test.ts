@@ -1,13 +1,13 @@
 /** How `picket import` and `export` locate data, and when they refuse incomplete data. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { ApacheFixture, create } from '../../helpers/apache/apache-files.ts';
+import { picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
+import { Program } from '../../helpers/system/processes.ts';
 
 let fixture: ApacheFixture;
 let home: ServerHome;
@@ -27,14 +27,8 @@ afterEach(() => {
   home.remove();
 });
 
-function picket(args: readonly string[], cwd = home.dir): { code: number | null; output: string } {
-  const argv = [...SOURCE_MAPS, MAIN, ...args];
-  const { status, stdout, stderr } = spawnSync(process.execPath, argv, { cwd, encoding: 'utf8' });
-  return { code: status, output: stdout + stderr };
-}
-
-function assertImports(args: readonly string[], cwd?: string): string {
-  const { code, output } = picket(['import', ...args], cwd);
+async function assertImports(args: readonly string[], cwd = home.dir): Promise<string> {
+  const { code, output } = await runPicket(['import', ...args], { cwd });
   assert.equal(code, 0, output);
   assert.match(output, /^state {5}epoch 0, zxid 0x2$/m);
   assert.match(output, /^digest .* equal to ZooKeeper's$/m);
@@ -42,9 +36,13 @@ function assertImports(args: readonly string[], cwd?: string): string {
 }
 
 /** Asserts exit code 2, the message, and that nothing was written. */
-function assertRefused(args: readonly string[], message: RegExp, cwd?: string): void {
+async function assertRefused(
+  args: readonly string[],
+  message: RegExp,
+  cwd = home.dir,
+): Promise<void> {
   const before = fs.readdirSync(home.dir, { recursive: true });
-  const { code, output } = picket(args, cwd);
+  const { code, output } = await runPicket(args, { cwd });
   assert.equal(code, 2, output);
   assert.match(output, message);
   assert.deepEqual(fs.readdirSync(home.dir, { recursive: true }), before);
@@ -56,7 +54,7 @@ function writeConfig(file: string, ...lines: readonly string[]): string {
   return file;
 }
 
-test('zoo.cfg alone provides both directories and the sid', () => {
+test('zoo.cfg alone provides both directories and the sid', async () => {
   fs.writeFileSync(path.join(fixture.dataDir, 'myid'), '3\n');
   const file = path.join(home.dir, 'their.cfg');
   // The invalid port would stop a server, but must not stop the import.
@@ -67,7 +65,7 @@ test('zoo.cfg alone provides both directories and the sid', () => {
     `dataLogDir : ${logDir}`,
     'server.3=b:2888:3888',
   );
-  const output = assertImports([file, '--to', home.dataDir]);
+  const output = await assertImports([file, '--to', home.dataDir]);
   assert.match(output, /^wrote .*data, for server 3;/m);
 });
 
@@ -75,47 +73,47 @@ test("without --to, Picket starts with ZooKeeper's zoo.cfg", async () => {
   const [clientPort = 0] = await claimPorts(1);
   home.configure(clientPort, [`dataLogDir=${logDir}`], fixture.dataDir);
   assert.match((await home.runToExit()).output, /contains Apache ZooKeeper data/);
-  assertImports([home.configFile]);
+  await assertImports([home.configFile]);
   const server = await home.serve();
   assert.equal((await server.stop('SIGTERM')).code, 0);
   const back = path.join(home.dir, 'back');
-  assert.equal(picket(['export', home.configFile, '--to', back]).code, 0);
-  assertRefused(['import', fixture.dataDir], /--to is required/);
+  await picketOutput(['export', home.configFile, '--to', back], { cwd: home.dir });
+  await assertRefused(['import', fixture.dataDir], /--to is required/);
 });
 
-test('relative directories are resolved against likely working directories', () => {
+test('relative directories are resolved against likely working directories', async () => {
   const zookeeper = path.join(home.dir, 'zookeeper');
   fs.mkdirSync(zookeeper);
   fs.cpSync(fixture.dataDir, path.join(zookeeper, 'data'), { recursive: true });
   fs.cpSync(logDir, path.join(zookeeper, 'logs'), { recursive: true });
   const file = path.join(zookeeper, 'conf/zoo.cfg');
   writeConfig(file, 'dataDir=data', 'dataLogDir=./logs');
-  assertImports([file, '--to', 'new']);
-  assertImports(['conf/zoo.cfg', '--to', 'new'], zookeeper);
+  await assertImports([file, '--to', 'new']);
+  await assertImports(['conf/zoo.cfg', '--to', 'new'], zookeeper);
   // Simulate a second server that was once started in the conf directory.
   for (const name of ['data', 'logs']) {
     fs.cpSync(path.join(zookeeper, name), path.join(zookeeper, 'conf', name), { recursive: true });
   }
   const message = /dataDir=data: is relative .*data and .*data contain data; specify one of them/;
-  assertRefused(['import', file, '--to', 'other'], message);
+  await assertRefused(['import', file, '--to', 'other'], message);
   writeConfig(file, 'dataDir=nowhere');
-  assertRefused(
+  await assertRefused(
     ['import', file, '--to', 'other'],
     /dataDir=nowhere: is relative .*no version-2 was found from/,
   );
 });
 
-test('a dataDir whose log is elsewhere is refused with a hint', () => {
+test('a dataDir whose log is elsewhere is refused with a hint', async () => {
   const to = ['--to', home.dataDir];
   const file = path.join(fixture.dataDir, 'zoo.cfg');
-  assertRefused(['import', fixture.dataDir, ...to], /contains no log: .*--log-is-complete/);
+  await assertRefused(['import', fixture.dataDir, ...to], /contains no log: .*--log-is-complete/);
   writeConfig(file, `dataDir=${fixture.dataDir}`, `dataLogDir=${logDir}`);
   const expected = new RegExp(`${file} sets dataLogDir to ${logDir}[.;] .*import that zoo.cfg`);
-  assertRefused(['import', fixture.dataDir, ...to], expected);
-  assertImports([fixture.dataDir, '--log-dir', logDir, ...to]);
+  await assertRefused(['import', fixture.dataDir, ...to], expected);
+  await assertImports([fixture.dataDir, '--log-dir', logDir, ...to]);
 });
 
-test('a log that continues elsewhere is detected through a nearby zoo.cfg', () => {
+test('a log that continues elsewhere is detected through a nearby zoo.cfg', async () => {
   // Simulate setting dataLogDir later without moving the old log.
   fs.copyFileSync(path.join(logDir, 'version-2/log.1'), path.join(fixture.files, 'log.1'));
   const to = ['--to', home.dataDir];
@@ -124,40 +122,43 @@ test('a log that continues elsewhere is detected through a nearby zoo.cfg', () =
   fs.renameSync(fixture.logFile, path.join(logDir, 'version-2/log.3'));
   const file = path.join(fixture.dataDir, 'conf/zoo.cfg');
   writeConfig(file, `dataDir=${fixture.dataDir}`, `dataLogDir=${logDir}`);
-  assertRefused(
+  await assertRefused(
     ['import', fixture.dataDir, ...to],
     /server's dataLogDir to .*zk-log, where log\.3 is newer/,
   );
-  assert.match(picket(['import', file, ...to]).output, /zxid 0x3$/m);
+  assert.match((await runPicket(['import', file, ...to], { cwd: home.dir })).output, /zxid 0x3$/m);
 });
 
-test('a file that is not a configuration is refused', () => {
+test('a file that is not a configuration is refused', async () => {
   const log = path.join(logDir, 'version-2/log.1');
-  assertRefused(
+  await assertRefused(
     ['import', log, '--to', 'x'],
     /log\.1: dataDir: is not set; specify the server's zoo\.cfg/,
   );
-  assertRefused(['import', 'none.cfg', '--to', 'x'], /none\.cfg does not exist/);
+  await assertRefused(['import', 'none.cfg', '--to', 'x'], /none\.cfg does not exist/);
   const args = ['import', fixture.dataDir, '--log-dir', logDir, '--to', 'none.cfg'];
-  assertRefused(args, /none\.cfg: does not exist; specify an existing zoo\.cfg/);
+  await assertRefused(args, /none\.cfg: does not exist; specify an existing zoo\.cfg/);
 });
 
-test('an export can be imported without a log, until ZooKeeper has run on it', () => {
+test('an export can be imported without a log, until ZooKeeper has run on it', async () => {
   const picketConfig = writeConfig(
     path.join(home.dir, 'peer.cfg'),
     'dataDir=peer',
     'dataLogDir=peer-log',
   );
-  assertImports([fixture.dataDir, '--log-dir', logDir, '--to', picketConfig]);
+  await assertImports([fixture.dataDir, '--log-dir', logDir, '--to', picketConfig]);
   assert.ok(fs.existsSync(path.join(home.dir, 'peer-log/journal')));
   const apacheConfig = path.join(home.dir, 'theirs.cfg');
   writeConfig(apacheConfig, 'dataDir=back', `dataLogDir=${logDir}`);
-  assertRefused(['export', picketConfig, '--to', apacheConfig], /zk-log\/version-2\/log\.1 exists/);
+  await assertRefused(
+    ['export', picketConfig, '--to', apacheConfig],
+    /zk-log\/version-2\/log\.1 exists/,
+  );
   writeConfig(apacheConfig, 'dataDir=back', 'dataLogDir=back-log');
-  assert.equal(picket(['export', picketConfig, '--to', apacheConfig]).code, 0);
-  assertImports(['back', '--to', 'again']);
+  await picketOutput(['export', picketConfig, '--to', apacheConfig], { cwd: home.dir });
+  await assertImports(['back', '--to', 'again']);
   fs.writeFileSync(path.join(home.dir, 'back/version-2/currentEpoch'), '1');
-  assertRefused(['import', 'back', '--to', 'once-more'], /contains no log/);
+  await assertRefused(['import', 'back', '--to', 'once-more'], /contains no log/);
 });
 
 test('a running server that has not written yet is detected by its command line', async () => {
@@ -169,11 +170,11 @@ test('a running server that has not written yet is detected by its command line'
   const server = new Program(process.execPath, args, { cwd: home.dir });
   try {
     await server.waitFor(/up/);
-    const { code, output } = picket(['import', file, '--to', 'new']);
+    const { code, output } = await runPicket(['import', file, '--to', 'new'], { cwd: home.dir });
     assert.equal(code, 22, output);
     assert.match(output, /process \d+ is still writing to .*data\. Stop that server .*first/);
   } finally {
     await server.stop('SIGKILL');
   }
-  assertImports([file, '--to', 'new']);
+  await assertImports([file, '--to', 'new']);
 });

@@ -4,15 +4,14 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { ApacheFixture, create } from '../../helpers/apache/apache-files.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import {
-  MAIN,
   mountSkipReason,
   mountTmpfs,
   ServerHome,
   unmount,
 } from '../../helpers/servers/server-home.ts';
-import { run } from '../../helpers/system/processes.ts';
 
 const mountSkip = mountSkipReason();
 
@@ -25,7 +24,7 @@ test('a server with its journal on a separate disk starts from imported data', a
     fixture.write(create('/a', 'from before'));
     const { dataDir } = home;
     const to = ['--to', dataDir, '--to-log-dir', dataLogDir];
-    const output = await run(process.execPath, [MAIN, 'import', fixture.dataDir, ...to]);
+    const output = await picketOutput(['import', fixture.dataDir, ...to]);
     assert.match(output, new RegExp(`^wrote {5}${dataDir} and ${dataLogDir}, for server 1;`, 'm'));
     const [clientPort = 0] = await claimPorts(1);
     home.configure(clientPort, [`dataLogDir=${dataLogDir}`]);

@@ -8,15 +8,10 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { readPicketData } from '../../../node/offline/picket-data.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import {
-  awaitExit,
-  flipByte,
-  MAIN,
-  type ServerExit,
-  ServerHome,
-} from '../../helpers/servers/server-home.ts';
-import { killAll, Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
+import { flipByte, ServerHome } from '../../helpers/servers/server-home.ts';
+import { killAll } from '../../helpers/system/processes.ts';
 
 const SETTINGS = ['picket.journal.segmentBytes=65536', '4lw.commands.whitelist=mntr'];
 
@@ -37,16 +32,12 @@ afterEach(async () => {
   home.remove();
 });
 
-function picket(...args: readonly string[]): Promise<ServerExit> {
-  return awaitExit(new Program(process.execPath, [...SOURCE_MAPS, MAIN, ...args]));
-}
-
 async function verify(target = home.dataDir): Promise<{
   code: number | null;
   files: { file: string; state: string }[];
   state: string;
 }> {
-  const { code, output } = await picket('log', 'verify', '--json', target);
+  const { code, output } = await runPicket(['log', 'verify', '--json', target]);
   return { code, ...JSON.parse(output) };
 }
 
@@ -78,14 +69,14 @@ test('verify and dump work while the server is writing', async () => {
     const { code, state } = await verify();
     assert.equal(code, ExitCode.ok);
     assert.notEqual(state, 'damaged');
-    const dump = await picket('log', 'dump', home.dataDir);
+    const dump = await runPicket(['log', 'dump', home.dataDir]);
     assert.equal(dump.code, ExitCode.ok);
     assert.match(dump.output, new RegExp(`: process ${server.pid} is using this directory`));
   }
   isWriting = false;
   const createdPaths = await writing;
   await server.stop('SIGTERM');
-  const { output } = await picket('log', 'dump', '--json', home.dataDir);
+  const { output } = await runPicket(['log', 'dump', '--json', home.dataDir]);
   const records = output
     .trimEnd()
     .split('\n')
@@ -117,12 +108,15 @@ test('mntr and log wear report the write cost of transactions', async () => {
   assert.ok(flushes > 0 && flushes < 1, `${flushes} flushes`);
   assert.ok(value('storage_written_bytes') > 50 * 4, 'total bytes written');
   await server.stop('SIGTERM');
-  const { code, output } = await picket('log', 'wear', '--json', home.configFile);
+  const { code, output } = await runPicket(['log', 'wear', '--json', home.configFile]);
   assert.equal(code, ExitCode.ok);
   const { journal } = JSON.parse(output);
   assert.equal(journal.txns, 51);
   assert.ok(journal.flushes < 51 && journal.journalBytes > journal.txnBytes);
-  assert.match((await picket('log', 'wear', home.dataDir)).output, /^journal {3}51 transactions/m);
+  assert.match(
+    (await runPicket(['log', 'wear', home.dataDir])).output,
+    /^journal {3}51 transactions/m,
+  );
 });
 
 test('an interrupted write is reported as torn, and corrupt flushed data as damaged', async () => {
@@ -147,7 +141,7 @@ test('an interrupted write is reported as torn, and corrupt flushed data as dama
   assert.deepEqual([damaged.code, damaged.state], [ExitCode.journalDamaged, 'damaged']);
   assert.equal(damaged.files.find(({ file }) => file === last.file)?.state, 'damaged');
   assert.equal((await verify(last.file)).code, ExitCode.journalDamaged);
-  const dump = await picket('log', 'dump', last.file);
+  const dump = await runPicket(['log', 'dump', last.file]);
   assert.equal(dump.code, ExitCode.journalDamaged);
   assert.match(
     dump.output,
@@ -163,7 +157,7 @@ test('an invalid target is rejected with a hint', async () => {
     [home.configFile, /is not a Picket or ZooKeeper file name/],
     [home.dir, /journal does not exist. Specify the server's dataDir, and add --log-dir/],
   ] as const) {
-    const { code, output } = await picket('log', 'verify', target);
+    const { code, output } = await runPicket(['log', 'verify', target]);
     assert.equal(code, ExitCode.invalidInvocation);
     assert.match(output, message);
   }

@@ -10,6 +10,7 @@ import { readPicketData } from '../../../node/offline/picket-data.ts';
 import { readVoters } from '../../../node/replica/voters-file.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { isBefore, RELEASES } from '../../helpers/apache/released.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import {
@@ -18,8 +19,7 @@ import {
   readZnodes,
   type ServerContent,
 } from '../../helpers/servers/server-content.ts';
-import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
-import { run } from '../../helpers/system/processes.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
 
 const FIXTURES = path.join(REPO_DIR, 'test/fixtures');
 const folders = RELEASES.flatMap(({ version }) => {
@@ -132,7 +132,7 @@ for (const folder of folders) {
       context.after(() => home.remove());
       const [port = 0] = await claimPorts(1);
       home.configure(port);
-      await run(process.execPath, [MAIN, 'restore', backup, '--config', home.configFile, '--yes']);
+      await picketOutput(['restore', backup, '--config', home.configFile, '--yes']);
       const server = await home.serve();
       context.after(() => server.stop());
       const client = await connectClient(port);

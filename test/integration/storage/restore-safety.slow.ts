@@ -12,7 +12,7 @@ import { SessionId } from '../../../node/core/session-id.ts';
 import { Perms } from '../../../node/core/tree/acl/acl.ts';
 import { epochOf } from '../../../node/core/zxid.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
-import { runPicket } from '../../helpers/mqtt/mqtt-bridge.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitEqualZxids, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
@@ -208,7 +208,7 @@ function wipe(sid: number): void {
 }
 
 async function picket(...args: string[]): Promise<string> {
-  const { code, output } = await runPicket(...args);
+  const { code, output } = await runPicket(args);
   assert.equal(code, 0, output);
   return output;
 }

@@ -7,8 +7,9 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { makePrivateDirectory } from '../../../node/log/private-files.ts';
 import { doctorReport } from '../../helpers/commands/doctor-command.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { awaitExit, MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { awaitExit, ServerHome } from '../../helpers/servers/server-home.ts';
 import { startServerAsUser } from '../../helpers/system/other-user.ts';
 import { killAll } from '../../helpers/system/processes.ts';
 
@@ -59,20 +60,27 @@ describe('a service user', { skip: process.getuid?.() !== 0 && 'needs root' }, (
   }
 
   it('owns the private files that root has created with the server and the tools', async () => {
-    const picket = (...args: string[]) =>
-      execFileSync(process.execPath, [MAIN, ...args], { cwd: home.dir, stdio: 'pipe' });
+    const picket = (...args: string[]) => picketOutput(args, { cwd: home.dir });
     fs.mkdirSync(path.join(home.dir, 'disk'));
     const dataLogDir = path.join(home.dir, 'disk/log');
     home.configure(port, [NO_ADMIN, `dataLogDir=${dataLogDir}`]);
     const server = await home.serve();
-    picket('cli', '--server', `127.0.0.1:${port}`, 'create', '/secret');
-    picket('backup', 'tree.backup', '--config', 'zoo.cfg', '--allow-same-disk', '--wait', '30');
+    await picket('cli', '--server', `127.0.0.1:${port}`, 'create', '/secret');
+    await picket(
+      'backup',
+      'tree.backup',
+      '--config',
+      'zoo.cfg',
+      '--allow-same-disk',
+      '--wait',
+      '30',
+    );
     await server.stop('SIGKILL');
     assert.equal(findOpenFiles(home.dataDir, dataLogDir), '');
-    picket('export', 'zoo.cfg', '--to', 'export');
-    picket('set-aside', 'zoo.cfg');
+    await picket('export', 'zoo.cfg', '--to', 'export');
+    await picket('set-aside', 'zoo.cfg');
     fs.rmSync(dataLogDir, { recursive: true });
-    picket('import', 'export', '--to', 'zoo.cfg');
+    await picket('import', 'export', '--to', 'zoo.cfg');
     assert.equal(findOpenFiles(home.dataDir, dataLogDir, `${home.dir}/export/version-2`), '');
     await serveAsUser();
   });

@@ -6,8 +6,9 @@ import { after, before, describe, it } from 'node:test';
 import type { CheckFinding } from '../../../node/cli/check/check-command.ts';
 import { mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { doctorReport } from '../../helpers/commands/doctor-command.ts';
+import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { MAIN, ServerHome } from '../../helpers/servers/server-home.ts';
+import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { killAll, Program, until } from '../../helpers/system/processes.ts';
 
 const MODULE = new URL('../../../node/log/file-system.js', import.meta.url).href;
@@ -115,10 +116,9 @@ describe('volatile storage', { skip: mountedBoardsSkipReason() }, () => {
     assert.match(server.output, warning);
     assert.match(picket('backup', 'hidden', '--config', file, '--wait', '30'), warning);
     assert.doesNotMatch(run('ls', 'root/data'), /last-backup/);
-    await until('picket status to succeed with the warning', 30_000, () => {
-      const args = [MAIN, 'status', '--server', `127.0.0.1:${port}`];
-      const { status, stdout } = spawnSync(process.execPath, args);
-      return status === 0 && warning.test(String(stdout));
+    await until('picket status to succeed with the warning', 30_000, async () => {
+      const { code, stdout } = await runPicket(['status', '--server', `127.0.0.1:${port}`]);
+      return code === 0 && warning.test(stdout);
     });
     const { findings } = await doctorReport({ file, prefix: ['nsenter', ...enter] });
     const reported = findings.filter(({ code }) => code === 'data-volatile');

@@ -28,13 +28,14 @@ import {
   connectClient,
   readTree,
 } from '../../helpers/clients/client-tree.ts';
-import { interopTest, withEnsemble, withTempDir } from '../../helpers/interop/harness.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
+import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { SERVLET_API } from '../../helpers/interop/software.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
-import { MAIN } from '../../helpers/servers/server-home.ts';
 import { run, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { computeShape, isKnownDifference } from './admin-server-shapes.ts';
 
 const JETTY = ['server', 'servlet', 'util', 'util-ajax', 'http', 'io', 'security'];
@@ -218,47 +219,40 @@ async function compareBackups(apache: Target, picket: Target): Promise<void> {
   assert.equal(first?.status, 401);
   const statuses = (await askBoth(login)).map(({ status }) => status);
   assert.deepEqual(statuses, [200, 401], 'only ZooKeeper accepts any login while / is open');
-  await withTempDir(async (dir) => {
-    const loginFile = path.join(dir, 'login');
-    fs.writeFileSync(loginFile, BACKUP_LOGIN, { mode: 0o600 });
-    const backUp = async ({ ensemble, ports: [port = 0] }: Target, name: string) => {
-      const tree = await withBackupUser(ensemble, async (client) => {
-        await client.setAcl('/', [{ perms: Perms.all, id: { scheme: 'auth', id: '' } }]);
-        await client.create(`/${name}`, name);
-      });
-      const response = await openRequest(port, SNAPSHOT, login);
-      const bytes = await buffer(response);
-      const file = path.join(dir, name);
-      fs.writeFileSync(file, bytes);
-      const loaded = await restoreBackup(file, { mustMatchDigests: true, onProgress: () => {} });
-      const { last_zxid, snapshot_size, 'content-type': type } = response.headers;
-      assert.deepEqual(
-        [type, last_zxid, snapshot_size],
-        ['application/octet-stream', formatZxid(loaded.tree.lastZxid), String(bytes.length)],
-      );
-      assert.equal(BigInt(`0x${loaded.tree.digest.text}`), computeTreeDigest(tree), name);
-      const stored = `${file}.backup`;
-      const options = ['--url', `http://127.0.0.1:${port}`, '--login-file', loginFile];
-      const report = await run(process.execPath, [
-        MAIN,
-        'backup',
-        stored,
-        ...options,
-        '--allow-same-disk',
-      ]);
-      assert.match(report, new RegExp(`^digest +${loaded.tree.digest.text}$`, 'm'));
-      assert.equal(/^ensemble +unknown$/m.test(report), name === 'from-apache', report);
-      return { file: stored, tree };
-    };
-    await backUp(apache, 'from-apache');
-    const { file, tree } = await backUp(picket, 'from-picket');
-    await run('curl', [
-      ...['-fsS', '--noproxy', '*', '-H', `Authorization: ${login.headers.authorization}`],
-      ...['-H', 'Content-Type: application/octet-stream', '--data-binary', `@${file}`],
-      `http://127.0.0.1:${apache.ports[0]}/commands/restore`,
-    ]);
-    assertSameTrees([tree, await withBackupUser(apache.ensemble, async () => {})], [1, 1]);
-  });
+  const dir = tempDir();
+  const loginFile = path.join(dir, 'login');
+  fs.writeFileSync(loginFile, BACKUP_LOGIN, { mode: 0o600 });
+  const backUp = async ({ ensemble, ports: [port = 0] }: Target, name: string) => {
+    const tree = await withBackupUser(ensemble, async (client) => {
+      await client.setAcl('/', [{ perms: Perms.all, id: { scheme: 'auth', id: '' } }]);
+      await client.create(`/${name}`, name);
+    });
+    const response = await openRequest(port, SNAPSHOT, login);
+    const bytes = await buffer(response);
+    const file = path.join(dir, name);
+    fs.writeFileSync(file, bytes);
+    const loaded = await restoreBackup(file, { mustMatchDigests: true, onProgress: () => {} });
+    const { last_zxid, snapshot_size, 'content-type': type } = response.headers;
+    assert.deepEqual(
+      [type, last_zxid, snapshot_size],
+      ['application/octet-stream', formatZxid(loaded.tree.lastZxid), String(bytes.length)],
+    );
+    assert.equal(BigInt(`0x${loaded.tree.digest.text}`), computeTreeDigest(tree), name);
+    const stored = `${file}.backup`;
+    const options = ['--url', `http://127.0.0.1:${port}`, '--login-file', loginFile];
+    const report = await picketOutput(['backup', stored, ...options, '--allow-same-disk']);
+    assert.match(report, new RegExp(`^digest +${loaded.tree.digest.text}$`, 'm'));
+    assert.equal(/^ensemble +unknown$/m.test(report), name === 'from-apache', report);
+    return { file: stored, tree };
+  };
+  await backUp(apache, 'from-apache');
+  const { file, tree } = await backUp(picket, 'from-picket');
+  await run('curl', [
+    ...['-fsS', '--noproxy', '*', '-H', `Authorization: ${login.headers.authorization}`],
+    ...['-H', 'Content-Type: application/octet-stream', '--data-binary', `@${file}`],
+    `http://127.0.0.1:${apache.ports[0]}/commands/restore`,
+  ]);
+  assertSameTrees([tree, await withBackupUser(apache.ensemble, async () => {})], [1, 1]);
 }
 
 /** Returns the tree after `action`. */

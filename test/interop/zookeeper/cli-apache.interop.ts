@@ -3,21 +3,19 @@
  * the output line by line. Skipped if ZooKeeper is not installed.
  */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import {
   ApacheEnsemble,
   apacheUnavailableReason,
   ZKCLI_JAVA_ARGS,
 } from '../../helpers/apache/apache.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { withoutDifferences } from './zkcli-differences.ts';
 import { ADDED_IN_3_9 } from './zkcli-script.ts';
 import { EVENT, withoutEvents } from './zkcli-session.ts';
 
 const { PICKET_REQUIRE_INTEROP } = process.env;
 const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (apacheUnavailableReason() ?? false);
-const MAIN = fileURLToPath(new URL('../../../node/cli/main.js', import.meta.url));
 /** zkCli exits without waiting for its event thread, but that thread also completes a sync. */
 const FLUSH_EVENTS = 'sync /';
 const CLOSED_EVENT = '\nWatchedEvent state:Closed type:None path:null\n';
@@ -112,30 +110,19 @@ function normalizeOutput({ code, stdout, stderr }: Output, address: string): obj
 }
 
 function picket(argv: readonly string[], input: string): Promise<Output> {
-  return spawnWithInput(process.execPath, [MAIN, 'cli', ...argv], input);
+  return runPicket(['cli', ...argv], { input, env: { TZ: 'UTC' } });
 }
 
 async function zkCli(argv: readonly string[], input: string): Promise<Output> {
-  const output = await spawnWithInput('java', [...ZKCLI_JAVA_ARGS, ...argv], input);
+  const output = await runPicket([...ZKCLI_JAVA_ARGS, ...argv], {
+    program: ['java'],
+    input,
+    env: { TZ: 'UTC' },
+  });
   // After `quit`, the process may exit before the event thread has printed the last event.
   const isCutOff =
     input.includes('\nquit\n') && !withoutDifferences(output.stdout).endsWith(CLOSED_EVENT);
   return isCutOff ? { ...output, stdout: output.stdout + CLOSED_EVENT } : output;
-}
-
-function spawnWithInput(command: string, args: readonly string[], input: string): Promise<Output> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { env: { ...process.env, TZ: 'UTC' } });
-    const text = { stdout: '', stderr: '' };
-    for (const name of ['stdout', 'stderr'] as const) {
-      child[name].setEncoding('utf8').on('data', (chunk) => {
-        text[name] += chunk;
-      });
-    }
-    child.once('error', reject);
-    child.once('close', (code) => resolve({ code, ...text }));
-    child.stdin.end(input);
-  });
 }
 
 function crudCommands(): string[] {

@@ -13,12 +13,11 @@ import { epochOf } from '../../../node/core/zxid.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { ApacheEnsemble, type ApacheOptions } from '../../helpers/apache/apache.ts';
 import { type ClientTree, connectClient, readTree } from '../../helpers/clients/client-tree.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
-import { run } from '../../helpers/system/processes.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 
-const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const CREATOR_ACL_ENTRY = { perms: 31, id: { scheme: 'auth', id: '' } };
 /** Allows sessions of up to 40 s, which outlast the migration. */
 const TICK_MS = 2000;
@@ -124,10 +123,6 @@ async function migrate({ from, to, copy }: Migration): Promise<void> {
     assert.equal((await readServerTree(to, sid)).has('/here'), false);
 }
 
-function picket(...args: readonly string[]): Promise<string> {
-  return run(process.execPath, ['--enable-source-maps', MAIN, ...args]);
-}
-
 for (const count of [1, 3]) {
   const label = count === 1 ? 'one server' : `${count} servers`;
 
@@ -136,7 +131,7 @@ for (const count of [1, 3]) {
       withEnsemble(PicketEnsemble.start(count, { tickTimeMs: TICK_MS }), async (to) => {
         const copy = async (source: string, target: string): Promise<void> => {
           const sid = fs.readFileSync(path.join(target, 'myid'), 'utf8').trim();
-          const output = await picket('import', source, '--to', target, '--sid', sid);
+          const output = await picketOutput(['import', source, '--to', target, '--sid', sid]);
           assert.match(output, /^digest {4}\w{16}, equal to ZooKeeper's$/m);
         };
         await migrate({ from, to, copy });
@@ -150,7 +145,7 @@ for (const count of [1, 3]) {
         await migrate({
           from,
           to,
-          copy: (source, target) => picket('export', source, '--to', target),
+          copy: (source, target) => picketOutput(['export', source, '--to', target]),
         });
         // ZooKeeper checks the snapshot's digest when loading it, and the digest of each write.
         for (const { sid, clientPort } of to.servers) {

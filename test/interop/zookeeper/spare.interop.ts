@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
-import { picketSpare, spareJson } from '../../helpers/commands/spare-command.ts';
+import { picketSpare, spareJson } from '../../helpers/commands/status-command.ts';
 import { interopTest, onApache, withEnsemble } from '../../helpers/interop/harness.ts';
 import { awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
@@ -48,9 +48,9 @@ if (!onApache) {
       await withEnsemble(mixed, async (ensemble) => {
         const leader = (await ensemble.leader()) ?? 0;
         await testLosingOne(ensemble, 3 - leader);
-        const { code, text } = await picketSpare(3, ensemble.server(leader).clientPort);
+        const { code, output } = await picketSpare(3, ensemble.server(leader).clientPort);
         assert.equal(code, 32);
-        assert.match(text, /cannot list the other servers/);
+        assert.match(output, /cannot list the other servers/);
       });
     },
   );

@@ -44,9 +44,9 @@ if (!onApache) {
           const { code, boards, mayFail } = await statusJson(clientPort);
           return code === 30 && boards[other - 1]?.role === 'offline' && mayFail === 0;
         });
-        const { code, text } = await picketStatus(ensemble.server(leader).clientPort);
+        const { code, output } = await picketStatus(ensemble.server(leader).clientPort);
         assert.equal(code, 32);
-        assert.match(text, /runs Apache ZooKeeper 3\.\d+\.\d+\.$.*^Mode: leader$/ms);
+        assert.match(output, /runs Apache ZooKeeper 3\.\d+\.\d+\.$.*^Mode: leader$/ms);
       });
     },
   );
@@ -78,9 +78,9 @@ for (const release of RELEASES) {
           return code === 0 && mayFail === 1 && first?.health === 'sound' && isOldAsExpected;
         });
       }
-      const { code, text } = await picketStatus(ensemble.server(3).clientPort);
-      assert.equal(code, reportsBoard ? 0 : 32, text);
-      if (!reportsBoard) assert.match(text, / runs Picket 0\.1\.0\.$/m);
+      const { code, output } = await picketStatus(ensemble.server(3).clientPort);
+      assert.equal(code, reportsBoard ? 0 : 32, output);
+      if (!reportsBoard) assert.match(output, / runs Picket 0\.1\.0\.$/m);
     } finally {
       await ensemble.stop();
     }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { MAIN } from '../../helpers/servers/server-home.ts';
+import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { run } from '../../helpers/system/processes.ts';
 import { Load } from '../load.ts';
 import { Site } from '../site.ts';

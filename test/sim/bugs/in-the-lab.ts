@@ -6,6 +6,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import path from 'node:path';
 import type { GuaranteeResult, RunRecord } from '../../../node/lab/record.ts';
+import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { BUGS } from './bugs.ts';
@@ -37,7 +38,7 @@ function runBugCase(bugCase: BugCase): string[] {
       const { result, summary } = run(mutant.main, bugCase, seed);
       missed.push(`${summary} It is ${result?.verdict}: ${result?.evidence[0]}`);
       if (result?.verdict !== 'broken') continue;
-      const control = run(path.join(REPO_DIR, 'dist/node/cli/main.js'), bugCase, seed);
+      const control = run(MAIN, bugCase, seed);
       if (control.result?.verdict !== 'held')
         return reportFailure('NOT HELD without the bug', control.summary);
       return [`run ${seed} of ${runsMax} breaks "${guarantee}"`, ...result.evidence];

@@ -1,6 +1,5 @@
 /** `picket board` and the fault policy table of `picket check`, on fake boards. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, it } from 'node:test';
@@ -14,8 +13,7 @@ import { formatBoardReport } from '../../../node/cli/board/board-text.ts';
 import { formatPolicy } from '../../../node/cli/board/policy-lines.ts';
 import { type BoardKind, BoardTree, UPS } from '../../helpers/boards/board-tree.ts';
 import { UpsServer } from '../../helpers/boards/ups-server.ts';
-
-const MAIN = path.join(import.meta.dirname, '../../../node/cli/main.js');
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 
 const trees: BoardTree[] = [];
 afterEach(() => {
@@ -130,29 +128,25 @@ describe('picket board', () => {
     );
   });
 
-  it('runs on the test machine, and rejects a missing zoo.cfg', () => {
-    const run = (...args: readonly string[]) =>
-      spawnSync(process.execPath, [MAIN, 'board', ...args], { encoding: 'utf8' });
-    const { stdout, status } = run('--json');
+  it('runs on the test machine, and rejects a missing zoo.cfg', async () => {
+    const { stdout, code } = await runPicket(['board', '--json']);
     const { health, signals, facts } = JSON.parse(stdout);
     assert.match(facts.memory, /^[\d.]+ GB \([\d.]+ free\)$/);
     assert.match(facts.disk, /^\/\S* [\d.]+ GB \([\d.]+ free\)/);
-    assert.equal(status, { sound: 0, degraded: 33, failed: 34 }[String(health)]);
+    assert.equal(code, { sound: 0, degraded: 33, failed: 34 }[String(health)]);
     assert.equal(signals.clock.text, 'steady');
-    const missingConfig = run('/no/such/zoo.cfg');
-    assert.deepEqual([missingConfig.status, missingConfig.stdout], [2, '']);
+    const missingConfig = await runPicket(['board', '/no/such/zoo.cfg']);
+    assert.deepEqual([missingConfig.code, missingConfig.stdout], [2, '']);
     assert.match(missingConfig.stderr, /cannot be read; specify an existing zoo\.cfg/);
   });
 
-  it('applies the rules of a zoo.cfg', () => {
+  it('applies the rules of a zoo.cfg', async () => {
     const { root } = createBoard('pc');
     const file = path.join(root, 'zoo.cfg');
     const data = path.join(root, 'not/there/yet');
     fs.writeFileSync(file, `dataDir=${data}\nclientPort=2181\npicket.trial=true\n`);
-    const { stdout, status } = spawnSync(process.execPath, [MAIN, 'board', file], {
-      encoding: 'utf8',
-    });
-    assert.equal(status, 0);
+    const { stdout, code } = await runPicket(['board', file]);
+    assert.equal(code, 0);
     assert.match(stdout, /only logged, because picket\.trial is set\n$/);
   });
 });

@@ -1,27 +1,24 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { after, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { type CertsOptions, updateCertificates } from '../../../node/cli/certs/certs-command.ts';
 import { certsLines } from '../../../node/cli/certs/certs-report.ts';
 import { parseCertificates } from '../../../node/cli/certs/files.ts';
 import { parseProperties } from '../../../node/config/properties.ts';
+import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
-import { awaitExit, MAIN } from '../../helpers/servers/server-home.ts';
-import { Program } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { createTestAuthority } from '../../helpers/tls/certificates.ts';
 
 const DAY_MS = 86_400_000;
 const NOW_MS = Date.UTC(2030, 0, 1);
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
-const top = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-certs-'));
-after(() => fs.rmSync(top, { recursive: true, force: true }));
 
 class Folder {
-  readonly parent = fs.mkdtempSync(path.join(top, 'case-'));
+  readonly parent = tempDir();
   readonly root = path.join(this.parent, 'tls ä');
 
   /** Runs the command, and returns the change of each certificate that it issued. */
@@ -131,7 +128,7 @@ describe('picket certs', () => {
 
   it('takes the boards from a zoo.cfg in any encoding', async () => {
     const folder = await rack();
-    const config = path.join(top, 'zoo.cfg');
+    const config = path.join(tempDir(), 'zoo.cfg');
     const hosts = ['192.0.2.1', 'pi2.example.org', '[2001:db8::3]'];
     const lines = hosts.map((host, index) => `server.${index + 1}=${host}:2888:3888\n`);
     const changes = [];
@@ -271,8 +268,7 @@ describe('picket certs', () => {
 
   it('prints the lines for zoo.cfg, JSON, or one line with an exit code', async () => {
     const folder = new Folder();
-    const certs = (...args: string[]) =>
-      awaitExit(new Program(process.execPath, [MAIN, 'certs', ...args]));
+    const certs = (...args: string[]) => runPicket(['certs', ...args]);
     const first = await certs(folder.root, '--board', 'pi1,192.0.2.1', '--board', 'pi2');
     assert.match(
       first.output,

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { picketInvocation, withPicketInvocation } from '../../../node/cli/invocation.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
-const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-command-')));
-after(() => fs.rmSync(root, { recursive: true, force: true }));
+const root = fs.realpathSync(tempDir());
 
 /** Creates a file or a symlink, with its parent directories. */
 function createEntry(name: string, target?: string): string {

@@ -1,6 +1,6 @@
 /** Black-box tests of the picket command: stdout, stderr and exit codes. */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -8,30 +8,10 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { flattenCommands } from '../../../deploy/debian/command-tree.ts';
 import { createProgram } from '../../../node/cli/command-line.ts';
+import { MAIN, runPicket } from '../../helpers/commands/run-picket.ts';
 
-const MAIN = fileURLToPath(new URL('../../../node/cli/main.js', import.meta.url));
-
-interface Result {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-function runPicket(...argv: string[]): Result {
-  return runNode(MAIN, ...argv);
-}
-
-function runNode(...argv: string[]): Result {
-  const { status, stdout, stderr } = spawnSync(process.execPath, argv, {
-    encoding: 'utf8',
-    input: '',
-    timeout: 30_000,
-  });
-  return { code: status, stdout, stderr };
-}
-
-test('--version prints the package version', () => {
-  const { code, stdout } = runPicket('--version');
+test('--version prints the package version', async () => {
+  const { code, stdout } = await runPicket(['--version']);
   assert.equal(code, 0);
   assert.match(stdout, /^\d+\.\d+\.\d+\n$/);
 });
@@ -42,31 +22,32 @@ test('--help exits with code 0 if its reader has closed the pipe', async () => {
   assert.deepEqual(await once(child, 'exit'), [0, null]);
 });
 
-test("the package's command runs the program", () => {
+test("the package's command runs the program", async () => {
   const repo = fileURLToPath(new URL('../../../../', import.meta.url));
   const { bin } = JSON.parse(fs.readFileSync(path.join(repo, 'package.json'), 'utf8'));
+  const program = [process.execPath, path.join(repo, bin.picket)];
   assert.equal(
-    runNode(path.join(repo, bin.picket), '--version').stdout,
-    runPicket('--version').stdout,
+    (await runPicket(['--version'], { program })).stdout,
+    (await runPicket(['--version'])).stdout,
   );
-  assert.equal(runNode(path.join(repo, bin.picket), 'nosuch').code, 2);
+  assert.equal((await runPicket(['nosuch'], { program })).code, 2);
 });
 
-test('--help lists the subcommands', () => {
-  const { code, stdout } = runPicket('--help');
+test('--help lists the subcommands', async () => {
+  const { code, stdout } = await runPicket(['--help']);
   assert.equal(code, 0);
   for (const name of ['server', 'up', 'cli', 'bench'])
     assert.match(stdout, new RegExp(`^  ${name} `, 'm'));
 });
 
-test('--help puts every command in a group, and lists up first', () => {
-  const { stdout } = runPicket('--help');
+test('--help puts every command in a group, and lists up first', async () => {
+  const { stdout } = await runPicket(['--help']);
   assert.match(stdout, /^Getting started:\n {2}up /m);
   // Commander lists commands without a group under this heading.
   assert.doesNotMatch(stdout, /^Commands:/m);
 });
 
-test('the help of every command and subcommand has an example', () => {
+test('the help of every command and subcommand has an example', async () => {
   const withoutExample = flattenCommands(createProgram('picket', () => undefined)).filter(
     ({ words, command }) => {
       let help = '';
@@ -82,7 +63,7 @@ test('the help of every command and subcommand has an example', () => {
     [],
   );
   // `picket cli` prints its own help.
-  assert.match(runPicket('cli', '--help').stdout, /^Example:\n {2}picket cli /m);
+  assert.match((await runPicket(['cli', '--help'])).stdout, /^Example:\n {2}picket cli /m);
 });
 
 for (const [argv, message] of [
@@ -102,29 +83,29 @@ for (const [argv, message] of [
   [['cli', '-nosuch'], /unknown option -nosuch/],
   [['cli', '-server', 'a:b:c', 'ls', '/'], /write an IPv6 address as/],
 ] as const) {
-  test(`picket ${argv.join(' ')} prints an error and exits with code 2`, () => {
-    const { code, stderr } = runPicket(...argv);
+  test(`picket ${argv.join(' ')} prints an error and exits with code 2`, async () => {
+    const { code, stderr } = await runPicket(argv, { input: '' });
     assert.equal(code, 2);
     assert.match(stderr, message);
   });
 }
 
-test('cli parses its own single-dash options', () => {
-  const { code, stdout, stderr } = runPicket(
+test('cli parses its own single-dash options', async () => {
+  const { code, stdout, stderr } = await runPicket([
     'cli',
     '-timeout',
     '50',
     '-server',
     '127.0.0.1:1',
     'ls',
-  );
+  ]);
   assert.equal(code, 1);
   assert.equal(stdout, 'Connecting to 127.0.0.1:1\n');
   assert.match(stderr, /^ls \[-s\] \[-w\] \[-R\] path$/m);
 });
 
-test('without a server, cli prints the reason and gives up after the timeout', () => {
-  const { code, stderr } = runPicket('cli', '-server', '127.0.0.1:1', '-timeout', '100', 'ls', '/');
+test('without a server, cli prints the reason and gives up after the timeout', async () => {
+  const { code, stderr } = await runPicket('cli -server 127.0.0.1:1 -timeout 100 ls /'.split(' '));
   assert.equal(code, 1);
   assert.match(stderr, /Cannot connect to 127\.0\.0\.1:1: .*ECONNREFUSED/);
   assert.match(stderr, /KeeperErrorCode = ConnectionLoss for \/$/m);

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { afterEach, beforeEach, describe, it } from 'node:test';
+import { beforeEach, describe, it } from 'node:test';
 import { createCommand } from '../../../firmware-host/host/power/protocol.ts';
 import { formatOverrideCommand, isUnderSudo } from '../../../node/cli/power/power-command.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const CLI = path.join(import.meta.dirname, '../../../node/cli');
 /** The conventional uid and gid of `nobody`. */
@@ -17,15 +17,13 @@ let directory = '';
 let config = '';
 
 beforeEach(() => {
-  directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-power-'));
+  directory = tempDir();
   fs.chmodSync(directory, 0o755);
   config = path.join(directory, 'zoo.cfg');
   fs.writeFileSync(path.join(directory, 'myid'), '1\n');
   fs.writeFileSync(path.join(directory, 'key'), 'a secret of the cluster\n', { mode: 0o600 });
   configure(`picket.cluster.keyFile=${directory}/key`);
 });
-
-afterEach(() => fs.rmSync(directory, { recursive: true }));
 
 function configure(...lines: readonly string[]): void {
   const servers = [1, 2, 3].map((sid) => `server.${sid}=127.0.0.${sid}:2888:3888`);

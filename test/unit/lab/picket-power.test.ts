@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { LocalServer } from '../../../firmware-host/host/component.ts';
@@ -16,6 +15,7 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 /** Whether the lab runs the command again after this output of `picket power --json`. */
 async function isRetried(action: PowerCliAction, refusal: object): Promise<boolean> {
@@ -26,7 +26,7 @@ async function isRetried(action: PowerCliAction, refusal: object): Promise<boole
 
 /** Starts the host agent of server `sid`, and returns a function that runs `picket power` there. */
 async function startAgent(t: TestContext, sid: number, port: number, relays: Map<number, Relay>) {
-  const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-power-'));
+  const dataDir = tempDir();
   const file = path.join(dataDir, 'zoo.cfg');
   const lines = [`dataDir=${dataDir}`, 'picket.trial=true', `picket.host.port=${port}`];
   const servers = [1, 2, 3].map((each) => `server.${each}=127.0.0.${each}:2888:3888`);
@@ -54,7 +54,6 @@ async function startAgent(t: TestContext, sid: number, port: number, relays: Map
   await agent.start();
   t.after(async () => {
     await agent.stop();
-    fs.rmSync(dataDir, { recursive: true });
   });
   return async (action: PowerCliAction, board: number): Promise<PowerOutcome> => {
     let json = '';

@@ -5,7 +5,6 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import {
@@ -18,12 +17,12 @@ import { fourLetter, parseSrvr } from '../../../helpers/admin/four-letter.ts';
 import { NO_FAULT_STORE_ENV } from '../../../helpers/boards/no-fault-store.ts';
 import { assertNoPoweroff } from '../../../helpers/boards/no-poweroff.ts';
 import { SupervisorBoard } from '../../../helpers/boards/supervisor-board.ts';
-import { REPO_DIR } from '../../../helpers/servers/picket.ts';
+import { MAIN } from '../../../helpers/commands/run-picket.ts';
 import { killOnExit, SOURCE_MAPS, until } from '../../../helpers/system/processes.ts';
 import { runCommand } from '../../../helpers/system/system-commands.ts';
+import { tempDir } from '../../../helpers/system/temp-dir.ts';
 import { BOARDS } from './namespaces.ts';
 
-const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const CLIENT_PORT = 2181;
 const SUPPLY_MV = 5100;
 const START_MS = 60_000;
@@ -156,8 +155,7 @@ export class SupervisedBoards {
     { isServerExternal = false, unwired }: BoardsOptions,
   ) {
     this.supervisor = supervisor;
-    this.root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-supervised-'));
-    process.once('exit', () => fs.rmSync(this.root, { recursive: true, force: true }));
+    this.root = tempDir();
     fs.writeFileSync(path.join(this.root, 'key'), 'a key that all boards of this test share\n');
     const sids = Array.from({ length: BOARDS }, (_, index) => index + 1);
     this.boards = sids.map((sid) => new SupervisedBoard(sid, this.root, isServerExternal));

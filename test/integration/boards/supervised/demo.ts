@@ -3,17 +3,15 @@
  * firmware on a simulated chip. The leader loses power while clients write; afterwards the user can
  * unplug boards interactively.
  */
-import path from 'node:path';
 import readline from 'node:readline/promises';
 import { computeGap } from '../../../bench/failover-gap.ts';
 import { awaitWrites, startWriters, WRITES_AFTER } from '../../../bench/failover-round.ts';
 import type { FailoverWriter } from '../../../bench/failover-writer.ts';
-import { REPO_DIR } from '../../../helpers/servers/picket.ts';
-import { Program, until } from '../../../helpers/system/processes.ts';
+import { runPicket } from '../../../helpers/commands/run-picket.ts';
+import { until } from '../../../helpers/system/processes.ts';
 import { type SupervisedBoard, SupervisedBoards } from './boards.ts';
 import { namespacesSkipReason, rerunInNamespaces } from './namespaces.ts';
 
-const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const CLIENT_PORT = 2181;
 const WAIT_MS = 60_000;
 const LOAD = { writersPerServer: 2, dataBytes: 100 };
@@ -27,9 +25,8 @@ function print(text: string): void {
 async function printStatus(cluster: SupervisedBoards): Promise<void> {
   const servers = cluster.boards.filter(({ isPlugged }) => isPlugged);
   const hosts = servers.map(({ address }) => `${address}:${CLIENT_PORT}`).join(',');
-  const program = new Program(process.execPath, [MAIN, 'status', '--server', hosts]);
-  await program.exited;
-  print(`\n$ picket status\n${program.output}`);
+  const { output } = await runPicket(['status', '--server', hosts]);
+  print(`\n$ picket status\n${output}`);
 }
 
 async function startLoad(boards: readonly SupervisedBoard[]): Promise<readonly FailoverWriter[]> {

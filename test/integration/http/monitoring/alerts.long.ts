@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { after, afterEach, test } from 'node:test';
@@ -16,12 +15,13 @@ import {
   mountedBoardsSkipReason,
 } from '../../../helpers/boards/mounted-board.ts';
 import { connectClient } from '../../../helpers/clients/client-tree.ts';
+import { picketOutput } from '../../../helpers/commands/run-picket.ts';
 import { softwareMissing } from '../../../helpers/interop/software.ts';
 import { startMosquitto } from '../../../helpers/mqtt/mqtt.ts';
 import { claimPorts } from '../../../helpers/net/ports.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../../helpers/servers/picket.ts';
-import { MAIN } from '../../../helpers/servers/server-home.ts';
-import { run, until } from '../../../helpers/system/processes.ts';
+import { until } from '../../../helpers/system/processes.ts';
+import { tempDir } from '../../../helpers/system/temp-dir.ts';
 import { createTestAuthority, validDays } from '../../../helpers/tls/certificates.ts';
 import { Prometheus } from './prometheus.ts';
 import { ALERT_NAMES, DASHBOARD, DASHBOARD_QUERIES } from './rules.ts';
@@ -33,7 +33,7 @@ const DISK = 'sys/dev/block/179:0';
 const MOUNT_UPTIME = 'mount --bind "$0/proc/uptime" /proc/uptime && exec "$@"';
 
 assert.equal(softwareMissing(['prometheus', 'mosquitto']) ?? mountedBoardsSkipReason(), undefined);
-const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-alerts-'));
+const dir = tempDir();
 const boards = SIDS.map(() => new MountedBoard('cm4'));
 const boardOf = (sid: number): MountedBoard => boards[sid - 1] ?? assert.fail(`no board ${sid}`);
 /** The boards' files are in memory, so this machine's disk cannot make a flush slow. */
@@ -72,7 +72,6 @@ const fired = new Set<string>();
 after(async () => {
   await Promise.all([prometheus.stop(), ensemble.stop(), broker.stop()]);
   for (const board of boards) board.remove();
-  fs.rmSync(dir, { recursive: true });
 });
 // Every test repairs its fault.
 afterEach(() => expectAlerts());
@@ -177,7 +176,7 @@ test('a wiped server that founds a second ensemble', async () => {
   const restartEmpty = async (text: string): Promise<void> => {
     await ensemble.kill(3);
     fs.writeFileSync(file, text);
-    await run(process.execPath, [MAIN, 'set-aside', file, '--new-ensemble']);
+    await picketOutput(['set-aside', file, '--new-ensemble']);
     await ensemble.restart(3);
   };
   await restartEmpty(
@@ -238,5 +237,5 @@ async function installCertificate(sid: number, days: number): Promise<void> {
 
 async function backUp(sid: number): Promise<void> {
   const config = path.join(ensemble.server(sid).dir, 'zoo.cfg');
-  await run(process.execPath, [MAIN, 'backup', dir, '--config', config, '--allow-same-disk']);
+  await picketOutput(['backup', dir, '--config', config, '--allow-same-disk']);
 }

@@ -1,0 +1,35 @@
+/** Runs the `picket` command as a subprocess. */
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { type ProcessOptions, Program, SOURCE_MAPS } from '../system/processes.ts';
+
+export const MAIN = path.resolve(import.meta.dirname, '../../../node/cli/main.js');
+
+export interface RunOptions extends ProcessOptions {
+  /** Replaces `node MAIN`, for example with another release. */
+  readonly program?: readonly string[];
+  /** All of standard input, which otherwise stays open. */
+  readonly input?: string;
+}
+
+export function startPicket(args: readonly string[], options: RunOptions = {}): Program {
+  const [command = '', ...rest] = options.program ?? [process.execPath, ...SOURCE_MAPS, MAIN];
+  const program = new Program(command, [...rest, ...args], options);
+  if (options.input !== undefined) {
+    program.write(options.input);
+    program.closeInput();
+  }
+  return program;
+}
+
+/** Runs a command to completion, whatever its exit code. */
+export function runPicket(args: readonly string[], options?: RunOptions) {
+  return startPicket(args, options).awaitExit(120_000);
+}
+
+/** The output of a command that must succeed. */
+export async function picketOutput(args: readonly string[], options?: RunOptions): Promise<string> {
+  const { code, output } = await runPicket(args, options);
+  assert.equal(code, 0, `picket ${args.join(' ')} exited with ${code}:\n${output}`);
+  return output;
+}
