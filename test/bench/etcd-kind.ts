@@ -6,7 +6,6 @@
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { type OpenLoadClient, roundRobin } from '../../node/cli/bench/load-client.ts';
 import { LoadDriver } from '../../node/cli/bench/load-driver.ts';
@@ -14,6 +13,7 @@ import type { HostPort } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { claimPorts } from '../helpers/net/ports.ts';
 import { Program } from '../helpers/system/processes.ts';
+import { tempDir } from '../helpers/system/temp-dir.ts';
 import { EtcdLoad, type EtcdRequest, putRequest, rangeRequest } from './etcd-load.ts';
 import {
   type BenchWork,
@@ -33,7 +33,7 @@ export const etcd: ServerKind = {
   warmupSeconds: 2,
   skipReason: () => (version() === undefined ? 'apt-get install etcd-server' : undefined),
   launch: async ({ dataDirs, commandPrefix }) => {
-    const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-etcd-'));
+    const dir = tempDir();
     const ports = await claimPorts(2 * SERVERS);
     const members = Array.from({ length: SERVERS }, (_, index) => ({
       name: `etcd${index}`,

@@ -3,7 +3,6 @@
  * three Picket servers and, if installed, three ZooKeeper servers, with default settings.
  */
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { ApacheEnsemble, apacheUnavailableReason } from '../helpers/apache/apache.ts';
@@ -11,6 +10,7 @@ import { startHosts } from '../helpers/boards/board-host.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { killAll } from '../helpers/system/processes.ts';
+import { tempDir } from '../helpers/system/temp-dir.ts';
 import type { Gap } from './failover-gap.ts';
 import { FAILURE_SIGNALS, type LeaderFailure, runRound } from './failover-round.ts';
 import { formatTable, type Series } from './failover-table.ts';
@@ -110,7 +110,7 @@ async function measure(ensembles: ReadonlyMap<string, Ensemble>): Promise<Series
 }
 
 async function main(): Promise<void> {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bench-'));
+  const dir = tempDir();
   const ensembles = await startAll(dir);
   try {
     const allSeries = await measure(ensembles);
@@ -119,7 +119,6 @@ async function main(): Promise<void> {
   } finally {
     await Promise.all([...ensembles.values()].map((ensemble) => ensemble.stop()));
     killAll();
-    fs.rmSync(dir, { recursive: true });
   }
 }
 

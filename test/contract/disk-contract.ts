@@ -13,19 +13,11 @@ export interface DiskUnderTest {
   readonly root: string;
   /** Runs the submitted operations; a no-op for the real disk. */
   readonly run: () => void;
-  readonly dispose: () => void;
 }
 
 export function diskContract(name: string, make: () => DiskUnderTest): void {
   const check = (title: string, body: (harness: Harness) => Promise<void>): void => {
-    test(`${name}: ${title}`, async () => {
-      const subject = make();
-      try {
-        await body(new Harness(subject));
-      } finally {
-        subject.dispose();
-      }
-    });
+    test(`${name}: ${title}`, () => body(new Harness(make())));
   };
 
   check('reads back written data, with gaps and overlaps', async (harness) => {

@@ -6,26 +6,33 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { COLLECTION_DIR, linkCollection } from '../helpers/commands/ansible.ts';
-import { interopTest, withTempDir } from '../helpers/interop/harness.ts';
+import { interopTest } from '../helpers/interop/harness.ts';
 import { filesIn } from '../helpers/repository/source-files.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { run } from '../helpers/system/processes.ts';
+import { tempDir } from '../helpers/system/temp-dir.ts';
 
 const TIMEOUT_MS = 240_000;
 /** A Galaxy address where nothing listens, so the collection must install without downloads. */
 const NO_GALAXY = { ANSIBLE_GALAXY_SERVER: 'http://127.0.0.1:9' };
 
-interopTest('the collection passes ansible-lint and yamllint', ['ansible', 'ansibleLint'], () =>
-  withTempDir(async (dir) => {
+interopTest(
+  'the collection passes ansible-lint and yamllint',
+  ['ansible', 'ansibleLint'],
+  async () => {
+    const dir = tempDir();
     const options = { cwd: COLLECTION_DIR, env: linkCollection(dir), timeoutMs: TIMEOUT_MS };
     const output = await run('ansible-lint', ['--offline', '--nocolor'], options);
     assert.match(output, /Passed with production profile/);
     await run('yamllint', ['--strict', '.'], options);
-  }),
+  },
 );
 
-interopTest('the collection is built, and installed from a file and from git', ['ansible'], () =>
-  withTempDir(async (dir) => {
+interopTest(
+  'the collection is built, and installed from a file and from git',
+  ['ansible'],
+  async () => {
+    const dir = tempDir();
     const env = { ...linkCollection(path.join(dir, 'home')), ...NO_GALAXY };
     const galaxy = (...args: string[]): Promise<string> =>
       run('ansible-galaxy', ['collection', ...args], { env, timeoutMs: TIMEOUT_MS });
@@ -36,7 +43,7 @@ interopTest('the collection is built, and installed from a file and from git', [
       await galaxy('install', source, '--no-deps', '-p', target);
       await assertWorks(target, env);
     }
-  }),
+  },
 );
 
 /** Checks that every module has documentation and that symlinks became regular files. */

@@ -7,9 +7,10 @@ import { serverReport } from '../helpers/admin/four-letter.ts';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
 import { runModule } from '../helpers/commands/ansible.ts';
-import { interopTest, withEnsemble, withTempDir } from '../helpers/interop/harness.ts';
+import { interopTest, withEnsemble } from '../helpers/interop/harness.ts';
 import { awaitLeader, type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../helpers/servers/picket.ts';
+import { tempDir } from '../helpers/system/temp-dir.ts';
 
 interface Result {
   readonly changed: boolean;
@@ -81,12 +82,11 @@ function withQuery(
   body: (query: Query) => Promise<void>,
 ): Promise<void> {
   const servers = Object.fromEntries(ensemble.servers.map((it) => [it.sid, hostPort(it)]));
-  return withTempDir((dir) =>
-    body((args = {}, ...options) => {
-      const all = { servers, observers, ...args };
-      return runModule<Result>('picket.cluster.picket_ensemble', all, dir, ...options);
-    }),
-  );
+  const dir = tempDir();
+  return body((args = {}, ...options) => {
+    const all = { servers, observers, ...args };
+    return runModule<Result>('picket.cluster.picket_ensemble', all, dir, ...options);
+  });
 }
 
 /** Under write load, a restarted server must catch up with the state at the time of the call. */

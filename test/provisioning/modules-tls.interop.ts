@@ -4,14 +4,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { runPlaybook } from '../helpers/commands/ansible.ts';
-import {
-  interopTest,
-  PROGRAMS_DIR,
-  withEnsemble,
-  withTempDir,
-} from '../helpers/interop/harness.ts';
+import { interopTest, PROGRAMS_DIR, withEnsemble } from '../helpers/interop/harness.ts';
 import { claimPorts } from '../helpers/net/ports.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { tempDir } from '../helpers/system/temp-dir.ts';
 import { createCertificates } from '../helpers/tls/certificates.ts';
 
 type Case = readonly [options: Readonly<Record<string, unknown>>, expected: RegExp];
@@ -60,22 +56,21 @@ function tlsLines(port: number): string[] {
   ];
 }
 
-function check(port: number, znodeCases: readonly Case[], ensembleCases: readonly Case[]) {
-  return withTempDir(async (dir) => {
-    const variables = {
-      address: `localhost:${port}`,
-      tls: { ca_path: certificates.boardCa.file, client_cert: client.file },
-      znode_options: znodeCases.map(([options]) => options),
-      ensemble_options: ensembleCases.map(([options]) => options),
-      results: path.join(dir, 'results.json'),
-    };
-    await runPlaybook(path.join(PROGRAMS_DIR, 'picket_tls.yml'), variables, dir);
-    const results: Result[] = JSON.parse(fs.readFileSync(variables.results, 'utf8'));
-    for (const [index, [, expected]] of [...znodeCases, ...ensembleCases].entries()) {
-      const { msg, why, value, acl } = results[index] ?? {};
-      assert.match(msg ?? why ?? `${value} ${acl}`, expected);
-    }
-  });
+async function check(port: number, znodeCases: readonly Case[], ensembleCases: readonly Case[]) {
+  const dir = tempDir();
+  const variables = {
+    address: `localhost:${port}`,
+    tls: { ca_path: certificates.boardCa.file, client_cert: client.file },
+    znode_options: znodeCases.map(([options]) => options),
+    ensemble_options: ensembleCases.map(([options]) => options),
+    results: path.join(dir, 'results.json'),
+  };
+  await runPlaybook(path.join(PROGRAMS_DIR, 'picket_tls.yml'), variables, dir);
+  const results: Result[] = JSON.parse(fs.readFileSync(variables.results, 'utf8'));
+  for (const [index, [, expected]] of [...znodeCases, ...ensembleCases].entries()) {
+    const { msg, why, value, acl } = results[index] ?? {};
+    assert.match(msg ?? why ?? `${value} ${acl}`, expected);
+  }
 }
 
 interopTest('the modules with TLS and SASL: Picket', ['ansible'], async () => {

@@ -7,18 +7,13 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { linkCollection, runPlaybook } from '../helpers/commands/ansible.ts';
-import {
-  interopTest,
-  PROGRAMS_DIR,
-  startThree,
-  withEnsemble,
-  withTempDir,
-} from '../helpers/interop/harness.ts';
+import { interopTest, PROGRAMS_DIR, startThree, withEnsemble } from '../helpers/interop/harness.ts';
 import { PYTHON } from '../helpers/interop/software.ts';
 import { blocksOf } from '../helpers/repository/pages.ts';
 import { readFile } from '../helpers/repository/source-files.ts';
 import { type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
 import { Program } from '../helpers/system/processes.ts';
+import { tempDir } from '../helpers/system/temp-dir.ts';
 
 interface Diff {
   readonly before: string;
@@ -120,41 +115,40 @@ interopTest('the examples of docs/znode-module.md', ['ansible'], () =>
   withEnsemble(startThree(), testExamples),
 );
 
-function tasks(ensemble: Ensemble): Promise<void> {
-  return withTempDir(async (dir) => {
-    const playbook = path.join(PROGRAMS_DIR, 'picket_znode.yml');
-    const names = Object.keys(EXPECTED);
-    const results = await runAndReadResults(
-      playbook,
-      { zookeeper: ensemble.connectString, names },
-      dir,
-    );
-    assertAsExpected(results);
-    assert.deepEqual(diffsOf(results.get('predicted')), [['', 'one\n']]);
-    assert.deepEqual(diffsOf(results.get('created')), [['', 'one\n']]);
-    assert.deepEqual(diffsOf(results.get('created_again')), []);
-    assert.deepEqual(diffsOf(results.get('change_predicted')), [['one\n', 'two\n']]);
-    assert.deepEqual(diffsOf(results.get('guard_changed')), [
-      ['digest:ann:cdrwa\nworld:anyone:r\n', 'digest:ann:cdrwa\n'],
-    ]);
-    assert.deepEqual(diffsOf(results.get('deletion_predicted')), [
-      ['(no data)\n', ''],
-      ['/team/app/text\n/team/app/json\n/team/app/hidden\n/team/app/bytes\n', ''],
-    ]);
-    assert.deepEqual(
-      [results.get('left_alone')?.value, results.get('left_alone')?.stat?.version],
-      ['two\n', 1],
-    );
-    assert.deepEqual(
-      [results.get('bytes')?.value, results.get('bytes')?.value_base64],
-      [null, '/wAb'],
-    );
-    assert.equal(results.get('json')?.value, '{"a": [1, "é"]}');
-    assert.deepEqual(results.get('guarded')?.acl, ['digest:ann:cdrwa', 'world:anyone:r']);
-    assert.deepEqual(results.get('listed')?.items, ['bytes', 'hidden', 'json', 'text']);
-    assert.equal(results.get('deleted')?.count, 5);
-    await loseConnections(ensemble.connectString, dir);
-  });
+async function tasks(ensemble: Ensemble): Promise<void> {
+  const dir = tempDir();
+  const playbook = path.join(PROGRAMS_DIR, 'picket_znode.yml');
+  const names = Object.keys(EXPECTED);
+  const results = await runAndReadResults(
+    playbook,
+    { zookeeper: ensemble.connectString, names },
+    dir,
+  );
+  assertAsExpected(results);
+  assert.deepEqual(diffsOf(results.get('predicted')), [['', 'one\n']]);
+  assert.deepEqual(diffsOf(results.get('created')), [['', 'one\n']]);
+  assert.deepEqual(diffsOf(results.get('created_again')), []);
+  assert.deepEqual(diffsOf(results.get('change_predicted')), [['one\n', 'two\n']]);
+  assert.deepEqual(diffsOf(results.get('guard_changed')), [
+    ['digest:ann:cdrwa\nworld:anyone:r\n', 'digest:ann:cdrwa\n'],
+  ]);
+  assert.deepEqual(diffsOf(results.get('deletion_predicted')), [
+    ['(no data)\n', ''],
+    ['/team/app/text\n/team/app/json\n/team/app/hidden\n/team/app/bytes\n', ''],
+  ]);
+  assert.deepEqual(
+    [results.get('left_alone')?.value, results.get('left_alone')?.stat?.version],
+    ['two\n', 1],
+  );
+  assert.deepEqual(
+    [results.get('bytes')?.value, results.get('bytes')?.value_base64],
+    [null, '/wAb'],
+  );
+  assert.equal(results.get('json')?.value, '{"a": [1, "é"]}');
+  assert.deepEqual(results.get('guarded')?.acl, ['digest:ann:cdrwa', 'world:anyone:r']);
+  assert.deepEqual(results.get('listed')?.items, ['bytes', 'hidden', 'json', 'text']);
+  assert.equal(results.get('deleted')?.count, 5);
+  await loseConnections(ensemble.connectString, dir);
 }
 
 /** Each write must take effect exactly once, even if its connection is lost. */
@@ -163,63 +157,61 @@ async function loseConnections(hosts: string, dir: string): Promise<void> {
   await new Program(PYTHON, args, { env: linkCollection(dir) }).awaitSuccess();
 }
 
-function testAsReplacement(ensemble: Ensemble): Promise<void> {
-  return withTempDir(async (dir) => {
-    const original = fs.readFileSync(path.join(PROGRAMS_DIR, 'znode.yml'), 'utf8');
-    const playbook = path.join(dir, 'znode.yml');
-    fs.writeFileSync(
-      playbook,
-      original.replaceAll('community.general.znode', 'picket.cluster.picket_znode'),
-    );
-    const results = await runAndReadResults(playbook, { zookeeper: ensemble.connectString }, dir);
-    const outcomes = Array.from(results, ([name, { changed, failed }]) => {
-      return `${name}: ${failed ? 'failed' : changed ? CHANGED : SAME}`;
-    });
-    assert.deepEqual(outcomes, [
-      'created: changed',
-      'got: same',
-      'updated: changed',
-      'created_empty: changed',
-      'listed: same',
-      'waited: same',
-      'waited_in_vain: failed',
-      'got_nothing: failed',
-      'authenticated: changed',
-      'not_empty: failed',
-      'deleted: changed',
-      'deleted_again: same',
-    ]);
-    const got = results.get('got');
-    assert.deepEqual([got?.value, got?.stat?.dataLength, got?.stat?.version], ['one', 3, 0]);
-    assert.deepEqual(results.get('listed')?.items, ['b', 'c']);
+async function testAsReplacement(ensemble: Ensemble): Promise<void> {
+  const dir = tempDir();
+  const original = fs.readFileSync(path.join(PROGRAMS_DIR, 'znode.yml'), 'utf8');
+  const playbook = path.join(dir, 'znode.yml');
+  fs.writeFileSync(
+    playbook,
+    original.replaceAll('community.general.znode', 'picket.cluster.picket_znode'),
+  );
+  const results = await runAndReadResults(playbook, { zookeeper: ensemble.connectString }, dir);
+  const outcomes = Array.from(results, ([name, { changed, failed }]) => {
+    return `${name}: ${failed ? 'failed' : changed ? CHANGED : SAME}`;
   });
+  assert.deepEqual(outcomes, [
+    'created: changed',
+    'got: same',
+    'updated: changed',
+    'created_empty: changed',
+    'listed: same',
+    'waited: same',
+    'waited_in_vain: failed',
+    'got_nothing: failed',
+    'authenticated: changed',
+    'not_empty: failed',
+    'deleted: changed',
+    'deleted_again: same',
+  ]);
+  const got = results.get('got');
+  assert.deepEqual([got?.value, got?.stat?.dataLength, got?.stat?.version], ['one', 3, 0]);
+  assert.deepEqual(results.get('listed')?.items, ['b', 'c']);
 }
 
 /** Runs the manual's examples in order, with only the addresses replaced. */
-function testExamples(ensemble: Ensemble): Promise<void> {
-  return withTempDir(async (dir) => {
-    const blocks = blocksOf(readFile('docs/znode-module.md'));
-    const tasks = blocks.filter(({ language }) => language === 'yaml').map(({ text }) => text);
-    let text = tasks
-      .join('\n')
-      .replaceAll('board1:2181,board2:2181,board3:2181', ensemble.connectString);
-    for (const server of ensemble.servers) {
-      text = text.replaceAll(`"board${server.sid}:2181"`, `"${hostPort(server)}"`);
-    }
-    assert.doesNotMatch(text, /board\d:/);
-    const playbook = path.join(dir, 'examples.yml');
-    const play = ['- hosts: localhost', '  connection: local', '  gather_facts: false', '  tasks:'];
-    fs.writeFileSync(playbook, `${play.join('\n')}\n${text.replace(/^(?=.)/gm, '    ')}`);
-    const variables = {
-      ansible_python_interpreter: PYTHON,
-      database_password: 'a',
-      app_password: 'b',
-    };
-    const output = await runPlaybook(playbook, variables, dir);
-    assert.match(
-      output,
-      /It is safe to take down server 2\. Server \d is the leader, and all 3 servers are/,
-    );
-    assert.match(output, /ok=6 +changed=3 +unreachable=0 +failed=0/);
-  });
+async function testExamples(ensemble: Ensemble): Promise<void> {
+  const dir = tempDir();
+  const blocks = blocksOf(readFile('docs/znode-module.md'));
+  const tasks = blocks.filter(({ language }) => language === 'yaml').map(({ text }) => text);
+  let text = tasks
+    .join('\n')
+    .replaceAll('board1:2181,board2:2181,board3:2181', ensemble.connectString);
+  for (const server of ensemble.servers) {
+    text = text.replaceAll(`"board${server.sid}:2181"`, `"${hostPort(server)}"`);
+  }
+  assert.doesNotMatch(text, /board\d:/);
+  const playbook = path.join(dir, 'examples.yml');
+  const play = ['- hosts: localhost', '  connection: local', '  gather_facts: false', '  tasks:'];
+  fs.writeFileSync(playbook, `${play.join('\n')}\n${text.replace(/^(?=.)/gm, '    ')}`);
+  const variables = {
+    ansible_python_interpreter: PYTHON,
+    database_password: 'a',
+    app_password: 'b',
+  };
+  const output = await runPlaybook(playbook, variables, dir);
+  assert.match(
+    output,
+    /It is safe to take down server 2\. Server \d is the leader, and all 3 servers are/,
+  );
+  assert.match(output, /ok=6 +changed=3 +unreachable=0 +failed=0/);
 }

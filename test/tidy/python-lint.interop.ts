@@ -2,14 +2,13 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { tempDir } from '../helpers/system/temp-dir.ts';
 
-test('new Python files are linted and type-checked; tests need no types', (t) => {
-  const clone = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-lint-'));
-  t.after(() => fs.rmSync(clone, { recursive: true }));
+test('new Python files are linted and type-checked; tests need no types', () => {
+  const clone = tempDir();
   fs.cpSync(path.join(REPO_DIR, 'scripts'), path.join(clone, 'scripts'), { recursive: true });
   fs.symlinkSync(path.join(REPO_DIR, 'node_modules'), path.join(clone, 'node_modules'));
   spawnSync('git', ['init', '--quiet', clone]);

@@ -1,6 +1,5 @@
 /** Writes data files in the same way as an Apache ZooKeeper server. */
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { adler32 } from '../../../node/apache/adler32.ts';
 import { writeApacheSnapshot } from '../../../node/apache/write-snapshot.ts';
@@ -13,6 +12,7 @@ import type { Txn } from '../../../node/core/tree/txn.ts';
 import type { Zxid } from '../../../node/core/zxid.ts';
 import { encodeTxn } from '../../../node/jute/txns.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
+import { tempDir } from '../system/temp-dir.ts';
 
 export const SESSION = new SessionId(0x01000000, 7);
 export const TIME_MS = 1_790_000_000_000;
@@ -25,7 +25,7 @@ export function create(znode: string, data = 'x', ephemeral = false): Txn {
 
 export class ApacheFixture {
   readonly tree = new DataTree();
-  readonly dataDir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
+  readonly dataDir = tempDir();
   readonly files = path.join(this.dataDir, 'version-2');
   private readonly hasDigests: boolean;
   private log: string | null = null;

@@ -5,7 +5,6 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { isInstalled } from '../../../node/lab/boards/commands.ts';
 import {
@@ -19,6 +18,7 @@ import {
   ProcessEnsemble,
   type ProcessEnsembleOptions,
 } from '../servers/ensemble.ts';
+import { tempDir } from '../system/temp-dir.ts';
 import { isZooKeeper39, ZOOKEEPER, ZOOKEEPER_JARS } from './versions.ts';
 
 export { SMALL_JVM };
@@ -59,7 +59,7 @@ export class ApacheEnsemble extends ProcessEnsemble<ApacheOptions> {
 
   /** Starts servers 1..n and waits until all serve. A single member is standalone. */
   static async start(n: number, options: ApacheOptions = {}): Promise<ApacheEnsemble> {
-    const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-apache-'));
+    const dir = tempDir();
     const ports = await claimPorts(3 * n);
     const servers: EnsembleServer[] = [];
     for (let sid = 1; sid <= n; sid += 1) {
@@ -72,7 +72,7 @@ export class ApacheEnsemble extends ProcessEnsemble<ApacheOptions> {
       servers.push({ sid, observer, clientPort, quorumPort, electionPort, dir: home });
     }
     const ensemble = new ApacheEnsemble(dir, servers, options);
-    process.on('exit', ensemble.atExit);
+    process.prependListener('exit', ensemble.atExit);
     return await ensemble.startAll();
   }
 

@@ -3,8 +3,8 @@
  * follow the documented output of the real programs and reject the same arguments.
  */
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
+import { tempDir } from '../system/temp-dir.ts';
 
 /** How each version of gpiomon prints an edge with `--format=%e`. */
 const EDGES = { 1: { rising: '1', falling: '0' }, 2: { rising: '1', falling: '2' } } as const;
@@ -22,7 +22,7 @@ export function setPath(path: string): void {
 }
 
 export class BoardPrograms {
-  readonly directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-programs-'));
+  readonly directory = tempDir();
   private readonly gpiod: 1 | 2;
 
   constructor(gpiod: 1 | 2 = 2) {
@@ -94,7 +94,6 @@ export class BoardPrograms {
 
   remove(): void {
     setPath(PATH);
-    fs.rmSync(this.directory, { recursive: true, force: true });
   }
 
   private put(name: string, text: string): void {

@@ -5,10 +5,10 @@
  */
 import { type ChildProcessByStdio, spawn, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { killOnExit, until } from '../system/processes.ts';
+import { tempDir } from '../system/temp-dir.ts';
 
 /** A value for a test's `skip` option. */
 export const NO_SOCAT: string | false =
@@ -19,7 +19,7 @@ export class SerialCable {
   readonly path: string;
   /** Set by the device at this end. */
   onData: (bytes: Buffer) => void = () => undefined;
-  private readonly directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-cable-'));
+  private readonly directory = tempDir();
   private readonly otherEnd: string;
   private socat: ChildProcessByStdio<Writable, Readable, null> | undefined;
 
@@ -55,6 +55,5 @@ export class SerialCable {
 
   async dispose(): Promise<void> {
     await this.unplug();
-    fs.rmSync(this.directory, { recursive: true, force: true });
   }
 }

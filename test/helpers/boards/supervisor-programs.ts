@@ -4,9 +4,9 @@
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { REPO_DIR } from '../servers/picket.ts';
+import { tempDir } from '../system/temp-dir.ts';
 
 /** The required programs and files, each with its Debian package. */
 const REQUIREMENTS = {
@@ -28,7 +28,7 @@ export function supervisorSkipReason(...programs: readonly SupervisorProgram[]):
 
 /** Builds a program if necessary and returns its path. `settings` are Makefile variables. */
 export function buildProgram(program: SupervisorProgram, settings: readonly string[] = []): string {
-  directory ??= createTempDirectory();
+  directory ??= tempDir();
   const source = path.join(REPO_DIR, 'hw', program === 'firmware' ? 'firmware' : 'simulator');
   const out = path.join(directory, [program, ...settings].join('-').replace(/[^\w-]/g, '_'));
   const file = path.join(out, program === 'firmware' ? 'supervisor.hex' : program);
@@ -44,10 +44,4 @@ export function buildProgram(program: SupervisorProgram, settings: readonly stri
 function exists(file: string): boolean {
   if (path.isAbsolute(file)) return fs.existsSync(file);
   return spawnSync(file, ['--version']).error === undefined;
-}
-
-function createTempDirectory(): string {
-  const created = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-supervisor-'));
-  process.once('exit', () => fs.rmSync(created, { recursive: true, force: true }));
-  return created;
 }

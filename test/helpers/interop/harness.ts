@@ -4,8 +4,6 @@
  * PICKET_INTEROP_ON=apache runs the scenarios on Apache ZooKeeper only: a failure there is a bug in
  * the test.
  */
-import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { ApacheEnsemble, type ApacheOptions } from '../apache/apache.ts';
@@ -108,14 +106,4 @@ export function startKazoo(program: string, ...args: string[]): Program {
   return new Program(PYTHON, ['-u', path.join(PROGRAMS_DIR, program), ...args], {
     env: { ...KAZOO_ENV, PYTHONDONTWRITEBYTECODE: '1' },
   });
-}
-
-/** Runs `body` with a temporary directory that is removed afterwards. */
-export async function withTempDir<T>(body: (dir: string) => Promise<T>): Promise<T> {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-interop-'));
-  try {
-    return await body(dir);
-  } finally {
-    fs.rmSync(dir, { recursive: true, force: true });
-  }
 }

@@ -6,7 +6,6 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import net from 'node:net';
-import os from 'node:os';
 import path from 'node:path';
 import { Aedes } from 'aedes';
 import mqtt, { type MqttClient } from 'mqtt';
@@ -22,6 +21,7 @@ import type {
 import { condaDownload } from '../apache/downloads.ts';
 import { claimPorts } from '../net/ports.ts';
 import { Program, until } from '../system/processes.ts';
+import { tempDir } from '../system/temp-dir.ts';
 
 const WAIT_MS = 15_000;
 const { PICKET_MOSQUITTO } = process.env;
@@ -123,12 +123,12 @@ export interface Mosquitto {
 export async function startMosquitto(...extraLines: string[]): Promise<Mosquitto | undefined> {
   if (MOSQUITTO_PROGRAM === undefined) return undefined;
   const [port = 0] = await claimPorts(1);
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-mosquitto-'));
+  const dir = tempDir();
   const file = path.join(dir, 'mosquitto.conf');
   const lines = [`listener ${port} 127.0.0.1`, 'allow_anonymous true', 'set_tcp_nodelay true'];
   fs.writeFileSync(file, `${[...lines, ...extraLines].join('\n')}\n`);
   const broker = new Program(MOSQUITTO_PROGRAM, ['-c', file]);
-  await broker.waitFor(/running/).finally(() => fs.rmSync(dir, { recursive: true }));
+  await broker.waitFor(/running/);
   return {
     url: `mqtt://127.0.0.1:${port}`,
     port,

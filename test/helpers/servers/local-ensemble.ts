@@ -4,7 +4,6 @@
  */
 
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import { PeerControl } from '../../../node/admin/view/peer-control.ts';
@@ -21,6 +20,7 @@ import type { InProcessClients } from '../../../node/sessions/in-process-clients
 import { claimPorts } from '../net/ports.ts';
 import { eventually } from '../system/processes.ts';
 import { RecordingLog } from '../system/recording-log.ts';
+import { tempDir } from '../system/temp-dir.ts';
 import { type ServerLine, serverLines } from './ensemble.ts';
 import { claimMembers, type Member } from './picket.ts';
 
@@ -123,7 +123,7 @@ export class LocalEnsemble {
     ports: readonly number[],
     { config = [], foreign = [], hasClientPort = true }: LocalEnsembleOptions,
   ) {
-    this.dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-local-'));
+    this.dir = tempDir();
     const all = [...members, ...foreign].sort((a, b) => a.sid - b.sid);
     this.servers = members.map(({ sid, observer }, i) => {
       const dataDir = path.join(this.dir, String(sid));
@@ -160,6 +160,5 @@ export class LocalEnsemble {
 
   async stop(): Promise<void> {
     await Promise.all(this.servers.map((server) => server.stop()));
-    fs.rmSync(this.dir, { recursive: true, force: true });
   }
 }

@@ -6,7 +6,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import type { ClusterTlsStage } from '../../../node/core/boards/cluster-tls.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
@@ -18,6 +17,7 @@ import { assertEqualTrees, connectClient } from '../clients/client-tree.ts';
 import { WireClient } from '../clients/wire-client.ts';
 import { LIGHT_MS, LOAD, Writer } from '../clients/writer.ts';
 import { until, withTimeout } from '../system/processes.ts';
+import { tempDir } from '../system/temp-dir.ts';
 import { awaitEqualZxids, logsOf } from './ensemble.ts';
 import type { PicketEnsemble } from './picket.ts';
 
@@ -55,7 +55,7 @@ export async function withRollout(
   options: RolloutOptions,
   body: (rollout: Rollout) => Promise<void>,
 ): Promise<void> {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-keys-'));
+  const dir = tempDir();
   const keyFile = writeKey(dir, options.keyText);
   const { main } = buildReleased(options.release ?? RELEASE);
   const oldMains = new Map(SIDS.map((sid) => [sid, main]));
@@ -73,7 +73,6 @@ export async function withRollout(
     throw new Error(`in step ${rollout.stepName}: ${error}\n${logsOf(ensemble)}`, { cause: error });
   } finally {
     await rollout.stop();
-    fs.rmSync(dir, { recursive: true });
   }
 }
 

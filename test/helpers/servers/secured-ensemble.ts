@@ -1,20 +1,16 @@
 /** Key files and configuration changes for tests of the protection between servers. */
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { fourLetter } from '../admin/four-letter.ts';
 import { until } from '../system/processes.ts';
+import { tempDir } from '../system/temp-dir.ts';
 import type { Ensemble } from './ensemble.ts';
 
 let directory: string | undefined;
 
 /** Writes a file that is removed when the process exits, and returns its path. */
 export function secretFile(name: string, text = `the cluster key called ${name}\n`): string {
-  if (directory === undefined) {
-    const created = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-secrets-'));
-    process.once('exit', () => fs.rmSync(created, { recursive: true, force: true }));
-    directory = created;
-  }
+  directory ??= tempDir();
   const file = path.join(directory, name);
   // A server that is starting may be reading it.
   if (!fs.existsSync(file)) fs.writeFileSync(file, text, { mode: 0o600 });

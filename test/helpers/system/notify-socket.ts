@@ -1,9 +1,8 @@
 /** A fake systemd notification socket that prints the messages it receives. */
 import { spawnSync } from 'node:child_process';
-import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { Program } from './processes.ts';
+import { tempDir } from './temp-dir.ts';
 
 /**
  * The listener is in Perl, because Node.js has no Unix datagram sockets. Like systemd, it closes
@@ -26,7 +25,7 @@ export function notifySkipReason(): string | undefined {
 
 export class NotifySocket {
   readonly listener: Program;
-  private readonly directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-notify-'));
+  private readonly directory = tempDir();
 
   static async listen(): Promise<NotifySocket> {
     const socket = new NotifySocket();
@@ -49,6 +48,5 @@ export class NotifySocket {
 
   async close(): Promise<void> {
     await this.listener.stop();
-    fs.rmSync(this.directory, { recursive: true, force: true });
   }
 }

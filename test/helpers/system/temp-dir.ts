@@ -7,15 +7,16 @@ import './processes.ts';
 
 const dirs: string[] = [];
 process.on('exit', () => {
-  for (const dir of dirs) fs.rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
+  // Retry, because servers that were killed a moment ago may still be writing.
+  for (const dir of dirs) fs.rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
 });
 
 /**
  * A new directory that is removed when this process exits. A hook of the test would run too early:
  * before the hooks that stop the servers in the directory.
  */
-export function tempDir(): string {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-test-'));
+export function tempDir(prefix = 'picket-test-'): string {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), prefix));
   dirs.push(dir);
   return dir;
 }

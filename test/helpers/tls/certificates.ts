@@ -1,8 +1,6 @@
 /** CAs and certificates for tests, issued by the code of `picket certs`. Needs only Node.js. */
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import process from 'node:process';
 import {
   createAuthority,
   issueCertificate,
@@ -11,6 +9,7 @@ import {
   UNLIMITED,
   type Validity,
 } from '../../../node/cli/certs/issue.ts';
+import { tempDir } from '../system/temp-dir.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -126,11 +125,7 @@ let directory: string | undefined;
 let fileCount = 0;
 
 function writeFile(name: string, text: string): string {
-  if (directory === undefined) {
-    const created = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-certificates-'));
-    process.once('exit', () => fs.rmSync(created, { recursive: true, force: true }));
-    directory = created;
-  }
+  directory ??= tempDir();
   const file = path.join(directory, `${++fileCount}-${name}`);
   fs.writeFileSync(file, text, { mode: 0o600 });
   return file;

@@ -4,7 +4,6 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import net from 'node:net';
-import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { SERVER_SOCKET } from '../../../node/log/layout.ts';
@@ -17,6 +16,7 @@ import {
 import { LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const WAIT_MS = 20_000;
 const SIDS = [1, 2, 3];
@@ -48,7 +48,7 @@ class AgentStub {
 }
 
 describe('the socket for the host agent', () => {
-  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-host-port-'));
+  const root = tempDir();
   // Longer than the limit for a Unix socket address.
   const dataDirs = SIDS.map((sid) => path.join(root, sid === 1 ? 'long'.repeat(40) : `${sid}`));
   const [first = '', second = ''] = dataDirs;
@@ -58,10 +58,7 @@ describe('the socket for the host agent', () => {
     for (const directory of dataDirs) fs.mkdirSync(directory);
     ensemble = await PicketEnsemble.start(3, { dataDirs });
   });
-  after(async () => {
-    await ensemble.stop();
-    fs.rmSync(root, { recursive: true });
-  });
+  after(() => ensemble.stop());
 
   it('is accessible only to the owner of the data, even with a long path', () => {
     for (const directory of dataDirs) {

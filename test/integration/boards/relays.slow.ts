@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { openRelay, type RelayContext } from '../../../firmware-host/relays/open-relay.ts';
@@ -25,6 +24,7 @@ import { Shelly, Shelly1, Tasmota } from '../../helpers/relays/network-devices.t
 import type { RelayDevice } from '../../helpers/relays/relay-device.ts';
 import { UsbDevice, type UsbKind } from '../../helpers/relays/usb-devices.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 /** Halves the long timeouts, which only expire when no response is coming. */
 const context: RelayContext = {
@@ -191,8 +191,7 @@ describe('network relays', () => {
   });
 
   it("reuse a Shelly's nonce, and wait while it refuses a new one", async (test) => {
-    const passwordFile = path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-relay-')), 'p');
-    test.after(() => fs.rmSync(path.dirname(passwordFile), { recursive: true }));
+    const passwordFile = path.join(tempDir(), 'p');
     const device = new Shelly();
     await device.reconnect();
     test.after(() => device.stop());
@@ -254,8 +253,7 @@ describe('network relays', () => {
   });
 
   it('send the password if required, and never put it in a message', async (test) => {
-    const passwordFile = path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-relay-')), 'p');
-    test.after(() => fs.rmSync(path.dirname(passwordFile), { recursive: true }));
+    const passwordFile = path.join(tempDir(), 'p');
     const [tasmota, shelly] = [new Tasmota(), new Shelly()];
     for (const [device, options] of [
       [tasmota, { driver: 'tasmota', relay: 1, contact: 'no' }],

@@ -1,7 +1,6 @@
 /** The bench test for a newly built supervisor: hw/try.js on a serial port. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { encodeFrame } from '../../../firmware-host/serial/frames.ts';
@@ -11,6 +10,7 @@ import { SupervisorBoard } from '../../helpers/boards/supervisor-board.ts';
 import { supervisorSkipReason } from '../../helpers/boards/supervisor-programs.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const TRY_SCRIPT = path.join(REPO_DIR, 'hw/try.js');
 const startTryScript = (...args: readonly string[]) =>
@@ -94,14 +94,10 @@ it('reports invalid arguments and unusable ports', async () => {
   };
   await assertFailsWith(/^usage: /);
   await assertFailsWith(/^usage: /, '/dev/null', 'off', '7');
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-try-'));
-  try {
-    await assertFailsWith(/no such port; `ls /, path.join(directory, 'tty'));
-    fs.writeFileSync(path.join(directory, 'file'), '');
-    await assertFailsWith(/is not a serial port/, path.join(directory, 'file'));
-  } finally {
-    fs.rmSync(directory, { recursive: true });
-  }
+  const directory = tempDir();
+  await assertFailsWith(/no such port; `ls /, path.join(directory, 'tty'));
+  fs.writeFileSync(path.join(directory, 'file'), '');
+  await assertFailsWith(/is not a serial port/, path.join(directory, 'file'));
 });
 
 describe('with a faulty supervisor', { skip: NO_SOCAT, timeout: 60_000 }, () => {

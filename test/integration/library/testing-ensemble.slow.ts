@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import net from 'node:net';
-import os from 'node:os';
-import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { TestEnsemble } from '../../../node/testing/testing-api.ts';
 import { importLibrary, importTesting } from '../../helpers/clients/package-exports.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const TIMEOUT_MS = 60_000;
 /** Long enough that an overloaded machine does not put a lock in doubt. */
@@ -17,9 +16,8 @@ const PATIENT = { sessionTimeoutMs: 40_000, timeoutMs: TIMEOUT_MS };
 const { connect, isError, PicketError } = await importLibrary();
 const { startEnsemble } = await importTesting();
 
-const tmp = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-ä '));
+const tmp = tempDir('picket-ä ');
 Object.assign(process.env, { TMPDIR: tmp });
-after(() => fs.rmSync(tmp, { recursive: true, force: true }));
 
 async function isListening(connectString: string): Promise<boolean> {
   const port = Number(connectString.split(':')[1]);

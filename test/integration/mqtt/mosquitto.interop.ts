@@ -8,19 +8,14 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
-import {
-  interopTest,
-  onApache,
-  startKazoo,
-  withEnsemble,
-  withTempDir,
-} from '../../helpers/interop/harness.ts';
+import { interopTest, onApache, startKazoo, withEnsemble } from '../../helpers/interop/harness.ts';
 import { MOSQUITTO, MOSQUITTO_SUB } from '../../helpers/interop/software.ts';
 import { awaitStatus, cleanUp, connect } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { ZkCliSession } from '../../interop/zookeeper/zkcli-session.ts';
 
 const RECEIVE_TIMEOUT_MS = 60_000;
@@ -166,44 +161,47 @@ async function testZkCliChanges(
 interopTest(
   'mosquitto_sub receives every change, also across a leader kill',
   ['zookeeper', 'kazoo', 'mosquitto'],
-  () =>
-    withTempDir(async (dir) => {
-      // Skip this test on ZooKeeper, which has no MQTT bridge.
-      if (onApache) return;
-      const port = await startBroker(dir);
-      const allSubscriber = await subscribe(port, '#');
-      const config = [`picket.mqtt.url=mqtt://127.0.0.1:${port}`];
-      await withEnsemble(PicketEnsemble.start(3, { config }), async (ensemble) => {
-        await testZkCliChanges(hostPort(ensemble.server(1)), port, allSubscriber);
-        const leader = await awaitLeader(ensemble);
-        const writer = startKazoo('kazoo_survival.py', ensemble.connectString, '/survival');
-        await writer.waitFor(/^WRITING$/m);
-        await ensemble.kill(leader, 'SIGKILL');
-        await writer.waitFor(/^WRITTEN$/m, 60_000);
-        await ensemble.restart(leader);
-        writer.write('restarted\n');
-        await writer.awaitSuccess();
-        const lateSubscriber = await subscribe(port, 'picket/state/survival/#');
-        for (let i = 0; i < WRITES; i += 1) {
-          const name = `/survival/n-${String(i).padStart(4, '0')}`;
-          await waitForMessage(allSubscriber, `the event of ${name}`, ({ topic, value }) => {
-            return topic === `picket/event${name}` && value?.data === String(i);
-          });
-          await waitForMessage(
-            lateSubscriber,
-            `the retained state of ${name}`,
-            ({ topic, value }) => {
-              return topic === `picket/state${name}` && value?.data === String(i);
-            },
-          );
-        }
-        assertZxidOrder(parseMessages(allSubscriber));
-      });
-    }),
+  async () => {
+    const dir = tempDir();
+    // Skip this test on ZooKeeper, which has no MQTT bridge.
+    if (onApache) return;
+    const port = await startBroker(dir);
+    const allSubscriber = await subscribe(port, '#');
+    const config = [`picket.mqtt.url=mqtt://127.0.0.1:${port}`];
+    await withEnsemble(PicketEnsemble.start(3, { config }), async (ensemble) => {
+      await testZkCliChanges(hostPort(ensemble.server(1)), port, allSubscriber);
+      const leader = await awaitLeader(ensemble);
+      const writer = startKazoo('kazoo_survival.py', ensemble.connectString, '/survival');
+      await writer.waitFor(/^WRITING$/m);
+      await ensemble.kill(leader, 'SIGKILL');
+      await writer.waitFor(/^WRITTEN$/m, 60_000);
+      await ensemble.restart(leader);
+      writer.write('restarted\n');
+      await writer.awaitSuccess();
+      const lateSubscriber = await subscribe(port, 'picket/state/survival/#');
+      for (let i = 0; i < WRITES; i += 1) {
+        const name = `/survival/n-${String(i).padStart(4, '0')}`;
+        await waitForMessage(allSubscriber, `the event of ${name}`, ({ topic, value }) => {
+          return topic === `picket/event${name}` && value?.data === String(i);
+        });
+        await waitForMessage(
+          lateSubscriber,
+          `the retained state of ${name}`,
+          ({ topic, value }) => {
+            return topic === `picket/state${name}` && value?.data === String(i);
+          },
+        );
+      }
+      assertZxidOrder(parseMessages(allSubscriber));
+    });
+  },
 );
 
-interopTest('the bridge is paused under a ZooKeeper leader', ['zookeeper', 'mosquitto'], (t) =>
-  withTempDir(async (dir) => {
+interopTest(
+  'the bridge is paused under a ZooKeeper leader',
+  ['zookeeper', 'mosquitto'],
+  async (t) => {
+    const dir = tempDir();
     if (onApache) return;
     t.after(cleanUp);
     const url = `mqtt://127.0.0.1:${await startBroker(dir)}`;
@@ -216,5 +214,5 @@ interopTest('the bridge is paused under a ZooKeeper leader', ['zookeeper', 'mosq
       await awaitStatus(hostPort(server), paused);
       assert.match(await fourLetter(server.clientPort, 'mntr'), /mqtt_requests_listening\t0/);
     });
-  }),
+  },
 );

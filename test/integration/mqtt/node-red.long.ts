@@ -1,7 +1,6 @@
 /** Runs the flow of docs/mqtt-recipes.md in Node-RED, with three servers and Mosquitto. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
@@ -13,6 +12,7 @@ import { readFile } from '../../helpers/repository/source-files.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const WAIT_MS = 60_000;
 const LAMP = '/home/lamp';
@@ -24,14 +24,13 @@ const keys = blocksOf(readFile('docs/mqtt-recipes.md')).find((it) => it.language
 const ensemble = await PicketEnsemble.start(3, {
   config: [`picket.mqtt.url=${broker.url}`, keys?.text ?? ''],
 });
-const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-node-red-'));
+const dir = tempDir();
 const [adminPort = 0] = await claimPorts(1);
 const nodeRed = startNodeRed(broker.port);
 after(async () => {
   await nodeRed.stop();
   await ensemble.stop();
   await broker.stop();
-  fs.rmSync(dir, { recursive: true, force: true });
 });
 await nodeRed.waitFor(/Connected to broker/, WAIT_MS);
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach } from 'node:test';
 import { board, ensemble } from '../../helpers/boards/board-views.ts';
-import { interopTest, withTempDir } from '../../helpers/interop/harness.ts';
+import { interopTest } from '../../helpers/interop/harness.ts';
 import { FakeTree, readRetained, retain } from '../../helpers/mqtt/mqtt.ts';
 import {
   awaitCursor,
@@ -19,6 +19,7 @@ import { Requester } from '../../helpers/mqtt/requester.ts';
 import { blocksOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const KEYS = ['picket.mqtt.writable=/home', 'picket.mqtt.values=true'];
 const BOTH = 'connection picket\naddress board1.local:1883\ncleansession true\ntopic picket/# both';
@@ -35,40 +36,39 @@ for (const [name, rules, hasMqtt5] of [
   ['both ways, with MQTT 3.1.1', BOTH, false],
   ['as in the manual', MANUAL?.text ?? '', true],
 ] as const) {
-  interopTest(`a restart of a broker that is bridged ${name}`, ['mosquitto'], () =>
-    withTempDir(async (dir) => {
-      // Mosquitto gives up root before it saves its database.
-      fs.chmodSync(dir, 0o777);
-      const first = await startTestMosquitto();
-      const bridge = rules.replace('board1.local:1883', `127.0.0.1:${first.port}`);
-      const lines = ['persistence true', `persistence_location ${dir}/`, bridge];
-      let second = await startTestMosquitto(...lines);
-      const { url } = hasMqtt5 ? first : await withoutMqtt5(first);
-      const server = new BridgedServer();
-      const zk = await server.start(url, ...KEYS);
-      await server.process?.waitFor(/accepting requests/);
-      await zk.create('/gone', 'x');
-      await retain(second.url, 'picket/set/home/lamp', 'old');
-      await retain(second.url, 'picket/request/set', '{"path":"/home/lamp","data":"old"}');
-      await awaitRetained(second.url, 'picket/value/home/lamp', /old/);
-      for (const kind of ['set', 'request']) await awaitCleared(second.url, `picket/${kind}/#`);
-      await second.stop();
+  interopTest(`a restart of a broker that is bridged ${name}`, ['mosquitto'], async () => {
+    const dir = tempDir();
+    // Mosquitto gives up root before it saves its database.
+    fs.chmodSync(dir, 0o777);
+    const first = await startTestMosquitto();
+    const bridge = rules.replace('board1.local:1883', `127.0.0.1:${first.port}`);
+    const lines = ['persistence true', `persistence_location ${dir}/`, bridge];
+    let second = await startTestMosquitto(...lines);
+    const { url } = hasMqtt5 ? first : await withoutMqtt5(first);
+    const server = new BridgedServer();
+    const zk = await server.start(url, ...KEYS);
+    await server.process?.waitFor(/accepting requests/);
+    await zk.create('/gone', 'x');
+    await retain(second.url, 'picket/set/home/lamp', 'old');
+    await retain(second.url, 'picket/request/set', '{"path":"/home/lamp","data":"old"}');
+    await awaitRetained(second.url, 'picket/value/home/lamp', /old/);
+    for (const kind of ['set', 'request']) await awaitCleared(second.url, `picket/${kind}/#`);
+    await second.stop();
 
-      await zk.delete('/gone');
-      await awaitCursor(first.url, (await zk.setData('/home/lamp', 'new')).mzxid);
-      second = await startTestMosquitto(...lines);
-      // This request follows the replayed messages.
-      const sender = await Requester.start(second.url);
-      const reply = await sender.requestWithRetries('get', { id: 'a', path: '/home/lamp' });
-      assert.equal(reply.data, 'new');
-      for (const kind of ['state', 'value']) {
-        await awaitRetained(first.url, `picket/${kind}/home/lamp`, /new/);
-        await awaitRetained(second.url, `picket/${kind}/home/lamp`, /new/);
-        await awaitCleared(first.url, `picket/${kind}/gone`);
-      }
-      await cleanUp();
-    }),
-  );
+    await zk.delete('/gone');
+    await awaitCursor(first.url, (await zk.setData('/home/lamp', 'new')).mzxid);
+    second = await startTestMosquitto(...lines);
+    // This request follows the replayed messages.
+    const sender = await Requester.start(second.url);
+    const reply = await sender.requestWithRetries('get', { id: 'a', path: '/home/lamp' });
+    assert.equal(reply.data, 'new');
+    for (const kind of ['state', 'value']) {
+      await awaitRetained(first.url, `picket/${kind}/home/lamp`, /new/);
+      await awaitRetained(second.url, `picket/${kind}/home/lamp`, /new/);
+      await awaitCleared(first.url, `picket/${kind}/gone`);
+    }
+    await cleanUp();
+  });
 }
 
 interopTest('many overwritten topics are repaired together', ['mosquitto'], async () => {
@@ -90,8 +90,11 @@ interopTest('many overwritten topics are repaired together', ['mosquitto'], asyn
   assert.equal(bridge.status().resyncs, 2);
 });
 
-interopTest('values are written in order if an ACL forbids clearing them', ['mosquitto'], () =>
-  withTempDir(async (dir) => {
+interopTest(
+  'values are written in order if an ACL forbids clearing them',
+  ['mosquitto'],
+  async () => {
+    const dir = tempDir();
     const own = ['state', 'value', 'event', 'cursor', 'peer', 'response'];
     const acl = ['topic read #', ...own.map((it) => `topic write picket/${it}/#`)];
     fs.writeFileSync(`${dir}/acl`, [...acl, 'user sender', 'topic #', ''].join('\n'));
@@ -111,5 +114,5 @@ interopTest('values are written in order if an ACL forbids clearing them', ['mos
     assert.equal(await read('/home/dimmer'), '29');
     await zk.setData('/home/lamp', 'OFF');
     assert.equal(await read('/home/lamp'), 'OFF');
-  }),
+  },
 );

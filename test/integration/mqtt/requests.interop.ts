@@ -10,7 +10,7 @@ import { RECEIPTS_PATH } from '../../../node/mqtt/requests/receipts.ts';
 import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
 import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
-import { interopTest, withEnsemble, withTempDir } from '../../helpers/interop/harness.ts';
+import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import {
   BridgedServer,
   cleanUp,
@@ -24,6 +24,7 @@ import { readFile } from '../../helpers/repository/source-files.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { run, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const WRITABLE = 'picket.mqtt.writable=/home';
 const PASSWORD = 'sesame';
@@ -55,54 +56,53 @@ async function startRestrictedBroker(dir: string): Promise<string> {
   return (await startTestMosquitto(lines)).url;
 }
 
-interopTest("MQTT 5 requests with the manual's broker ACL", ['mosquitto'], () =>
-  withTempDir(async (dir) => {
-    const url = await startRestrictedBroker(dir);
-    const login = (username: string, protocolVersion: 4 | 5) =>
-      Requester.start(url, { username, password: PASSWORD, protocolVersion, reconnectPeriod: 0 });
-    await assert.rejects(Requester.start(url, { reconnectPeriod: 0 }), /Not authorized/);
-    const [dashboard, automation, old] = await Promise.all([
-      login('dashboard', 5),
-      login('automation', 5),
-      login('automation', 4),
-    ]);
-    await dashboard.publish('set/home/porch/replayed', 'on', { retain: true });
-    const server = new BridgedServer();
-    fs.writeFileSync(path.join(dir, 'password'), PASSWORD);
-    const keys = ['picket.mqtt.username=picket', `picket.mqtt.passwordFile=${dir}/password`];
-    const zk = await server.start(url, WRITABLE, ...keys, '4lw.commands.whitelist=*');
-    await until('the subscription', WAIT_MS, () => isListening(server.port));
+interopTest("MQTT 5 requests with the manual's broker ACL", ['mosquitto'], async () => {
+  const dir = tempDir();
+  const url = await startRestrictedBroker(dir);
+  const login = (username: string, protocolVersion: 4 | 5) =>
+    Requester.start(url, { username, password: PASSWORD, protocolVersion, reconnectPeriod: 0 });
+  await assert.rejects(Requester.start(url, { reconnectPeriod: 0 }), /Not authorized/);
+  const [dashboard, automation, old] = await Promise.all([
+    login('dashboard', 5),
+    login('automation', 5),
+    login('automation', 4),
+  ]);
+  await dashboard.publish('set/home/porch/replayed', 'on', { retain: true });
+  const server = new BridgedServer();
+  fs.writeFileSync(path.join(dir, 'password'), PASSWORD);
+  const keys = ['picket.mqtt.username=picket', `picket.mqtt.passwordFile=${dir}/password`];
+  const zk = await server.start(url, WRITABLE, ...keys, '4lw.commands.whitelist=*');
+  await until('the subscription', WAIT_MS, () => isListening(server.port));
 
-    // Node-RED passes on the retain flag of its input.
-    await dashboard.publish('set/home/porch', 'on', { retain: true });
-    await dashboard.awaitMessage('picket/state/home/porch');
-    for (const [client, topic] of [
-      [dashboard, 'set/home/door'],
-      [dashboard, 'request/delete'],
-      [automation, 'response/forged'],
-      [automation, 'cursor'],
-    ] as const) {
-      await assert.rejects(client.publish(topic, '{}'), /Not authorized/, topic);
-    }
-    const correlationData = Buffer.from('ticket');
-    const properties = { responseTopic: 'picket/response/a/b', correlationData };
-    const reply = await automation.request('children', { path: '/home/porch' }, { properties });
-    assert.deepEqual(reply.children, []);
-    const get = JSON.stringify({ id: 'redirected', path: '/home/porch' });
-    await automation.publish('request/get', get, {
-      properties: { responseTopic: 'picket/cursor', correlationData },
-    });
-    for (const topic of [properties.responseTopic, 'picket/response/redirected']) {
-      assert.equal((await automation.awaitMessage(topic)).correlationData, 'ticket');
-    }
-    const set = { id: 'old', path: '/home/porch', data: 'off', version: 0 };
-    assert.equal((await old.request('set', set)).version, 1);
-    await zk.create('/large', 'x'.repeat(60_000));
-    assert.equal((await old.request('get', { id: 1, path: '/large' })).error, 'MarshallingError');
-    await dashboard.awaitMessage('picket/state/large');
-    assert.doesNotMatch(JSON.stringify(dashboard.received), /response\/|redirected/);
-  }),
-);
+  // Node-RED passes on the retain flag of its input.
+  await dashboard.publish('set/home/porch', 'on', { retain: true });
+  await dashboard.awaitMessage('picket/state/home/porch');
+  for (const [client, topic] of [
+    [dashboard, 'set/home/door'],
+    [dashboard, 'request/delete'],
+    [automation, 'response/forged'],
+    [automation, 'cursor'],
+  ] as const) {
+    await assert.rejects(client.publish(topic, '{}'), /Not authorized/, topic);
+  }
+  const correlationData = Buffer.from('ticket');
+  const properties = { responseTopic: 'picket/response/a/b', correlationData };
+  const reply = await automation.request('children', { path: '/home/porch' }, { properties });
+  assert.deepEqual(reply.children, []);
+  const get = JSON.stringify({ id: 'redirected', path: '/home/porch' });
+  await automation.publish('request/get', get, {
+    properties: { responseTopic: 'picket/cursor', correlationData },
+  });
+  for (const topic of [properties.responseTopic, 'picket/response/redirected']) {
+    assert.equal((await automation.awaitMessage(topic)).correlationData, 'ticket');
+  }
+  const set = { id: 'old', path: '/home/porch', data: 'off', version: 0 };
+  assert.equal((await old.request('set', set)).version, 1);
+  await zk.create('/large', 'x'.repeat(60_000));
+  assert.equal((await old.request('get', { id: 1, path: '/large' })).error, 'MarshallingError');
+  await dashboard.awaitMessage('picket/state/large');
+  assert.doesNotMatch(JSON.stringify(dashboard.received), /response\/|redirected/);
+});
 
 interopTest('a frozen leader executes no stale MQTT request', ['mosquitto'], async () => {
   const { url } = await startTestMosquitto();

@@ -1,7 +1,6 @@
 /** The bridge against an MQTT 5 broker that announces limits, or refuses with a reason code. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { afterEach, describe, test } from 'node:test';
 import { PacketType } from '../../helpers/mqtt/broker-proxy.ts';
@@ -14,7 +13,6 @@ import {
   awaitStatus,
   BridgedServer,
   cleanUp,
-  cleanups,
   listen,
   startBridge,
   startLeadingBridge,
@@ -24,6 +22,7 @@ import {
 } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const skip = mosquittoSkipReason();
 const PROBLEM = /^(warn|error):/;
@@ -34,8 +33,7 @@ function createMany(tree: FakeTree, prefix: string, count: number): void {
 
 /** Mosquitto drops root's rights, so everyone must be able to read the file. */
 function writeAcl(text: string): string {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-acl-'));
-  cleanups.push(async () => fs.rmSync(dir, { recursive: true }));
+  const dir = tempDir();
   fs.chmodSync(dir, 0o755);
   fs.writeFileSync(path.join(dir, 'acl'), text, { mode: 0o644 });
   return path.join(dir, 'acl');

@@ -1,7 +1,6 @@
 /** Gaps, plain values and the selection of subtrees, with a real mosquitto. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { afterEach, describe, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
@@ -19,6 +18,7 @@ import {
 } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { RuleSubscriber } from '../../helpers/mqtt/subscriber-rule.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 /** A subscriber with a persistent session, which follows the manual's rule. */
 async function subscribe(url: string) {
@@ -88,8 +88,7 @@ describe('the MQTT stream at mosquitto', { skip: mosquittoSkipReason() }, () => 
   });
 
   test('a refused event is a gap, and a value that is too large is cleared', async () => {
-    const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-acl-'));
-    cleanups.push(async () => fs.rmSync(dir, { recursive: true }));
+    const dir = tempDir();
     // Started as root, mosquitto reads the file as another user.
     fs.chmodSync(dir, 0o755);
     fs.writeFileSync(path.join(dir, 'acl'), 'topic deny picket/event/denied\ntopic readwrite #\n');

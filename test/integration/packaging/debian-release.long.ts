@@ -7,8 +7,9 @@ import { ARCH_NAMES } from '../../../deploy/debian/architectures.ts';
 import { makePackage } from '../../../deploy/debian/make-package.ts';
 import { packageVersion } from '../../../node/cli/package-files.ts';
 import { buildPackage } from '../../helpers/commands/debian-package.ts';
-import { interopTest, withTempDir } from '../../helpers/interop/harness.ts';
+import { interopTest } from '../../helpers/interop/harness.ts';
 import { run } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { assertLintianIsClean, assertServesEmulated, unpack } from './debian-checks.ts';
 
 const TIMEOUT_MS = 20 * 60_000;
@@ -24,13 +25,13 @@ for (const arch of ARCH_NAMES) {
     process.stdout.write(`${arch}: ${sizes}\n`);
     await assertLintianIsClean(file);
   };
-  interopTest(`${arch} passes lintian`, ['packaging'], () => withTempDir(check), TIMEOUT_MS);
+  interopTest(`${arch} passes lintian`, ['packaging'], () => check(tempDir()), TIMEOUT_MS);
 }
 
 interopTest(
   'armhf serves on Debian 13',
   ['packaging', 'boards'],
-  () => withTempDir(serveOnArmhf),
+  () => serveOnArmhf(tempDir()),
   TIMEOUT_MS,
 );
 

@@ -9,10 +9,10 @@ import { describe, test } from 'node:test';
 import { ARCHITECTURES } from '../../../deploy/debian/architectures.ts';
 import { fetchNodeRuntime } from '../../../deploy/debian/node-runtime.ts';
 import { buildPackage } from '../../helpers/commands/debian-package.ts';
-import { withTempDir } from '../../helpers/interop/harness.ts';
 import { softwareMissing } from '../../helpers/interop/software.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { rigSkipReason, runTrial } from '../../provisioning/rig/run-trial.ts';
 import { assertLintianIsClean, assertServesEmulated, unpack } from './debian-checks.ts';
 
@@ -28,44 +28,44 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
     await runTrial('package');
   });
 
-  test('for arm64 passes lintian and serves under emulation', () =>
-    withTempDir(async (out) => {
-      const file = await buildPackage({ out, arch: 'arm64' });
-      // The suppressed tag complains about zstd compression, which only quick builds use.
-      await assertLintianIsClean(file, '--suppress-tags=malformed-deb-archive');
-      const root = await unpack(file);
-      const node = ['-L', '/usr/aarch64-linux-gnu', `${root}/usr/lib/picket/bin/node`];
-      await assertServesEmulated(root, 'qemu-aarch64-static', node);
-    }));
+  test('for arm64 passes lintian and serves under emulation', async () => {
+    const out = tempDir();
+    const file = await buildPackage({ out, arch: 'arm64' });
+    // The suppressed tag complains about zstd compression, which only quick builds use.
+    await assertLintianIsClean(file, '--suppress-tags=malformed-deb-archive');
+    const root = await unpack(file);
+    const node = ['-L', '/usr/aarch64-linux-gnu', `${root}/usr/lib/picket/bin/node`];
+    await assertServesEmulated(root, 'qemu-aarch64-static', node);
+  });
 
-  test('has a man page and bash completion for all commands', () =>
-    withTempDir(async (out) => {
-      const root = await unpack(await buildPackage({ out, arch: 'armhf' }));
-      const page = await run('man', ['-l', `${root}/usr/share/man/man1/picket.1.gz`]);
-      assert.match(page, /picket log dump .*\n +print every record[\s\S]*--log-dir/);
-      assert.deepEqual(await completions(root, 's'), [
-        'status',
-        'set',
-        'server',
-        'setting',
-        'spare',
-        'set-aside',
-      ]);
-      assert.deepEqual(await completions(root, 'log dump --l'), ['--log-dir']);
-      assert.deepEqual(await completions(root, 'power o'), ['off', 'on']);
-      assert.deepEqual(await completions(root, 'power off o'), []);
-      assert.deepEqual(await completions(root, 'cli -s'), ['-server']);
-    }));
+  test('has a man page and bash completion for all commands', async () => {
+    const out = tempDir();
+    const root = await unpack(await buildPackage({ out, arch: 'armhf' }));
+    const page = await run('man', ['-l', `${root}/usr/share/man/man1/picket.1.gz`]);
+    assert.match(page, /picket log dump .*\n +print every record[\s\S]*--log-dir/);
+    assert.deepEqual(await completions(root, 's'), [
+      'status',
+      'set',
+      'server',
+      'setting',
+      'spare',
+      'set-aside',
+    ]);
+    assert.deepEqual(await completions(root, 'log dump --l'), ['--log-dir']);
+    assert.deepEqual(await completions(root, 'power o'), ['off', 'on']);
+    assert.deepEqual(await completions(root, 'power off o'), []);
+    assert.deepEqual(await completions(root, 'cli -s'), ['-server']);
+  });
 
-  test('builds reproducibly, regardless of the umask', () =>
-    withTempDir(async (out) => {
-      const file = await buildPackage({ out, arch: 'armhf' });
-      const first = fs.readFileSync(file);
-      fs.rmSync(file);
-      const build = [process.execPath, BUILDER, '--quick', '--arch=armhf', `--out=${out}`];
-      await run('sh', ['-c', 'umask 077; exec "$@"', 'sh', ...build]);
-      assert.ok(first.equals(fs.readFileSync(file)));
-    }));
+  test('builds reproducibly, regardless of the umask', async () => {
+    const out = tempDir();
+    const file = await buildPackage({ out, arch: 'armhf' });
+    const first = fs.readFileSync(file);
+    fs.rmSync(file);
+    const build = [process.execPath, BUILDER, '--quick', '--arch=armhf', `--out=${out}`];
+    await run('sh', ['-c', 'umask 077; exec "$@"', 'sh', ...build]);
+    assert.ok(first.equals(fs.readFileSync(file)));
+  });
 
   test('is not built with invalid options or a Node.js that has the wrong hash', async () => {
     const build = (option: string) => run(process.execPath, [BUILDER, option]);

@@ -7,9 +7,10 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { runInShell, runPrintedCommands } from '../../helpers/commands/as-printed.ts';
-import { interopTest, withTempDir } from '../../helpers/interop/harness.ts';
+import { interopTest } from '../../helpers/interop/harness.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { binaryOf, installNodeVersions, NODE_VERSIONS } from './versions/node-lines.ts';
 
 /** Each install downloads about 200 MB of build tools. */
@@ -44,30 +45,30 @@ async function install(npm: string, cwd: string, ...args: string[]): Promise<voi
 interopTest(
   'npm installs a git URL',
   [],
-  () =>
-    withTempDir(async (dir) => {
-      const [repository, folder, prefix] = ['repository', 'folder', 'prefix'].map((name) => {
-        const directory = path.join(dir, name);
-        fs.mkdirSync(directory);
-        return directory;
-      }) as [string, string, string];
-      const url = createRepository(repository);
-      await install('10', folder, url);
-      await install('11', dir, '-g', '--prefix', prefix, url);
-      installNodeVersions();
-      for (const line of NODE_VERSIONS) {
-        const node = path.dirname(binaryOf(line));
-        assert.match(
-          await runInShell(folder, 'node --version', [node]).awaitSuccess(),
-          new RegExp(`^v${line}`),
-        );
-        fs.rmSync(path.join(folder, '.picket'), { recursive: true, force: true });
-        await runPrintedCommands(folder, 'npx picket', [node]);
-      }
-      const version = await runInShell(dir, 'picket --version', [
-        path.join(prefix, 'bin'),
-      ]).awaitSuccess();
-      assert.match(version, /^\d+\.\d+\.\d+\n$/);
-    }),
+  async () => {
+    const dir = tempDir();
+    const [repository, folder, prefix] = ['repository', 'folder', 'prefix'].map((name) => {
+      const directory = path.join(dir, name);
+      fs.mkdirSync(directory);
+      return directory;
+    }) as [string, string, string];
+    const url = createRepository(repository);
+    await install('10', folder, url);
+    await install('11', dir, '-g', '--prefix', prefix, url);
+    installNodeVersions();
+    for (const line of NODE_VERSIONS) {
+      const node = path.dirname(binaryOf(line));
+      assert.match(
+        await runInShell(folder, 'node --version', [node]).awaitSuccess(),
+        new RegExp(`^v${line}`),
+      );
+      fs.rmSync(path.join(folder, '.picket'), { recursive: true, force: true });
+      await runPrintedCommands(folder, 'npx picket', [node]);
+    }
+    const version = await runInShell(dir, 'picket --version', [
+      path.join(prefix, 'bin'),
+    ]).awaitSuccess();
+    assert.match(version, /^\d+\.\d+\.\d+\n$/);
+  },
   TIMEOUT_MS,
 );

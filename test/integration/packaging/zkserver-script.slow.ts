@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { picketSkipReason, REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const BIN = path.join(REPO_DIR, 'deploy/bin');
 const ZK_SERVER = path.join(BIN, 'zkServer.sh');
@@ -76,7 +76,7 @@ function writeConfig(...more: string[]): void {
 describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
   before(async () => {
     [port = 0] = await claimPorts(1);
-    dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-zkserver-'));
+    dir = tempDir();
     config = path.join(dir, 'zoo.cfg');
     writeConfig();
   });
@@ -88,7 +88,6 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     if (fs.existsSync(pidFile()) && recordedPid() !== process.pid && isAlive(recordedPid())) {
       process.kill(recordedPid(), 'SIGKILL');
     }
-    fs.rmSync(dir, { recursive: true, force: true });
   });
 
   it('names the Java properties that do not reach the server', async (t) => {
@@ -316,11 +315,10 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
 describe('the scripts', { skip, timeout: 60_000 }, () => {
   before(async () => {
     [port = 0] = await claimPorts(1);
-    dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-scripts-'));
+    dir = tempDir();
     config = path.join(dir, 'zoo.cfg');
     writeConfig();
   });
-  after(() => fs.rmSync(dir, { recursive: true, force: true }));
 
   it('run through links to an installed package', async () => {
     const modules = path.join(dir, 'node_modules');

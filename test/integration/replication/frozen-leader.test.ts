@@ -1,12 +1,12 @@
 /** Real processes: a leader that gets SIGSTOP between its election and its first client. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 /**
  * Once the file `armed` exists, the next server that logs its election writes the file `frozen` and
@@ -26,8 +26,7 @@ const PRELOAD = `
   };`;
 
 test('the others do not wait initLimit for a leader that freezes when it is elected', async (t) => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-frozen-'));
-  t.after(() => fs.rmSync(dir, { recursive: true }));
+  const dir = tempDir();
   const [preload, frozen] = [path.join(dir, 'freeze.cjs'), path.join(dir, 'frozen')];
   fs.writeFileSync(preload, PRELOAD);
   // Only heartbeats can end the wait: initLimit and syncLimit outlast the test.

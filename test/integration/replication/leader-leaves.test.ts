@@ -5,7 +5,6 @@
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { connectClient, readTree } from '../../helpers/clients/client-tree.ts';
@@ -18,6 +17,7 @@ import {
 } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until, withTimeout } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];
@@ -27,7 +27,7 @@ let ensemble: PicketEnsemble;
 let rounds = 0;
 
 before(async () => {
-  dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
+  dir = tempDir();
   const keyFile = path.join(dir, 'key');
   fs.writeFileSync(keyFile, 'a key that all peers of this test share\n');
   ensemble = await PicketEnsemble.start(3, {
@@ -40,10 +40,7 @@ before(async () => {
   await first.client.close();
 });
 
-after(async () => {
-  await ensemble.stop();
-  fs.rmSync(dir, { recursive: true });
-});
+after(() => ensemble.stop());
 
 /**
  * Writes through the followers while `removeLeader` removes the leader; returns the old and new

@@ -3,9 +3,6 @@
  * the follower requires it, and the observer offers it.
  */
 import assert from 'node:assert/strict';
-import fs from 'node:fs';
-import os from 'node:os';
-import path from 'node:path';
 import { after, before, test } from 'node:test';
 import tls from 'node:tls';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
@@ -33,12 +30,13 @@ import {
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { createCertificates, type TestCertificate } from '../../helpers/tls/certificates.ts';
 
 const { noAuth, authFailed, invalidAcl, sessionClosedRequireSaslAuth: loginRequired } = ErrorCode;
 const BOB = `bob:${PASSWORDS.bob}`;
 const SUPER_PASSWORD = 'replaced-secret';
-const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-logins-'));
+const dir = tempDir();
 let ensemble: PicketEnsemble;
 let [strict, leader, lenient, registryPort] = [0, 0, 0, 0];
 
@@ -76,10 +74,7 @@ before(async () => {
   assert.equal(await ensemble.leader(), 2);
 });
 
-after(async () => {
-  await ensemble.stop();
-  fs.rmSync(dir, { recursive: true });
-});
+after(() => ensemble.stop());
 
 async function metric(port: number, name: string): Promise<number> {
   return Number(parseMntr(await fourLetter(port, 'mntr')).get(`zk_${name}`));

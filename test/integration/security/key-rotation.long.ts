@@ -8,12 +8,13 @@ import { createCommand, outcome } from '../../../firmware-host/host/power/protoc
 import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { buildReleased, RELEASES } from '../../helpers/apache/released.ts';
-import { interopTest, startKazoo, withTempDir } from '../../helpers/interop/harness.ts';
+import { interopTest, startKazoo } from '../../helpers/interop/harness.ts';
 import { ROTATION_PAIRS } from '../../helpers/net/cluster-keys.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { RELEASE, withRollout } from '../../helpers/servers/rollout.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { compileC, THREADED } from '../../interop/clients/c-programs.ts';
 import { nodeClientLoad } from '../../interop/clients/client-loads.ts';
 import { type Load, ProgramLoad } from '../../interop/clients/load.ts';
@@ -34,43 +35,40 @@ test('0.2.0 goes to `require`, two new keys and back, with power cuts in every s
 interopTest(
   'keyed sessions of Java, kazoo, C and Node.js clients survive a key rotation',
   ['zookeeper', 'kazoo', 'cClient'],
-  (t) =>
-    withTempDir(async (dir) => {
-      const loads: Load[] = [];
-      let java: ZkCliSession | undefined;
-      let rounds = 0;
-      t.after(() => {
-        for (const load of loads) load.abort();
+  async (t) => {
+    const dir = tempDir();
+    const loads: Load[] = [];
+    let java: ZkCliSession | undefined;
+    let rounds = 0;
+    t.after(() => {
+      for (const load of loads) load.abort();
+    });
+    const onStep = async (): Promise<void> => {
+      if (java === undefined) return;
+      rounds += 1;
+      await Promise.all(loads.map((load) => load.awaitProgress(rounds)));
+      await until('the Java client to reconnect', WAIT_MS, async () => {
+        return (await java?.run('get /java')) === 'alive';
       });
-      const onStep = async (): Promise<void> => {
-        if (java === undefined) return;
-        rounds += 1;
-        await Promise.all(loads.map((load) => load.awaitProgress(rounds)));
-        await until('the Java client to reconnect', WAIT_MS, async () => {
-          return (await java?.run('get /java')) === 'alive';
-        });
-      };
-      const binary = await compileC('c_kills.c', THREADED, path.join(dir, 'c'));
-      await withRollout({ onStep }, async (rollout) => {
-        await rollout.moveThrough('accept', 'prefer', 'require');
-        const hosts = rollout.ensemble.connectString;
-        java = await ZkCliSession.open(hosts);
-        await java.run('create -e /java alive');
-        const kazoo = startKazoo('mixed_hold.py', hosts, '/kazoo');
-        await kazoo.waitFor(/^HOLDING$/m);
-        loads.push(
-          new ProgramLoad(new Program(binary, [hosts, '/c'])),
-          await nodeClientLoad(hosts),
-        );
-        await Promise.all(loads.map((load) => load.awaitStarted()));
-        // The last step passes only if each client has adopted the password under the new key.
-        await rollout.rotateKey();
-        await Promise.all(loads.map((load) => load.finish()));
-        kazoo.write('end\n');
-        await kazoo.awaitSuccess();
-        assert.ok(!java.events.some((event) => event.includes('Expired')), String(java.events));
-      });
-    }),
+    };
+    const binary = await compileC('c_kills.c', THREADED, path.join(dir, 'c'));
+    await withRollout({ onStep }, async (rollout) => {
+      await rollout.moveThrough('accept', 'prefer', 'require');
+      const hosts = rollout.ensemble.connectString;
+      java = await ZkCliSession.open(hosts);
+      await java.run('create -e /java alive');
+      const kazoo = startKazoo('mixed_hold.py', hosts, '/kazoo');
+      await kazoo.waitFor(/^HOLDING$/m);
+      loads.push(new ProgramLoad(new Program(binary, [hosts, '/c'])), await nodeClientLoad(hosts));
+      await Promise.all(loads.map((load) => load.awaitStarted()));
+      // The last step passes only if each client has adopted the password under the new key.
+      await rollout.rotateKey();
+      await Promise.all(loads.map((load) => load.finish()));
+      kazoo.write('end\n');
+      await kazoo.awaitSuccess();
+      assert.ok(!java.events.some((event) => event.includes('Expired')), String(java.events));
+    });
+  },
   TIMEOUT_MS,
 );
 

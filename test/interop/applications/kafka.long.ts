@@ -9,10 +9,11 @@ import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { SMALL_JVM } from '../../helpers/apache/apache.ts';
 import { KAFKA } from '../../helpers/apache/versions.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
-import { PROGRAMS_DIR, withTempDir } from '../../helpers/interop/harness.ts';
+import { PROGRAMS_DIR } from '../../helpers/interop/harness.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { failoverTest, killLeaderInBothRoles } from '../clients/leader-kills.ts';
 import { LOAD_TIMEOUT_MS, ProgramLoad } from '../clients/load.ts';
 
@@ -29,23 +30,22 @@ const LOG4J = [
 const ZOOKEEPER_ERROR = / (WARN|ERROR) (org\.apache|kafka)\.(zookeeper|zk)\./g;
 
 for (const target of ['Picket', 'ZooKeeper'] as const) {
-  failoverTest('Kafka loses no acknowledged message', target, ['kafka'], (ensemble) =>
-    withTempDir(async (dir) => {
-      const ports = await claimPorts(BROKER_IDS.length);
-      const brokers = ports.map((port, id) => startBroker(ensemble, dir, id, port));
-      const client = await connectClient(ensemble, [1, 2, 3]);
-      try {
-        for (const broker of brokers) await broker.waitFor(/\] started$/m, LOAD_TIMEOUT_MS);
-        await runScenario(ensemble, client, brokers, ports);
-      } catch (error) {
-        const logs = brokers.map(({ output }, id) => `--- broker ${id}:\n${output.slice(-4000)}`);
-        throw new Error([error instanceof Error ? error.stack : error, ...logs].join('\n'));
-      } finally {
-        await Promise.all([client.close(), ...brokers.map((broker) => broker.stop())]);
-      }
-      await assertEqualTrees(ensemble);
-    }),
-  );
+  failoverTest('Kafka loses no acknowledged message', target, ['kafka'], async (ensemble) => {
+    const dir = tempDir();
+    const ports = await claimPorts(BROKER_IDS.length);
+    const brokers = ports.map((port, id) => startBroker(ensemble, dir, id, port));
+    const client = await connectClient(ensemble, [1, 2, 3]);
+    try {
+      for (const broker of brokers) await broker.waitFor(/\] started$/m, LOAD_TIMEOUT_MS);
+      await runScenario(ensemble, client, brokers, ports);
+    } catch (error) {
+      const logs = brokers.map(({ output }, id) => `--- broker ${id}:\n${output.slice(-4000)}`);
+      throw new Error([error instanceof Error ? error.stack : error, ...logs].join('\n'));
+    } finally {
+      await Promise.all([client.close(), ...brokers.map((broker) => broker.stop())]);
+    }
+    await assertEqualTrees(ensemble);
+  });
 }
 
 async function runScenario(

@@ -10,11 +10,12 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { RegistryCaller } from '../../helpers/admin/registry.ts';
 import { ApacheEnsemble } from '../../helpers/apache/apache.ts';
 import { SteeringProxy } from '../../helpers/clients/steering-proxy.ts';
-import { interopTest, withEnsemble, withTempDir } from '../../helpers/interop/harness.ts';
+import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import type { Target } from '../clients/leader-kills.ts';
 
 /** Includes Maven's downloads on the first run. */
@@ -90,7 +91,7 @@ export function applicationTest(
   interopTest(
     `${name}: ${target}`,
     target === 'Picket' ? ['maven'] : ['maven', 'zookeeper'],
-    (t) => withTempDir((dir) => run(t, dir)),
+    (t) => run(t, tempDir()),
     2 * START_TIMEOUT_MS,
   );
 }

@@ -1,7 +1,7 @@
 /** Database helpers for the Patroni tests: start three nodes, write rows and check replication. */
-import { withTempDir } from '../../helpers/interop/harness.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { PatroniCluster, type PatroniNode } from './patroni-cluster.ts';
 
 export const PATRONI_TIMEOUT_MS = 60_000;
@@ -11,17 +11,16 @@ export async function withPatroni(
   ensemble: Ensemble,
   body: (cluster: PatroniCluster) => Promise<void>,
 ): Promise<void> {
-  await withTempDir(async (dir) => {
-    const cluster = await PatroniCluster.create(dir, ensemble.connectString);
-    try {
-      await body(cluster);
-    } catch (error) {
-      const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      throw new Error(`${text}\n${cluster.logs()}`);
-    } finally {
-      await cluster.stop();
-    }
-  });
+  const dir = tempDir();
+  const cluster = await PatroniCluster.create(dir, ensemble.connectString);
+  try {
+    await body(cluster);
+  } catch (error) {
+    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    throw new Error(`${text}\n${cluster.logs()}`);
+  } finally {
+    await cluster.stop();
+  }
 }
 
 /** Starts three nodes and replicates a table with one row; returns the leader. */

@@ -6,7 +6,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { runPlaybook } from '../../helpers/commands/ansible.ts';
-import { interopTestOnEach, PROGRAMS_DIR, withTempDir } from '../../helpers/interop/harness.ts';
+import { interopTestOnEach, PROGRAMS_DIR } from '../../helpers/interop/harness.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 interface Result {
   readonly changed: boolean;
@@ -40,22 +41,21 @@ const EXPECTED: Readonly<Record<string, readonly [boolean, boolean, string]>> = 
   deleted_again: [false, false, 'The znode does not exist.'],
 };
 
-interopTestOnEach('Ansible', ['ansible', 'kazoo'], (ensemble) =>
-  withTempDir(async (dir) => {
-    const file = path.join(dir, 'results.json');
-    const variables = { zookeeper: ensemble.connectString, results: file };
-    const playbook = path.join(PROGRAMS_DIR, 'znode.yml');
-    await runPlaybook(playbook, variables, dir);
-    const results: Results = JSON.parse(fs.readFileSync(file, 'utf8'));
-    for (const [name, [changed, failed, msg]] of Object.entries(EXPECTED)) {
-      const result = results[name];
-      assert.ok(result !== undefined, `a result of ${name}`);
-      assert.deepEqual([result.changed, result.failed], [changed, failed], name);
-      assert.ok(result.msg.startsWith(msg), `${name}: ${result.msg}`);
-    }
-    const { got, listed } = results;
-    assert.equal(got.value, 'one');
-    assert.deepEqual([got.stat?.dataLength, got.stat?.version], [3, 0]);
-    assert.deepEqual([...(listed.items ?? [])].sort(), ['b', 'c']);
-  }),
-);
+interopTestOnEach('Ansible', ['ansible', 'kazoo'], async (ensemble) => {
+  const dir = tempDir();
+  const file = path.join(dir, 'results.json');
+  const variables = { zookeeper: ensemble.connectString, results: file };
+  const playbook = path.join(PROGRAMS_DIR, 'znode.yml');
+  await runPlaybook(playbook, variables, dir);
+  const results: Results = JSON.parse(fs.readFileSync(file, 'utf8'));
+  for (const [name, [changed, failed, msg]] of Object.entries(EXPECTED)) {
+    const result = results[name];
+    assert.ok(result !== undefined, `a result of ${name}`);
+    assert.deepEqual([result.changed, result.failed], [changed, failed], name);
+    assert.ok(result.msg.startsWith(msg), `${name}: ${result.msg}`);
+  }
+  const { got, listed } = results;
+  assert.equal(got.value, 'one');
+  assert.deepEqual([got.stat?.dataLength, got.stat?.version], [3, 0]);
+  assert.deepEqual([...(listed.items ?? [])].sort(), ['b', 'c']);
+});

@@ -5,9 +5,10 @@
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import { interopTestOnEach, withTempDir } from '../../helpers/interop/harness.ts';
+import { interopTestOnEach } from '../../helpers/interop/harness.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';
 import { Program } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { compileC, SINGLE_THREADED, THREADED } from './c-programs.ts';
 
 const BUILDS: readonly [name: string, source: string, library: readonly string[]][] = [
@@ -17,12 +18,11 @@ const BUILDS: readonly [name: string, source: string, library: readonly string[]
 ];
 
 for (const [name, source, library] of BUILDS) {
-  interopTestOnEach(`C client, ${name}`, ['cClient'], (ensemble) =>
-    withTempDir(async (dir) => {
-      const binary = await compileC(source, library, path.join(dir, 'program'));
-      await killServerAndVerify(new Program(binary, [ensemble.connectString, '/c']), ensemble);
-    }),
-  );
+  interopTestOnEach(`C client, ${name}`, ['cClient'], async (ensemble) => {
+    const dir = tempDir();
+    const binary = await compileC(source, library, path.join(dir, 'program'));
+    await killServerAndVerify(new Program(binary, [ensemble.connectString, '/c']), ensemble);
+  });
 }
 
 /** Kills the program's server. The session resumes on another one, or after a restart. */

@@ -10,20 +10,19 @@ import {
   PROGRAMS_DIR,
   startKazoo,
   withEnsemble,
-  withTempDir,
 } from '../../helpers/interop/harness.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { Program, run } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { createCertificates } from '../../helpers/tls/certificates.ts';
 import { assertStoresAgree, encodeName, randomName, STORES_DIR } from '../../helpers/tls/stores.ts';
 
-interopTest('stores that keytool and OpenSSL make today are read', ['zookeeper'], () =>
-  withTempDir(async (directory) => {
-    await run('sh', [path.join(STORES_DIR, 'make.sh')], { cwd: directory });
-    await assertStoresAgree(directory);
-  }),
-);
+interopTest('stores that keytool and OpenSSL make today are read', ['zookeeper'], async () => {
+  const directory = tempDir();
+  await run('sh', [path.join(STORES_DIR, 'make.sh')], { cwd: directory });
+  await assertStoresAgree(directory);
+});
 
 // Curator's entry includes the compiler that runs a source file.
 interopTest('x509 ids are the names that Java prints', ['curator'], async () => {

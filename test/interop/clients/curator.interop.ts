@@ -10,8 +10,8 @@ import {
   interopTestOnEach,
   startThree,
   withEnsemble,
-  withTempDir,
 } from '../../helpers/interop/harness.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { CURATOR_OPTIONS, parseChecks, startCurator } from './curator.ts';
 
 const TIMEOUT_MS = 150_000;
@@ -38,26 +38,25 @@ interopTest(
   'Curator: a second process takes over when the lock holder is killed',
   ['curator'],
   () =>
-    withTempDir((dir) =>
-      withEnsemble(startThree(CURATOR_OPTIONS), async (ensemble) => {
-        const file = path.join(dir, 'number');
-        fs.writeFileSync(file, '0');
-        const args = [ensemble.connectString, '/processes', file];
-        const flags = ['-DsessionMs=5000'];
-        const holder = await startCurator('Processes', ['holder', ...args], flags);
-        const successor = await startCurator('Processes', ['heir', ...args], flags);
-        await holder.waitFor(/^HELD$/m, TIMEOUT_MS);
-        await successor.waitFor(/^CONTENDED$/m, TIMEOUT_MS);
-        assert.equal(
-          fs.readFileSync(file, 'utf8'),
-          String(2 * ROUNDS),
-          'the lock was held by one process at a time',
-        );
-        successor.write('held\n');
-        await successor.waitFor(/^WAITING$/m, TIMEOUT_MS);
-        await holder.stop('SIGKILL');
-        const checks = parseChecks(await successor.awaitSuccess(TIMEOUT_MS));
-        assert.equal(checks.length, 6, checks.join('\n'));
-      }),
-    ),
+    withEnsemble(startThree(CURATOR_OPTIONS), async (ensemble) => {
+      const dir = tempDir();
+      const file = path.join(dir, 'number');
+      fs.writeFileSync(file, '0');
+      const args = [ensemble.connectString, '/processes', file];
+      const flags = ['-DsessionMs=5000'];
+      const holder = await startCurator('Processes', ['holder', ...args], flags);
+      const successor = await startCurator('Processes', ['heir', ...args], flags);
+      await holder.waitFor(/^HELD$/m, TIMEOUT_MS);
+      await successor.waitFor(/^CONTENDED$/m, TIMEOUT_MS);
+      assert.equal(
+        fs.readFileSync(file, 'utf8'),
+        String(2 * ROUNDS),
+        'the lock was held by one process at a time',
+      );
+      successor.write('held\n');
+      await successor.waitFor(/^WAITING$/m, TIMEOUT_MS);
+      await holder.stop('SIGKILL');
+      const checks = parseChecks(await successor.awaitSuccess(TIMEOUT_MS));
+      assert.equal(checks.length, 6, checks.join('\n'));
+    }),
 );

@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { type EnsembleOptions, PROGRAMS_DIR } from '../../helpers/interop/harness.ts';
 import { CURATOR_CLASS_PATH } from '../../helpers/interop/software.ts';
 import { Program, run } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const SOURCES_DIR = path.join(PROGRAMS_DIR, 'curator');
 const COMPILE_TIMEOUT_MS = 120_000;
@@ -27,8 +27,7 @@ function classesDir(): Promise<string> {
 }
 
 async function compile(): Promise<string> {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-curator-'));
-  process.once('exit', () => fs.rmSync(dir, { recursive: true, force: true }));
+  const dir = tempDir();
   const sources = fs
     .readdirSync(SOURCES_DIR, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.java'))

@@ -13,11 +13,11 @@ import {
   startKazoo,
   startThree,
   withEnsemble,
-  withTempDir,
 } from '../../helpers/interop/harness.ts';
 import type { SoftwareName } from '../../helpers/interop/software.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';
 import { Program } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { startCluster, withPatroni } from '../applications/patroni-database.ts';
 import { compileC, SINGLE_THREADED, THREADED } from './c-programs.ts';
 import { ansibleLoad, nodeClientLoad, ownClientLoad, patroniLoad } from './client-loads.ts';
@@ -69,26 +69,25 @@ const NEEDS: readonly SoftwareName[] = KILLS > 0 ? ['cClient', 'kazoo', 'ansible
 
 const CLIENT_NAMES = KILLS > 0 ? 'kazoo, Ansible, C and Node.js clients' : 'C and Node.js clients';
 
-killsTest(CLIENT_NAMES, NEEDS, {}, (ensemble) =>
-  withTempDir(async (dir) => {
-    const hosts = ensemble.connectString;
-    const loads: Load[] = [];
-    try {
-      for (const [name, library] of Object.entries({ mt: THREADED, st: SINGLE_THREADED })) {
-        const binary = await compileC('c_kills.c', library, path.join(dir, name));
-        loads.push(new ProgramLoad(new Program(binary, [hosts, `/c-${name}`])));
-      }
-      loads.push(await ownClientLoad(hosts), await nodeClientLoad(hosts));
-      if (KILLS > 0) {
-        const program = startKazoo('kazoo_kills.py', hosts, '/kazoo');
-        loads.push(new ProgramLoad(program), ansibleLoad(hosts, dir));
-      }
-      await runWithLeaderKills(ensemble, loads);
-    } finally {
-      closeAllNodeClients();
+killsTest(CLIENT_NAMES, NEEDS, {}, async (ensemble) => {
+  const dir = tempDir();
+  const hosts = ensemble.connectString;
+  const loads: Load[] = [];
+  try {
+    for (const [name, library] of Object.entries({ mt: THREADED, st: SINGLE_THREADED })) {
+      const binary = await compileC('c_kills.c', library, path.join(dir, name));
+      loads.push(new ProgramLoad(new Program(binary, [hosts, `/c-${name}`])));
     }
-  }),
-);
+    loads.push(await ownClientLoad(hosts), await nodeClientLoad(hosts));
+    if (KILLS > 0) {
+      const program = startKazoo('kazoo_kills.py', hosts, '/kazoo');
+      loads.push(new ProgramLoad(program), ansibleLoad(hosts, dir));
+    }
+    await runWithLeaderKills(ensemble, loads);
+  } finally {
+    closeAllNodeClients();
+  }
+});
 
 if (KILLS > 0) {
   interopTest(

@@ -10,11 +10,12 @@ import { type Client, connect, isError, type Lock } from '../../../node/library/
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { startRegistries } from '../../helpers/admin/registry.ts';
 import { WEB_UI_CONFIG, WebUiClient } from '../../helpers/admin/web-ui.ts';
-import { interopTest, startKazoo, withTempDir } from '../../helpers/interop/harness.ts';
+import { interopTest, startKazoo } from '../../helpers/interop/harness.ts';
 import { PYTHON } from '../../helpers/interop/software.ts';
 import { patternOf, programsOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { startCurator } from './curator.ts';
 
 const WAIT_MS = 120_000;
@@ -69,202 +70,199 @@ function libraryParty(zk: Client): Party {
 interopTest(
   'the library shares recipes with Curator and kazoo',
   ['curator', 'kazoo'],
-  (t) =>
-    withTempDir(async (dir) => {
-      const [subclasses, ...programs] = programsOf(readFile('docs/kazoo.md'), 'python');
-      fs.writeFileSync(path.join(dir, 'shared_recipes.py'), subclasses?.[0].text ?? '');
-      const { ensemble, registryOf } = await startRegistries(1, {
-        tickTimeMs: 2000,
-        config: WEB_UI_CONFIG,
-      });
-      t.after(() => ensemble.stop());
-      const servers = ensemble.connectString;
-      const curator = remoteParty(await startCurator('SharedRecipes', [servers]));
-      const kazoo = remoteParty(startKazoo('kazoo_shared.py', servers, dir));
-      const zk = await connect(servers, { sessionTimeoutMs: 40_000 });
-      t.after(() => zk.close());
-      const library = libraryParty(zk);
-      const python = (text: string): Program =>
-        new Program(PYTHON, ['-uc', text.replace('127.0.0.1:2181', servers)], { cwd: dir });
-      let paths = 0;
+  async (t) => {
+    const dir = tempDir();
+    const [subclasses, ...programs] = programsOf(readFile('docs/kazoo.md'), 'python');
+    fs.writeFileSync(path.join(dir, 'shared_recipes.py'), subclasses?.[0].text ?? '');
+    const { ensemble, registryOf } = await startRegistries(1, {
+      tickTimeMs: 2000,
+      config: WEB_UI_CONFIG,
+    });
+    t.after(() => ensemble.stop());
+    const servers = ensemble.connectString;
+    const curator = remoteParty(await startCurator('SharedRecipes', [servers]));
+    const kazoo = remoteParty(startKazoo('kazoo_shared.py', servers, dir));
+    const zk = await connect(servers, { sessionTimeoutMs: 40_000 });
+    t.after(() => zk.close());
+    const library = libraryParty(zk);
+    const python = (text: string): Program =>
+      new Program(PYTHON, ['-uc', text.replace('127.0.0.1:2181', servers)], { cwd: dir });
+    let paths = 0;
 
-      /** Each party in turn holds, while each other one is refused, then waits and takes over. */
-      async function assertExclusion(parties: Party[], kind: string, rivalKind = kind) {
-        for (const holder of parties) {
-          for (const rival of parties.filter((it) => it !== holder)) {
-            const path = `/shared/${paths++}`;
-            const isSemaphore = kind === 'permit';
-            const other = isSemaphore ? await zk.semaphore(path, { permits: PERMITS }) : null;
-            const queue = isSemaphore ? `${path}/leases` : path;
-            const awaitWaiting = (count: number) =>
-              until(`${count} waiting in ${queue}`, WAIT_MS, async () => {
-                return (await zk.children(queue)).length === count + (isSemaphore ? PERMITS : 1);
-              });
-            assert.equal(await holder('take', path, kind), 'held');
-            assert.equal(await rival('try', path, rivalKind), 'busy', path);
-            await awaitWaiting(0);
-            const taken = rival('take', path, rivalKind);
-            await awaitWaiting(1);
-            await holder('release', path, kind);
-            assert.equal(await taken, 'held');
-            await rival('release', path, rivalKind);
-            await other?.release();
-          }
+    /** Each party in turn holds, while each other one is refused, then waits and takes over. */
+    async function assertExclusion(parties: Party[], kind: string, rivalKind = kind) {
+      for (const holder of parties) {
+        for (const rival of parties.filter((it) => it !== holder)) {
+          const path = `/shared/${paths++}`;
+          const isSemaphore = kind === 'permit';
+          const other = isSemaphore ? await zk.semaphore(path, { permits: PERMITS }) : null;
+          const queue = isSemaphore ? `${path}/leases` : path;
+          const awaitWaiting = (count: number) =>
+            until(`${count} waiting in ${queue}`, WAIT_MS, async () => {
+              return (await zk.children(queue)).length === count + (isSemaphore ? PERMITS : 1);
+            });
+          assert.equal(await holder('take', path, kind), 'held');
+          assert.equal(await rival('try', path, rivalKind), 'busy', path);
+          await awaitWaiting(0);
+          const taken = rival('take', path, rivalKind);
+          await awaitWaiting(1);
+          await holder('release', path, kind);
+          assert.equal(await taken, 'held');
+          await rival('release', path, rivalKind);
+          await other?.release();
         }
       }
+    }
 
-      await t.test('a lock', () => assertExclusion([library, curator, kazoo], 'exclusive'));
-      await t.test('an election', () => assertExclusion([library, curator, kazoo], 'leader'));
-      await t.test('a semaphore', () => assertExclusion([library, curator], 'permit'));
+    await t.test('a lock', () => assertExclusion([library, curator, kazoo], 'exclusive'));
+    await t.test('an election', () => assertExclusion([library, curator, kazoo], 'leader'));
+    await t.test('a semaphore', () => assertExclusion([library, curator], 'permit'));
 
-      await t.test('a read-write lock', async () => {
-        await assertExclusion([library, curator], 'write');
-        await assertExclusion([library, curator], 'write', 'shared');
-        await assertExclusion([library, curator], 'shared', 'write');
-        for (const party of [library, curator, library]) {
-          assert.equal(await party('take', '/readers', 'shared'), 'held');
+    await t.test('a read-write lock', async () => {
+      await assertExclusion([library, curator], 'write');
+      await assertExclusion([library, curator], 'write', 'shared');
+      await assertExclusion([library, curator], 'shared', 'write');
+      for (const party of [library, curator, library]) {
+        assert.equal(await party('take', '/readers', 'shared'), 'held');
+      }
+    });
+
+    await t.test('three contenders lose no update under one lock', async () => {
+      const log = zk.node('/log');
+      await log.set('');
+      // Holding the lock until all have queued makes them take turns.
+      const gate = await zk.lock('/log/lock');
+      const appendAll = async (): Promise<void> => {
+        for (let i = 0; i < APPENDS; i += 1) {
+          await zk.lock('/log/lock', async () => log.set(`${(await log.get())?.value}l`));
         }
+      };
+      const remote = [curator, kazoo].map((party) => party('append', '/log', `${APPENDS}`));
+      const done = Promise.all([appendAll(), ...remote]);
+      await until('all to queue', WAIT_MS, async () => {
+        return (await zk.contenders('/log/lock')).length === 4;
       });
+      await gate.release();
+      await done;
+      const letters = [...((await log.get())?.value ?? '')].sort().join('');
+      assert.equal(letters, [...'ckl'].map((it) => it.repeat(APPENDS)).join(''));
+    });
 
-      await t.test('three contenders lose no update under one lock', async () => {
-        const log = zk.node('/log');
-        await log.set('');
-        // Holding the lock until all have queued makes them take turns.
-        const gate = await zk.lock('/log/lock');
-        const appendAll = async (): Promise<void> => {
-          for (let i = 0; i < APPENDS; i += 1) {
-            await zk.lock('/log/lock', async () => log.set(`${(await log.get())?.value}l`));
-          }
-        };
-        const remote = [curator, kazoo].map((party) => party('append', '/log', `${APPENDS}`));
-        const done = Promise.all([appendAll(), ...remote]);
-        await until('all to queue', WAIT_MS, async () => {
-          return (await zk.contenders('/log/lock')).length === 4;
+    await t.test("kazoo's subclass survives the deletion of the lock's container", async () => {
+      const lock = await zk.lock('/container');
+      assert.equal(await kazoo('try', '/container', 'exclusive'), 'busy');
+      await lock.release();
+      await until('the container to go', WAIT_MS, async () => !(await zk.stat('/container')));
+      assert.equal(await kazoo('take', '/container', 'exclusive'), 'held');
+    });
+
+    await t.test("kazoo's stock lock overlooks a holder, as the manual warns", async () => {
+      await zk.lock('/stock', async () => {
+        assert.equal(await kazoo('try', '/stock', 'stock'), 'held');
+      });
+    });
+
+    await t.test('the web UI names the same holders as the recipes', async () => {
+      const webUi = new WebUiClient(await awaitAdminPort(ensemble, 1));
+      const times = (kind: string, count: number): string[] => Array(count).fill(kind);
+      const readWrite = ['shared', 'shared', 'write', 'shared'];
+      const cases: [Party, kinds: string[], holders: string, shown: string][] = [
+        [curator, times('exclusive', 3), 'HWW', 'lock curator'],
+        [curator, readWrite, 'HHWW', 'readWrite curator'],
+        [curator, ['write', 'shared'], 'HW', 'readWrite curator'],
+        [curator, times('permit', 4), 'HHWW', 'semaphore curator'],
+        [curator, times('leader', 2), 'HW', 'election curator'],
+        [curator, times('selector', 2), 'HW', 'lock curator'],
+        [kazoo, times('Lock', 3), 'HWW', 'lock kazoo'],
+        [kazoo, ['ReadLock', 'ReadLock', 'WriteLock', 'ReadLock'], 'HHWW', 'readWrite kazoo'],
+        [kazoo, times('Semaphore', 4), 'HHWW', 'semaphore kazoo'],
+        [kazoo, times('Election', 2), 'HW', 'lock kazoo'],
+        [library, times('exclusive', 2), 'HW', 'lock curator'],
+        [library, readWrite, 'HHWW', 'readWrite curator'],
+        [library, times('permit', 4), 'HHWW', 'semaphore curator'],
+        [library, times('leader', 2), 'HW', 'election curator'],
+      ];
+      const awaitShown = (party: Party, path: string, holders: string, shown = holders) =>
+        until(`${shown} at ${path}`, WAIT_MS, async () => {
+          // The recipe first: a semaphore's znodes are final only once it has been acquired.
+          if ((await party('holders', path, '-')) !== holders) return false;
+          const { lock }: { lock?: ShownLock } = await webUi.get(`lock?path=${path}`);
+          const letters = lock?.contenders.map(({ isHolder }) => (isHolder ? 'H' : 'W'));
+          return letters?.join('') === shown && lock?.count === shown.length && lock;
         });
-        await gate.release();
-        await done;
-        const letters = [...((await log.get())?.value ?? '')].sort().join('');
-        assert.equal(letters, [...'ckl'].map((it) => it.repeat(APPENDS)).join(''));
-      });
-
-      await t.test("kazoo's subclass survives the deletion of the lock's container", async () => {
-        const lock = await zk.lock('/container');
-        assert.equal(await kazoo('try', '/container', 'exclusive'), 'busy');
-        await lock.release();
-        await until('the container to go', WAIT_MS, async () => !(await zk.stat('/container')));
-        assert.equal(await kazoo('take', '/container', 'exclusive'), 'held');
-      });
-
-      await t.test("kazoo's stock lock overlooks a holder, as the manual warns", async () => {
-        await zk.lock('/stock', async () => {
-          assert.equal(await kazoo('try', '/stock', 'stock'), 'held');
-        });
-      });
-
-      await t.test('the web UI names the same holders as the recipes', async () => {
-        const webUi = new WebUiClient(await awaitAdminPort(ensemble, 1));
-        const times = (kind: string, count: number): string[] => Array(count).fill(kind);
-        const readWrite = ['shared', 'shared', 'write', 'shared'];
-        const cases: [Party, kinds: string[], holders: string, shown: string][] = [
-          [curator, times('exclusive', 3), 'HWW', 'lock curator'],
-          [curator, readWrite, 'HHWW', 'readWrite curator'],
-          [curator, ['write', 'shared'], 'HW', 'readWrite curator'],
-          [curator, times('permit', 4), 'HHWW', 'semaphore curator'],
-          [curator, times('leader', 2), 'HW', 'election curator'],
-          [curator, times('selector', 2), 'HW', 'lock curator'],
-          [kazoo, times('Lock', 3), 'HWW', 'lock kazoo'],
-          [kazoo, ['ReadLock', 'ReadLock', 'WriteLock', 'ReadLock'], 'HHWW', 'readWrite kazoo'],
-          [kazoo, times('Semaphore', 4), 'HHWW', 'semaphore kazoo'],
-          [kazoo, times('Election', 2), 'HW', 'lock kazoo'],
-          [library, times('exclusive', 2), 'HW', 'lock curator'],
-          [library, readWrite, 'HHWW', 'readWrite curator'],
-          [library, times('permit', 4), 'HHWW', 'semaphore curator'],
-          [library, times('leader', 2), 'HW', 'election curator'],
-        ];
-        const awaitShown = (party: Party, path: string, holders: string, shown = holders) =>
-          until(`${shown} at ${path}`, WAIT_MS, async () => {
-            // The recipe first: a semaphore's znodes are final only once it has been acquired.
-            if ((await party('holders', path, '-')) !== holders) return false;
-            const { lock }: { lock?: ShownLock } = await webUi.get(`lock?path=${path}`);
-            const letters = lock?.contenders.map(({ isHolder }) => (isHolder ? 'H' : 'W'));
-            return letters?.join('') === shown && lock?.count === shown.length && lock;
-          });
-        for (const [index, [party, kinds, holders]] of cases.entries()) {
-          for (const [position, kind] of kinds.entries()) {
-            await party('queue', `/shown/${10 + index}`, kind);
-            await awaitShown(party, `/shown/${10 + index}`, holders.slice(0, position + 1));
-          }
+      for (const [index, [party, kinds, holders]] of cases.entries()) {
+        for (const [position, kind] of kinds.entries()) {
+          await party('queue', `/shown/${10 + index}`, kind);
+          await awaitShown(party, `/shown/${10 + index}`, holders.slice(0, position + 1));
         }
-        const locks: ShownLock[] = await until('all to be found', WAIT_MS, async () => {
-          const { locks } = await webUi.get('locks?text=/shown/');
-          return locks.length >= cases.length && locks;
-        });
-        assert.deepEqual(
-          locks.map(({ path, kind, layout }) => `${path} ${kind} ${layout}`),
-          cases.map(([, , , shown], index) => `/shown/${10 + index} ${shown}`),
-        );
-        assert.deepEqual(
-          [4, 5, 6, 8, 9].map((index) => locks[index]?.contenders[0]?.identifier),
-          ['curator', 'curator', 'kazoo', 'kazoo', 'kazoo'],
-        );
-        // One thread holds the write lock and the read lock.
-        await curator('queue', '/downgraded', 'downgrade');
-        await awaitShown(curator, '/downgraded', 'H', 'HH');
+      }
+      const locks: ShownLock[] = await until('all to be found', WAIT_MS, async () => {
+        const { locks } = await webUi.get('locks?text=/shown/');
+        return locks.length >= cases.length && locks;
       });
+      assert.deepEqual(
+        locks.map(({ path, kind, layout }) => `${path} ${kind} ${layout}`),
+        cases.map(([, , , shown], index) => `/shown/${10 + index} ${shown}`),
+      );
+      assert.deepEqual(
+        [4, 5, 6, 8, 9].map((index) => locks[index]?.contenders[0]?.identifier),
+        ['curator', 'curator', 'kazoo', 'kazoo', 'kazoo'],
+      );
+      // One thread holds the write lock and the read lock.
+      await curator('queue', '/downgraded', 'downgrade');
+      await awaitShown(curator, '/downgraded', 'H', 'HH');
+    });
 
-      await t.test('a group', async () => {
-        await zk.join('/group', 'library', 'node');
-        await curator('join', '/group', 'curator');
-        await until('Curator to see both', WAIT_MS, async () => {
-          return (await curator('members', '/group', '-')) === '{curator=java, library=node}';
-        });
-        const signal = AbortSignal.timeout(WAIT_MS);
-        for await (const members of zk.watchMembers('/group', { signal })) {
-          if (members.get('curator')?.text() === 'java') return;
-        }
-        assert.fail("the library did not see Curator's member");
+    await t.test('a group', async () => {
+      await zk.join('/group', 'library', 'node');
+      await curator('join', '/group', 'curator');
+      await until('Curator to see both', WAIT_MS, async () => {
+        return (await curator('members', '/group', '-')) === '{curator=java, library=node}';
       });
+      const signal = AbortSignal.timeout(WAIT_MS);
+      for await (const members of zk.watchMembers('/group', { signal })) {
+        if (members.get('curator')?.text() === 'java') return;
+      }
+      assert.fail("the library did not see Curator's member");
+    });
 
-      await t.test('the kazoo page runs as printed', async () => {
-        assert.equal(programs.length, 3);
-        for (const [{ text }, printed] of programs) {
-          assert.match(await python(text).awaitSuccess(), patternOf(printed?.text ?? 'no output'));
-        }
-      });
+    await t.test('the kazoo page runs as printed', async () => {
+      assert.equal(programs.length, 3);
+      for (const [{ text }, printed] of programs) {
+        assert.match(await python(text).awaitSuccess(), patternOf(printed?.text ?? 'no output'));
+      }
+    });
 
-      await t.test('a service', async () => {
-        const registry = registryOf(1);
-        await registry.put(`${CES}/orders/http?ttl=120`, { endpoint: 'http://pi1.local:8083' });
-        const details = { address: 'pi2.local', port: 8084, metadata: { zone: 'a' } };
-        await zk.register('orders', details, { id: 'library', basePath: CES });
-        await curator('register', CES, 'curator');
-        const page = programs.at(-1)?.[0].text ?? '';
-        const staying = python(page.replaceAll('/services', CES).replace('zk.stop()', 'input()'));
-        await staying.waitFor(/8082.*pi3\.local 8081.*pi1\.local 8083.*pi2\.local 8084/s);
+    await t.test('a service', async () => {
+      const registry = registryOf(1);
+      await registry.put(`${CES}/orders/http?ttl=120`, { endpoint: 'http://pi1.local:8083' });
+      const details = { address: 'pi2.local', port: 8084, metadata: { zone: 'a' } };
+      await zk.register('orders', details, { id: 'library', basePath: CES });
+      await curator('register', CES, 'curator');
+      const page = programs.at(-1)?.[0].text ?? '';
+      const staying = python(page.replaceAll('/services', CES).replace('zk.stop()', 'input()'));
+      await staying.waitFor(/8082.*pi3\.local 8081.*pi1\.local 8083.*pi2\.local 8084/s);
 
-        const urls = [
-          'board2.local:8082',
-          'pi3.local:8081',
-          'pi1.local:8083',
-          'pi2.local:8084',
-        ].map((it) => `http://${it}`);
-        const instances = (await zk.service('orders', { basePath: CES })).instances();
-        assert.deepEqual(
-          instances.map(({ url }) => url),
-          urls,
-        );
-        assert.deepEqual(instances[1]?.metadata, { instance_status: 'UP' });
-        const { body } = await registry.get(`${CES}/orders`);
-        assert.deepEqual(
-          body.instances.map(({ endpoint }: { endpoint: string }) => endpoint),
-          urls,
-        );
-        assert.equal(
-          await curator('instances', CES, 'orders'),
-          `{board2=${urls[0]}, curator=${urls[1]} {instance_status=UP}, http=${urls[2]}, ` +
-            `library=${urls[3]} {zone=a}}`,
-        );
-      });
-    }),
+      const urls = ['board2.local:8082', 'pi3.local:8081', 'pi1.local:8083', 'pi2.local:8084'].map(
+        (it) => `http://${it}`,
+      );
+      const instances = (await zk.service('orders', { basePath: CES })).instances();
+      assert.deepEqual(
+        instances.map(({ url }) => url),
+        urls,
+      );
+      assert.deepEqual(instances[1]?.metadata, { instance_status: 'UP' });
+      const { body } = await registry.get(`${CES}/orders`);
+      assert.deepEqual(
+        body.instances.map(({ endpoint }: { endpoint: string }) => endpoint),
+        urls,
+      );
+      assert.equal(
+        await curator('instances', CES, 'orders'),
+        `{board2=${urls[0]}, curator=${urls[1]} {instance_status=UP}, http=${urls[2]}, ` +
+          `library=${urls[3]} {zone=a}}`,
+      );
+    });
+  },
   600_000,
 );

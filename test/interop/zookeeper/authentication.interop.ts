@@ -17,15 +17,11 @@ import {
   PROVIDER_PACKAGE,
   writeJaasFile,
 } from '../../helpers/clients/login-client.ts';
-import {
-  interopTest,
-  startKazoo,
-  withEnsemble,
-  withTempDir,
-} from '../../helpers/interop/harness.ts';
+import { interopTest, startKazoo, withEnsemble } from '../../helpers/interop/harness.ts';
 import { Listener, TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { Program } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { BrowserUser, PHONE } from '../../integration/http/web-ui-user.ts';
 
 const COMMON = [
@@ -126,110 +122,105 @@ async function recordValidity(port: number): Promise<Record<string, unknown>> {
 }
 
 for (const [name, lines] of Object.entries(CONFIGS)) {
-  interopTest(`logins as in ZooKeeper: ${name}`, ['zookeeper'], () =>
-    withTempDir(async (dir) => {
-      const jaasFile = writeJaasFile(dir);
-      const config = [...COMMON, ...lines, `picket.sasl.jaasFile=${jaasFile}`, 'forceSync=no'];
-      const jvmFlags = [`-Djava.security.auth.login.config=${jaasFile}`];
-      const records: Array<Record<string, unknown>> = [];
-      for (const kind of [ApacheEnsemble, PicketEnsemble]) {
-        await withEnsemble(kind.start(1, { config, jvmFlags }), async (ensemble) => {
-          const port = ensemble.server(1).clientPort;
-          const logins = await recordLogins(port);
-          records.push({
-            ...logins,
-            ...(name === 'SASL is optional' && (await recordValidity(port))),
-          });
+  interopTest(`logins as in ZooKeeper: ${name}`, ['zookeeper'], async () => {
+    const dir = tempDir();
+    const jaasFile = writeJaasFile(dir);
+    const config = [...COMMON, ...lines, `picket.sasl.jaasFile=${jaasFile}`, 'forceSync=no'];
+    const jvmFlags = [`-Djava.security.auth.login.config=${jaasFile}`];
+    const records: Array<Record<string, unknown>> = [];
+    for (const kind of [ApacheEnsemble, PicketEnsemble]) {
+      await withEnsemble(kind.start(1, { config, jvmFlags }), async (ensemble) => {
+        const port = ensemble.server(1).clientPort;
+        const logins = await recordLogins(port);
+        records.push({
+          ...logins,
+          ...(name === 'SASL is optional' && (await recordValidity(port))),
         });
-      }
-      const [apache = {}, picket = {}] = records;
-      const differences = Object.keys(apache)
-        .filter((key) => picket[key] !== apache[key])
-        .map((key) => `${key}: ${picket[key]} instead of ${apache[key]}`);
-      assert.deepEqual(differences, []);
-    }),
-  );
+      });
+    }
+    const [apache = {}, picket = {}] = records;
+    const differences = Object.keys(apache)
+      .filter((key) => picket[key] !== apache[key])
+      .map((key) => `${key}: ${picket[key]} instead of ${apache[key]}`);
+    assert.deepEqual(differences, []);
+  });
 }
 
-interopTest('Java and kazoo log in, and MQTT needs no login', ['zookeeper', 'kazoo'], (t) =>
-  withTempDir(async (dir) => {
-    const broker = await TestBroker.start();
-    const listener = await Listener.start(broker.url);
-    t.after(() => listener.stop().then(() => broker.stop()));
-    const config = [
-      `picket.mqtt.url=${broker.url}`,
-      `picket.sasl.jaasFile=${writeJaasFile(dir)}`,
-      'sessionRequireClientSASLAuth=true',
-    ];
-    await withEnsemble(PicketEnsemble.start(1, { config }), async ({ connectString }) => {
-      const zkCli = async (classPath: string, password: string): Promise<string> => {
-        const file = path.join(dir, 'client.conf');
-        fs.writeFileSync(
-          file,
-          `Client { ${LOGIN_MODULE} username="ana" password="${password}"; };`,
-        );
-        const program = new Program('java', [
-          ...[
-            ...SMALL_JVM,
-            `-Djava.security.auth.login.config=${file}`,
-            '-Dzookeeper.fips-mode=false',
-          ],
-          ...[
-            '-cp',
-            classPath,
-            'org.apache.zookeeper.ZooKeeperMain',
-            '-server',
-            connectString,
-            'whoami',
-          ],
-        ]);
-        await program.exited;
-        return program.output;
-      };
-      const password = PASSWORDS.ana;
-      for (const classPath of new Set([apacheClassPath(), DEBIAN_JARS.join(path.delimiter)])) {
-        assert.match(await zkCli(classPath, password), /^sasl: ana$/m);
-      }
-      assert.match(await zkCli(apacheClassPath(), 'guess'), /state:AuthFailed/);
-      await startKazoo('kazoo_sasl.py', connectString, 'ana', password).awaitSuccess();
-      await listener.until('the new znode', () =>
-        listener.received.some(({ topic }) => topic.includes('/kazoo-')),
-      );
-    });
-  }),
-);
+interopTest('Java and kazoo log in, and MQTT needs no login', ['zookeeper', 'kazoo'], async (t) => {
+  const dir = tempDir();
+  const broker = await TestBroker.start();
+  const listener = await Listener.start(broker.url);
+  t.after(() => listener.stop().then(() => broker.stop()));
+  const config = [
+    `picket.mqtt.url=${broker.url}`,
+    `picket.sasl.jaasFile=${writeJaasFile(dir)}`,
+    'sessionRequireClientSASLAuth=true',
+  ];
+  await withEnsemble(PicketEnsemble.start(1, { config }), async ({ connectString }) => {
+    const zkCli = async (classPath: string, password: string): Promise<string> => {
+      const file = path.join(dir, 'client.conf');
+      fs.writeFileSync(file, `Client { ${LOGIN_MODULE} username="ana" password="${password}"; };`);
+      const program = new Program('java', [
+        ...[
+          ...SMALL_JVM,
+          `-Djava.security.auth.login.config=${file}`,
+          '-Dzookeeper.fips-mode=false',
+        ],
+        ...[
+          '-cp',
+          classPath,
+          'org.apache.zookeeper.ZooKeeperMain',
+          '-server',
+          connectString,
+          'whoami',
+        ],
+      ]);
+      await program.exited;
+      return program.output;
+    };
+    const password = PASSWORDS.ana;
+    for (const classPath of new Set([apacheClassPath(), DEBIAN_JARS.join(path.delimiter)])) {
+      assert.match(await zkCli(classPath, password), /^sasl: ana$/m);
+    }
+    assert.match(await zkCli(apacheClassPath(), 'guess'), /state:AuthFailed/);
+    await startKazoo('kazoo_sasl.py', connectString, 'ana', password).awaitSuccess();
+    await listener.until('the new znode', () =>
+      listener.received.some(({ topic }) => topic.includes('/kazoo-')),
+    );
+  });
+});
 
 interopTest(
   'the web UI asks for a required login, and edits sasl and x509 ACLs',
   ['chromium'],
-  (t) =>
-    withTempDir(async (dir) => {
-      const jaasLine = `picket.sasl.jaasFile=${writeJaasFile(dir)}`;
-      const config = [...WEB_UI_CONFIG, ...COMMON, jaasLine, 'sessionRequireClientSASLAuth=true'];
-      const ensemble = await PicketEnsemble.start(1, { config });
-      t.after(() => ensemble.stop());
-      const browser = await openBrowser();
-      t.after(() => browser.close());
-      const { clientPort } = ensemble.server(1);
-      assert.equal(await (await LoginClient.openAs(clientPort, 'ana')).create('/ana', 'auth'), 0);
-      const ana = await BrowserUser.open(
-        t,
-        browser,
-        `http://board.test:${await awaitAdminPort(ensemble, 1)}/`,
-        PHONE,
-      );
-      await ana.goTo('tree/ana');
-      await ana.expectText('This server requires a sasl login.', 'main');
-      await ana.click('Log in');
-      await ana.logIn();
-      await ana.click('Edit ACL', 'Add a SASL user');
-      await ana.fill(/JAAS/, 'bob');
-      await ana.click('Add a certificate');
-      await ana.fill(/subject/, 'CN=a:b,O=Acme\\, Inc.');
-      await ana.click('Review', 'Save');
-      await ana.expectText('Certificate CN=a:b,O=Acme\\, Inc.', 'main');
-      assert.equal(await (await LoginClient.openAs(clientPort, 'bob')).get('/ana'), 0);
-      await ana.click('Log out');
-      await ana.expectText('This server requires a sasl login.', 'main');
-    }),
+  async (t) => {
+    const dir = tempDir();
+    const jaasLine = `picket.sasl.jaasFile=${writeJaasFile(dir)}`;
+    const config = [...WEB_UI_CONFIG, ...COMMON, jaasLine, 'sessionRequireClientSASLAuth=true'];
+    const ensemble = await PicketEnsemble.start(1, { config });
+    t.after(() => ensemble.stop());
+    const browser = await openBrowser();
+    t.after(() => browser.close());
+    const { clientPort } = ensemble.server(1);
+    assert.equal(await (await LoginClient.openAs(clientPort, 'ana')).create('/ana', 'auth'), 0);
+    const ana = await BrowserUser.open(
+      t,
+      browser,
+      `http://board.test:${await awaitAdminPort(ensemble, 1)}/`,
+      PHONE,
+    );
+    await ana.goTo('tree/ana');
+    await ana.expectText('This server requires a sasl login.', 'main');
+    await ana.click('Log in');
+    await ana.logIn();
+    await ana.click('Edit ACL', 'Add a SASL user');
+    await ana.fill(/JAAS/, 'bob');
+    await ana.click('Add a certificate');
+    await ana.fill(/subject/, 'CN=a:b,O=Acme\\, Inc.');
+    await ana.click('Review', 'Save');
+    await ana.expectText('Certificate CN=a:b,O=Acme\\, Inc.', 'main');
+    assert.equal(await (await LoginClient.openAs(clientPort, 'bob')).get('/ana'), 0);
+    await ana.click('Log out');
+    await ana.expectText('This server requires a sasl login.', 'main');
+  },
 );

@@ -4,12 +4,13 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { assertEitherKindLeads, withSecuredMix } from '../../helpers/apache/secured-mixed.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
-import { interopTest, withEnsemble, withTempDir } from '../../helpers/interop/harness.ts';
+import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { saslLines, stageLines } from '../../helpers/servers/secured-ensemble.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { createCertificates } from '../../helpers/tls/certificates.ts';
 
 const WAIT_MS = 30_000;
@@ -22,23 +23,26 @@ interopTest('sslQuorum and SASL with either kind leading', ['zookeeper'], async 
 });
 
 /** The packets on the election and quorum ports of `sids` while `action` runs. */
-function capture(ensemble: Ensemble, sids: number[], action: () => Promise<void>): Promise<string> {
+async function capture(
+  ensemble: Ensemble,
+  sids: number[],
+  action: () => Promise<void>,
+): Promise<string> {
   const servers = sids.map((sid) => ensemble.server(sid));
   const ports = servers.flatMap(({ quorumPort, electionPort }) => [quorumPort, electionPort]);
-  return withTempDir(async (dir) => {
-    const file = path.join(dir, 'capture');
-    const filter = ports.map((port) => `port ${port}`).join(' or ');
-    const options = ['-i', 'lo', '-n', '-U', '--immediate-mode', '-B', '32768', '-Z', 'root'];
-    const tcpdump = new Program('tcpdump', [...options, '-w', file, filter]);
-    await tcpdump.waitFor(/listening on/);
-    await action();
-    // Packets are saved in order, so everything before this marker is in the file.
-    const marker = await RawSocket.connect(servers[0]?.electionPort ?? 0);
-    marker.socket.end('end-of-capture');
-    return await until('the end of the capture', WAIT_MS, () => {
-      const packets = fs.readFileSync(file, 'latin1');
-      return packets.includes('end-of-capture') && packets;
-    });
+  const dir = tempDir();
+  const file = path.join(dir, 'capture');
+  const filter = ports.map((port) => `port ${port}`).join(' or ');
+  const options = ['-i', 'lo', '-n', '-U', '--immediate-mode', '-B', '32768', '-Z', 'root'];
+  const tcpdump = new Program('tcpdump', [...options, '-w', file, filter]);
+  await tcpdump.waitFor(/listening on/);
+  await action();
+  // Packets are saved in order, so everything before this marker is in the file.
+  const marker = await RawSocket.connect(servers[0]?.electionPort ?? 0);
+  marker.socket.end('end-of-capture');
+  return await until('the end of the capture', WAIT_MS, () => {
+    const packets = fs.readFileSync(file, 'latin1');
+    return packets.includes('end-of-capture') && packets;
   });
 }
 

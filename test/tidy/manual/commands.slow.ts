@@ -3,13 +3,12 @@
  * that the manual uses.
  */
 import { spawnSync } from 'node:child_process';
-import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { SOFTWARE } from '../../helpers/interop/software.ts';
 import { blocksOf, ON_SYSTEMD, pages, SETTING_UP } from '../../helpers/repository/pages.ts';
 import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const INSIDE = path.join(import.meta.dirname, 'inside.js');
 const TIMEOUT_MS = 300_000;
@@ -48,13 +47,9 @@ const options = { skip: missing() ?? false, concurrency: 2 };
 describe("the manual's commands", options, () => {
   for (const names of [...SETTING_UP, together]) {
     it(`run as printed in ${names.join(', ')}`, { timeout: TIMEOUT_MS }, async () => {
-      const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-manual-'));
-      try {
-        const node = [process.execPath, ...SOURCE_MAPS, INSIDE, dir, ...names];
-        await new Program('unshare', [...NAMESPACES, ...node]).awaitSuccess(TIMEOUT_MS);
-      } finally {
-        fs.rmSync(dir, { recursive: true, force: true });
-      }
+      const dir = tempDir();
+      const node = [process.execPath, ...SOURCE_MAPS, INSIDE, dir, ...names];
+      await new Program('unshare', [...NAMESPACES, ...node]).awaitSuccess(TIMEOUT_MS);
     });
   }
 });

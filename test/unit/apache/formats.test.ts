@@ -63,37 +63,33 @@ test('a snappy-java stream decodes with any chunking, and invalid streams are re
 
 test('a snapshot may end with a digest, the last zxid, both or neither', async () => {
   const fixture = new ApacheFixture();
-  try {
-    const file = fixture.write(create('/a')).snapshot();
-    const original = fs.readFileSync(file);
-    const seal = (bytes: Buffer): Buffer =>
-      Buffer.concat([bytes, new JuteWriter().long(adler32(bytes)).string('/').take()]);
-    const withoutDigest = original.subarray(0, -33);
-    const zxid = new JuteWriter().long(3).take();
-    const read = async (bytes: Buffer): Promise<[hasDigest: boolean, dumpEndZxid: number]> => {
-      fs.writeFileSync(file, bytes);
-      const { digest, dumpEndZxid } = await readApacheSnapshot(file, new TreeImage());
-      return [digest !== null, dumpEndZxid];
-    };
-    assert.deepEqual(await read(original), [true, 1]);
-    assert.deepEqual(await read(withoutDigest), [false, 0]);
-    assert.deepEqual(await read(seal(Buffer.concat([withoutDigest, zxid]))), [false, 3]);
-    assert.deepEqual(await read(seal(Buffer.concat([original, zxid]))), [true, 3]);
-    for (const invalid of [
-      Buffer.concat([original, zxid]),
-      Buffer.concat([original, Buffer.alloc(99)]),
-    ]) {
-      await assert.rejects(read(invalid), ApacheSnapshotDamagedError);
-    }
-    // Every byte is covered by a checksum or by the fixed string after it.
-    for (let offset = 0; offset < original.length; offset += 7) {
-      const flipped = Buffer.from(original);
-      flipped[offset] = (flipped[offset] ?? 0) ^ 1;
-      await assert.rejects(read(flipped), ApacheSnapshotDamagedError, `byte ${offset}`);
-      if (offset === withoutDigest.length) continue;
-      await assert.rejects(read(original.subarray(0, offset)), ApacheSnapshotDamagedError);
-    }
-  } finally {
-    fixture.remove();
+  const file = fixture.write(create('/a')).snapshot();
+  const original = fs.readFileSync(file);
+  const seal = (bytes: Buffer): Buffer =>
+    Buffer.concat([bytes, new JuteWriter().long(adler32(bytes)).string('/').take()]);
+  const withoutDigest = original.subarray(0, -33);
+  const zxid = new JuteWriter().long(3).take();
+  const read = async (bytes: Buffer): Promise<[hasDigest: boolean, dumpEndZxid: number]> => {
+    fs.writeFileSync(file, bytes);
+    const { digest, dumpEndZxid } = await readApacheSnapshot(file, new TreeImage());
+    return [digest !== null, dumpEndZxid];
+  };
+  assert.deepEqual(await read(original), [true, 1]);
+  assert.deepEqual(await read(withoutDigest), [false, 0]);
+  assert.deepEqual(await read(seal(Buffer.concat([withoutDigest, zxid]))), [false, 3]);
+  assert.deepEqual(await read(seal(Buffer.concat([original, zxid]))), [true, 3]);
+  for (const invalid of [
+    Buffer.concat([original, zxid]),
+    Buffer.concat([original, Buffer.alloc(99)]),
+  ]) {
+    await assert.rejects(read(invalid), ApacheSnapshotDamagedError);
+  }
+  // Every byte is covered by a checksum or by the fixed string after it.
+  for (let offset = 0; offset < original.length; offset += 7) {
+    const flipped = Buffer.from(original);
+    flipped[offset] = (flipped[offset] ?? 0) ^ 1;
+    await assert.rejects(read(flipped), ApacheSnapshotDamagedError, `byte ${offset}`);
+    if (offset === withoutDigest.length) continue;
+    await assert.rejects(read(original.subarray(0, offset)), ApacheSnapshotDamagedError);
   }
 });

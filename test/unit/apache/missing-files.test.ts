@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { afterEach, beforeEach, describe, it } from 'node:test';
+import { beforeEach, describe, it } from 'node:test';
 import { ApacheDataDamagedError, ApacheDataMissingError } from '../../../node/apache/errors.ts';
 import {
   type RestoredTree,
@@ -57,7 +57,6 @@ describe('a missing log', () => {
   beforeEach(() => {
     fixture = new ApacheFixture();
   });
-  afterEach(() => fixture.remove());
 
   it('is detected when there are only snapshots, unless --log-is-complete is set', async () => {
     fixture.write(create('/a')).snapshot();
@@ -113,7 +112,6 @@ describe('a missing log', () => {
   });
 
   it('is assumed if a log without digests ends early, unless dataLogDir is given', async () => {
-    fixture.remove();
     fixture = new ApacheFixture(false);
     fixture.writeAt(makeZxid(1, 1), create('/a'));
     enterEpochWithoutWrites(2);
@@ -127,7 +125,6 @@ describe('a log without a snapshot', () => {
     fixture = new ApacheFixture();
     fs.rmSync(filePath('snapshot.0'));
   });
-  afterEach(() => fixture.remove());
 
   it('is replayed if it starts with the first transaction', async () => {
     fixture.write(create('/a'), create('/a/b'), { type: OpCode.delete, path: '/a/b' });
@@ -148,7 +145,6 @@ describe('a log without a snapshot', () => {
   it('is validated by its digests if it starts in a later epoch', async () => {
     fixture.writeAt(makeZxid(3, 1), create('/a'));
     assert.equal((await restore()).tree.lastZxid, makeZxid(3, 1));
-    fixture.remove();
     fixture = new ApacheFixture(false);
     fs.rmSync(filePath('snapshot.0'));
     fixture.writeAt(makeZxid(3, 1), create('/a'));
@@ -157,7 +153,6 @@ describe('a log without a snapshot', () => {
   });
 
   it('must apply cleanly, even without digests', async () => {
-    fixture.remove();
     fixture = new ApacheFixture(false);
     fixture.writeAt(makeZxid(1, 1), create('/a'));
     fs.rmSync(fixture.snapshot());

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
-import { afterEach, beforeEach, describe, it } from 'node:test';
+import { beforeEach, describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { ApacheDataDamagedError, NotApacheDataError } from '../../../node/apache/errors.ts';
 import { type RestoredTree, restoreApacheTree } from '../../../node/apache/restore.ts';
@@ -38,7 +38,6 @@ describe('restoring a ZooKeeper data directory', () => {
   beforeEach(() => {
     fixture = new ApacheFixture();
   });
-  afterEach(() => fixture.remove());
 
   it('loads the newest snapshot and replays the log after it', async () => {
     fixture.write(OPEN_SESSION, create('/a'), create('/a/e', 'mine', true));
@@ -172,12 +171,8 @@ describe('restoring a ZooKeeper data directory', () => {
   it('refuses a digest mismatch unless digests are ignored', async () => {
     fixture.write(create('/a'));
     const other = new ApacheFixture();
-    try {
-      other.write(create('/b', 'not what the others have'));
-      fs.copyFileSync(other.snapshot(), path.join(fixture.files, 'snapshot.1'));
-    } finally {
-      other.remove();
-    }
+    other.write(create('/b', 'not what the others have'));
+    fs.copyFileSync(other.snapshot(), path.join(fixture.files, 'snapshot.1'));
     fixture.write(create('/c'));
     await assert.rejects(
       restore(),
@@ -265,21 +260,17 @@ describe('restoring a ZooKeeper data directory', () => {
 describe('a directory without ZooKeeper data', () => {
   it('is refused with a message that explains what is expected', async () => {
     fixture = new ApacheFixture();
-    try {
-      for (const name of fs.readdirSync(fixture.files)) fs.rmSync(path.join(fixture.files, name));
-      const assertRejected = (directory: string, message: RegExp): Promise<void> =>
-        assert.rejects(restore(true, directory), (error) => {
-          return error instanceof NotApacheDataError && message.test(error.message);
-        });
-      await assertRejected(fixture.dataDir, /no ZooKeeper snapshot or log.*zoo\.cfg/);
-      fs.rmdirSync(fixture.files);
-      await assertRejected(fixture.dataDir, /has no version-2/);
-      await assertRejected(path.join(fixture.dataDir, 'none'), /none does not exist/);
-      fs.mkdirSync(fixture.files);
-      fs.writeFileSync(path.join(fixture.files, 'log.1'), 'text that somebody put here');
-      await assertRejected(fixture.dataDir, /does not have a ZooKeeper log header/);
-    } finally {
-      fixture.remove();
-    }
+    for (const name of fs.readdirSync(fixture.files)) fs.rmSync(path.join(fixture.files, name));
+    const assertRejected = (directory: string, message: RegExp): Promise<void> =>
+      assert.rejects(restore(true, directory), (error) => {
+        return error instanceof NotApacheDataError && message.test(error.message);
+      });
+    await assertRejected(fixture.dataDir, /no ZooKeeper snapshot or log.*zoo\.cfg/);
+    fs.rmdirSync(fixture.files);
+    await assertRejected(fixture.dataDir, /has no version-2/);
+    await assertRejected(path.join(fixture.dataDir, 'none'), /none does not exist/);
+    fs.mkdirSync(fixture.files);
+    fs.writeFileSync(path.join(fixture.files, 'log.1'), 'text that somebody put here');
+    await assertRejected(fixture.dataDir, /does not have a ZooKeeper log header/);
   });
 });

@@ -1,16 +1,15 @@
 /** The verification of a backup beyond its checksums. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { it } from 'node:test';
 import { verifyBackup } from '../../../node/apache/backup-file.ts';
 import { ApacheSnapshot } from '../../../node/apache/write-snapshot.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
-it("rejects a backup whose znodes differ from the server's digest", async (t) => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-verify-'));
-  t.after(() => fs.rmSync(dir, { recursive: true }));
+it("rejects a backup whose znodes differ from the server's digest", async () => {
+  const dir = tempDir();
   const file = path.join(dir, 'tree.backup');
   const tree = new DataTree();
   tree.startAt(7);

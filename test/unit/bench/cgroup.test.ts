@@ -1,14 +1,14 @@
 /** The files that limit a benchmark's server, on directory trees like those of cgroup v1 and v2. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { it } from 'node:test';
 import { Cgroup } from '../../bench/cgroup.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 /** Limits process 7 to a quarter of a core and 5,000 bytes. Returns the files that changed. */
 function limit(files: Readonly<Record<string, string>>): string[] {
-  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-cgroup-'));
+  const root = tempDir();
   let group: Cgroup | undefined;
   try {
     for (const [name, text] of Object.entries(files)) {

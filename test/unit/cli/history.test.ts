@@ -2,19 +2,19 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, test } from 'node:test';
+import { beforeEach, test } from 'node:test';
 import {
   HISTORY_LINES_MAX,
   historyFile,
   loadHistory,
   saveHistory,
 } from '../../../node/cli/shell/history-file.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 let dir: string;
 beforeEach(() => {
-  dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
+  dir = tempDir();
 });
-afterEach(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 test("the history file is in the user's state directory", () => {
   assert.equal(historyFile({ XDG_STATE_HOME: dir }), path.join(dir, 'picket', 'cli-history'));

@@ -1,9 +1,8 @@
 /** The decisions of `picket recover`, its edits of zoo.cfg, and its stored formats. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { readPlan } from '../../../node/cli/recover/apply-plan.ts';
 import { planEdits, validateEdits, writeEdit } from '../../../node/cli/recover/config-edit.ts';
 import { confirm } from '../../../node/cli/recover/confirmation.ts';
@@ -15,6 +14,7 @@ import { makeZxid } from '../../../node/core/zxid.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
 import { readOrigin } from '../../../node/replica/ensemble-file.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const [OLD_ID, NEW_ID] = ['a'.repeat(16), 'b'.repeat(16)];
 const FIXTURE = path.join(REPO_DIR, 'test/fixtures/recovery');
@@ -157,9 +157,8 @@ test('the plan and the origin of version 0.3.0 are readable', () => {
 });
 
 /** Returns the directory, after leaving only server 1 in its zoo.cfg. */
-function shrink(t: TestContext, write: (dir: string) => void): string {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-recover-'));
-  t.after(() => fs.rmSync(dir, { recursive: true }));
+function shrink(write: (dir: string) => void): string {
+  const dir = tempDir();
   fs.writeFileSync(path.join(dir, 'myid'), '1\n');
   write(dir);
   const load = () => loadConfigFile(path.join(dir, 'zoo.cfg')).config;
@@ -172,13 +171,13 @@ function shrink(t: TestContext, write: (dir: string) => void): string {
   return dir;
 }
 
-test('zoo.cfg keeps its other lines, line ends and mode, also from UTF-16', (t) => {
+test('zoo.cfg keeps its other lines, line ends and mode, also from UTF-16', () => {
   const lines = [
     ...['# Rack 1', 'clientPort=2181', 'peerType=observer', 'server.1=0.0.0.0:2888:3888:observer'],
     ...['server.2 board2:\\', '  2888:3888', 'server.3=board3:2888:3888', 'group.1=2:3'],
     ...['picket.domain.1=rack=a', 'picket.domain.2=rack=b'],
   ];
-  const dir = shrink(t, (dir) => {
+  const dir = shrink((dir) => {
     const text = `\ufeff${[`dataDir=${dir}`, ...lines].join('\r\n')}`;
     fs.writeFileSync(path.join(dir, 'zoo.cfg'), text, { encoding: 'utf16le', mode: 0o640 });
   });
@@ -194,8 +193,8 @@ test('zoo.cfg keeps its other lines, line ends and mode, also from UTF-16', (t) 
   assert.equal(fs.statSync(file).mode & 0o777, 0o640);
 });
 
-test('server lines are edited in the dynamicConfigFile', (t) => {
-  shrink(t, (dir) => {
+test('server lines are edited in the dynamicConfigFile', () => {
+  shrink((dir) => {
     const dynamic = path.join(dir, 'zoo.cfg.dynamic');
     fs.writeFileSync(dynamic, membersOf([1, 2, 3]).text);
     const text = `dataDir=${dir}\nclientPort=2181\ndynamicConfigFile=${dynamic}\n`;

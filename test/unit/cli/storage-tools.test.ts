@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { afterEach, beforeEach, test } from 'node:test';
+import { beforeEach, test } from 'node:test';
 import { verifyData } from '../../../node/cli/log/verify.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { recordOf } from '../../../node/core/tree/table/znode.ts';
@@ -28,7 +28,6 @@ beforeEach(() => {
   fixture.write({ type: OpCode.createSession, timeoutMs: 4000 }, create('/a'), create('/b'));
   dataDir = path.join(fixture.dataDir, 'picket');
 });
-afterEach(() => fixture.remove());
 
 function write(sid = 1): Promise<void> {
   return writePicketData({ dataDir, dataLogDir: dataDir }, sid, fixture.tree, EPOCHS);

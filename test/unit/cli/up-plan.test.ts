@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { loadOrCreateLogin } from '../../../node/cli/up/login.ts';
 import { describeExit } from '../../../node/cli/up/messages.ts';
 import { generateZooCfg, makePlan } from '../../../node/cli/up/plan.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const ARGUMENTS = { peers: 3, dir: '.picket', basePort: 2181 };
 
@@ -35,9 +35,8 @@ test('invalid options are rejected by name', () => {
   }
 });
 
-test('the server reads the generated configuration without warnings, in any directory', (context) => {
-  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
-  context.after(() => fs.rmSync(root, { recursive: true, force: true }));
+test('the server reads the generated configuration without warnings, in any directory', () => {
+  const root = tempDir();
   const dir = path.join(root, 'a \u00e9\u6f22#=b\\users\\new');
   for (const peers of [1, 3, 5]) {
     const plan = makePlan({ ...ARGUMENTS, dir, peers });

@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { ConfigError } from '../../../node/config/config-error.ts';
 import { type LoadedConfig, loadConfig, loadConfigFile } from '../../../node/config/load-config.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const STANDALONE = 'tickTime=2000\ndataDir=/var/lib/picket\nclientPort=2181\n';
 const COURSE = `${STANDALONE}server.1=siserver1.local:2888:3888
@@ -402,18 +402,14 @@ describe("Picket's own keys", () => {
 
 describe('files', () => {
   it('are read from disk, with or without a byte-order mark, with myid in dataDir', () => {
-    const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
-    try {
-      fs.writeFileSync(path.join(dir, 'myid'), '1\n');
-      const file = path.join(dir, 'zoo.cfg');
-      fs.writeFileSync(file, `\ufefftickTime=2000\ndataDir=${dir}\nclientPort=2181\n`);
-      const { config } = loadConfigFile(file);
-      assert.equal(config.tickTimeMs, 2000);
-      assert.equal(config.file, file);
-      assert.throws(() => loadConfigFile(path.join(dir, 'none.cfg')), /none\.cfg: cannot be read/);
-    } finally {
-      fs.rmSync(dir, { recursive: true });
-    }
+    const dir = tempDir();
+    fs.writeFileSync(path.join(dir, 'myid'), '1\n');
+    const file = path.join(dir, 'zoo.cfg');
+    fs.writeFileSync(file, `\ufefftickTime=2000\ndataDir=${dir}\nclientPort=2181\n`);
+    const { config } = loadConfigFile(file);
+    assert.equal(config.tickTimeMs, 2000);
+    assert.equal(config.file, file);
+    assert.throws(() => loadConfigFile(path.join(dir, 'none.cfg')), /none\.cfg: cannot be read/);
   });
 
   it('include the annotated sample, which causes no warnings', () => {

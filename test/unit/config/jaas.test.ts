@@ -1,11 +1,11 @@
 /** The JAAS parser: Java's syntax, and errors that name the line without revealing a password. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { JAAS_BYTES_MAX, JaasError, JaasFile, readJaasFile } from '../../../node/config/jaas.ts';
 import { Prng } from '../../../node/core/prng.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const MODULE = 'org.apache.zookeeper.server.auth.DigestLoginModule required';
 
@@ -47,9 +47,8 @@ test('common mistakes are explained with their line', () => {
   }
 });
 
-test('a file may be UTF-16 with CRLF, and has a size limit', (t) => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-jaas-'));
-  t.after(() => fs.rmSync(dir, { recursive: true }));
+test('a file may be UTF-16 with CRLF, and has a size limit', () => {
+  const dir = tempDir();
   const file = path.join(dir, 'jaas.conf');
   assert.throws(() => readJaasFile(file), { name: 'JaasError', code: 'ENOENT' });
   fs.writeFileSync(file, `\ufeffServer {\r\n${MODULE}\r\nuser_a="é";\r\n};\r\n`, 'utf16le');

@@ -9,15 +9,15 @@ import { loadConfig } from '../../../node/config/load-config.ts';
 import { checkLimits, limitsFor } from '../../../node/core/limits.ts';
 import { defaultTreeBytes } from '../../../node/core/memory-budget.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const MIB = 1024 * 1024;
 const FRAME_BYTES = 0xfffff;
 /** Measured memory use during a restart, excluding the tree. */
 const RECOVERY_BYTES = 70 * MIB;
 
-function memoryMib(t: TestContext, files: Record<string, unknown>, arch = 'arm64'): number {
-  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-memory-'));
-  t.after(() => fs.rmSync(root, { recursive: true }));
+function memoryMib(files: Record<string, unknown>, arch = 'arm64'): number {
+  const root = tempDir();
   for (const [name, text] of Object.entries(files)) {
     fs.mkdirSync(path.dirname(path.join(root, name)), { recursive: true });
     fs.writeFileSync(path.join(root, name), `${text}\n`);
@@ -31,25 +31,25 @@ function loadWith(t: TestContext, mib: number, lines = '') {
   return loadConfig(`dataDir=/data\nclientPort=1\n${lines}`, { file: 'zoo.cfg' });
 }
 
-test('a 32-bit process cannot use all of an 8 GB board', (t) => {
-  assert.equal(memoryMib(t, {}), 8192);
-  assert.equal(memoryMib(t, {}, 'arm'), 2048);
+test('a 32-bit process cannot use all of an 8 GB board', () => {
+  assert.equal(memoryMib({}), 8192);
+  assert.equal(memoryMib({}, 'arm'), 2048);
 });
 
-test('the limit of a parent cgroup applies, in v1 and v2', (t) => {
+test('the limit of a parent cgroup applies, in v1 and v2', () => {
   const v2 = {
     'proc/self/cgroup': '0::/small.slice/picket.service',
     'sys/fs/cgroup/small.slice/memory.max': 256 * MIB,
     'sys/fs/cgroup/small.slice/picket.service/memory.max': 'max',
   };
-  assert.equal(memoryMib(t, v2), 256);
+  assert.equal(memoryMib(v2), 256);
   const v1 = {
     'proc/self/cgroup': '5:cpu:/other\n4:memory:/pod/one\n0::/',
     'sys/fs/cgroup/memory/other/memory.limit_in_bytes': MIB,
     'sys/fs/cgroup/memory/pod/memory.limit_in_bytes': 128 * MIB,
     'sys/fs/cgroup/memory/pod/one/memory.limit_in_bytes': '9223372036854771712',
   };
-  assert.equal(memoryMib(t, v1), 128);
+  assert.equal(memoryMib(v1), 128);
 });
 
 test("two full trees fit in memory, as needed to receive the leader's snapshot", (t) => {

@@ -1,19 +1,18 @@
 /** zoo.cfg, myid, password and key files in the encodings that editors produce. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { readClusterKey } from '../../../node/config/cluster-key.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import { CLUSTER_KEY, MQTT_PASSWORD, readSecret } from '../../../node/config/secret-file.ts';
 import { readTextFile } from '../../../node/config/text-file.ts';
 import { decodeGasp, encodeGasp } from '../../../node/net/peer/gasp-port.ts';
 import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const KEY = 'der Schlüssel aller Boards';
-const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-written-'));
-after(() => fs.rmSync(directory, { recursive: true }));
+const directory = tempDir();
 
 function write(name: string, content: string | Buffer = ''): string {
   const file = path.join(directory, name);

@@ -1,15 +1,15 @@
 /** Power is restored on time, regardless of clock changes, and retried until the relay responds. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, describe, it } from 'node:test';
+import { beforeEach, describe, it } from 'node:test';
 import { Confirmations } from '../../../firmware-host/host/power/confirmations.ts';
 import { RestoreScheduler } from '../../../firmware-host/host/power/restore-scheduler.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { runIterations } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -19,12 +19,10 @@ describe('off timers', () => {
   let isRelayReachable = true;
 
   beforeEach(() => {
-    directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-off-times-'));
+    directory = tempDir();
     restored = [];
     isRelayReachable = true;
   });
-
-  afterEach(() => fs.rmSync(directory, { recursive: true, force: true }));
 
   function createScheduler(clock: VirtualClock): RestoreScheduler {
     const restore = async (sid: number): Promise<void> => {

@@ -1,7 +1,6 @@
 /** When the host agent restarts its server, with real processes that exit in various ways. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { ServerLauncher } from '../../../firmware-host/host/server-launcher.ts';
@@ -10,6 +9,7 @@ import { lockDirectory } from '../../../node/log/lock/lock-file.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 describe('the server launcher', () => {
   let directory: string;
@@ -18,15 +18,12 @@ describe('the server launcher', () => {
   let launcher: ServerLauncher;
 
   beforeEach(() => {
-    directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-starter-'));
+    directory = tempDir();
     timers = new ManualTimers();
     log = new RecordingLog();
   });
 
-  afterEach(() => {
-    launcher.stop();
-    fs.rmSync(directory, { recursive: true });
-  });
+  afterEach(() => launcher.stop());
 
   /** Starts a fake server that appends a letter to a file and then executes `program`. */
   function start(program: string): void {

@@ -1,7 +1,6 @@
 /** Shutting a board down, with harmless programs instead of `systemctl poweroff`. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import type { HostContext, LocalServer } from '../../../firmware-host/host/component.ts';
@@ -13,6 +12,7 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { RawServer } from '../../helpers/net/raw-sockets.ts';
 import { eventually, Program } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 /**
  * Returns the result, its text and the number of server stops. Without `poweroff`, there is no
@@ -59,9 +59,8 @@ describe('shutting the board down', () => {
   });
 
   const skip = process.platform !== 'linux' && 'needs /proc';
-  it('kills what a failed program leaves running', { skip }, async (t) => {
-    const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-shut-down-'));
-    t.after(() => fs.rmSync(directory, { recursive: true }));
+  it('kills what a failed program leaves running', { skip }, async () => {
+    const directory = tempDir();
     const script = path.join(directory, 'off');
     fs.writeFileSync(script, 'exec 4<"$0"; flock 4; setsid sleep 60 >&- 2>&- & exit 1');
     assert.equal((await shutDownWith(`sh ${script}`))[0], 'failed');
@@ -74,7 +73,7 @@ describe('shutting the board down', () => {
   });
 
   it('restarts the server if the program fails', async () => {
-    const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-shut-down-'));
+    const directory = tempDir();
     const pidFile = path.join(directory, 'runs');
     const lines = [`dataDir=${directory}`, 'picket.trial=true', 'picket.host.poweroff=false'];
     const { config } = loadConfig(lines.join('\n'), { file: 'zoo.cfg' });
@@ -103,7 +102,6 @@ describe('shutting the board down', () => {
       await eventually('the server to restart', () => pids().length === 2);
     } finally {
       await host.stop();
-      fs.rmSync(directory, { recursive: true });
     }
   });
 

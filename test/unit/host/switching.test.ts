@@ -3,10 +3,7 @@
  * with a fake board, relay and ensemble.
  */
 import assert from 'node:assert/strict';
-import fs from 'node:fs';
-import os from 'node:os';
-import path from 'node:path';
-import { afterEach, beforeEach, describe, it } from 'node:test';
+import { beforeEach, describe, it } from 'node:test';
 import type { HostContext, LocalServer } from '../../../firmware-host/host/component.ts';
 import { Confirmations } from '../../../firmware-host/host/power/confirmations.ts';
 import { PowerDispatcher } from '../../../firmware-host/host/power/dispatcher.ts';
@@ -27,6 +24,7 @@ import { loadConfig } from '../../../node/config/load-config.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { runIterations } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 /** The time from power-on until the server responds. */
 const BOOT_MS = 1000;
@@ -105,10 +103,8 @@ describe('switching a board', () => {
   let directory = '';
 
   beforeEach(() => {
-    directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-switching-'));
+    directory = tempDir();
   });
-
-  afterEach(() => fs.rmSync(directory, { recursive: true }));
 
   function createDispatcher(board: SwitchedBoard): PowerDispatcher {
     const { clock, relay } = board;

@@ -1,7 +1,6 @@
 /** Power lines while the members and zoo.cfg change. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { RelayBank } from '../../../firmware-host/host/power/relay-bank.ts';
@@ -17,6 +16,7 @@ import { NO_SOCAT, SerialCable } from '../../helpers/boards/serial-cable.ts';
 import { ManualClock } from '../../helpers/sim/manual-clock.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const POWER = 'picket.power.3=tasmota,url=http://plug3';
 
@@ -107,9 +107,8 @@ describe('a power line', () => {
   });
 });
 
-it('zoo.cfg is read again once it has stopped changing, unless it is invalid', (t) => {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-wiring-'));
-  t.after(() => fs.rmSync(directory, { recursive: true }));
+it('zoo.cfg is read again once it has stopped changing, unless it is invalid', () => {
+  const directory = tempDir();
   const file = path.join(directory, 'zoo.cfg');
   fs.writeFileSync(path.join(directory, 'myid'), '1');
   fs.writeFileSync(file, `dataDir=${directory}\nclientPort=1\nreconfigEnabled=true\n`);

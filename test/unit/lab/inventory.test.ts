@@ -1,14 +1,13 @@
 /** Tests how the lab reads the variables of an Ansible inventory. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { loadBoardList } from '../../../node/lab/boards/real/listed-boards.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
-test('picket_isos_port counts as a setting, as it does for the playbooks', (t) => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-inventory-'));
-  t.after(() => fs.rmSync(dir, { recursive: true }));
+test('picket_isos_port counts as a setting, as it does for the playbooks', () => {
+  const dir = tempDir();
   const hostvars = {
     a: { picket_id: 1, picket_isos_port: 2058, picket_settings: { tickTime: 500 } },
     b: { picket_id: 2, picket_settings: { 'picket.isos.port': '2059' } },

@@ -1,7 +1,6 @@
 /** Tests scenario files: sentence parsing, error reporting and seeded plans. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -22,6 +21,7 @@ import { resolveTarget } from '../../../node/lab/scenario/targets.ts';
 import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
 import { blocksOf, codesIn, pages, rowsOf } from '../../helpers/repository/pages.ts';
 import { ROOT, readFile } from '../../helpers/repository/source-files.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const BUNDLED = path.join(ROOT, 'deploy/lab');
 
@@ -240,9 +240,8 @@ test('an unexpanded template is reported', () => {
   assert.match(errors, /^f:1: \{\{ n }} is an unexpanded template/);
 });
 
-test('a scenario parses identically in every editor encoding', (t) => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-scenario-'));
-  t.after(() => fs.rmSync(dir, { recursive: true }));
+test('a scenario parses identically in every editor encoding', () => {
+  const dir = tempDir();
   const forms = encodeInAllForms('title: Küche\nboards: 5\nsteps:\n  - heat board 4 to 90 °C\n');
   // Indentation is significant in YAML.
   forms.delete('blanks');

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it, mock } from 'node:test';
 import { DataDirLockedError } from '../../../node/log/errors.ts';
 import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/log/layout.ts';
 import { type LockOptions, lockDirectory, lockOwner } from '../../../node/log/lock/lock-file.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const MODULE = new URL('../../../node/log/lock/lock-file.js', import.meta.url).href;
 const NAMESPACE = ['unshare', '-pf', '--mount-proc', '--kill-child'];
@@ -25,13 +25,12 @@ let directory: string;
 let programs: Program[];
 
 beforeEach(() => {
-  directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-lock-'));
+  directory = tempDir();
   programs = [];
 });
 afterEach(async () => {
   mock.restoreAll();
   for (const program of programs) await program.stop('SIGKILL');
-  fs.rmSync(directory, { recursive: true, force: true });
 });
 
 interface Environment {

@@ -8,7 +8,7 @@ import { SimCrash, SimDisk } from '../../helpers/storage/sim-disk.ts';
 diskContract('simulated disk', () => {
   const disk = new SimDisk();
   disk.makeDirectorySync('/d');
-  return { disk, root: '/d', run: () => disk.run(), dispose: () => {} };
+  return { disk, root: '/d', run: () => disk.run() };
 });
 
 /** Creates a disk with a durable file of four sectors of 1s, overwritten with unflushed 2s. */

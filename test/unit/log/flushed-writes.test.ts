@@ -1,15 +1,14 @@
 /** Durable writes on systems without O_DSYNC, such as Windows. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { Done } from '../../../node/log/disk.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 test('without O_DSYNC a durable write succeeds only if its flush does', async (t) => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-flush-'));
-  t.after(() => fs.rmSync(dir, { recursive: true }));
+  const dir = tempDir();
   const name = path.join(dir, 'segment');
   fs.writeFileSync(name, '');
   const file = new OsDisk(false).openSync(name, 'durable');

@@ -3,14 +3,12 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import fs from 'node:fs';
-import os from 'node:os';
-import path from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { openDataDirs } from '../../../node/log/data-dir.ts';
 import { recoverJournal } from '../../../node/log/journal/recovery.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const APPENDER = fileURLToPath(new URL('../../helpers/storage/log-appender.js', import.meta.url));
 
@@ -49,24 +47,17 @@ function recover(directory: string): number[] {
 }
 
 test('kill -9 loses nothing acknowledged, across several restarts', async () => {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
-  try {
-    let acknowledged = 0;
-    for (const count of [1, 150, 60, 200]) {
-      const printedZxids = await appendAndKill(directory, count);
-      assert.ok(printedZxids.length >= count);
-      acknowledged = printedZxids.at(-1) ?? acknowledged;
-      const recoveredZxids = recover(directory);
-      assert.deepEqual(
-        recoveredZxids,
-        Array.from({ length: recoveredZxids.length }, (_, i) => i + 1),
-      );
-      assert.ok(
-        recoveredZxids.length >= acknowledged,
-        `${recoveredZxids.length} of ${acknowledged}`,
-      );
-    }
-  } finally {
-    fs.rmSync(directory, { recursive: true, force: true });
+  const directory = tempDir();
+  let acknowledged = 0;
+  for (const count of [1, 150, 60, 200]) {
+    const printedZxids = await appendAndKill(directory, count);
+    assert.ok(printedZxids.length >= count);
+    acknowledged = printedZxids.at(-1) ?? acknowledged;
+    const recoveredZxids = recover(directory);
+    assert.deepEqual(
+      recoveredZxids,
+      Array.from({ length: recoveredZxids.length }, (_, i) => i + 1),
+    );
+    assert.ok(recoveredZxids.length >= acknowledged, `${recoveredZxids.length} of ${acknowledged}`);
   }
 });

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { isIP } from 'node:net';
-import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { stringify } from 'yaml';
 import { codesIn, rowsOf } from '../../helpers/repository/pages.ts';
 import { ROOT, readFile } from '../../helpers/repository/source-files.ts';
 import { run } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { ALERT_NAMES, DASHBOARD_QUERIES, RULES } from '../../integration/http/monitoring/rules.ts';
 
 const DIR = path.join(ROOT, 'deploy/monitoring');
@@ -143,9 +143,8 @@ describe('the alert rules', () => {
   });
 
   const skip = spawnSync('sh', ['-c', 'command -v promtool']).status !== 0 && 'needs promtool';
-  it('fire exactly in those cases, according to promtool', { skip }, async (t) => {
-    const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-rules-'));
-    t.after(() => fs.rmSync(dir, { recursive: true }));
+  it('fire exactly in those cases, according to promtool', { skip }, async () => {
+    const dir = tempDir();
     fs.writeFileSync(`${dir}/minutes.yml`, promtoolFile('m', BY_MINUTE));
     fs.writeFileSync(`${dir}/hours.yml`, promtoolFile('h', BY_HOUR));
     await run('promtool', ['check', 'config', path.join(DIR, 'prometheus.yml')]);

@@ -1,9 +1,8 @@
 /** When the fault history is written, what it contains, and what a start concludes from it. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { decodeHistory, encodeHistory } from '../../../node/admin/events/event-format.ts';
 import { EventLog } from '../../../node/admin/events/event-log.ts';
 import { BlockingDisk } from '../../../node/log/blocking-disk.ts';
@@ -14,13 +13,13 @@ import { inferStop, type PreviousRun } from '../../../node/server/previous-run.t
 import { board, ensemble } from '../../helpers/boards/board-views.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const FIXTURE = fs.readFileSync(`${REPO_DIR}/test/fixtures/fault-history/fault-history`, 'utf8');
 
 /** One board, on which a server can be started several times. */
-function newBoard(t: TestContext) {
-  const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-history-'));
-  t.after(() => fs.rmSync(dataDir, { recursive: true }));
+function newBoard() {
+  const dataDir = tempDir();
   const file = path.join(dataDir, 'fault-history');
   const state = { mayWrite: true, isHalted: false, ram: null as string | null };
   const carryOver = {
@@ -51,8 +50,8 @@ function newBoard(t: TestContext) {
   return { file, state, start, read };
 }
 
-test('the file is written at most once a minute, also across a restart, and only for news', async (t) => {
-  const { file, start, read } = newBoard(t);
+test('the file is written at most once a minute, also across a restart, and only for news', async () => {
+  const { file, start, read } = newBoard();
   const first = start();
   await first.runFor(5000);
   first.degrade('hot');
@@ -72,8 +71,8 @@ test('the file is written at most once a minute, also across a restart, and only
   assert.equal(read().match(/This server started/g)?.length, 2);
 });
 
-test('nothing is written while the server forbids it or after a halt; RAM keeps the events', async (t) => {
-  const { state, start, read } = newBoard(t);
+test('nothing is written while the server forbids it or after a halt; RAM keeps the events', async () => {
+  const { state, start, read } = newBoard();
   state.mayWrite = false;
   const first = start();
   await first.runFor(600_000);
@@ -94,8 +93,8 @@ test('nothing is written while the server forbids it or after a halt; RAM keeps 
   assert.deepEqual([read().includes('SIGPWR'), state.ram], [true, null]);
 });
 
-test('the file is bounded, and has no warnings or paths', async (t) => {
-  const { start, read } = newBoard(t);
+test('the file is bounded, and has no warnings or paths', async () => {
+  const { start, read } = newBoard();
   const { log, runFor, degrade } = start();
   for (let i = 0; i < 200; i += 1) degrade(`EIO: write '/srv/journal/${i}.seg' ${'x'.repeat(999)}`);
   log.warn('closed the connection of 192.0.2.7');
@@ -105,8 +104,8 @@ test('the file is bounded, and has no warnings or paths', async (t) => {
   assert.doesNotMatch(read(), /srv|192/);
 });
 
-test('a damaged or unwritable file only causes a warning', async (t) => {
-  const { file, start } = newBoard(t);
+test('a damaged or unwritable file only causes a warning', async () => {
+  const { file, start } = newBoard();
   fs.writeFileSync(file, `${FIXTURE.replace('"elected"', '\0\0')}null\n{"timeMs":1e99}`);
   const texts = start().texts();
   assert.match(texts.join(), /is damaged/);

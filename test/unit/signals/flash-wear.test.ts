@@ -1,9 +1,8 @@
 /** Flash wear estimates, from fake kernel files. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, describe, it } from 'node:test';
+import { beforeEach, describe, it } from 'node:test';
 import { type FlashDevice, readFlashDevice } from '../../../firmware-host/signals/flash-device.ts';
 import { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import {
@@ -14,6 +13,7 @@ import {
 import { OsDisk, writtenBytes } from '../../../node/log/os-disk.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const CARD: FlashDevice = {
   name: 'mmcblk0',
@@ -34,7 +34,7 @@ describe('disk statistics', () => {
     fs.writeFileSync(path.join(root, name), text);
   };
   beforeEach(() => {
-    root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
+    root = tempDir();
     const disk = 'sys/devices/mmc0/block/mmcblk0';
     put(`${disk}/stat`, '  48 18 2543 16 1287 191 4000 331 0 154 492 54 56 313 34 397 110\n');
     put(`${disk}/size`, '62333952\n');
@@ -45,7 +45,6 @@ describe('disk statistics', () => {
     fs.symlinkSync('../../devices/mmc0/block/mmcblk0/mmcblk0p2', `${root}/sys/dev/block/179:2`);
     fs.symlinkSync('../../devices/mmc0/block/mmcblk0', `${root}/sys/dev/block/179:0`);
   });
-  afterEach(() => fs.rmSync(root, { recursive: true }));
 
   it('cover the whole device and the file system on its partition', () => {
     const expected = {

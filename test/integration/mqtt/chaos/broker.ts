@@ -7,6 +7,7 @@ import type { Prng } from '../../../../node/core/prng.ts';
 import { MOSQUITTO_PROGRAM } from '../../../helpers/mqtt/mqtt.ts';
 import { claimPorts } from '../../../helpers/net/ports.ts';
 import { Program } from '../../../helpers/system/processes.ts';
+import { tempDir } from '../../../helpers/system/temp-dir.ts';
 
 /** The longer outages outlast the replay buffer. */
 const OUTAGE_MS_MAX = 5000;
@@ -22,7 +23,7 @@ export const RESTARTS = [
 export class RestartingBroker {
   readonly url: string;
   readonly counts = { restarts: 0, withoutStore: 0 };
-  private readonly dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-mosquitto-'));
+  private readonly dir = tempDir();
   private readonly config = path.join(this.dir, 'mosquitto.conf');
   private program: Program | undefined;
 
@@ -68,7 +69,6 @@ export class RestartingBroker {
 
   async stop(): Promise<void> {
     await this.program?.stop();
-    fs.rmSync(this.dir, { recursive: true, force: true });
   }
 
   private async launch(): Promise<void> {

@@ -5,7 +5,6 @@
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { MixedEnsemble, type MixedPlan } from '../../../helpers/apache/mixed.ts';
@@ -29,6 +28,7 @@ import { readFile } from '../../../helpers/repository/source-files.ts';
 import { awaitLeader } from '../../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../../helpers/servers/picket.ts';
 import { Program, until } from '../../../helpers/system/processes.ts';
+import { tempDir } from '../../../helpers/system/temp-dir.ts';
 import { HomeAssistant, WAIT_MS } from './home-assistant.ts';
 
 const SIDS = [1, 2, 3];
@@ -47,8 +47,8 @@ const missing =
   mountedBoardsSkipReason() ?? softwareMissing(['homeAssistant', 'mosquitto', 'zookeeper']);
 if (missing !== undefined) throw new Error(missing);
 
-const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-home-assistant-'));
-const runDir = fs.mkdtempSync(path.join(dir, 'run-'));
+const dir = tempDir();
+const runDir = tempDir();
 const aclFile = path.join(dir, 'acl');
 /** Only the servers' port has an ACL. */
 const [serverPort = 0, openPort = 0] = await claimPorts(2);
@@ -186,7 +186,6 @@ describe('Home Assistant', () => {
     await Promise.allSettled([home?.stop(), ensemble?.stop()]);
     await broker?.stop();
     for (const board of boards) board.remove();
-    fs.rmSync(dir, { recursive: true, force: true });
   });
 
   step('gets the devices once the ACL allows them, and the bridge works meanwhile', async () => {
