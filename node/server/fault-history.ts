@@ -6,7 +6,6 @@
  * in the systemd unit's runtime directory (in RAM) for the next start. An error in reading or
  * writing the history must never stop the server.
  */
-
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';

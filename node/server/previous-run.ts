@@ -4,7 +4,6 @@
  * file only in a clean shutdown, and the kernel's boot id in that file distinguishes a reboot from
  * a crash.
  */
-
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';

@@ -216,9 +216,9 @@ describe('picket lab', () => {
     const refusals = {
       'run --all --boards real --inventory none.json': /--all is not allowed on real boards/,
       'run split-brain --inventory none.json': /add --boards real/,
-      'run generals upgrade --other .': /^--other .* has no dist/,
+      'run generals upgrade --other .': /^picket lab: --other .* has no dist/,
       'run splitbrain': /did you mean "split-brain"/,
-      'run split-brain mine.yaml': /^mine.yaml:2: there is no board 7/,
+      'run split-brain mine.yaml': /^picket lab: mine.yaml:2: there is no board 7/,
       'run split-brain --reports mine.yaml/x': /another directory with --reports/,
     };
     for (const [args, message] of Object.entries(refusals)) {

@@ -25,7 +25,8 @@ const CLIENT_SOURCE =
   /^node\/(?:(?:library|client|jute|formats|core)\/|tls\/(?:explain|names|der))/;
 const SERVER_SOURCE = /zab|data-tree|prepare|\btable/;
 /** A client parses the config znode with the same functions as a server. */
-const CONFIG_PARSER = /zab\/(?:membership\/(?:server-line|configuration)|voter-list)\.ts$/;
+const CONFIG_PARSER =
+  /zab\/(?:membership\/(?:server-line|client-address|configuration)|voter-list)\.ts$/;
 
 describe('the library in an empty project', { timeout: 600_000 }, () => {
   const project = tempDir();
