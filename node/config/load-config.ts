@@ -29,6 +29,7 @@ import {
 import { readPower, readSupervisorPort } from './keys/power-keys.ts';
 import { checkJaasFile, readSasl } from './keys/sasl-keys.ts';
 import { readSecurePort } from './keys/secure-port-keys.ts';
+import { checkSelfCare, readRepair, readVoters } from './keys/self-care-keys.ts';
 import { readSupplies } from './keys/supply-keys.ts';
 import { readThrottles } from './keys/throttle-keys.ts';
 import { readTlsKeys } from './keys/tls-keys.ts';
@@ -156,6 +157,8 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     reconfigEnabled,
     multiAddressEnabled,
     standaloneEnabled,
+    voters: readVoters(settings),
+    repair: readRepair(settings),
     dataDir,
     dataLogDir,
     journal: readJournalConfig(settings),
@@ -192,6 +195,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   };
   checkHostPort(settings, config);
   checkMqttWrites(settings, config);
+  if (membership.isComplete) checkSelfCare(settings, config);
   const isRemoteCheck = ownSid === 'elsewhere';
   const bindsToOwnHost = isReplicated && !config.quorumListenOnAllIps;
   checkHosts(membership, self?.sid, (it) => isRemoteCheck || (it === ownSid && bindsToOwnHost));

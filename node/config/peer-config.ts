@@ -84,6 +84,22 @@ export interface HeartbeatConfig {
   readonly stallLimitMs: number;
 }
 
+export interface RepairConfig {
+  /** Whether the server replaces damaged data by itself. */
+  readonly isEnabled: boolean;
+  /** How often a running server rereads its data to find damage; 0 for never. */
+  readonly scrubIntervalMs: number;
+}
+
+export interface VotersConfig {
+  /** The most voters that the leader keeps; 0 if it never changes roles. */
+  readonly max: 0 | 3 | 5;
+  /** Whether this server may be made a voter. */
+  readonly isEligible: boolean;
+  /** How long a voter may be offline before it is replaced. */
+  readonly delayMs: number;
+}
+
 /** How the leader deletes empty containers and expired TTL znodes. */
 export interface ContainerConfig {
   readonly checkIntervalMs: number;
@@ -146,6 +162,8 @@ export interface PeerConfig extends Membership {
   readonly multiAddressEnabled: boolean;
   /** If false, an ensemble may have a single voter. */
   readonly standaloneEnabled: boolean;
+  readonly voters: VotersConfig;
+  readonly repair: RepairConfig;
 
   readonly tickTimeMs: number;
   readonly initLimitTicks: number;

@@ -56,7 +56,8 @@ const SUPPORTED = `
   picket.heartbeat.intervalMs picket.heartbeat.limitMs picket.leader.stallLimitMs
   picket.cluster.keyFile picket.clients.electionPatienceMs picket.trial
   picket.cluster.tls portUnification quorum.auth.enableSasl
-  picket.cluster.secondKeyFile
+  picket.cluster.secondKeyFile picket.repair picket.scrub.intervalMs
+  picket.voters picket.voters.eligible picket.voters.delayMs
   picket.flash.ratedTerabytes picket.flash.dailyBudgetMb picket.domain.
   picket.ups picket.mainsLost picket.supervisor.port picket.power.
   picket.host.port picket.host.poweroff`;
