@@ -101,6 +101,15 @@ export class PatroniNode {
     }
   }
 
+  /**
+   * Patroni 3.0 forgets a watch event that arrives while it reads the members, with any server, and
+   * then keeps its stale view. `GET /cluster` makes it read them again.
+   */
+  async rereadMembers(): Promise<void> {
+    const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
+    await (await fetch(`http://127.0.0.1:${this.restPort}/cluster`, { signal })).text();
+  }
+
   /** Runs SQL and returns the rows, with columns separated by `|`. */
   async sql(text: string): Promise<string[]> {
     const output = await new Program('psql', this.psqlArgs(text), {
@@ -216,6 +225,7 @@ export class PatroniCluster {
   async awaitStreaming(leader: PatroniNode, others: readonly string[], timeoutMs: number) {
     const query = "select application_name from pg_stat_replication where state = 'streaming'";
     await until(`${others.join(', ')} to stream from ${leader.name}`, timeoutMs, async () => {
+      await Promise.allSettled(this.nodes.map((node) => node.rereadMembers()));
       const streaming = new Set(await leader.sql(query).catch(() => []));
       const states = await Promise.all(others.map((name) => this.node(name).status()));
       const areReplicas = states.every((status) => status?.role === 'replica');
