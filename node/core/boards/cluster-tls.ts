@@ -22,6 +22,8 @@ export interface LinkProtection {
   readonly failoverRisk?: string;
   /** What holds its data, such as `tmpfs`, if a power loss erases it. */
   readonly volatileStorage?: string;
+  /** What is wrong with its journal or snapshots; absent while they are intact. */
+  readonly dataProblem?: string;
 }
 
 /** Copies the valid fields from a report, which may be untrusted. */
@@ -33,6 +35,7 @@ export function pickLinkProtection(report: {
   readonly failedDials?: unknown;
   readonly failoverRisk?: unknown;
   readonly volatileStorage?: unknown;
+  readonly dataProblem?: unknown;
 }): LinkProtection {
   const { secureClientPort: port } = report;
   const isPort = typeof port === 'number' && Number.isInteger(port) && port > 0 && port <= 65_535;
@@ -42,6 +45,7 @@ export function pickLinkProtection(report: {
   const failedDials = parseFailedDials(report.failedDials);
   const failoverRisk = parseReason(report.failoverRisk);
   const volatileStorage = parseReason(report.volatileStorage);
+  const dataProblem = parseReason(report.dataProblem);
   return {
     ...(isPort ? { secureClientPort: port } : {}),
     ...(clusterTls === undefined ? {} : { clusterTls }),
@@ -50,5 +54,6 @@ export function pickLinkProtection(report: {
     ...(failedDials.length === 0 ? {} : { failedDials }),
     ...(failoverRisk === '' ? {} : { failoverRisk }),
     ...(volatileStorage === '' ? {} : { volatileStorage }),
+    ...(dataProblem === '' ? {} : { dataProblem }),
   };
 }

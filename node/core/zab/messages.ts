@@ -3,7 +3,9 @@
  * FIFO connection. The codec in `jute/` converts them to and from QuorumPackets. The packet numbers
  * are ZooKeeper's (Leader.java).
  */
+
 import type { BoardReport, BoardSummary } from '../boards/board-report.ts';
+import type { VoterStatus } from '../boards/self-care.ts';
 import type { SessionId } from '../session-id.ts';
 import type { Id } from '../tree/acl/acl.ts';
 import type { Zxid } from '../zxid.ts';
@@ -250,6 +252,8 @@ export interface BoardsMessage {
   readonly mayFail: number;
   /** The sids of the boards whose request to halt is granted. */
   readonly mayGo: readonly number[];
+  /** Absent unless the leader has `picket.voters`. */
+  readonly voters?: VoterStatus;
 }
 
 /** The leader sends the ensemble id. A learner echoes a provisional id once it has stored it. */

@@ -19,13 +19,14 @@ import {
   isServingRole,
 } from '../../core/boards/board-report.ts';
 import { type LinkProtection, pickLinkProtection } from '../../core/boards/cluster-tls.ts';
-import { sharedDomainCount } from '../../core/boards/domains.ts';
+import { type Domains, sharedDomainCount } from '../../core/boards/domains.ts';
 import {
   explainFailedDials,
   explainOtherVoters,
   type FailedDial,
   NO_VOTE_RISK,
 } from '../../core/boards/failover-risks.ts';
+import type { VoterStatus } from '../../core/boards/self-care.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
 import { isQuorumWithout, toleratedFailures } from '../../core/boards/spare.ts';
 import type { CertificateExpiry } from '../../core/certificate-expiry.ts';
@@ -68,6 +69,8 @@ export interface BoardReportsOptions {
   /** Describes the disk that holds the journal. */
   readonly card: () => string;
   readonly volatileStorage?: string | undefined;
+  /** What is wrong with this server's data; empty while it is intact. */
+  readonly dataProblem?: () => string;
   readonly facts: () => BoardFacts;
   /** Whether all links to other servers are encrypted; undefined if there are none. */
   readonly isEncrypted: () => boolean | undefined;
@@ -284,6 +287,15 @@ export class BoardReports {
     return this.latestIncarnations;
   }
 
+  /** Null if automatic voters are off, or no leader has reported on them. */
+  get voterStatus(): VoterStatus | null {
+    return this.leaderView?.message.voters ?? null;
+  }
+
+  get domains(): Domains {
+    return this.options.config.domains;
+  }
+
   view(): EnsembleView {
     const { config, zab } = this.options;
     const summaries = new Map(this.currentSummaries().map((board) => [board.sid, board]));
@@ -491,6 +503,7 @@ export class BoardReports {
       certificates: certificates?.(),
       failedDials: this.failedDials,
       volatileStorage,
+      dataProblem: this.options.dataProblem?.(),
     });
   }
 
