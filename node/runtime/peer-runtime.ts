@@ -13,6 +13,7 @@ import { describePowerSupply } from '../../firmware-host/signals/signal-format.t
 import { configText, isReconfigurable } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { buildZabConfig } from '../config/zab-config.ts';
+import type { DataStatus } from '../core/boards/self-care.ts';
 import type { Cancel } from '../core/clock.ts';
 import { assertNever } from '../core/invariant.ts';
 import { checkLimits, type Limits, limitsFor } from '../core/limits.ts';
@@ -287,6 +288,10 @@ export class PeerRuntime {
         network: options.network ?? systemNetwork,
         timers: options.clock,
       });
+  }
+
+  get dataStatus(): DataStatus {
+    return { state: 'intact', reason: '', repairs: 0, scrubs: 0 };
   }
 
   get waitReason(): string | null {
