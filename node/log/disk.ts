@@ -59,7 +59,7 @@ export interface Disk {
   /**
    * Reads from the device, bypassing the page cache, because a worn-out SD card may accept writes
    * without storing them. Offset and length are multiples of 4096. Falls back to the cache if the
-   * file system cannot bypass it.
+   * file system cannot bypass it. The bytes are valid only until `done` returns.
    */
   readDirect(path: string, offset: number, length: number, done: ReadDone): void;
   readDirectSync(path: string, offset: number, length: number): Uint8Array;

@@ -33,6 +33,8 @@ declare const WebAssembly: {
 
 export class OsDisk implements Disk {
   private readonly hasDsync: boolean;
+  /** Reused between direct reads, because aligned memory is freed only by a full collection. */
+  private idleMemory: ArrayBufferLike | null = null;
 
   constructor(hasDsync = O_DSYNC !== undefined) {
     this.hasDsync = hasDsync;
@@ -136,9 +138,14 @@ export class OsDisk implements Disk {
       fs.open(file, flags, (openError, fd) => {
         if (flags !== O_RDONLY && errorCode(openError) === 'EINVAL') return read(O_RDONLY);
         if (openError !== null) return done(openError, null);
-        const bytes = allocateAligned(length);
-        new OsFile(file, fd).read(bytes, offset, (error, filled) => {
-          fs.close(fd, () => done(error, error === null ? bytes.subarray(0, filled) : null));
+        const bytes = allocateAligned(length, this.idleMemory);
+        this.idleMemory = null;
+        // Read once: some file systems reject a second read at the unaligned end of a file.
+        fs.read(fd, bytes, 0, length, offset, (error, filled) => {
+          fs.close(fd, () => {
+            done(error, error === null ? bytes.subarray(0, filled) : null);
+            this.idleMemory = bytes.buffer;
+          });
         });
       });
     };
@@ -177,7 +184,8 @@ function openDirect(file: string): number {
 }
 
 /** Direct I/O needs page-aligned memory. WebAssembly memory is aligned; a Buffer may not be. */
-function allocateAligned(bytes: number): Uint8Array {
+function allocateAligned(bytes: number, idle: ArrayBufferLike | null = null): Uint8Array {
+  if (idle !== null && idle.byteLength >= bytes) return new Uint8Array(idle, 0, bytes);
   const { buffer } = new WebAssembly.Memory({ initial: Math.ceil(bytes / WASM_PAGE_BYTES) });
   return new Uint8Array(buffer, 0, bytes);
 }

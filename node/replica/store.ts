@@ -16,7 +16,7 @@ import type { JournalRecord, StoredMembership } from '../core/zab/journal-record
 import { formatZxid, type Zxid } from '../core/zxid.ts';
 import type { Disk } from '../log/disk.ts';
 import type { BatchReport, Journal, JournalOptions } from '../log/journal/journal.ts';
-import { recoverJournal } from '../log/journal/recovery.ts';
+import { type Recovered, recoverJournal } from '../log/journal/recovery.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../log/layout.ts';
 import { isSnapshotDue } from '../log/snapshots/retention.ts';
 import type { SnapshotSource } from '../log/snapshots/snapshot-format.ts';
@@ -66,17 +66,23 @@ const HEADROOM_SEGMENTS = 8;
 
 export class Store {
   private readonly options: StoreOptions;
-  private readonly journal: Journal;
+  readonly journal: Journal;
+  /** Recovery skipped a damaged snapshot. */
+  readonly hasSkippedSnapshot: boolean;
   private readonly appends: AppendBatcher;
   private readonly throttle: SnapshotThrottle;
   private snapshotBytes: number;
   private isSnapshotting = false;
+  private isSnapshotRequested = false;
+  private startedSnapshots = 0;
   private isClosed = false;
   private isAbandoned = false;
   private activeSnapshots = 0;
   private onSnapshotsEnded: (() => void) | null = null;
 
-  private constructor(options: StoreOptions, journal: Journal, snapshotBytes: number) {
+  private constructor(options: StoreOptions, recovered: Recovered) {
+    const { journal, snapshotBytes } = recovered;
+    this.hasSkippedSnapshot = recovered.damagedSnapshots.length > 0;
     this.options = options;
     this.journal = journal;
     this.appends = new AppendBatcher({ ...options, journal });
@@ -132,7 +138,7 @@ export class Store {
       logged: formatZxid(recovered.txns.at(-1)?.zxid ?? recovered.committed),
       znodes: tree.nodeCount,
     });
-    const store = new Store(options, recovered.journal, recovered.snapshotBytes);
+    const store = new Store(options, recovered);
     return { store, tree, history, members: recovered.members };
   }
 
@@ -150,25 +156,59 @@ export class Store {
 
   /** Starts a snapshot of `tree` when enough has been logged since the last one. */
   snapshotIfDue(tree: DataTree, committed: () => Zxid): void {
-    if (this.isSnapshotting || this.isClosed || this.throttle.isHeld) return;
+    if (!this.canSnapshot) return;
     const { snapshotLogBytesMin } = this.options;
     const { sinceSnapshot } = this.journal;
-    if (!isSnapshotDue(sinceSnapshot, this.snapshotBytes, snapshotLogBytesMin)) return;
+    const isDue = isSnapshotDue(sinceSnapshot, this.snapshotBytes, snapshotLogBytesMin);
+    if (!isDue && !this.isSnapshotRequested) return;
     this.isSnapshotting = true;
-    const walk = tree.startWalk();
-    const { zxid } = walk;
-    const throttle: SnapshotSource['throttle'] = (bytes, done) =>
-      this.throttle.next(bytes, walk.backlog, done);
-    this.writeWalk(walk, { throttle }, (error) => {
+    this.writeThrottled(tree, (zxid) => {
       this.isSnapshotting = false;
-      if (this.isClosed) return;
-      if (error instanceof SnapshotHeldError) {
-        return this.options.log.info(`aborted a snapshot: ${error.message}`);
-      }
-      if (error !== null) return this.options.onSnapshotFailed(error);
+      if (zxid === null) return;
+      this.isSnapshotRequested = false;
       const record: JournalRecord = { type: 'snapshot', zxid, isReset: false };
       this.log(record, committed(), () => this.journal.purge());
     });
+  }
+
+  /** Makes a snapshot due at the next commit. */
+  requestSnapshot(): void {
+    this.isSnapshotRequested = true;
+  }
+
+  get canSnapshot(): boolean {
+    return !this.isSnapshotting && !this.isClosed && !this.throttle.isHeld;
+  }
+
+  get areSnapshotsHeld(): boolean {
+    return this.throttle.isHeld;
+  }
+
+  /** Suspends regular snapshots until the returned function is called. Requires `canSnapshot`. */
+  lockSnapshots(): () => void {
+    this.isSnapshotting = true;
+    return () => {
+      this.isSnapshotting = false;
+    };
+  }
+
+  /** Writes a snapshot file. `done` gets null if a hold aborts it, and never runs after a failure. */
+  writeThrottled(tree: DataTree, done: (zxid: Zxid | null) => void): void {
+    const walk = tree.startWalk();
+    const throttle: SnapshotSource['throttle'] = (bytes, next) =>
+      this.throttle.next(bytes, walk.backlog, next);
+    this.writeWalk(walk, { throttle }, (error) => {
+      if (this.isClosed) return;
+      if (error === null) return done(walk.zxid);
+      if (!(error instanceof SnapshotHeldError)) return this.options.onSnapshotFailed(error);
+      this.options.log.info(`aborted a snapshot: ${error.message}`);
+      done(null);
+    });
+  }
+
+  /** Changes whenever a snapshot file may have been replaced. Null while one is being written. */
+  get snapshotGeneration(): number | null {
+    return this.activeSnapshots > 0 ? null : this.startedSnapshots;
   }
 
   /** Appends a record that does not come from the Zab core. `done` runs once it is durable. */
@@ -210,6 +250,7 @@ export class Store {
     const { disk, sid, log, metrics } = this.options;
     const startMs = performance.now();
     this.activeSnapshots += 1;
+    this.startedSnapshots += 1;
     writeSnapshot(
       disk,
       snapshotDirectoryOf(this.options),
@@ -231,6 +272,11 @@ export class Store {
         if (this.activeSnapshots === 0) this.onSnapshotsEnded?.();
       },
     );
+  }
+
+  /** Halts the server after another component's write to the data directories has failed. */
+  fail(error: Error): void {
+    this.options.onFailed(error);
   }
 
   /** For a halted server: starts no more journal or snapshot writes. */

@@ -182,7 +182,7 @@ class Harness {
     const read = new Promise<Uint8Array>((resolve, reject) => {
       this.disk.readDirect(this.path(name), offset, length, (error, content) => {
         if (content === null) reject(error);
-        else resolve(content);
+        else resolve(content.slice());
       });
     });
     this.run();

@@ -19,6 +19,7 @@ import {
   decodePayload,
   type OpenedSegment,
   type ScannedSegment,
+  type Seal,
   scanSegment,
 } from './segment-reader.ts';
 
@@ -34,6 +35,8 @@ export interface JournalLocation {
 export interface SegmentInfo {
   readonly seq: number;
   readonly precedingZxid: Zxid;
+  /** Where the previous segment ends. */
+  readonly previous: Seal | null;
 }
 
 export interface JournalHistory {
@@ -117,7 +120,7 @@ export function readJournal(
     if (current !== null) replay?.replaySegment(current, scanSegment(current, previous));
     replay ??= new Replay(base, state, sink);
     replay.expectState(segment.path, state);
-    segments.push({ seq, precedingZxid: replay.fold.last });
+    segments.push({ seq, precedingZxid: replay.fold.last, previous });
     previousSegment = current;
     current = segment;
   }

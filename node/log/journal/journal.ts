@@ -18,12 +18,13 @@ import { DiskFullError, explainDiskError } from '../errors.ts';
 import type { LogSize } from '../snapshots/retention.ts';
 import { type JournalEnd, snapshotZxid } from '../snapshots/snapshot-format.ts';
 import type { BlockLayout } from './batch.ts';
+import type { FileRemover } from './file-remover.ts';
 import { Fold, type FoldState } from './fold.ts';
 import type { JournalLocation } from './journal-reader.ts';
 import { type RecordBody, recordBytes } from './record.ts';
 import { encodeRecord } from './record-body.ts';
 import { SEGMENT_VERSION_WITH_MEMBERS } from './segment-header.ts';
-import { SegmentWriter, type SegmentWriterStart } from './segment-writer.ts';
+import { SegmentWriter, type SegmentWriterStart, type StoredSegment } from './segment-writer.ts';
 
 /** 4 MiB: one allocation unit of an SD card. */
 export const SEGMENT_BYTES = 4 * 1024 * 1024;
@@ -90,6 +91,7 @@ interface Append {
   readonly committed: Zxid;
   /** The oldest segment version that can hold the records. */
   readonly version: number;
+  readonly startsSegment: boolean;
   readonly onDurable: () => void;
   readonly appendedAtMs: number;
 }
@@ -155,12 +157,41 @@ export class Journal {
     return this.accepted.last;
   }
 
+  get storedSegments(): readonly StoredSegment[] {
+    return this.segments.stored;
+  }
+
+  /** The snapshots from which a restart could replay the segments, oldest first. */
+  get storedSnapshots(): readonly Zxid[] {
+    const { snapshots } = this.written.state;
+    const { precedingZxid } = this.segments;
+    return snapshots.filter((zxid) => zxid >= precedingZxid || zxid === snapshots.at(-1));
+  }
+
+  get remover(): FileRemover {
+    return this.segments.remover;
+  }
+
+  /** False while a purge is running, when `purge` does nothing. */
+  get canPurge(): boolean {
+    return !this.isPurging;
+  }
+
+  get isWriting(): boolean {
+    return this.phase === 'busy';
+  }
+
   /**
    * Queues `records` as one unit. `committed` is the current commit point; it is stored with the
    * batch and needs no extra flush. A record that recovery would reject is an invariant violation.
    * After a failure or `close`, this does nothing and `onDurable` never runs.
    */
-  append(records: readonly JournalRecord[], committed: Zxid, onDurable: () => void): void {
+  append(
+    records: readonly JournalRecord[],
+    committed: Zxid,
+    onDurable: () => void,
+    startsSegment = false,
+  ): void {
     // Drop late records without acknowledging them. A snapshot can finish during shutdown.
     if (this.phase === 'failed' || this.phase === 'closed' || this.onClosed !== null) return;
     const bodies: RecordBody[] = [];
@@ -178,7 +209,16 @@ export class Journal {
     }
     this.accepted.commit(committed);
     const appendedAtMs = performance.now();
-    this.queue.push({ records, bodies, bytes, committed, version, onDurable, appendedAtMs });
+    this.queue.push({
+      records,
+      bodies,
+      bytes,
+      committed,
+      version,
+      startsSegment,
+      onDurable,
+      appendedAtMs,
+    });
     this.queuedByteCount += bytes;
     this.queuedRecords += records.length;
     if (this.phase !== 'idle') return;
@@ -188,15 +228,24 @@ export class Journal {
     });
   }
 
-  /** Removes the segments and snapshots that the two newest durable snapshots make obsolete. */
-  purge(done: () => void = () => {}): void {
+  /** Returns true once an append with `startsSegment` would not make later appends wait. */
+  prepareSegment(): boolean {
+    return this.segments.prepare();
+  }
+
+  /**
+   * Removes the segments and snapshots that the two newest durable snapshots make obsolete.
+   * `verifiedZxid` names a durably recorded snapshot that needs no older one to fall back on.
+   */
+  purge(done: () => void = () => {}, verifiedZxid: Zxid = 0): void {
     const { disk, snapshotDirectory } = this.options;
     if (this.isPurging || this.phase === 'failed' || this.phase === 'closed') return done();
     this.isPurging = true;
     const purgeable = this.durablePurgeableZxid;
-    this.segments.purge(purgeable, (segmentsError) => {
+    this.segments.purge(Math.max(purgeable, verifiedZxid), (segmentsError) => {
       if (segmentsError !== null) return this.fail(segmentsError);
-      purgeSnapshots(disk, snapshotDirectory, purgeable, (snapshotsError) => {
+      const oldest = Math.max(purgeable, Math.min(verifiedZxid, this.segments.precedingZxid));
+      purgeSnapshots(disk, this.remover, snapshotDirectory, oldest, (snapshotsError) => {
         if (snapshotsError !== null) return this.fail(snapshotsError);
         this.isPurging = false;
         done();
@@ -236,7 +285,7 @@ export class Journal {
     const { segments } = this;
     const needsUpgrade = first.version > segments.version;
     const hasSpace = first.bytes <= segments.remainingBytes || segments.isEmpty;
-    if (hasSpace && !needsUpgrade) return this.write();
+    if (hasSpace && !needsUpgrade && !first.startsSegment) return this.write();
     if (needsUpgrade) segments.upgradeTo(first.version);
     segments.roll(this.written.state, (error) => {
       if (this.phase !== 'busy') return;
@@ -265,7 +314,7 @@ export class Journal {
     let bytes = 0;
     let count = 0;
     for (const append of this.queue) {
-      if (count > 0 && bytes + append.bytes > bytesMax) break;
+      if (count > 0 && (bytes + append.bytes > bytesMax || append.startsSegment)) break;
       if (append.version > this.segments.version) break;
       bytes += append.bytes;
       count += 1;
@@ -343,7 +392,13 @@ export class Journal {
 }
 
 /** Runs after the segments are purged, so that no segment is left without its base snapshot. */
-function purgeSnapshots(disk: Disk, directory: string, oldest: Zxid, done: Done): void {
+function purgeSnapshots(
+  disk: Disk,
+  remover: FileRemover,
+  directory: string,
+  oldest: Zxid,
+  done: Done,
+): void {
   const names = disk.listSync(directory).filter((name) => {
     const zxid = snapshotZxid(name);
     return zxid !== null && zxid < oldest;
@@ -351,7 +406,7 @@ function purgeSnapshots(disk: Disk, directory: string, oldest: Zxid, done: Done)
   const removeNext = (error: Error | null): void => {
     const name = names.shift();
     if (error !== null || name === undefined) return done(error);
-    disk.remove(path.join(directory, name), (removeError) => {
+    remover.remove(path.join(directory, name), (removeError) => {
       if (removeError !== null) return done(removeError);
       disk.syncDirectory(directory, removeNext);
     });

@@ -151,7 +151,10 @@ function startSegment(
     file: disk.openSync(path.join(directory, segmentName(seq)), 'durable'),
     chain: image.chain,
     version,
-    segments: [...segments, { seq, precedingZxid: lastZxidOf(first.state) }],
+    segments: [
+      ...segments,
+      { seq, precedingZxid: lastZxidOf(first.state), previous: first.previous },
+    ],
     spares: pool.spareNames,
   };
 }

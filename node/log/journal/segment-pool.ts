@@ -10,6 +10,7 @@
 import path from 'node:path';
 import type { Disk, DiskFile, Done, FileDone } from '../disk.ts';
 import { DiskFullError, WritesDroppedError } from '../errors.ts';
+import { FileRemover } from './file-remover.ts';
 import { segmentName } from './segment-header.ts';
 import type { SegmentImage } from './segment-image.ts';
 
@@ -37,6 +38,7 @@ export interface SegmentPoolOptions {
 type Step = (done: Done) => void;
 
 export class SegmentPool {
+  readonly remover: FileRemover;
   private readonly options: SegmentPoolOptions;
   /** File names of the spares. Their renames are durable, so none can reappear as a segment. */
   private readonly spares: string[];
@@ -46,6 +48,7 @@ export class SegmentPool {
 
   constructor(options: SegmentPoolOptions, spares: readonly string[]) {
     this.options = options;
+    this.remover = new FileRemover(options.disk);
     this.spares = [...spares];
   }
 
@@ -87,11 +90,12 @@ export class SegmentPool {
     const finish = this.trackOperation(done);
     const file = path.join(directory, segmentName(seq));
     const spare = segmentName(seq).replace('.seg', '.spare');
-    const isKept = this.spares.length < sparesMax;
+    // A damaged file may have bad blocks.
+    const isKept = this.spares.length < sparesMax && !this.remover.damaged.has(file);
     const steps: Step[] = [
       (next) => {
         if (isKept) disk.rename(file, path.join(directory, spare), next);
-        else disk.remove(file, next);
+        else this.remover.remove(file, next);
       },
       (next) => disk.syncDirectory(directory, next),
     ];

@@ -9,11 +9,13 @@ import type { Disk, DiskFile, Done } from '../disk.ts';
 import { DiskFullError, explainDiskError } from '../errors.ts';
 import type { JournalEnd } from '../snapshots/snapshot-format.ts';
 import { alignUp, type BlockLayout, batchBytes, type ChainState, encodeBatch } from './batch.ts';
+import type { FileRemover } from './file-remover.ts';
 import { type FoldState, lastZxidOf } from './fold.ts';
 import type { SegmentInfo } from './journal-reader.ts';
 import { type RecordBody, recordKey } from './record.ts';
 import { beginBody, buildSealedBlock, buildSegment, sealedBlockOffset } from './segment-image.ts';
 import { SegmentPool } from './segment-pool.ts';
+import type { Seal } from './segment-reader.ts';
 
 /** Size of the reusable batch buffer. Larger batches are allocated separately. */
 const SCRATCH_BYTES = 128 * 1024;
@@ -46,6 +48,12 @@ export interface SegmentWriterStart {
   readonly segments: readonly SegmentInfo[];
   /** Names of the files available for reuse. */
   readonly spares: readonly string[];
+}
+
+/** A segment file that a restart would read. Its records are durable up to `end`. */
+export interface StoredSegment extends Seal {
+  readonly seq: number;
+  readonly isSealed: boolean;
 }
 
 interface ReadySegment {
@@ -88,6 +96,8 @@ export class SegmentWriter {
   private pendingSeals = 0;
   private onSealed: (() => void) | null = null;
   private next: ReadySegment | Error | 'none' | 'preparing' = 'none';
+  /** The last segment whose purge has started. */
+  private purgedSeq = 0;
   private onNext: (() => void) | null = null;
 
   constructor(options: SegmentWriterOptions, start: SegmentWriterStart) {
@@ -105,6 +115,10 @@ export class SegmentWriter {
     );
   }
 
+  get remover(): FileRemover {
+    return this.pool.remover;
+  }
+
   get count(): number {
     return this.segments.length;
   }
@@ -117,6 +131,29 @@ export class SegmentWriter {
   /** The journal is durable up to this position. */
   get end(): JournalEnd {
     return { seq: this.openSegment.seq, offset: this.isEmpty ? 0 : this.chain.offset };
+  }
+
+  /** Oldest first, including the next segment if it is ready. */
+  get stored(): StoredSegment[] {
+    const unsealed = (seq: number, { offset, lastCrc }: ChainState): StoredSegment => ({
+      seq,
+      end: offset,
+      crc: lastCrc,
+      isSealed: false,
+    });
+    const { next, segments } = this;
+    const stored = segments.map(({ seq }, index) => {
+      const seal = segments[index + 1]?.previous;
+      return seal ? { ...seal, seq, isSealed: true } : unsealed(seq, this.chain);
+    });
+    if (typeof next !== 'string' && !(next instanceof Error))
+      stored.push(unsealed(next.seq, next.chain));
+    return stored.filter(({ seq }) => seq > this.purgedSeq);
+  }
+
+  /** The segments hold every transaction after this zxid. */
+  get precedingZxid(): Zxid {
+    return this.segments[0]?.precedingZxid ?? 0;
   }
 
   /** Space left in the open segment for the records of the next batch. */
@@ -179,13 +216,19 @@ export class SegmentWriter {
     const { offset: end, lastCrc: crc } = this.chain;
     this.full = { file: this.file, chain: this.chain, allocatedEnd: this.allocatedEnd };
     this.begin = beginBody({ previous: { seq, end, crc }, state });
-    this.segments.push({ seq: next.seq, precedingZxid: lastZxidOf(state) });
+    this.segments.push({ seq: next.seq, precedingZxid: lastZxidOf(state), previous: { end, crc } });
     this.file = next.file;
     this.chain = next.chain;
     this.openVersion = next.version;
     this.allocatedEnd = next.grows ? next.chain.offset : this.options.segmentBytes;
     this.next = 'none';
     done(null);
+  }
+
+  /** Prepares the next segment early. Returns true once `roll` would not have to wait. */
+  prepare(): boolean {
+    if (this.next === 'none') this.prepareNext();
+    return this.next !== 'preparing';
   }
 
   /** Sets the format of future segments. One that is already being prepared keeps its version. */
@@ -208,6 +251,7 @@ export class SegmentWriter {
     }
     // Until the open segment has a batch, only its predecessor holds the journal's state.
     if (next === this.openSegment && this.isEmpty) return done(null);
+    this.purgedSeq = oldest.seq;
     // Keep at most as many spare files as there are segments: that is enough until the next purge.
     this.pool.recycle(oldest.seq, this.segments.length, (error) => {
       if (error !== null) return done(error);
