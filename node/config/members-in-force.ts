@@ -33,9 +33,18 @@ export function withMembers(config: PeerConfig, members: Membership): PeerConfig
   };
 }
 
+/** Whether zoo.cfg is up to date. With automatic voters, its roles are expected to differ. */
+export function matchesFile(file: PeerConfig, inForce: Membership): boolean {
+  if (file.voters.max === 0) return haveSameMembers(file, inForce);
+  const servers = file.servers.map((server) => {
+    return { ...server, role: findServer(inForce, server.sid)?.role ?? server.role };
+  });
+  return haveSameMembers({ ...file, servers }, inForce);
+}
+
 /** The warning that a reconfiguration overrides zoo.cfg. Null if both list the same members. */
 export function describeOverride(file: PeerConfig, inForce: Membership): string | null {
-  if (haveSameMembers(file, inForce)) return null;
+  if (matchesFile(file, inForce)) return null;
   const version = inForce.configVersion.toString(16);
   const source = `reconfiguration ${version}`;
   const text = `the current members are those of ${source}, not those in ${file.file}`;

@@ -9,10 +9,14 @@ import {
   type BoardHalt,
   type BoardReport,
   type BoardSummary,
+  type DomainList,
   HEALTHS,
   type Health,
+  type VoterSummary,
+  type VotingReport,
 } from '../core/boards/board-report.ts';
 import { type LinkProtection, pickLinkProtection } from '../core/boards/cluster-tls.ts';
+import { parseReason } from '../core/boards/failover-risks.ts';
 import { parseServerStats, type ServerStats } from '../core/boards/server-stats.ts';
 import type { BoardsMessage } from '../core/zab/messages.ts';
 import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
@@ -20,6 +24,8 @@ import { JuteError } from './errors.ts';
 
 /** Longer text is truncated, because it is displayed on one line. */
 const TEXT_CHARS_MAX = 300;
+/** Bounds the leader's message and its search for voters. */
+const DOMAINS_PER_BOARD_MAX = 16;
 
 export function encodeBoardBody(report: BoardReport): Uint8Array {
   const ends = report.ends.map((halt) => ({ ...halt, reason: truncate(halt.reason) }));
@@ -49,7 +55,22 @@ export function decodeBoardBody(bytes: Uint8Array): BoardReport {
     asksToGo: fields.get('asksToGo') === true,
     ends: readList(fields, 'ends').map((item) => readHalt(toFieldMap(item))),
     ...readStats(fields),
+    ...(fields.has('voting') && { voting: readVoting(toFieldMap(fields.get('voting'))) }),
   };
+}
+
+function readVoting(fields: ReadonlyMap<string, unknown>): VotingReport {
+  return {
+    max: readCount(fields, 'max'),
+    isEligible: fields.get('isEligible') === true,
+    hasVote: fields.get('hasVote') === true,
+    domains: readDomains(fields),
+  };
+}
+
+function readDomains(fields: ReadonlyMap<string, unknown>): DomainList {
+  const pairs = readList(fields, 'domains').slice(0, DOMAINS_PER_BOARD_MAX);
+  return pairs.filter(Array.isArray).map(([kind, name]) => [parseReason(kind), parseReason(name)]);
 }
 
 function readHalt(fields: ReadonlyMap<string, unknown>): BoardHalt {
@@ -60,9 +81,9 @@ function readHalt(fields: ReadonlyMap<string, unknown>): BoardHalt {
   };
 }
 
-export function encodeBoardsBody({ news, mayFail, mayGo }: BoardsMessage): Uint8Array {
+export function encodeBoardsBody({ news, mayFail, mayGo, voters }: BoardsMessage): Uint8Array {
   const boards = news.map((board) => ({ ...board, reason: truncate(board.reason) }));
-  return encodeCbor({ news: boards, mayFail, mayGo });
+  return encodeCbor({ news: boards, mayFail, mayGo, ...(voters && { voters }) });
 }
 
 export function decodeBoardsBody(bytes: Uint8Array): Omit<BoardsMessage, 'type'> {
@@ -73,6 +94,24 @@ export function decodeBoardsBody(bytes: Uint8Array): Omit<BoardsMessage, 'type'>
     news: readList(fields, 'news').map((item) => readSummary(toFieldMap(item))),
     mayFail,
     mayGo: readList(fields, 'mayGo').filter((sid) => typeof sid === 'number'),
+    ...(fields.has('voters') && { voters: readVoters(toFieldMap(fields.get('voters'))) }),
+  };
+}
+
+function readVoters(fields: ReadonlyMap<string, unknown>): VoterSummary {
+  const change = fields.get('lastChange') ? toFieldMap(fields.get('lastChange')) : null;
+  return {
+    max: readCount(fields, 'max'),
+    standbys: readList(fields, 'standbys').filter((sid) => typeof sid === 'number'),
+    waitsFor: parseReason(fields.get('waitsFor')),
+    lastChange: change && {
+      text: parseReason(change.get('text')),
+      agoMs: readCount(change, 'agoMs'),
+    },
+    changeVersion: readCount(fields, 'changeVersion'),
+    boards: readList(fields, 'boards')
+      .map(toFieldMap)
+      .map((board) => ({ sid: readCount(board, 'sid'), domains: readDomains(board) })),
   };
 }
 

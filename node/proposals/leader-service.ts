@@ -81,7 +81,10 @@ export interface LeaderServiceOptions {
   readonly log: Log;
 }
 
+type ReconfigCallback = (version: Zxid | null) => void;
+
 const NO_CXID = 0;
+const SUPER_USER: Ids = [{ scheme: 'super', id: '' }];
 /** A session id and a timeout. */
 const REVALIDATE_BYTES = 12;
 /** Rejects a request from an untrusted server, which may have forged the client's auth ids. */
@@ -106,6 +109,7 @@ export class LeaderService implements Upstream {
   private readonly awaitingClose = new SessionMap<((isValid: boolean) => void)[]>();
   private cancelExpiry: Cancel | null = null;
   private cancelScan: Cancel | null = null;
+  private ownReconfig: { readonly zxid: Zxid; readonly done: ReconfigCallback } | null = null;
   private isStopped = false;
   private readonly transients: TransientExpiry;
   private readonly expiry: ExpiryPacer;
@@ -183,8 +187,24 @@ export class LeaderService implements Upstream {
       const node = this.options.replica.tree.get(path);
       if (node === undefined || (node.data?.length ?? 0) > 0) return;
       const request: WriteRequest = { type: OpCode.setData, path, data, version: node.version };
-      this.proposeRequest(NO_SESSION, NO_CXID, request, [{ scheme: 'super', id: '' }], UNCHECKED);
+      this.proposeRequest(NO_SESSION, NO_CXID, request, SUPER_USER, UNCHECKED);
     });
+  }
+
+  /**
+   * Proposes a `reconfig` that bypasses ACLs; call it outside `PeerRuntime.step`. `done` gets the
+   * new version, or null after a refusal. It is not called if leadership ends first.
+   */
+  reconfigure(lines: readonly string[], configVersion: number, done: ReconfigCallback): void {
+    const request: WriteRequest = {
+      type: OpCode.reconfig,
+      joiningServers: null,
+      leavingServers: null,
+      newMembers: lines.join(),
+      configVersion,
+    };
+    const zxid = this.proposeRequest(NO_SESSION, NO_CXID, request, SUPER_USER, UNCHECKED);
+    if (zxid !== null) this.ownReconfig = { zxid, done };
   }
 
   // Upstream: local clients
@@ -257,6 +277,8 @@ export class LeaderService implements Upstream {
     if (this.expiry.onApplied(header.zxid)) {
       this.options.clock.afterIteration(() => this.expiry.propose());
     }
+    if (header.zxid === this.ownReconfig?.zxid)
+      this.ownReconfig.done(txn.type === OpCode.reconfig ? header.zxid : null);
     if (txn.type !== OpCode.closeSession) return;
     this.tracker.remove(header.session);
     this.gate.recordClosed(header.session);

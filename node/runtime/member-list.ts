@@ -5,6 +5,7 @@
 import {
   describeMove,
   describeOverride,
+  matchesFile,
   memberLines,
   replaceCommand,
   withMembers,
@@ -13,11 +14,7 @@ import type { PeerConfig } from '../config/peer-config.ts';
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { CONFIG_PATH } from '../core/tree/special-znodes.ts';
-import {
-  type Configuration,
-  findServer,
-  haveSameMembers,
-} from '../core/zab/membership/configuration.ts';
+import { type Configuration, findServer } from '../core/zab/membership/configuration.ts';
 import type { Configurations } from '../core/zab/membership/configurations.ts';
 import type { ServerSpec } from '../core/zab/membership/server-line.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
@@ -85,7 +82,7 @@ export class MemberList {
     if (!isReconfigured) return null;
     return {
       version: committed.configVersion.toString(16),
-      matchesFile: haveSameMembers(this.file, committed),
+      matchesFile: matchesFile(this.file, committed),
       isMember: findServer(committed, config.sid) !== undefined,
     };
   }

@@ -98,6 +98,9 @@ export class RoleService {
     const service = new LearnerService(toLeader, clients, zab.leaderConfirmsSyncs);
     this.learnerService = service;
     clients.begin(service, epoch, zab.isOldLinkClosed);
-    if (isVoter && !zab.history.hasVote) service.requestNoOpTxn();
+    // An observer needs its vote only to become a standby, or to complete a repair.
+    const { voters, repair } = this.parts.options.config;
+    const needsVote = isVoter || voters.max > 0 || repair.isEnabled;
+    if (needsVote && !zab.history.hasVote) service.requestNoOpTxn();
   }
 }

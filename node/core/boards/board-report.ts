@@ -2,6 +2,7 @@
 import type { Zxid } from '../zxid.ts';
 import type { BoardFacts } from './board-facts.ts';
 import type { LinkProtection } from './cluster-tls.ts';
+import type { VoterStatus } from './self-care.ts';
 import type { ServerStats } from './server-stats.ts';
 
 /**
@@ -41,6 +42,27 @@ export interface BoardReport extends LinkProtection {
   readonly ends: readonly BoardHalt[];
   /** Absent before version 0.3.0. */
   readonly stats?: ServerStats;
+  /** Absent without `picket.voters`. */
+  readonly voting?: VotingReport;
+}
+
+/** The failure domains that a board's own zoo.cfg gives it. */
+export type DomainList = readonly (readonly [kind: string, name: string])[];
+
+/** What the leader must know about a server to choose the voters. */
+export interface VotingReport {
+  readonly max: number;
+  readonly isEligible: boolean;
+  /** An observer sends no ACKs, so the leader cannot otherwise see it regain its vote. */
+  readonly hasVote: boolean;
+  readonly domains: DomainList;
+}
+
+/** The state of automatic voters, as the leader reports it to its learners. */
+export interface VoterSummary extends VoterStatus {
+  /** Identifies `lastChange`. */
+  readonly changeVersion: Zxid;
+  readonly boards: readonly { readonly sid: number; readonly domains: DomainList }[];
 }
 
 export const SERVING_ROLES = ['leading', 'following', 'observing'] as const;

@@ -4,8 +4,7 @@
  * are ZooKeeper's (Leader.java).
  */
 
-import type { BoardReport, BoardSummary } from '../boards/board-report.ts';
-import type { VoterStatus } from '../boards/self-care.ts';
+import type { BoardReport, BoardSummary, VoterSummary } from '../boards/board-report.ts';
 import type { SessionId } from '../session-id.ts';
 import type { Id } from '../tree/acl/acl.ts';
 import type { Zxid } from '../zxid.ts';
@@ -253,7 +252,7 @@ export interface BoardsMessage {
   /** The sids of the boards whose request to halt is granted. */
   readonly mayGo: readonly number[];
   /** Absent unless the leader has `picket.voters`. */
-  readonly voters?: VoterStatus;
+  readonly voters?: VoterSummary;
 }
 
 /** The leader sends the ensemble id. A learner echoes a provisional id once it has stored it. */

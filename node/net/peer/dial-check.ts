@@ -13,6 +13,7 @@ import { errorCode } from '../../core/system-error.ts';
 import { encodeProbe } from '../../jute/initial-message.ts';
 import type { Network, Socket } from '../network.ts';
 import { formatAddress, type NetAddress } from '../sockets.ts';
+import { encodeProbeResponse } from './election-identity.ts';
 import type { PeerPortName, PeerSecurity } from './security/peer-security.ts';
 import { KeyRefusal, Refusal } from './security/refusals.ts';
 
@@ -32,6 +33,9 @@ export interface CheckedServer {
   readonly boot: string | null;
   readonly isVoter: boolean;
 }
+
+/** Receives null on success. */
+type ProbeCallback = (error: Error | null) => void;
 
 interface Check extends CheckedServer {
   dueAtMs: number;
@@ -84,6 +88,14 @@ export class DialCheck {
     }
   }
 
+  /** Tests both ports once. With `boot`, that incarnation must be the one that responds. */
+  probe(sid: number, boot: string | null, done: ProbeCallback): void {
+    this.dial(sid, 'election', boot, (error) => {
+      if (error === null) this.dial(sid, 'quorum', null, done);
+      else done(error);
+    });
+  }
+
   close(): void {
     this.isClosed = true;
     for (const socket of this.sockets) socket.destroy();
@@ -93,7 +105,7 @@ export class DialCheck {
     const { tickTimeMs, timers, log } = this.options;
     const { sid, isVoter } = check;
     check.dueAtMs = Number.POSITIVE_INFINITY;
-    const error = (await this.dial(sid, 'election')) ?? (await this.dial(sid, 'quorum'));
+    const error = await new Promise<Error | null>((resolve) => this.probe(sid, null, resolve));
     if (this.isClosed || this.checks.get(sid) !== check) return;
     if (isVoter && error === null && check.failures >= FAILURES_TO_REPORT)
       log.info(`server ${sid} accepts connections again`);
@@ -106,41 +118,50 @@ export class DialCheck {
     check.dueAtMs = timers.nowMs() + (error === null ? Math.max(intervalMs, RETRY_MS) : retryMs);
   }
 
-  /** Resolves to null on success. */
-  private dial(sid: number, port: PeerPortName): Promise<Error | null> {
+  private dial(sid: number, port: PeerPortName, boot: string | null, done: ProbeCallback): void {
     const { addressOf, network, security, timers } = this.options;
     const address = addressOf(sid, port);
-    if (address === undefined || this.isClosed) return Promise.resolve(null);
+    if (address === undefined || this.isClosed) return done(null);
     const socket = (security?.protect(network, port) ?? network).connect({ ...address, sid });
     this.sockets.add(socket);
-    return new Promise((resolve) => {
-      const fail = (cause: string): void => {
-        const subject = `the ${port} port ${formatAddress(address.host, address.port)}`;
-        const remedy = `check the firewall, and server.${sid} in zoo.cfg`;
-        resolve(new Error(`${subject} is unreachable (${cause}); ${remedy}`));
-      };
-      const succeed = (): void => {
-        resolve(null);
-        socket.end();
-      };
-      const cancelDeadline = timers.after(TIMEOUT_MS, () => {
-        fail('no response');
-        socket.destroy();
-      });
-      socket.once('connect', () => (port === 'quorum' ? succeed() : socket.write(encodeProbe())));
-      socket.on('data', () => {
-        // A refusal notice has already destroyed the socket.
-        if (!socket.destroyed) succeed();
-      });
-      socket.on('error', (error) => {
-        if (error instanceof Refusal) resolve(error);
-        else fail(errorCode(error) || error.message);
-      });
-      socket.once('close', () => {
-        cancelDeadline();
-        this.sockets.delete(socket);
-        fail('connection closed');
-      });
+    let isDone = false;
+    const finish = (error: Error | null): void => {
+      if (isDone) return;
+      isDone = true;
+      done(error);
+    };
+    const fail = (cause: string): void => {
+      const subject = `the ${port} port ${formatAddress(address.host, address.port)}`;
+      const remedy = `check the firewall, and server.${sid} in zoo.cfg`;
+      finish(new Error(`${subject} is unreachable (${cause}); ${remedy}`));
+    };
+    const abort = (cause: string): void => {
+      fail(cause);
+      socket.destroy();
+    };
+    const succeed = (): void => {
+      socket.end();
+      finish(null);
+    };
+    const cancelDeadline = timers.after(TIMEOUT_MS, () => abort('no response'));
+    socket.once('connect', () => (port === 'quorum' ? succeed() : socket.write(encodeProbe())));
+    const expected = boot === null ? '' : encodeProbeResponse(boot).toString('latin1');
+    let response = '';
+    socket.on('data', (chunk) => {
+      // A refusal notice has already destroyed the socket.
+      if (socket.destroyed || isDone) return;
+      response += chunk.toString('latin1');
+      if (response.startsWith(expected)) succeed();
+      else if (!expected.startsWith(response)) abort('another process responds');
+    });
+    socket.on('error', (error) => {
+      if (error instanceof Refusal) finish(error);
+      else fail(errorCode(error) || error.message);
+    });
+    socket.once('close', () => {
+      cancelDeadline();
+      this.sockets.delete(socket);
+      fail('connection closed');
     });
   }
 }

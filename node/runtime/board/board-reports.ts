@@ -3,7 +3,8 @@
  * and the leader responds with its view of all boards, so that any server can be queried. Servers
  * without this extension, including ZooKeeper, receive none of these messages.
  *
- * Nothing here may affect who votes or what is committed.
+ * Reports never affect what is committed. They affect who votes only through the reconfigurations
+ * that automatic-voters.ts proposes.
  */
 
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
@@ -41,7 +42,9 @@ import type { ZabPeer } from '../../core/zab/peer.ts';
 import { counterOf, epochOf, type Zxid } from '../../core/zxid.ts';
 import type { DialCheck } from '../../net/peer/dial-check.ts';
 import { HaltPermissions } from './halt-permissions.ts';
+import type { ConnectedServer } from './member-timers.ts';
 import type { RejoinWait } from './rejoin-backoff.ts';
+import { type VoterParts, VoterReports } from './voter-reports.ts';
 
 export interface LocalBoardState {
   readonly health: Health;
@@ -77,6 +80,7 @@ export interface BoardReportsOptions {
   readonly certificates?: (() => readonly CertificateExpiry[]) | undefined;
   readonly stats?: (() => ServerStats) | undefined;
   readonly dialCheck?: () => DialCheck | undefined;
+  readonly voters?: VoterParts;
   readonly transferLeadership?: (reason: string) => void;
   readonly toLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
@@ -135,11 +139,12 @@ export class BoardReports {
   /** When each other board was last seen online. */
   private readonly lastOnlineMs = new Map<number, number>();
   private readonly permissions: HaltPermissions;
+  private readonly voters: VoterReports | undefined;
   /** As learner: the leader's latest message. */
   private leaderView: { readonly message: BoardsMessage; readonly atMs: number } | null = null;
   /** The id of each server's latest known incarnation. */
   private readonly latestIncarnations: Map<number, string>;
-  private reportedLinks = '';
+  private reportedState = '';
   /** As leader: since when it may be keeping a member out. */
   private lockoutSinceMs: number | null = null;
   /**
@@ -156,6 +161,15 @@ export class BoardReports {
   constructor(options: BoardReportsOptions) {
     this.options = options;
     this.permissions = new HaltPermissions(options.zab.verifier);
+    this.voters =
+      options.voters &&
+      new VoterReports({
+        ...options.voters,
+        lastZxid: options.lastZxid,
+        dialCheck: () => options.dialCheck?.(),
+        connected: () => this.connectedServers(),
+        onCommitted: () => this.refresh(),
+      });
     const own = options.config.servers.find(({ sid }) => sid === options.config.sid);
     this.unlistedSelf =
       own === undefined ? standaloneServer(options.config) : { ...own, role: 'observer' };
@@ -168,11 +182,13 @@ export class BoardReports {
 
   stop(): void {
     this.cancel?.();
+    this.voters?.stop();
   }
 
   handleRoleChange(role: Role): void {
     this.received.clear();
     this.permissions.clear();
+    this.voters?.handleRoleChange();
     this.leaderView = null;
     this.reportedAtMs = Number.NEGATIVE_INFINITY;
     if (role !== 'looking') this.refresh();
@@ -202,11 +218,11 @@ export class BoardReports {
 
   /** Ranks transfer candidates by health and shared failure domains; lower is better. */
   ranks(): ReadonlyMap<number, number> {
-    const { domains, servers, sid: ownSid } = this.options.config;
+    const { servers, sid: ownSid } = this.options.config;
     const sids = servers.map((server) => server.sid);
     const ranks = new Map<number, number>();
     for (const { sid } of this.learners()) {
-      const shared = sharedDomainCount(domains, sids, ownSid, sid);
+      const shared = sharedDomainCount(this.domains, sids, ownSid, sid);
       ranks.set(sid, shared + (this.isHealthy(sid) ? 0 : DEGRADED_PENALTY));
     }
     return ranks;
@@ -222,6 +238,7 @@ export class BoardReports {
     // `picket members add` may be about to ask whether this server has the key.
     if (!this.options.zab.verifier.isParticipant(sid)) this.checkDials();
     this.recordHalt(sid, report);
+    if (report.voting) this.voters?.recordDomains(sid, report.voting.domains);
     for (const halt of report.ends) this.recordRelayedHalt(halt);
     this.permissions.handleRequest(sid, link, report.asksToGo, this.onlineVoters());
     const isChanged =
@@ -233,6 +250,7 @@ export class BoardReports {
   /** As learner: handles the leader's view of all boards. */
   handleLeaderMessage(message: BoardsMessage): void {
     this.leaderView = { message, atMs: this.nowMs };
+    this.voters?.handleSummary(message.voters);
     for (const board of message.news) {
       // A leader that missed an offline board's dying gasp reports no health for that board. In
       // that case, keep this server's own halt notice.
@@ -289,11 +307,12 @@ export class BoardReports {
 
   /** Null if automatic voters are off, or no leader has reported on them. */
   get voterStatus(): VoterStatus | null {
-    return this.leaderView?.message.voters ?? null;
+    return this.voters?.status ?? null;
   }
 
+  /** The failure domains in zoo.cfg and, with automatic voters, those that members report. */
   get domains(): Domains {
-    return this.options.config.domains;
+    return this.voters?.domains ?? this.options.config.domains;
   }
 
   view(): EnsembleView {
@@ -360,9 +379,11 @@ export class BoardReports {
   private poll(): void {
     this.checkDials();
     this.endLockout();
-    const links = `${this.options.isEncrypted()} ${this.failedDials.map(({ sid }) => sid)}`;
-    if (links !== this.reportedLinks) this.reportedAtMs = Number.NEGATIVE_INFINITY;
-    this.reportedLinks = links;
+    const { isEncrypted, dataProblem } = this.options;
+    const links = `${isEncrypted()} ${this.failedDials.map(({ sid }) => sid)}`;
+    const state = `${links} ${dataProblem?.()} ${this.voters?.reportFields.voting?.hasVote}`;
+    if (state !== this.reportedState) this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    this.reportedState = state;
     this.refresh();
     this.cancel = this.options.clock.after(POLL_MS, () => this.poll(), 'coarse');
   }
@@ -452,6 +473,7 @@ export class BoardReports {
   /** Sends a report if something changed or the last one is too old. */
   private refresh(): void {
     const { zab, toLeader, send } = this.options;
+    this.voters?.update();
     const isChanged = this.publishView();
     // Report a change immediately: learners find out about a missing board only from the leader.
     if (isChanged && zab.leading !== null) this.reportedAtMs = Number.NEGATIVE_INFINITY;
@@ -468,6 +490,7 @@ export class BoardReports {
       news: this.currentSummaries().map(withStats),
       mayFail: this.failureTolerance() ?? -1,
       mayGo: this.permissions.sids,
+      ...this.voters?.summaryFields,
     };
     const links = new Set(this.learners().map(({ link }) => link));
     for (const { link } of this.received.values()) if (links.has(link)) send(link, message);
@@ -490,6 +513,7 @@ export class BoardReports {
       celsius,
       ...board,
       ...this.linkProtection,
+      ...this.voters?.reportFields,
       ends,
     };
   }
@@ -693,6 +717,22 @@ export class BoardReports {
     return onlineVoters;
   }
 
+  private connectedServers(): Map<number, ConnectedServer> {
+    const risks = this.linkRisks();
+    const servers = new Map<number, ConnectedServer>();
+    const add = (sid: number, link: number, isCounted: boolean, report?: BoardReport): void => {
+      if (this.haltNotices.get(sid)?.link === link || this.permissions.has(sid)) return;
+      const hasFault = report !== undefined && (report.health !== 'sound' || !!report.dataProblem);
+      servers.set(sid, { link, isCounted, report, isHealthy: !hasFault && !risks.has(sid) });
+    };
+    add(this.options.config.sid, -1, true, this.report());
+    for (const { sid, link, isCounted } of this.learners()) {
+      const received = this.received.get(sid);
+      add(sid, link, isCounted, received?.link === link ? received.report : undefined);
+    }
+    return servers;
+  }
+
   private failureTolerance(): number | null {
     const { zab } = this.options;
     if (!zab.isServing) return null;
@@ -709,7 +749,17 @@ export class BoardReports {
     const { leaderSid, mayFail: tolerated, boards } = view;
     const states = boards.map((board) => {
       const { sid, host, role, health, reason, isSpare, isEncrypted, failoverRisk } = board;
-      return [sid, host, role, health, reason, isSpare, isEncrypted, failoverRisk];
+      return [
+        sid,
+        host,
+        role,
+        health,
+        reason,
+        isSpare,
+        isEncrypted,
+        failoverRisk,
+        board.dataProblem,
+      ];
     });
     // A quick restart may change nothing but the incarnation, which the host agent must learn.
     const publishedState = JSON.stringify([
@@ -718,6 +768,7 @@ export class BoardReports {
       states,
       this.options.config.servers.length,
       [...this.latestIncarnations],
+      this.voters?.statusKey,
     ]);
     // The MQTT broker retains this board's metrics, so they must be republished when they change.
     const celsius = Math.round(this.localState.celsius ?? Number.NaN);
