@@ -10,9 +10,9 @@ from ansible.utils.display import Display
 from ..module_utils.addresses import format_address
 from ..module_utils.ensemble_text import listed
 from ..module_utils.peer import places
-from ..plugin_utils import reconfig_settings
+from ..plugin_utils import reconfig_settings, self_care
 from ..plugin_utils.cluster import Cluster
-from ..plugin_utils.inventory import HOST_NAME, boards_of, one_line
+from ..plugin_utils.inventory import HOST_NAME, boards_of, one_line, switch_of
 from ..plugin_utils.mqtt_settings import DEFAULTS, DISCOVERY_PREFIX, TOPIC, settings_of
 from ..plugin_utils.plan import Wish, plan_of
 from ..plugin_utils.protection import wanted_of
@@ -85,9 +85,7 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
         raise Refusal(f'picket_domain is {text("domain")!r}: use a domain such as home.arpa.')
     if not re.fullmatch('[1-9][0-9]*', text('timeout')):
         raise Refusal(f'picket_timeout is {text("timeout")!r}: it must be a number of seconds.')
-    switch = {'': None, 'true': True, 'yes': True, 'false': False, 'no': False}
-    if (dynamic := text('dynamic_reconfig').lower()) not in switch:
-        raise Refusal(f'picket_dynamic_reconfig is {dynamic!r}: it must be true or false.')
+    dynamic = switch_of(text('dynamic_reconfig'), 'picket_dynamic_reconfig')
     mqtt = {'url': text('mqtt_url') or broker_of(task_vars, cluster)}
     if boolean(args['has_mqtt_password']):
         mqtt.update(username=text('mqtt_username'), passwordFile=places.MQTT_PASSWORD)
@@ -105,7 +103,8 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
         knows_mqtt_login=boolean(args['knows_mqtt_login']),
         broker_prefixes={} if text('mqtt_url') else broker_prefixes_of(task_vars),
         protection=wanted_of(text, path('certificates') or '.'),
-        reconfig=reconfig_settings.Wanted(switch[dynamic], boolean(args['has_super_login'])),
+        reconfig=reconfig_settings.Wanted(dynamic, boolean(args['has_super_login'])),
+        care=self_care.wanted_of(text),
     )
 
 

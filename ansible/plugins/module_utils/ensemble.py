@@ -63,6 +63,8 @@ class Leader:
     voters: Optional[int] = None
     # Servers without which the rest would be no quorum in sync.
     needed: frozenset = field(default_factory=frozenset)
+    # With automatic voters: by id, whether the member is an observer now.
+    roles: dict = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -138,7 +140,26 @@ def look(servers, seconds=ANSWER_SECONDS):
         newer = {server.id: server for server in _ask_all(late, seconds)}
         answers = tuple(newer.get(server.id, server) for server in ensemble.servers)
         ensemble = replace(ensemble, servers=answers)
-    return replace(ensemble, told=_ask_leader(ensemble, seconds))
+    told = _ask_leader(ensemble, seconds)
+    current = tuple(_with_role(server, told.roles.get(server.id)) for server in ensemble.servers)
+    return replace(ensemble, servers=current, told=told)
+
+
+def data_problem_in(brds):
+    """Empty if the data is intact, or if the response does not tell."""
+    try:
+        return json.loads(brds)['data']['reason']
+    except (ValueError, KeyError, TypeError):
+        return ''
+
+
+def _with_role(server, is_observer):
+    if is_observer is None:
+        return server
+    server = replace(server, is_observer=is_observer)
+    if server.mode != 'observer':
+        return server
+    return replace(server, problem='' if is_observer else 'is being promoted to a voter')
 
 
 def _judge(servers):
@@ -151,7 +172,8 @@ def _judge(servers):
 def _may_be_late(ensemble, server):
     if len(ensemble.leaders) > 1:
         return server.mode in LEADING
-    return server.works and server.zxid < ensemble.committed
+    # An observer that is listed as a voter may have been demoted since.
+    return (server.works or server.mode == 'observer') and server.zxid < ensemble.committed
 
 
 def _ask_all(servers, seconds):
@@ -232,9 +254,12 @@ def _ask_leader(ensemble, seconds):
 
 
 def _leader_of_boards(text):
-    boards = json.loads(text)['boards']
+    view = json.loads(text)
+    boards = view['boards']
     needed = frozenset(board['sid'] for board in boards if board['isSpare'] is False)
-    return Leader(sum(1 for board in boards if not board['isObserver']), needed)
+    roles = {board['sid']: board['isObserver'] for board in boards}
+    voters = sum(1 for board in boards if not board['isObserver'])
+    return Leader(voters, needed, roles if view.get('automaticVoters') else {})
 
 
 def _leader_of_metrics(text):

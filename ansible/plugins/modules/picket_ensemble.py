@@ -23,7 +23,9 @@ options:
     type: dict
     required: true
   observers:
-    description: The IDs of the observers (non-voting servers).
+    description:
+      - The IDs of the observers (non-voting servers).
+      - With automatic voters, the roles that the leader reports take precedence.
     type: list
     elements: int
     default: []

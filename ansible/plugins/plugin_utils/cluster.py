@@ -32,6 +32,20 @@ class Cluster:
         self.in_force = zoo_cfg.servers_of(newest['servers'])
         reconfigured = {sid: line.is_voter for sid, line in self.in_force.items()}
         self.members = dict(reconfigured or commonest(lists) or self.wanted)
+        self.eligible = sorted(voters_of(self.wanted))
+        self.has_automatic_voters = False
+
+    def leave_roles_to_leader(self, voters_max: int) -> None:
+        """With automatic voters, members keep their roles, and newcomers join as observers."""
+        self.has_automatic_voters = True
+        if not self.witnesses:
+            first = self.eligible[:voters_max if len(self.eligible) >= voters_max else 3]
+            self.members = {sid: sid in first for sid in self.wanted}
+        voters = voters_of(self.members)
+        if len(voters) == 1:
+            # A sole voter, as after a recovery, cannot promote others by itself.
+            voters.update([sid for sid in self.eligible if sid not in voters][:1])
+        self.wanted = {sid: sid in voters for sid in self.wanted}
 
     def in_turn(self, boards: Iterable) -> list:
         """Those first that the ensemble misses least, the leader last."""

@@ -172,6 +172,18 @@ def can_spare_one(cluster: Cluster) -> None:
         )
 
 
+def can_reload_data(cluster: Cluster) -> None:
+    """A voter that restarts with damaged data needs a quorum of the others to copy it from."""
+    voters = voters_of(cluster.members)
+    damaged = [each for each in cluster.seen if each.sid in voters and each.found['data_problem']]
+    if 2 * len(damaged) >= len(voters) and any(each in cluster.serving for each in damaged):
+        raise Refusal(
+            f'The stored data of {listed(damaged)} is not intact, and the other voters do not form '
+            'a quorum, so a restart could lose data. Run picket.cluster.backup now. Then wait for '
+            'the repair, or run picket.cluster.reset and picket.cluster.restore.'
+        )
+
+
 def no_mqtt_login(cluster: Cluster) -> None:
     if cluster.shared('settings').get('picket.mqtt.passwordFile') == places.MQTT_PASSWORD:
         raise Refusal(

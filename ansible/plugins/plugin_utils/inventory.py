@@ -25,7 +25,12 @@ VARIABLES = ('picket_id', 'picket_role', 'picket_address', 'picket_power',
              'picket_tls_port', 'picket_tls_clients', 'picket_certificates', 'picket_mqtt_writers',
              'picket_backup_timer_dir', 'picket_backup_timer_keep', 'picket_backup_timer_schedule',
              'picket_backup_timer_same_disk', 'picket_dynamic_reconfig', 'picket_super_login',
-             *mqtt_settings.KEYS)
+             'picket_repair', 'picket_voters', *mqtt_settings.KEYS)
+REPAIR, VOTERS, ELIGIBLE = 'picket.repair', 'picket.voters', 'picket.voters.eligible'
+# Keys that picket_settings must not have, and what to use instead.
+_REPLACED = {'picket.cluster.tls': 'picket.cluster.secure',
+             'picket.cluster.secondKeyFile': 'picket.cluster.secure',
+             REPAIR: 'picket_repair', VOTERS: 'picket_voters', ELIGIBLE: 'picket_role'}
 HOST_NAME = re.compile(r'[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?', re.A)
 _WRITTEN_BY_US = re.compile(r'server\..*|dynamicConfigFile|picket\.cluster\.keyFile')
 
@@ -97,6 +102,14 @@ def one_line(value: Any, what: str) -> str:
     if isinstance(value, Mapping) or not str(value).isprintable():
         raise Refusal(f'{what} must be a number, or text on one line.')
     return '' if value is None else str(value).strip()
+
+
+def switch_of(text: str, variable: str) -> Optional[bool]:
+    """None if the variable is not set."""
+    values = {'': None, 'true': True, 'yes': True, 'false': False, 'no': False}
+    if text.lower() not in values:
+        raise Refusal(f'{variable} is {text!r}: it must be true or false.')
+    return values[text.lower()]
 
 
 def _reader(name: str, variables: Mapping) -> mqtt_settings.Variables:
@@ -175,8 +188,8 @@ def _settings(name: str, given: Any) -> dict:
             raise Refusal(f'{what} has {key!r}, which is not a valid zoo.cfg key: correct it.')
         if _WRITTEN_BY_US.fullmatch(str(key)):
             raise Refusal(f'{what} has {key}: remove it, because the playbooks manage this key.')
-        if key in ('picket.cluster.tls', 'picket.cluster.secondKeyFile'):
-            raise Refusal(f'{what} has {key}: remove it, and use picket.cluster.secure instead.')
+        if key in _REPLACED:
+            raise Refusal(f'{what} has {key}: remove it, and use {_REPLACED[key]} instead.')
         # YAML reads yes and no as booleans, and these keys take only those words.
         if isinstance(value, bool) and key in ('skipACL', 'leaderServes', 'forceSync'):
             value = 'yes' if value else 'no'

@@ -15,6 +15,7 @@ from . import (
     protection_guards,
     reconfig_rounds,
     reconfig_settings,
+    self_care,
 )
 from .cluster import Cluster, commonest, voters_of
 from .http_ports import page_urls
@@ -65,10 +66,13 @@ class Wish:
     broker_prefixes: dict = field(default_factory=dict)
     protection: Wanted = Wanted()
     reconfig: reconfig_settings.Wanted = reconfig_settings.Wanted()
+    care: self_care.Wanted = self_care.Wanted()
 
 
 def plan_of(cluster: Cluster, wish: Wish) -> dict:
     """Raises Refusal where the playbook must not begin."""
+    care = self_care.SelfCare(cluster, wish.care, wish.goal)
+    care.settle_roles()
     plan = _unprotected_plan(cluster, wish)
     if 'boards' not in plan:
         return plan
@@ -81,7 +85,9 @@ def plan_of(cluster: Cluster, wish: Wish) -> dict:
         restarts_for_members = wish.goal == 'reconfigure' and 'change' not in plan
         # A migration keeps the settings of the ZooKeeper servers.
         wanted = reconfig_settings.Wanted() if wish.goal == 'migrate' else wish.reconfig
+        wanted = replace(wanted, is_needed=care.turns_on_voters)
         reconfig_settings.add_to(plan, cluster, wanted, restarts_for_members)
+        care.add_to(plan, wish.protection.stage)
     return plan
 
 
@@ -91,6 +97,8 @@ def _unprotected_plan(cluster: Cluster, wish: Wish) -> dict:
         guard(cluster)
     if wish.goal == 'reset':
         return _reset(cluster, wish)
+    if wish.goal not in ('backup', 'restore'):
+        guards.can_reload_data(cluster)
     if not cluster.veterans:
         # The boards that are left out may be an ensemble, with a key and members of its own.
         guards.all_seen(cluster)
@@ -123,7 +131,10 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
         # What is waited for before a board's turn.
         'gate': 'in_sync' if wish.may_pause and len(voters_of(members)) < 3 else 'spare',
         'lost': _lost_servers(cluster),
-        'warnings': _warnings(cluster, wish.goal),
+        'warnings': _warnings(cluster, wish.goal) + [
+            f'The data of {board} is not intact: {board.found["data_problem"]}. See docs/repair.md.'
+            for board in cluster.seen if board.found['data_problem']
+        ],
     }
 
 
@@ -155,7 +166,7 @@ def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
         if version and order_of(version) < order_of(first):
             mqtt_settings.refuse_old_version(board.name, board.settings, version)
     # A newcomer lists the members and itself, so that newcomers can never form a quorum alone.
-    listed_here = {board.sid: board.role != 'observer', **members}
+    listed_here = {board.sid: cluster.wanted.get(board.sid, True), **members}
     settings = board_plan.settings_for(cluster, board, listed_here, wish.mqtt, wish.domain)
     return {
         'sid': board.sid,
@@ -261,7 +272,9 @@ def _next_dynamic_round(cluster: Cluster, wish: Wish) -> dict:
         server = str(sid)
         if command == 'add':
             server = f'server.{sid}={replace(cluster.line_of(sid), is_voter=step.members[sid])}'
-        change = {'arguments': [command, server],
+        # Otherwise, a second voter could leave before the leader has replaced the first.
+        awaits_spare = cluster.has_automatic_voters and command == 'remove' and sid in at_work
+        change = {'arguments': [command, server], 'spare': sid if awaits_spare else None,
                   'observers': sorted(at_work - voters_of(cluster.members))}
     return {
         **_plan(cluster, wish, boards, step.members),
@@ -282,9 +295,11 @@ def _sources_of_backup(cluster: Cluster) -> list:
 
 def _reset(cluster: Cluster, wish: Wish) -> dict:
     """Where --limit leaves voters out, they have to go on serving."""
-    voters = [board for board in cluster.veterans
-              if (cluster.members if cluster.in_force else board.members).get(board.sid)]
-    staying = [board for board in cluster.unseen if cluster.members.get(board.sid)]
+    # A standby may get a vote at any moment.
+    standbys = cluster.eligible if cluster.has_automatic_voters else []
+    voters = [board for board in cluster.veterans if board.sid in standbys
+              or (cluster.members if cluster.in_force else board.members).get(board.sid)]
+    staying = [it for it in cluster.unseen if cluster.members.get(it.sid) or it.sid in standbys]
     if wish.gives_up or not (voters and staying):
         return {'turns': []}
     if len(voters) > 1:

@@ -33,7 +33,7 @@ def all_rounds(cluster: Cluster, may_pause: bool) -> list[Round]:
     wanted: Members = cluster.wanted
     running = running_of(cluster)
     configured = {board.sid for board in cluster.seen if board.lines}
-    if len(voters_of(wanted)) < 3 <= len(voters_of(members)) and not may_pause:
+    if len(cluster.eligible) < 3 <= len(voters_of(members)) and not may_pause:
         raise Refusal('With fewer than three voters, the ensemble stops serving while one of them '
                       'is down. To accept that, pass -e picket_accept_pause=true.')
     rounds = []
@@ -79,6 +79,10 @@ def _changes(cluster: Cluster, running: set[int]) -> list[Round]:
             members[sid] = votes
         rounds.append(Round('write', sorted(wanted), dict(members), what, (command, sid)))
 
+    def add_observers() -> None:
+        for sid in sorted(set(wanted) - set(members)):
+            change('add', sid, False, f'add server {sid} as an observer')
+
     for sid in sorted(set(members) - running):
         change('remove', sid, None, f'remove the lost server {sid}')
     for sid in sorted(voters_of(wanted) - voters_of(members)):
@@ -88,12 +92,14 @@ def _changes(cluster: Cluster, running: set[int]) -> list[Round]:
             change('promote', sid, True, f'promote server {sid} to voter')
         else:
             change('add', sid, True, f'add server {sid}')
+    if cluster.has_automatic_voters:
+        # They are the standbys for the voters that leave.
+        add_observers()
     # A voter becomes an observer by leaving and joining again. It keeps serving meanwhile.
     leaving = [sid for sid, votes in members.items() if wanted.get(sid) != votes]
     for sid in sorted(leaving, key=lambda sid: (sid == leader, sid)):
         change('remove', sid, None, f'remove server {sid}')
-    for sid in sorted(set(wanted) - set(members)):
-        change('add', sid, False, f'add server {sid} as an observer')
+    add_observers()
     return rounds
 
 

@@ -30,6 +30,8 @@ class Wanted:
     # picket_dynamic_reconfig; None if it is not set.
     is_enabled: Optional[bool] = None
     has_login: bool = False
+    # Automatic voters need it.
+    is_needed: bool = False
 
 
 def is_dynamic(cluster: Cluster, wanted: Wanted) -> bool:
@@ -40,6 +42,9 @@ def is_dynamic(cluster: Cluster, wanted: Wanted) -> bool:
     if cluster.in_force and not can_use:
         raise Refusal('The members were changed by dynamic reconfiguration, so the server lines of '
                       'zoo.cfg no longer count: set picket_dynamic_reconfig=true.')
+    if cluster.has_automatic_voters and not can_use:
+        raise Refusal('With automatic voters, the members cannot be changed by restarts: set '
+                      'picket_dynamic_reconfig=true.')
     # Restarts that were interrupted must finish first.
     agree = all(each.members == cluster.members for each in members if each in cluster.serving)
     return can_use and (agree or bool(cluster.in_force))
@@ -66,7 +71,9 @@ def add_to(plan: Plan, cluster: Cluster, wanted: Wanted, restarts_for_members: b
                       f'to {FIRST_VERSION} or later, or remove picket_dynamic_reconfig.')
     login, source = _login_of(cluster, wanted)
     obstacle = next(filter(None, (_obstacle(cluster, board, login) for board in boards)), None)
-    if wanted.is_enabled is None and not cluster.witnesses:
+    if wanted.is_enabled is None and wanted.is_needed:
+        is_on = True
+    elif wanted.is_enabled is None and not cluster.witnesses:
         is_on = not (old or obstacle)
     else:
         is_on = _is_kept_on(cluster, wanted)

@@ -1,4 +1,5 @@
 """How ensembles are judged, also in states that pass quickly where they are real."""
+import json
 import socket
 import time
 import unittest
@@ -65,6 +66,21 @@ class Ensembles(unittest.TestCase):
     def test_an_observer_that_has_got_its_vote_counts(self):
         seen = self.look(LEADER, FOLLOWER, observers=[2], leader={'mntr': 'zk_quorum_size\t2'})
         self.assertTrue(seen.serving)
+
+    def test_automatic_voters_overrule_the_listed_roles(self):
+        boards = [{'sid': sid, 'isObserver': sid == 3, 'isSpare': None} for sid in (1, 2, 3, 4)]
+        view = {'boards': boards, 'automaticVoters': {'max': 3}}
+
+        def swapped(second):
+            return self.look(PICKET, second, srvr('observer', 0x100000007), FOLLOWER,
+                             observers=[4], leader={'brds': json.dumps(view)})
+
+        self.assertEqual(why(swapped(FOLLOWER)),
+                         'Server 1 is the leader, and all 4 servers are in sync.')
+        seen = swapped(NOT_SERVING)
+        self.assertEqual((seen.can_spare(3), seen.can_spare(4)), (True, False))
+        del view['automaticVoters']
+        self.assertIn('should be a voter', why(swapped(FOLLOWER)))
 
     def test_nobody_leads(self):
         seen = self.look(NOT_SERVING, NOT_SERVING, None)

@@ -8,6 +8,7 @@ from typing import Optional
 
 from .. import zoo_cfg
 from ..addresses import DEFAULT_PORT, Deadline, Unreachable, resolve
+from ..ensemble import data_problem_in
 from ..four_letter import ask, fields_of
 from . import credentials, former, own_entries, package, places, processes, room, system
 from .data import Data
@@ -37,12 +38,16 @@ class Board:
 
     def ask(self) -> Optional[dict]:
         """The fields of the server's answer to `srvr`; None where it gives none."""
+        text = self._send('srvr')
+        return None if text is None else fields_of(text)
+
+    def _send(self, word: str) -> Optional[str]:
         server = credentials.own_server(self.settings, self.data.sid)
         if not self.running or server is None:
             return None
         host, port, tls = server
         try:
-            return fields_of(ask(host, port, 'srvr', Deadline(ANSWER_SECONDS), tls))
+            return ask(host, port, word, Deadline(ANSWER_SECONDS), tls)
         except Unreachable:
             return None
 
@@ -87,7 +92,10 @@ class Board:
             'in_force': in_force,
             'has_super_login': os.path.exists(places.SUPER_LOGIN),
             'sid': self.data.sid,
-            'has_served': self.is_foreign or self.data.remembers_voters or has_earlier_life,
+            'has_served': (self.is_foreign or self.data.remembers_voters or has_earlier_life
+                           or self.data.is_repairing),
+            'is_repairing': self.data.is_repairing,
+            'data_problem': '' if self.is_foreign else data_problem_in(self._send('brds')),
             'remembers_voters': self.data.remembers_voters,
             **credentials.report(key_file, self.settings.get(credentials.SECOND_KEY_FILE)),
             'is_running': bool(self.running),

@@ -43,6 +43,10 @@ class Data:
         return Path(self.data_dir, 'voters').exists()
 
     @property
+    def is_repairing(self) -> bool:
+        return Path(self.data_dir, 'snapshots', 'repair').exists()
+
+    @property
     def sid(self) -> Optional[int]:
         myid = Path(self.data_dir, 'myid')
         return written_text.sid_in(myid.read_bytes()) if myid.is_file() else None

@@ -39,6 +39,7 @@ class Installation:
             settings.update(super_login.digest_settings(login, {**outside, **settings}))
         self.text = zoo_cfg.with_block(base, plan['ensemble'], settings)
         self.follows_members = plan.get('follows_members', False)
+        self.bootstraps = plan.get('bootstraps', False)
         self.data = Data.of(zoo_cfg.settings_of(self.text))
         self.secrets = {path: credentials.key_text(keys[key['mark']], key['version'])
                         for path, key in plan['keys'].items()}
@@ -136,6 +137,9 @@ class Installation:
             self.data.set_aside()
         for file in self.differing_files():
             file.make()
+        # Not among the wanted files: the server deletes it, and it must never return.
+        if self.bootstraps and not self.data.remembers_voters:
+            durable.write_text(f'{self.data.data_dir}/initialize', '', 0o640)
         self.data.give_to_peer()
         if board.is_foreign and board.former.kind == 'apache':
             board.former.keep('replaced')

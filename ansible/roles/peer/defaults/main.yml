@@ -33,6 +33,12 @@ picket_dynamic_reconfig: ""
 # The super user's USER:PASSWORD, which dynamic reconfiguration needs. By default it is generated.
 picket_super_login: ""
 
+# Repair damaged data from the other servers: true or false. By default, a new ensemble has it, and
+# an existing one keeps its setting.
+picket_repair: ""
+# Let the leader keep this many votes on healthy boards: 3, 5 or off. By default it is unchanged.
+picket_voters: ""
+
 # Only the playbook secure applies these to an existing ensemble.
 # TLS between the servers: off, accept, prefer or require (the default).
 picket_cluster_tls: ""

@@ -28,6 +28,8 @@
     knows_mqtt_login: "{{ picket_mqtt_login is defined }}"
     dynamic_reconfig: "{{ picket_dynamic_reconfig }}"
     has_super_login: "{{ picket_super_login | default('', true) != '' }}"
+    repair: "{{ picket_repair }}"
+    voters: "{{ picket_voters }}"
     cluster_tls: "{{ picket_cluster_tls }}"
     key_version: "{{ picket_key_version }}"
     client_tls: "{{ picket_client_tls }}"
