@@ -37,6 +37,7 @@ import {
 import { type DirectoryLock, type LockOptions, lockDirectories } from './lock/lock-file.ts';
 import { OsDisk } from './os-disk.ts';
 import { inheritOwner } from './private-files.ts';
+import { readRepairFence } from './repair-fence.ts';
 
 /** Entries that file systems and desktops create on an otherwise empty disk. */
 const SYSTEM_ENTRY = /^(\.|lost\+found$|System Volume Information$|\$RECYCLE\.BIN$)/;
@@ -104,7 +105,8 @@ function requireUsableFiles(journalDirectory: string, snapshotDirectory: string)
   const names = new OsDisk().listSync(journalDirectory).filter((name) => !SYSTEM_ENTRY.test(name));
   const deniedNames = findDeniedFiles(journalDirectory, names);
   if (deniedNames.length > 0) throw new FilesDeniedError(journalDirectory, deniedNames);
-  checkJournalNotLost(journalDirectory, snapshotDirectory);
+  const isSetAside = names.length > 0 && readRepairFence(new OsDisk(), snapshotDirectory) !== null;
+  if (!isSetAside) checkJournalNotLost(journalDirectory, snapshotDirectory);
 }
 
 /**

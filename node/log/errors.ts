@@ -1,7 +1,4 @@
-/**
- * Storage errors. Each names the file, what was expected and the remedy. A server never repairs
- * damage automatically, because it must not vote after losing data that it acknowledged.
- */
+/** Storage errors. Each names the file, what was expected and the remedy. */
 
 import { errorCode } from '../core/system-error.ts';
 import { accessRemedy, deniedFilesRemedy, deniedPath, ownershipRemedy } from './denied-access.ts';
@@ -52,8 +49,8 @@ export class JournalDamagedError extends StorageError {
       'JournalDamagedError',
       `the journal is damaged: ${file} at byte ${offset}: expected ${expected}`,
       'This server must not vote with incomplete data. Move the journal and snapshots ' +
-        'directories away and start it again: it then copies everything from the leader. For a ' +
-        'standalone server, restore a backup instead',
+        'directories away with picket set-aside, and start it again: it then copies everything ' +
+        'from the leader. For a standalone server, restore a backup instead',
     );
     this.file = file;
     this.offset = offset;
@@ -72,6 +69,24 @@ export class SnapshotDamagedError extends StorageError {
       'The server falls back to the previous snapshot and replays the journal. Check the disk',
     );
     this.file = file;
+  }
+}
+
+/** Damage, with the reason why `picket.repair` does not apply. */
+export class NotRepairedError extends StorageError {
+  constructor({ problem, remedy }: StorageError, reason: string) {
+    super('NotRepairedError', problem, `${reason}. ${remedy}`);
+  }
+}
+
+/** For tools, which cannot read data that is partly set aside. */
+export class RepairUnfinishedError extends StorageError {
+  constructor(dataDir: string) {
+    super(
+      'RepairUnfinishedError',
+      `a repair of the damaged data in ${dataDir} was interrupted`,
+      'Start the server to continue it, or empty the server with picket set-aside',
+    );
   }
 }
 

@@ -6,11 +6,11 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { isEnsembleIdText } from '../core/zab/identity.ts';
 import { epochOf } from '../core/zxid.ts';
-import { readSegment } from '../log/journal/journal-files.ts';
+import { DAMAGED_SUFFIX } from '../log/damaged-files.ts';
 import { RecordType } from '../log/journal/record.ts';
 import { decodeRecord } from '../log/journal/record-body.ts';
-import { segmentSeq } from '../log/journal/segment-header.ts';
-import { decodePayload, scanSegment } from '../log/journal/segment-reader.ts';
+import { segmentName, segmentSeq } from '../log/journal/segment-header.ts';
+import { decodePayload, openSegment, scanSegment } from '../log/journal/segment-reader.ts';
 import {
   type DataDirs,
   ENSEMBLE_FILE_NAME,
@@ -39,14 +39,16 @@ const FOLDER_DEPTH = 2;
 
 const disk = new OsDisk();
 
-/** Includes what was set aside, by the operator or by an interrupted or earlier restore. */
+/** Includes what was set aside, by the operator, a repair, or an interrupted or earlier restore. */
 export function readFormerData({ dataDir, dataLogDir }: DataDirs): FormerData {
   const folders = [...new Set([dataDir, dataLogDir])].flatMap((it) => findFolders(it));
   const ensembles = folders.flatMap(readEnsemble).sort((a, b) => b.epoch - a.epoch);
   const epochs = [
     ...ensembles.map(({ epoch }) => epoch),
-    ...folders.flatMap(list).map((name) => epochOf(snapshotZxid(name) ?? 0)),
-    ...folders.map(readPromisedEpoch),
+    ...folders
+      .flatMap(list)
+      .map((name) => epochOf(snapshotZxid(path.basename(name, DAMAGED_SUFFIX)) ?? 0)),
+    ...folders.flatMap((it) => [readPromisedEpoch(it, ''), readPromisedEpoch(it, DAMAGED_SUFFIX)]),
     ...folders.map((it) => unlessUnreadable(() => readSuccessor(disk, it, null))?.epoch ?? 0),
   ];
   const ensembleIds = [...new Set(ensembles.flatMap(({ ids }) => ids))];
@@ -70,10 +72,11 @@ function readEnsemble(folder: string): { ids: string[]; epoch: number }[] {
 }
 
 /** Each segment begins with the promise so far, so the last readable one is enough. */
-function readPromisedEpoch(folder: string): number {
-  const seqs = list(folder).flatMap((name) => segmentSeq(name) ?? []);
+function readPromisedEpoch(folder: string, suffix: string): number {
+  const seqs = list(folder).flatMap((name) => segmentSeq(path.basename(name, suffix)) ?? []);
   for (const seq of seqs.sort((a, b) => b - a)) {
-    const segment = unlessUnreadable(() => readSegment(disk, folder, seq));
+    const file = path.join(folder, `${segmentName(seq)}${suffix}`);
+    const segment = unlessUnreadable(() => openSegment(file, disk.readFileSync(file)));
     if (!segment?.begin) continue;
     let epoch = segment.begin.state.promisedEpoch;
     for (const placed of unlessUnreadable(() => scanSegment(segment, null).records) ?? []) {

@@ -13,7 +13,7 @@ import type { Configuration } from '../core/zab/membership/configuration.ts';
 import { storedInForce } from '../core/zab/membership/configurations.ts';
 import { formatZxid } from '../core/zxid.ts';
 import { decodeTxn } from '../jute/txns.ts';
-import { DataDirLockedError, StorageError } from '../log/errors.ts';
+import { DataDirLockedError, RepairUnfinishedError, StorageError } from '../log/errors.ts';
 import {
   type JournalHistory,
   readJournal,
@@ -28,8 +28,14 @@ import {
 } from '../log/layout.ts';
 import { lockOwner } from '../log/lock/lock-file.ts';
 import { OsDisk } from '../log/os-disk.ts';
+import { readRepairFence } from '../log/repair-fence.ts';
 import { Quarantine } from '../replica/quarantine.ts';
 import { RecoveredTree } from '../replica/recovered-tree.ts';
+import {
+  hasRepairRecord,
+  newestMembers,
+  readRepairRecord,
+} from '../replica/repair/repair-record.ts';
 
 export interface PicketData {
   readonly tree: DataTree;
@@ -43,14 +49,22 @@ export function readHistory(
 ): JournalHistory | null {
   const directory = journalDirectoryOf(directories);
   const snapshotDirectory = snapshotDirectoryOf(directories);
-  const location = { disk: new OsDisk(), directory, snapshotDirectory, sid: null };
+  const disk = new OsDisk();
+  if (readRepairFence(disk, snapshotDirectory))
+    throw new RepairUnfinishedError(directories.dataDir);
+  const location = { disk, directory, snapshotDirectory, sid: null };
   return readJournal(location, sink)?.history ?? null;
 }
 
 /** Null if no membership is stored, or if the journal is unreadable, which other checks report. */
 export function tryReadStoredMembership(directories: DataDirs): StoredMembership | null {
   const directory = journalDirectoryOf(directories);
-  return unlessUnreadable(() => readJournalSummary(new OsDisk(), directory))?.members ?? null;
+  const disk = new OsDisk();
+  const journal = unlessUnreadable(() => readJournalSummary(disk, directory));
+  const repair = journal?.hasVote
+    ? null
+    : unlessUnreadable(() => readRepairRecord(disk, directories));
+  return newestMembers(journal?.members ?? null, repair);
 }
 
 /** Returns null if `read` finds damaged data, or fails with a system error. */
@@ -84,6 +98,8 @@ export function readPicketData(directories: DataDirs): PicketData {
       "Specify the server's dataDir, and add --log-dir if it has a separate dataLogDir",
     );
   }
+  if (!history.hasVote && hasRepairRecord(disk, directories))
+    throw new RepairUnfinishedError(directories.dataDir);
   const { committed, confirmed, txns } = history;
   if (confirmed < committed) {
     throw new UnconfirmedDataError(

@@ -51,6 +51,13 @@ export function readJournalId(disk: Disk, { dataLogDir }: DataDirs): string | nu
   return null;
 }
 
+/** Like `readJournalId`, but it never writes, and does not require a segment. */
+export function peekJournalId(disk: Disk, dirs: DataDirs): string | null {
+  const names = disk.listSync(journalDirectoryOf(dirs));
+  const [marker, other] = names.filter((name) => JOURNAL_ID_MARKER.test(name));
+  return marker === undefined || other !== undefined ? null : path.basename(marker, '.id');
+}
+
 /** Returns the settled ensemble id, or null. For tools: it never writes or flushes. */
 export function peekEnsembleId(disk: Disk, { dataDir, dataLogDir }: DataDirs): string | null {
   const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME) ?? [];

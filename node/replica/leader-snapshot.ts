@@ -14,10 +14,10 @@ import type { Store } from './store.ts';
 
 export class LeaderSnapshot {
   private readonly config: PeerConfig;
-  private readonly store: Store;
+  private readonly store: () => Store;
   private staged: { readonly token: number; readonly tree: DataTree } | null = null;
 
-  constructor(config: PeerConfig, store: Store) {
+  constructor(config: PeerConfig, store: () => Store) {
     this.config = config;
     this.store = store;
   }
@@ -40,7 +40,7 @@ export class LeaderSnapshot {
       tree.setConfig(configText(this.config), this.config.configVersion);
     }
     this.staged = { token, tree };
-    this.store.writeTree(tree, done);
+    this.store().writeTree(tree, done);
   }
 
   adopt(token: number): DataTree {

@@ -21,6 +21,8 @@ export interface StartState {
   readonly members: StoredMembership | null;
   /** The voter lists that the server last served with. */
   readonly voters: readonly VoterList[];
+  /** A repair has set the data aside, and the vote has not been regained yet. */
+  readonly isRepairing: boolean;
   readonly hasBootstrapMarker: boolean;
   readonly hasMyId: boolean;
   /** Such data remembers no voters until it has served. */
@@ -53,6 +55,7 @@ export const EMPTY_START_STATE: StartState = {
   hasTransactions: false,
   members: null,
   voters: [],
+  isRepairing: false,
   hasBootstrapMarker: false,
   hasMyId: true,
   isRestoredOrRecovered: false,
@@ -60,6 +63,14 @@ export const EMPTY_START_STATE: StartState = {
 };
 
 export function decideStart(config: PeerConfig, state: StartState): StartDecision {
+  if (state.isRepairing && config.mode === 'standalone') {
+    return {
+      kind: 'refuse',
+      key: 'dataDir',
+      reason: 'this server is repairing its data, so it cannot run standalone',
+      remedy: `list the servers of its ensemble in ${membersFile(config)}`,
+    };
+  }
   const conflict = findMembershipConflict(config, state) ?? findLostServerLines(config, state);
   if (conflict !== null) return { kind: 'refuse', ...conflict };
   const { hasBootstrapMarker, members, successor } = state;
@@ -74,6 +85,7 @@ export function decideStart(config: PeerConfig, state: StartState): StartDecisio
     ({ kind: config.mode === 'standalone' ? 'refuse' : 'wait', ...obstacle });
   if (successor !== null) return obstruct(explainSuccessor(config, successor));
   if (state.hasVote) return { kind: 'join', hasVote: true };
+  if (state.isRepairing) return { kind: 'join', hasVote: false };
 
   const inForce = isReconfigurable(config) ? storedInForce(config, members) : null;
   const { participants } = buildQuorumVerifier(config);

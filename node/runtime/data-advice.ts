@@ -75,6 +75,6 @@ export function explainSplitBrain(
   };
 }
 
-function formatSetAsideCommand({ file }: Pick<PeerConfig, 'file'>): string {
+export function formatSetAsideCommand({ file }: Pick<PeerConfig, 'file'>): string {
   return `picket set-aside ${shellQuote(path.resolve(file))}`;
 }

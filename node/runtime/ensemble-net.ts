@@ -38,7 +38,8 @@ import { HaltError, startPort } from './halt.ts';
 import { KeyCheck } from './key-check.ts';
 import { UnlistedVoters } from './unlisted-voters.ts';
 
-export interface EnsembleNetOptions extends Pick<EnsembleProbeOptions, 'reportFor' | 'onCaller'> {
+export interface EnsembleNetOptions
+  extends Pick<EnsembleProbeOptions, 'reportFor' | 'onCaller' | 'onRepairRequest'> {
   readonly config: PeerConfig;
   readonly log: Log;
   readonly onInput: (input: Input) => void;

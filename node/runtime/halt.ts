@@ -17,8 +17,10 @@ import {
   JournalDamagedError,
   JournalMissingError,
   LockNotAFileError,
+  NotRepairedError,
   OldJournalError,
   RecoveryUnfinishedError,
+  RepairUnfinishedError,
   SnapshotDamagedError,
   VotersFileError,
   WritesDroppedError,
@@ -59,7 +61,9 @@ export function exitCodeOf(error: unknown): ExitCode {
   }
   if (
     error instanceof JournalDamagedError ||
+    error instanceof NotRepairedError ||
     error instanceof OldJournalError ||
+    error instanceof RepairUnfinishedError ||
     error instanceof SnapshotDamagedError
   ) {
     return ExitCode.journalDamaged;

@@ -6,6 +6,7 @@ import { formatServers } from '../core/boards/domains.ts';
 import type { Limits } from '../core/limits.ts';
 import { printable } from '../core/printable.ts';
 import type { ReconfigOptions, ReconfigState } from '../core/request/prepare-scope.ts';
+import { DataTree } from '../core/tree/data-tree.ts';
 import { ENSEMBLE_ID_DIGITS, type EnsembleId } from '../core/zab/identity.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import type { QuorumVerifier } from '../core/zab/quorum-verifier.ts';
@@ -23,11 +24,16 @@ import { TreeLimit } from '../proposals/tree-limit.ts';
 import { type DivergenceActions, DivergenceGuard } from '../replica/divergence-guard.ts';
 import {
   formatEnsembleFile,
+  peekEnsembleId,
+  peekJournalId,
   readEnsembleId,
   readJournalId,
   writeJournalId,
 } from '../replica/ensemble-file.ts';
+import { HASH_KEY } from '../replica/hash-key.ts';
 import { Quarantine } from '../replica/quarantine.ts';
+import { readRepairRecord } from '../replica/repair/repair-record.ts';
+import { moveDamagedData } from '../replica/repair/repair-steps.ts';
 import type { Replica } from '../replica/replica.ts';
 import {
   decideStart,
@@ -39,6 +45,7 @@ import { readStartState } from '../replica/start-state.ts';
 import { writeStateFileSync } from '../replica/state-file.ts';
 import { type OpenedStore, Store } from '../replica/store.ts';
 import { TransientAges } from '../replica/transient-ages.ts';
+import { formatVotersFile, readVoters } from '../replica/voters-file.ts';
 import type { ClientService } from '../sessions/client-service.ts';
 import { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
 import { ExitCode } from './exit-codes.ts';
@@ -57,6 +64,8 @@ export interface OpenedData extends OpenedStore {
   /** This server's tree has diverged, and has not yet been replaced by a leader's. */
   readonly isDiverged: boolean;
 }
+
+export type LoadedData = Omit<OpenedData, 'store'>;
 
 export interface StoreHandlers {
   /** The append with this token and all earlier ones are durable. */
@@ -95,7 +104,7 @@ function recover(
   // Must precede opening the journal, which may truncate records that are needed for diagnosis.
   const quarantine = new Quarantine({ disk, ...config });
   const isDiverged = quarantine.open();
-  const knownJournalId = readJournalId(disk, config);
+  const knownJournalId = moveDamagedData(disk, config) ?? readJournalId(disk, config);
   const opened = Store.open({
     disk,
     dataDir: config.dataDir,
@@ -124,6 +133,15 @@ function recover(
   const gainsVote = decision.kind !== 'wait' && decision.hasVote && !history.hasVote;
   // No need to wait for the flush: this record becomes durable before any later epoch record.
   if (gainsVote) store.log({ type: 'vote', hasVote: true }, history.confirmed, () => undefined);
+  if (state.members !== members && state.members !== null)
+    store.log({ type: 'members', members: state.members }, history.confirmed, () => undefined);
+  const repair = state.isRepairing ? readRepairRecord(disk, config) : null;
+  if (repair !== null && peekEnsembleId(disk, config) === null) {
+    const text = formatEnsembleFile(repair.ensemble, journal);
+    writeStateFileSync(disk, config.dataDir, ENSEMBLE_FILE_NAME, text);
+  }
+  if (repair !== null && readVoters(disk, config.dataDir).length === 0)
+    writeStateFileSync(disk, config.dataDir, VOTERS_FILE_NAME, formatVotersFile(state.voters));
   const formerVoters = otherVoters(config, state);
   if (decision.kind === 'found' && decision.isAlone && formerVoters.length > 0) {
     log.warn(
@@ -136,12 +154,34 @@ function recover(
     ...opened,
     ensemble: readEnsembleId(disk, config.dataDir, journal, log),
     journal,
-    isBootstrapping: state.hasBootstrapMarker,
+    isBootstrapping: state.hasBootstrapMarker && !state.isRepairing,
     decision,
     history: gainsVote ? { ...history, hasVote: true } : history,
     quarantine,
     isDiverged,
     voters: state.voters,
+    members: state.members,
+  };
+}
+
+/** The state of a server whose journal is unusable. Null if it has no valid ensemble id. */
+export function readDamagedData({ config, disk, log }: PeerRuntimeOptions): LoadedData | null {
+  const journal = peekJournalId(disk, config) ?? '';
+  const ensemble = readEnsembleId(disk, config.dataDir, journal, log);
+  if (ensemble === null) return null;
+  const quarantine = new Quarantine({ disk, ...config });
+  const epochs = { acceptedEpoch: 0, currentEpoch: 0, ancestry: [] };
+  return {
+    tree: new DataTree(HASH_KEY),
+    history: { ...epochs, committed: 0, confirmed: 0, base: 0, entries: [], hasVote: false },
+    members: null,
+    voters: readVoters(disk, config.dataDir),
+    ensemble,
+    journal,
+    isBootstrapping: false,
+    decision: { kind: 'join', hasVote: false },
+    quarantine,
+    isDiverged: quarantine.isMarked,
   };
 }
 
@@ -160,7 +200,7 @@ function leaveEnsemble(disk: Disk, dataDir: string, journalId: string, id: strin
 
 export function newDivergenceGuard(
   { config, clock, log }: PeerRuntimeOptions,
-  { quarantine, isDiverged }: OpenedData,
+  { quarantine, isDiverged }: LoadedData,
   verifier: QuorumVerifier,
   replica: Replica,
   actions: DivergenceActions,

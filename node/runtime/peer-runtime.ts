@@ -15,7 +15,7 @@ import type { PeerConfig } from '../config/peer-config.ts';
 import { buildZabConfig } from '../config/zab-config.ts';
 import type { DataStatus } from '../core/boards/self-care.ts';
 import type { Cancel } from '../core/clock.ts';
-import { assertNever } from '../core/invariant.ts';
+import { assertNever, invariant } from '../core/invariant.ts';
 import { checkLimits, type Limits, limitsFor } from '../core/limits.ts';
 import { CONFIG_PATH } from '../core/tree/special-znodes.ts';
 import { PeerState } from '../core/zab/election/vote.ts';
@@ -62,7 +62,10 @@ import {
   newReadOnlyMode,
   newTransientAges,
   openStore,
+  type StoreHandlers,
 } from './peer-parts.ts';
+import { RepairGrants } from './repair/repair-grants.ts';
+import { StartupRepair } from './repair/startup-repair.ts';
 import { RoleService } from './role-service.ts';
 import { SplitBrainGuard } from './split-brain-guard.ts';
 import { SlowFlushMonitor } from './waiting/slow-flushes.ts';
@@ -84,7 +87,8 @@ export class PeerRuntime {
   private readonly peerMetrics: PeerMetrics;
   private readonly options: PeerRuntimeOptions;
   private readonly limits: Limits;
-  private readonly store: Store;
+  private readonly repair: StartupRepair;
+  private readonly grants: RepairGrants;
   private readonly votersFile: StateFile;
   private readonly ensembleFile: StateFile;
   private readonly journalId: string;
@@ -124,17 +128,23 @@ export class PeerRuntime {
     this.config = config;
     this.slowFlushes = new SlowFlushMonitor(config.fsyncWarningMs, clock, log);
     const incarnation = newIncarnation(options);
-    const opened = openStore(options, incarnation, this.metrics, {
-      onDurable: (token) => this.step({ type: 'durable', token }),
+    const handlers: StoreHandlers = {
+      onDurable: (token) => this.onDurable(token),
       onFlushed: (flushMs) => this.slowFlushes.recordFlush(flushMs),
       onFailed: (exitCode, error) => this.onStorageFailed(exitCode, error),
       stop: () => this.stop(),
-    });
-    const { store, tree, history, isDiverged, voters, ensemble, isBootstrapping, members } = opened;
-    this.store = store;
+    };
+    this.repair = new StartupRepair(
+      options,
+      () => openStore(options, incarnation, this.metrics, handlers),
+      (error) => this.onStorageFailed(ExitCode.journalIo, error),
+    );
+    const opened = this.repair.load();
+    const { tree, history, isDiverged, voters, ensemble, isBootstrapping, members } = opened;
+    const getStore = (): Store => this.store;
     this.journalId = opened.journal;
     this.hasBootstrapMarker = isBootstrapping;
-    this.leaderSnapshot = new LeaderSnapshot(config, store);
+    this.leaderSnapshot = new LeaderSnapshot(config, getStore);
     if (config.mode === 'replicated' && !config.reconfigEnabled)
       tree.setConfig(configText(config), config.configVersion);
     // A standalone server may run on a copy of an ensemble's data. Clear the config znode, or
@@ -189,7 +199,9 @@ export class PeerRuntime {
       faults: options.faults,
       rejoinTimeouts: options.rejoinTimeouts ?? REJOIN_TIMEOUTS,
       server: this,
-      store,
+      get store() {
+        return getStore();
+      },
       boards: this.boards,
       clock: boardClock,
       log,
@@ -229,6 +241,7 @@ export class PeerRuntime {
             ensembleId: () => this.zab.ensembleId,
             reportFor: (sid) => this.splitBrainGuard.reportFor(sid),
             onCaller: (report) => this.splitBrainGuard.record(report),
+            onRepairRequest: (report, done) => this.grants.request(report, done),
             clusterKey: options.clusterKey,
             security: options.peerSecurity,
             socketClosing: this.metrics.summaries.socket_closing_time,
@@ -237,8 +250,14 @@ export class PeerRuntime {
           });
     const { limits, zab, net, replica, ages, clients } = this;
     const step = (input: Input): void => this.step(input);
-    const parts = { options, limits, zab, store, net, replica, ages, clients, step };
-    this.service = new RoleService(parts);
+    const parts = { options, limits, zab, net, replica, ages, clients, step };
+    this.service = new RoleService({
+      ...parts,
+      get store() {
+        return getStore();
+      },
+    });
+    this.grants = new RepairGrants(config, zab, step);
     this.splitBrainGuard = new SplitBrainGuard({
       ...options,
       boot: incarnation,
@@ -262,7 +281,10 @@ export class PeerRuntime {
       peer: zab,
       blockedBy: () => {
         const address = net?.pendingReason ?? null;
-        if (address === null) return this.splitBrainGuard.waitReason ?? this.monitor.waitReason;
+        if (address === null)
+          return (
+            this.splitBrainGuard.waitReason ?? this.repair.waitReason ?? this.monitor.waitReason
+          );
         const reason = `waiting for the address of server ${config.sid} (from myid): ${address}`;
         const advice = this.memberList?.moveAdvice;
         return advice ? `${reason}; ${advice}` : reason;
@@ -291,7 +313,13 @@ export class PeerRuntime {
   }
 
   get dataStatus(): DataStatus {
-    return { state: 'intact', reason: '', repairs: 0, scrubs: 0 };
+    return this.repair.status();
+  }
+
+  private get store(): Store {
+    const { store } = this.repair;
+    invariant(store !== null, 'a server that waits for a repair does not use its store');
+    return store;
   }
 
   get waitReason(): string | null {
@@ -344,8 +372,8 @@ export class PeerRuntime {
     return Math.max(this.pendingFlushMs, this.metrics.longest.flush.take());
   }
 
-  private get pendingFlushMs(): number {
-    const sinceMs = this.zab.oldestAppendMs;
+  get pendingFlushMs(): number {
+    const sinceMs = this.repair.store && this.zab.oldestAppendMs;
     return sinceMs === null ? 0 : this.options.clock.monotonicMs() - sinceMs;
   }
 
@@ -369,14 +397,28 @@ export class PeerRuntime {
   private joinIfPortsOpen(): void {
     if (!this.awaitsPorts || this.isHalted) return;
     this.awaitsPorts = this.net?.isOpen === false;
-    if (!this.awaitsPorts) {
-      this.splitBrainGuard.start(() => {
-        this.monitor.join();
-        this.boards.start();
-        void this.monitor.start();
-      });
-    }
+    if (!this.awaitsPorts) this.splitBrainGuard.start(() => this.repairAndJoin());
     this.options.hooks.onWaiting?.();
+  }
+
+  private repairAndJoin(): void {
+    if (this.repair.store !== null || this.net === null) return this.join();
+    this.repair.findLeader({
+      zab: this.zab,
+      probe: this.net.ensembleProbe,
+      isSuperseded: () => !this.splitBrainGuard.mayVote,
+      step: (input) => this.step(input),
+      onOpened: (held) => {
+        for (const output of held) this.execute(output);
+        this.join();
+      },
+    });
+  }
+
+  private join(): void {
+    this.monitor.join();
+    this.boards.start();
+    void this.monitor.start();
   }
 
   /**
@@ -427,7 +469,7 @@ export class PeerRuntime {
     this.cancelTick?.();
     this.memberList?.close();
     await Promise.all([this.clientPort.close(), this.net?.close(), this.inProcessClients?.close()]);
-    await new Promise<void>((resolve) => this.store.close(resolve));
+    if (this.repair.store !== null) await new Promise<void>((resolve) => this.store.close(resolve));
     await new Promise<void>((resolve) => this.ages.close(resolve));
     this.votersFile.close();
     this.ensembleFile.close();
@@ -456,8 +498,15 @@ export class PeerRuntime {
     this.scheduleTick();
   }
 
-  /** Clients must not read a tree that belongs to another ensemble. */
+  private onDurable(token: number): void {
+    this.step({ type: 'durable', token });
+    if (!this.repair.isActive || !this.zab.history.hasVote || this.isHalted) return;
+    this.repair.onVoteRegained();
+  }
+
+  /** Clients must not read a tree that a repair has emptied, or that of another ensemble. */
   private get mayServeReads(): boolean {
+    if (this.repair.isActive) return false;
     return (
       this.zab.state === PeerState.looking && !this.zab.isOutvoted && this.splitBrainGuard.mayVote
     );
@@ -495,8 +544,10 @@ export class PeerRuntime {
       case 'close':
         return this.net?.closeLink(output.link, output.reason);
       case 'append':
+        if (this.repair.store === null) return this.repair.hold(output);
         return this.store.append(output);
       case 'storeVoters':
+        if (this.repair.store === null) return this.repair.hold(output);
         return this.votersFile.store(formatVotersFile(output.lists), output.token);
       case 'storeId':
         // Each new connection resends the last vote. Discard the votes sent before the ensemble id
@@ -542,6 +593,7 @@ export class PeerRuntime {
       case 'stopProposing':
         return this.service.leaderService?.stop();
       case 'syncDone':
+        this.grants.syncDone(output.token);
         return this.service.leaderService?.syncDone(output.token);
       case 'log':
         return this.options.log[output.level](output.text, { ...output.facts });
@@ -586,6 +638,8 @@ export class PeerRuntime {
     else this.net?.election.stopMonitoring();
     this.ages.setServing(role !== 'looking');
     this.service.enter(role, leader, epoch);
+    // In an idle ensemble, an observer's repair would otherwise never end.
+    if (role === 'observing' && this.repair.isActive) this.service.learnerService?.requestNoOpTxn();
     if (role === 'following' || role === 'observing') this.onSteppedDown?.();
     this.guard.onRoleChanged(role);
     if (role !== 'looking') this.splitBrainGuard.onServing();
@@ -608,6 +662,7 @@ export class PeerRuntime {
   private leaveRole(): void {
     this.readOnlyMode?.leave();
     this.service.leave();
+    this.grants.leaveRole();
   }
 
   private installSnapshot(output: Extract<Output, { readonly type: 'installSnapshot' }>): void {
@@ -640,6 +695,7 @@ export class PeerRuntime {
   }
 
   private stopMonitors(): void {
+    this.repair.stop();
     this.guard.stop();
     this.splitBrainGuard.stop();
     this.monitor.stop();
@@ -676,7 +732,7 @@ export class PeerRuntime {
     if (this.isHalted) return;
     this.isHalted = true;
     this.cancelTick?.();
-    this.store.abandon();
+    this.repair.store?.abandon();
     this.votersFile.close();
     this.ensembleFile.close();
     this.ages.abandon();

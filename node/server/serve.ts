@@ -186,10 +186,7 @@ function startMonitors(
   { manager }: ServerContext,
   { runtime, flash, sampler }: ServerParts,
 ): () => void {
-  manager?.startWatchdog(systemClock, () => {
-    const sinceMs = runtime.peer.oldestAppendMs;
-    return sinceMs === null || systemClock.monotonicMs() - sinceMs < STALLED_MS;
-  });
+  manager?.startWatchdog(systemClock, () => runtime.pendingFlushMs < STALLED_MS);
   const { detailed, longest } = runtime.metrics;
   const stopPauseMonitor = monitorPauses((pauseMs) => {
     detailed.jvm_pause_time_ms.record(pauseMs);

@@ -6,6 +6,7 @@
 
 import fs from 'node:fs';
 import type { ConfigReadResult } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import {
   ApacheDataError,
@@ -16,11 +17,13 @@ import {
 } from '../../log/errors.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
 import { findJournal } from '../../log/journal/journal-files.ts';
-import { journalDirectoryOf } from '../../log/layout.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { readRepairFence } from '../../log/repair-fence.ts';
 import { findVolatileData } from '../../log/volatile-data.ts';
-import { predictStart } from '../../offline/start-prediction.ts';
+import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
+import { isDamage, refuseRepair } from '../../replica/repair/damage-survey.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 
@@ -53,7 +56,8 @@ export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in u
   try {
     inspectDataDirs(config);
     const disk = new OsDisk();
-    findJournal(disk, journalDirectoryOf(config), typeof ownSid === 'number' ? ownSid : null);
+    const repair = checkJournal(disk, config, typeof ownSid === 'number' ? ownSid : null);
+    if (repair !== null) settings.warn('dataDir', repair, { code: 'cannot-vote' });
     if (config.servers.length > 0) readVoters(disk, config.dataDir);
   } catch (thrown) {
     const directories = [config.dataDir, config.dataLogDir];
@@ -77,4 +81,19 @@ export function checkStart({ config, settings }: ConfigReadResult): void {
     settings.problemWithTarget(decision.key, formatObstacle(decision));
   if (decision.kind === 'wait')
     settings.warn(decision.key, formatObstacle(decision), { code: 'cannot-vote' });
+}
+
+/** Describes a repair that the server would begin or continue. Throws if it would exit instead. */
+function checkJournal(disk: OsDisk, config: PeerConfig, sid: number | null): string | null {
+  const next = 'The server will copy the data from a leader, and has no vote until then';
+  try {
+    if (readRepairFence(disk, snapshotDirectoryOf(config)) === null)
+      findJournal(disk, journalDirectoryOf(config), sid);
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+    const refusal = refuseRepair(disk, config, error);
+    if (refusal !== null) throw refusal;
+    return `${error.problem}. ${next}`;
+  }
+  return readLocalState(config).isRepairing ? `a repair has not finished. ${next}` : null;
 }

@@ -18,6 +18,7 @@ import {
   decodeEnsembleReport,
   type EnsembleReport,
   encodeEnsembleReport,
+  type RepairResponse,
 } from '../../jute/ensemble-report.ts';
 import { encodeProbe } from '../../jute/initial-message.ts';
 import type { Network, Socket } from '../network.ts';
@@ -36,9 +37,13 @@ export interface EnsembleProbeOptions {
   readonly reportFor: (to: number) => EnsembleReport | null;
   /** Receives the authenticated report of a caller, which need not be a member. */
   readonly onCaller: (report: EnsembleReport) => void;
+  /** Responds to an authenticated caller whose data is damaged. */
+  readonly onRepairRequest?: (report: EnsembleReport, done: (it: RepairResponse) => void) => void;
 }
 
 const CHARS_MAX = 2048;
+/** A response to a request for repair has the members, of up to 16 KiB. */
+const RESPONSE_CHARS_MAX = 32_768;
 const CALLERS_MAX = 64;
 const NO_ID = { id: '0'.repeat(ENSEMBLE_ID_DIGITS), isSettled: false, epoch: 0 };
 
@@ -65,13 +70,23 @@ export class EnsembleProbe {
     this.call(to, { from, to, boot, ...state }, (report) => done(report?.stored));
   }
 
+  /** Like `ask`, for a server with damaged data. It may know more addresses than `peers` has. */
+  askForRepair(
+    sid: number,
+    address: NetAddress,
+    done: (report: EnsembleReport | null) => void,
+  ): void {
+    const own = this.options.reportFor(sid);
+    this.call(sid, own && { ...own, needsRepair: true }, done, address);
+  }
+
   private call(
     sid: number,
     own: EnsembleReport | null,
     done: (report: EnsembleReport | null) => void,
+    address = this.options.peers.get(sid),
   ): void {
-    const { peers, network, clusterKey } = this.options;
-    const address = peers.get(sid);
+    const { network, clusterKey } = this.options;
     if (address === undefined || own === null) return done(null);
     const socket = network.connect({ ...address, sid });
     let calleeBoot: string | undefined;
@@ -92,7 +107,7 @@ export class EnsembleProbe {
 
   /** Takes over a connection whose initial message was an ensemble probe. */
   answer(socket: Socket): void {
-    const { boot, reportFor, onCaller } = this.options;
+    const { boot, reportFor, onCaller, onRepairRequest } = this.options;
     const [oldest] = this.callers;
     if (oldest !== undefined && this.callers.size >= CALLERS_MAX) {
       this.callers.delete(oldest);
@@ -103,9 +118,15 @@ export class EnsembleProbe {
       if (isAnswered) return;
       isAnswered = true;
       const { report, isAuthentic, key } = this.open(line);
-      const own = report && reportFor(report.from);
-      if (report !== null && own !== null) socket.write(seal(own, report.boot, key));
-      socket.end();
+      const respond = (repair?: RepairResponse): void => {
+        if (socket.destroyed) return;
+        const own = report && reportFor(report.from);
+        if (report !== null && own !== null)
+          socket.write(seal({ ...own, ...(repair && { repair }) }, report.boot, key));
+        socket.end();
+      };
+      if (report?.needsRepair && isAuthentic && onRepairRequest) onRepairRequest(report, respond);
+      else respond();
       if (report?.ensemble.isSettled && isAuthentic) onCaller(report);
     });
     socket.write(encodeProbeResponse(boot));
@@ -119,6 +140,7 @@ export class EnsembleProbe {
   private readLines(socket: Socket, open: Set<Socket>, onLine: (line: string) => void): void {
     const { timers, timeoutMs } = this.options;
     const cancelDeadline = timers.after(timeoutMs, () => socket.destroy());
+    const charsMax = open === this.calls ? RESPONSE_CHARS_MAX : CHARS_MAX;
     let pending = '';
     let charCount = 0;
     open.add(socket);
@@ -129,7 +151,7 @@ export class EnsembleProbe {
     });
     socket.on('data', (chunk) => {
       charCount += chunk.length;
-      if (charCount > CHARS_MAX) return void socket.destroy();
+      if (charCount > charsMax) return void socket.destroy();
       const lines = (pending + chunk.toString('latin1')).split('\n');
       pending = lines.pop() ?? '';
       for (const line of lines) if (!socket.destroyed) onLine(line);
