@@ -36,6 +36,7 @@ import type { DivergenceGuard } from '../replica/divergence-guard.ts';
 import { formatEnsembleFile } from '../replica/ensemble-file.ts';
 import { LeaderSnapshot } from '../replica/leader-snapshot.ts';
 import { Replica } from '../replica/replica.ts';
+import { Scrubber } from '../replica/scrub/scrubber.ts';
 import { StateFile } from '../replica/state-file.ts';
 import type { Store } from '../replica/store.ts';
 import type { TransientAges } from '../replica/transient-ages.ts';
@@ -105,6 +106,7 @@ export class PeerRuntime {
   readonly slowFlushes: SlowFlushMonitor;
   private readonly inbox: Input[] = [];
   private inProcessClients: InProcessClients | null = null;
+  private scrubber: Scrubber | null = null;
   private awaitsPorts = false;
   private isStepping = false;
   private isHalted = false;
@@ -187,6 +189,8 @@ export class PeerRuntime {
       volatileStorage: options.volatileStorage,
       certificates: options.certificates,
       stats: options.stats,
+      voters: { config, zab: this.zab, clock, log, leaderService: () => this.leaderService },
+      dataProblem: () => this.dataStatus.reason,
       dialCheck: () => this.net?.dialCheck,
       transferLeadership: (reason) => this.transferLeadership(reason),
       toLeader: (message) => this.step({ type: 'toLeader', message }),
@@ -313,7 +317,7 @@ export class PeerRuntime {
   }
 
   get dataStatus(): DataStatus {
-    return this.repair.status();
+    return this.repair.status(this.scrubber?.status);
   }
 
   private get store(): Store {
@@ -416,6 +420,12 @@ export class PeerRuntime {
   }
 
   private join(): void {
+    this.scrubber = new Scrubber({
+      ...this.options,
+      store: this.store,
+      servedTree: () => (this.zab.isServing ? this.replica.tree : null),
+    });
+    this.scrubber.start();
     this.monitor.join();
     this.boards.start();
     void this.monitor.start();
@@ -696,6 +706,7 @@ export class PeerRuntime {
 
   private stopMonitors(): void {
     this.repair.stop();
+    this.scrubber?.stop();
     this.guard.stop();
     this.splitBrainGuard.stop();
     this.monitor.stop();
