@@ -648,8 +648,8 @@ export class PeerRuntime {
     else this.net?.election.stopMonitoring();
     this.ages.setServing(role !== 'looking');
     this.service.enter(role, leader, epoch);
-    // In an idle ensemble, an observer's repair would otherwise never end.
-    if (role === 'observing' && this.repair.isActive) this.service.learnerService?.requestNoOpTxn();
+    // An observer must complete its repair even if picket.repair was switched off meanwhile.
+    if (role === 'observing' && this.repair.isActive && !this.config.repair.isEnabled) this.service.learnerService?.requestNoOpTxn();
     if (role === 'following' || role === 'observing') this.onSteppedDown?.();
     this.guard.onRoleChanged(role);
     if (role !== 'looking') this.splitBrainGuard.onServing();

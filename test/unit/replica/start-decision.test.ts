@@ -37,6 +37,7 @@ const STATES: StartState[] = product({
   voters: [[], ['1'], ['1:2:3'], ['1:2:3', '1']],
   hasBootstrapMarker: BOTH,
   hasMyId: BOTH,
+  isRepairing: [false],
   isRestoredOrRecovered: BOTH,
   successor: [
     null,
@@ -65,6 +66,7 @@ const CASES = product({
     ...file,
     ...state,
     decision: decideStart(config, state),
+    inRepair: decideStart(config, { ...state, hasVote: false, isRepairing: true }),
     isStandalone: config.mode === 'standalone',
     isDeliberate: file.lines === '' && !file.isDynamic,
     isOnlyVoter: file.lines === LINES.self || file.lines === LINES.withObserver,
@@ -83,7 +85,7 @@ const CASES = product({
 
 type Case = (typeof CASES)[number];
 
-function outcomeOf({ decision }: Case): string {
+function outcomeOf({ decision }: Pick<Case, 'decision'>): string {
   return 'hasVote' in decision && decision.hasVote ? `${decision.kind} with a vote` : decision.kind;
 }
 
@@ -98,6 +100,12 @@ function rule(name: string, matches: (it: Case) => boolean, ...outcomes: string[
     assert.deepEqual(new Set(cases.map(outcomeOf)), new Set(outcomes));
   });
 }
+
+test('a server in a repair never founds an ensemble, votes or runs standalone', () => {
+  const outcomes = (cases: Case[]) => new Set(cases.map((it) => outcomeOf({ decision: it.inRepair })));
+  assert.deepEqual(outcomes(CASES), new Set(['join', 'wait', 'refuse']));
+  assert.deepEqual(outcomes(CASES.filter((it) => it.isStandalone)), new Set(['refuse']));
+});
 
 rule(
   'a file without server lines starts on any data',
