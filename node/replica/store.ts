@@ -192,7 +192,7 @@ export class Store {
     };
   }
 
-  /** Writes a snapshot file. `done` gets null if a hold aborts it, and never runs after a failure. */
+  /** `done` gets null if a hold aborts the snapshot, and does not run after a failure. */
   writeThrottled(tree: DataTree, done: (zxid: Zxid | null) => void): void {
     const walk = tree.startWalk();
     const throttle: SnapshotSource['throttle'] = (bytes, next) =>

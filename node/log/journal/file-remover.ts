@@ -1,4 +1,4 @@
-/** Removes obsolete segments and snapshots. A damaged one may be missing, or may have to be kept. */
+/** Removes obsolete segments and snapshots. A damaged one may be missing, or have to be kept. */
 import { errorCode } from '../../core/system-error.ts';
 import { DAMAGED_SUFFIX } from '../damaged-files.ts';
 import type { Disk, Done } from '../disk.ts';

@@ -168,6 +168,10 @@ export class Journal {
     return snapshots.filter((zxid) => zxid >= precedingZxid || zxid === snapshots.at(-1));
   }
 
+  get sealedZxid(): Zxid {
+    return this.segments.sealedZxid;
+  }
+
   get remover(): FileRemover {
     return this.segments.remover;
   }

@@ -156,6 +156,11 @@ export class SegmentWriter {
     return this.segments[0]?.precedingZxid ?? 0;
   }
 
+  /** A snapshot of this zxid makes all sealed segments obsolete. */
+  get sealedZxid(): Zxid {
+    return this.segments.reduce((max, { precedingZxid }) => Math.max(max, precedingZxid), 0);
+  }
+
   /** Space left in the open segment for the records of the next batch. */
   get remainingBytes(): number {
     const overhead = batchBytes(this.begin === null ? [] : [this.begin]);

@@ -1,12 +1,12 @@
 /**
  * Makes every stored file obsolete while the server keeps serving:
  *
- * 1. Start a new segment. Its begin record carries the epochs, the vote and the members from memory.
- * 2. Wait until the proposals in the older segments are committed or truncated.
+ * 1. Start a new segment. Its begin record carries the epochs, the vote and the members.
+ * 2. Wait until the last proposal of the older segments, or a later one, is committed.
  * 3. Write a snapshot, and read it and the new segment back from the device.
  * 4. Record the snapshot in the journal, and then purge what it covers.
  *
- * These are the journal's ordinary operations, so a power loss between them is as safe as any other.
+ * These are the journal's ordinary operations, so a power loss between them loses nothing.
  */
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { Zxid } from '../../core/zxid.ts';
@@ -28,11 +28,11 @@ export function* rewrite(context: RewriteContext): Task<boolean> {
   const { store, files, servedTree, wait } = context;
   const { journal } = store;
   const seq = yield* startSegment(context);
-  const logged = journal.last;
+  const { sealedZxid } = journal;
   for (; ; yield* wait()) {
     const tree = servedTree();
     if (tree === null || !store.canSnapshot) continue;
-    if (tree.lastZxid < Math.min(logged, journal.last)) continue;
+    if (tree.lastZxid < sealedZxid) continue;
     const unlock = store.lockSnapshots();
     try {
       const zxid = yield* writeSnapshot(context, tree);

@@ -40,8 +40,8 @@ const URGENT_READ_PAUSE_MS = 16;
 /** A read waits this many more pauses for an idle journal, so constant load cannot stop a pass. */
 const YIELDS_MAX = 4;
 const WAIT_MS = 100;
-/** A truncation during a rewrite can leave a damaged file in use, which takes another rewrite. */
-const REWRITES_MAX = 3;
+/** After the first rewrite, a damaged snapshot may still be the one to fall back on. */
+const REWRITES_MAX = 2;
 
 export class Scrubber {
   private readonly options: ScrubberOptions;

@@ -1,4 +1,4 @@
-/** Lists the files that a restart would read, and checks them while the server keeps changing them. */
+/** Lists the files that a restart would read, and checks them while the server changes them. */
 import path from 'node:path';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import type { Zxid } from '../../core/zxid.ts';
