@@ -16,9 +16,11 @@ import {
   HEALTH_PERIOD_DELAYS,
 } from '../../core/boards/voter-text.ts';
 import type { Timers } from '../../core/clock.ts';
+import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { findServer, sidsWithRole } from '../../core/zab/membership/configuration.ts';
 import type { Configurations } from '../../core/zab/membership/configurations.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { voterListOf } from '../../core/zab/voter-list.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { DialCheck } from '../../net/peer/dial-check.ts';
 import type { LeaderService } from '../../proposals/leader-service.ts';
@@ -27,7 +29,7 @@ import { type ConnectedServer, MemberTimers } from './member-timers.ts';
 export interface AutomaticVotersOptions {
   readonly sid: number;
   readonly config: VotersConfig;
-  readonly configurations: Pick<Configurations, 'committed' | 'pending'>;
+  readonly configurations: Pick<Configurations, 'committed' | 'pending' | 'isReconfigured'>;
   readonly service: Pick<LeaderService, 'reconfigure'>;
   readonly dialCheck: Pick<DialCheck, 'probe'>;
   readonly timers: Timers;
@@ -85,7 +87,7 @@ export class AutomaticVoters {
     if (this.isStopped) return null;
     const { candidates, obstacles } = this.observeMembers();
     this.standbys = candidates.filter(({ state }) => state === 'standby').map(({ sid }) => sid);
-    this.waitsFor = this.pauseReason();
+    this.waitsFor = this.pauseReason() || this.fileProblem();
     if (this.waitsFor !== '') return null;
     const { change, waitsFor } = this.decide(candidates, obstacles);
     this.waitsFor = waitsFor;
@@ -137,6 +139,26 @@ export class AutomaticVoters {
     return isRefused
       ? "the last change was refused, and will be retried; see the leader's log"
       : '';
+  }
+
+  /** The first reconfiguration stores the server lines of this leader's zoo.cfg for everyone. */
+  private fileProblem(): string {
+    const { committed, isReconfigured } = this.options.configurations;
+    if (isReconfigured) return '';
+    const [local, ...others] = committed.servers.filter(
+      ({ host }) => isAnyAddress(host) || isLoopbackHost(host),
+    );
+    if (local !== undefined && others.length + 1 < committed.servers.length) {
+      const line = `server.${local.sid} is at ${local.host} in the leader's zoo.cfg`;
+      return `${line}; use its host name with quorumListenOnAllIPs=true, and restart the leader`;
+    }
+    const own = voterListOf(committed.verifier);
+    const sids = this.voters.filter(
+      (sid) => (this.members.get(sid)?.server?.voters ?? own) !== own,
+    );
+    if (sids.length === 0) return '';
+    const remedy = 'correct the outdated file, and restart its server';
+    return `the leader and ${formatServers(sids)} have different voters in zoo.cfg; ${remedy}`;
   }
 
   /** Runs the policy only if its input has changed. */

@@ -720,15 +720,14 @@ export class BoardReports {
   private connectedServers(): Map<number, ConnectedServer> {
     const risks = this.linkRisks();
     const servers = new Map<number, ConnectedServer>();
-    const add = (sid: number, link: number, isCounted: boolean, report?: BoardReport): void => {
-      if (this.haltNotices.get(sid)?.link === link || this.permissions.has(sid)) return;
-      const hasFault = report !== undefined && (report.health !== 'sound' || !!report.dataProblem);
-      servers.set(sid, { link, isCounted, report, isHealthy: !hasFault && !risks.has(sid) });
-    };
-    add(this.options.config.sid, -1, true, this.report());
-    for (const { sid, link, isCounted } of this.learners()) {
-      const received = this.received.get(sid);
-      add(sid, link, isCounted, received?.link === link ? received.report : undefined);
+    const self = { sid: this.options.config.sid, link: -1, isCounted: true, voters: null };
+    for (const { sid, link, isCounted, voters } of [self, ...this.learners()]) {
+      if (this.haltNotices.get(sid)?.link === link || this.permissions.has(sid)) continue;
+      const latest = sid === self.sid ? { link, report: this.report() } : this.received.get(sid);
+      const report = latest?.link === link ? latest.report : undefined;
+      const isHealthy =
+        (report?.health ?? 'sound') === 'sound' && !report?.dataProblem && !risks.has(sid);
+      servers.set(sid, { link, isCounted, voters, report, isHealthy });
     }
     return servers;
   }

@@ -3,6 +3,7 @@ import type { VotersConfig } from '../../config/peer-config.ts';
 import type { BoardReport } from '../../core/boards/board-report.ts';
 import type { Candidate, HealthRecord } from '../../core/boards/voter-policy.ts';
 import { HEALTH_PERIOD_DELAYS } from '../../core/boards/voter-text.ts';
+import type { VoterList } from '../../core/zab/voter-list.ts';
 import { counterOf, type Zxid } from '../../core/zxid.ts';
 
 /** The leader, or a synchronized learner that responds and is not about to halt. */
@@ -11,6 +12,8 @@ export interface ConnectedServer {
   /** Whether its ACKs count. */
   readonly isCounted: boolean;
   readonly isHealthy: boolean;
+  /** The voters that it listed when it connected. */
+  readonly voters: VoterList | null;
   /** Its latest report on this link. */
   readonly report: Pick<BoardReport, 'boot' | 'zxid' | 'voting' | 'dataProblem'> | undefined;
 }
