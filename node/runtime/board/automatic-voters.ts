@@ -44,6 +44,9 @@ interface Decision {
   readonly waitsFor: string;
 }
 
+/** `picket members` takes several steps, and a change between them would make it fail. */
+const MANUAL_STEP_MS = 10_000;
+
 export class AutomaticVoters {
   private readonly options: AutomaticVotersOptions;
   standbys: readonly number[] = [];
@@ -54,8 +57,8 @@ export class AutomaticVoters {
   private isChanging = false;
   private isStopped = false;
   private knownVoters: string;
-  /** When this term began, or someone else last changed the voters. */
-  private unsettledAtMs: number;
+  private readonly startedAtMs: number;
+  private manualChangeAtMs = Number.NEGATIVE_INFINITY;
   private healthSwapAtMs = Number.NEGATIVE_INFINITY;
   private refusedAtMs = Number.NEGATIVE_INFINITY;
   private cached: { key: string; domains: Domains; decision: Decision } | null = null;
@@ -63,7 +66,7 @@ export class AutomaticVoters {
   constructor(options: AutomaticVotersOptions) {
     this.options = options;
     this.knownVoters = this.voters.join();
-    this.unsettledAtMs = options.timers.nowMs();
+    this.startedAtMs = options.timers.nowMs();
   }
 
   stop(): void {
@@ -99,8 +102,7 @@ export class AutomaticVoters {
     const { committed } = configurations;
     const connected = this.options.connected();
     const nowMs = timers.nowMs();
-    // `picket members` takes several steps, and must not be undone between them.
-    if (this.voters.join() !== this.knownVoters) this.unsettledAtMs = nowMs;
+    if (this.voters.join() !== this.knownVoters) this.manualChangeAtMs = nowMs;
     this.knownVoters = this.voters.join();
     for (const sid of this.members.keys())
       if (!findServer(committed, sid)) this.members.delete(sid);
@@ -124,6 +126,8 @@ export class AutomaticVoters {
   private pauseReason(): string {
     const { config, configurations, timers } = this.options;
     if (configurations.pending !== null) return 'a reconfiguration is in progress';
+    if (timers.nowMs() - this.manualChangeAtMs < Math.min(MANUAL_STEP_MS, config.delayMs))
+      return 'a manual change may still be in progress';
     if (configurations.committed.groups.size > 0)
       return 'the members have groups; remove them with picket cli reconfig';
     // Leaders with different settings would undo each other's changes.
@@ -165,7 +169,8 @@ export class AutomaticVoters {
   private decide(candidates: readonly Candidate[], obstacles: readonly string[]): Decision {
     const { sid: leaderSid, config, timers } = this.options;
     const { max, delayMs } = config;
-    const mayDemoteOnline = timers.nowMs() - this.unsettledAtMs >= delayMs;
+    const unsettledAtMs = Math.max(this.startedAtMs, this.manualChangeAtMs);
+    const mayDemoteOnline = timers.nowMs() - unsettledAtMs >= delayMs;
     const maySwapForHealth = timers.nowMs() - this.healthSwapAtMs >= HEALTH_PERIOD_DELAYS * delayMs;
     const domains = this.options.domains();
     const key = JSON.stringify([candidates, obstacles, mayDemoteOnline, maySwapForHealth]);

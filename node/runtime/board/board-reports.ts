@@ -80,7 +80,7 @@ export interface BoardReportsOptions {
   readonly certificates?: (() => readonly CertificateExpiry[]) | undefined;
   readonly stats?: (() => ServerStats) | undefined;
   readonly dialCheck?: () => DialCheck | undefined;
-  readonly voters?: VoterParts;
+  readonly voters: VoterParts;
   readonly transferLeadership?: (reason: string) => void;
   readonly toLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
@@ -139,7 +139,7 @@ export class BoardReports {
   /** When each other board was last seen online. */
   private readonly lastOnlineMs = new Map<number, number>();
   private readonly permissions: HaltPermissions;
-  private readonly voters: VoterReports | undefined;
+  private readonly voters: VoterReports;
   /** As learner: the leader's latest message. */
   private leaderView: { readonly message: BoardsMessage; readonly atMs: number } | null = null;
   /** The id of each server's latest known incarnation. */
@@ -161,15 +161,13 @@ export class BoardReports {
   constructor(options: BoardReportsOptions) {
     this.options = options;
     this.permissions = new HaltPermissions(options.zab.verifier);
-    this.voters =
-      options.voters &&
-      new VoterReports({
-        ...options.voters,
-        lastZxid: options.lastZxid,
-        dialCheck: () => options.dialCheck?.(),
-        connected: () => this.connectedServers(),
-        onCommitted: () => this.refresh(),
-      });
+    this.voters = new VoterReports({
+      ...options.voters,
+      lastZxid: options.lastZxid,
+      dialCheck: () => options.dialCheck?.(),
+      connected: () => this.connectedServers(),
+      onCommitted: () => this.refresh(),
+    });
     const own = options.config.servers.find(({ sid }) => sid === options.config.sid);
     this.unlistedSelf =
       own === undefined ? standaloneServer(options.config) : { ...own, role: 'observer' };
@@ -182,13 +180,13 @@ export class BoardReports {
 
   stop(): void {
     this.cancel?.();
-    this.voters?.stop();
+    this.voters.stop();
   }
 
   handleRoleChange(role: Role): void {
     this.received.clear();
     this.permissions.clear();
-    this.voters?.handleRoleChange();
+    this.voters.handleRoleChange();
     this.leaderView = null;
     this.reportedAtMs = Number.NEGATIVE_INFINITY;
     if (role !== 'looking') this.refresh();
@@ -238,7 +236,7 @@ export class BoardReports {
     // `picket members add` may be about to ask whether this server has the key.
     if (!this.options.zab.verifier.isParticipant(sid)) this.checkDials();
     this.recordHalt(sid, report);
-    if (report.voting) this.voters?.recordDomains(sid, report.voting.domains);
+    if (report.voting) this.voters.recordDomains(sid, report.voting.domains);
     for (const halt of report.ends) this.recordRelayedHalt(halt);
     this.permissions.handleRequest(sid, link, report.asksToGo, this.onlineVoters());
     const isChanged =
@@ -250,7 +248,7 @@ export class BoardReports {
   /** As learner: handles the leader's view of all boards. */
   handleLeaderMessage(message: BoardsMessage): void {
     this.leaderView = { message, atMs: this.nowMs };
-    this.voters?.handleSummary(message.voters);
+    this.voters.handleSummary(message.voters);
     for (const board of message.news) {
       // A leader that missed an offline board's dying gasp reports no health for that board. In
       // that case, keep this server's own halt notice.
@@ -307,12 +305,12 @@ export class BoardReports {
 
   /** Null if automatic voters are off, or no leader has reported on them. */
   get voterStatus(): VoterStatus | null {
-    return this.voters?.status ?? null;
+    return this.voters.status;
   }
 
   /** The failure domains in zoo.cfg and, with automatic voters, those that members report. */
   get domains(): Domains {
-    return this.voters?.domains ?? this.options.config.domains;
+    return this.voters.domains;
   }
 
   view(): EnsembleView {
@@ -381,7 +379,7 @@ export class BoardReports {
     this.endLockout();
     const { isEncrypted, dataProblem } = this.options;
     const links = `${isEncrypted()} ${this.failedDials.map(({ sid }) => sid)}`;
-    const state = `${links} ${dataProblem?.()} ${this.voters?.reportFields.voting?.hasVote}`;
+    const state = `${links} ${dataProblem?.()} ${this.voters.reportFields.voting?.hasVote}`;
     if (state !== this.reportedState) this.reportedAtMs = Number.NEGATIVE_INFINITY;
     this.reportedState = state;
     this.refresh();
@@ -473,7 +471,7 @@ export class BoardReports {
   /** Sends a report if something changed or the last one is too old. */
   private refresh(): void {
     const { zab, toLeader, send } = this.options;
-    this.voters?.update();
+    this.voters.update();
     const isChanged = this.publishView();
     // Report a change immediately: learners find out about a missing board only from the leader.
     if (isChanged && zab.leading !== null) this.reportedAtMs = Number.NEGATIVE_INFINITY;
@@ -490,7 +488,7 @@ export class BoardReports {
       news: this.currentSummaries().map(withStats),
       mayFail: this.failureTolerance() ?? -1,
       mayGo: this.permissions.sids,
-      ...this.voters?.summaryFields,
+      ...this.voters.summaryFields,
     };
     const links = new Set(this.learners().map(({ link }) => link));
     for (const { link } of this.received.values()) if (links.has(link)) send(link, message);
@@ -513,7 +511,7 @@ export class BoardReports {
       celsius,
       ...board,
       ...this.linkProtection,
-      ...this.voters?.reportFields,
+      ...this.voters.reportFields,
       ends,
     };
   }
@@ -767,7 +765,7 @@ export class BoardReports {
       states,
       this.options.config.servers.length,
       [...this.latestIncarnations],
-      this.voters?.statusKey,
+      this.voters.statusKey,
     ]);
     // The MQTT broker retains this board's metrics, so they must be republished when they change.
     const celsius = Math.round(this.localState.celsius ?? Number.NaN);

@@ -32,9 +32,9 @@ describe('automatic voters', { timeout: 300_000 }, () => {
   it("spreads the voters over racks that only each board's own file names", async () => {
     voters = await awaitVoters(ensemble, [3, 4]);
     assert.equal(voters.length, 3);
-    const change = /the leader promoted server 4 and demoted server [12], /;
-    await until('each server to log the change once', 30_000, () =>
-      SIDS.every((sid) => countLogLines(ensemble, sid, change) === 1),
+    const change = /the leader promoted .*; the voters are servers [12], 3 and 4/;
+    await until('each voter to log the change once', 30_000, () =>
+      voters.every((sid) => countLogLines(ensemble, sid, change) === 1),
     );
     assert.equal(countLogLines(ensemble, 4, /update the file/), 0);
   });

@@ -185,6 +185,14 @@ describe('automatic voters on a leader', () => {
     assert.equal(term.run(1), '134');
   });
 
+  it('promotes nobody between the steps of a manual change', () => {
+    const term = new Term();
+    term.run(100);
+    term.configurations.committed = withVoters(2);
+    assert.equal(term.run(10), '12');
+    assert.equal(term.run(1), '123');
+  });
+
   it('retries a refused change once per delay', () => {
     const term = new Term();
     term.offline.add(3);
