@@ -111,6 +111,10 @@ export const SUITES: Suites = {
     about: 'injects seeded bugs into real servers and checks that `picket lab` reports them',
     steps: ['sim/bugs/in-the-lab'],
   },
+  'lab-self-care': {
+    about: 'the lab scenarios for repair and automatic voters, also with their keys off',
+    steps: ['--long lab/self-care'],
+  },
   'lab-kills': {
     about: 'kills `picket lab` at every step and checks that it leaves nothing behind; root',
     steps: ['--long lab/killed/kills', 'integration/boards/supervised/lab --all'],

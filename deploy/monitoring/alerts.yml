@@ -87,6 +87,27 @@ groups:
           summary: The disk of {{ $labels.instance }} is nearly worn out
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#a-disk-is-slow-or-worn
 
+      - alert: PicketDataDamaged
+        expr: data_damaged{job=~"picket.*"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The stored data of {{ $labels.instance }} is damaged, and has not been repaired
+          runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#data-is-damaged-or-was-repaired
+
+      # A repair at startup can end before the first scrape, so that the count never increases.
+      - alert: PicketDataRepaired
+        expr: |
+          data_repairs{job=~"picket.*"} > 0
+          and (increase(data_repairs{job=~"picket.*"}[1d]) > 0 or uptime{job=~"picket.*"} < 86400000)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The server {{ $labels.instance }} has repaired damaged data, so its disk may be failing
+          runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#data-is-damaged-or-was-repaired
+
       # The states from 3 are connecting, paused and disconnected.
       - alert: PicketBridgeStalled
         expr: |

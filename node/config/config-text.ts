@@ -35,6 +35,8 @@ export function sharedSettings(config: PeerConfig): SharedSettings {
     syncLimit: config.syncLimitTicks,
     'jute.maxbuffer': config.juteMaxBufferBytes,
     reconfigEnabled: config.reconfigEnabled,
+    'picket.repair': config.repair.isEnabled,
+    'picket.voters': config.voters.max || 'off',
     extendedTypesEnabled: config.extendedTypesEnabled,
     'picket.cluster.keyFile': presence(config.clusterKeyFile),
     'picket.cluster.tls': config.clusterTls,

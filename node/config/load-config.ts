@@ -137,6 +137,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   const mqtt = readMqtt(settings);
   const self = servers.find((server) => server.sid === ownSid);
   const isOwnLineUnknown = self === undefined && mayHoldOwnSettings(membership);
+  const voters = readVoters(settings);
   const faults = readFaults(settings);
   const clientListener = readClientListener(settings, self, isOwnLineUnknown);
   const tls = {
@@ -153,11 +154,11 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     groups,
     weights,
     configVersion,
-    domains: readDomains(settings, membership),
+    domains: readDomains(settings, membership, voters.max > 0),
     reconfigEnabled,
     multiAddressEnabled,
     standaloneEnabled,
-    voters: readVoters(settings),
+    voters,
     repair: readRepair(settings),
     dataDir,
     dataLogDir,

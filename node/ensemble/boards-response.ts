@@ -8,6 +8,7 @@ import { type BoardFacts, parseBoardFacts } from '../core/boards/board-facts.ts'
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../core/boards/board-report.ts';
 import { pickLinkProtection } from '../core/boards/cluster-tls.ts';
 import type { CriticalDomain } from '../core/boards/domains.ts';
+import { DATA_STATES } from '../core/boards/self-care.ts';
 import { BRIDGE_STATES } from '../core/bridge-report.ts';
 import { replaceControlCharacters } from '../core/printable.ts';
 import { APACHE_SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
@@ -61,6 +62,8 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...decodeJournal(view),
     ...decodeRecovery(view),
     ...decodeRefusals(view),
+    ...decodeData(view),
+    ...decodeAutomaticVoters(view),
     ...decodeSettings(view, 'settings'),
     ...decodeSettings(view, 'fingerprints'),
     ...(lastBackupSeconds === null ? {} : { lastBackupSeconds }),
@@ -168,6 +171,31 @@ function decodeRecovery({ recovery }: JsonObject): Pick<BrdsResponse, 'recovery'
       founders: decodeList(founders, decodeSid),
       isPending: isPending === true,
       members: members.split('\n').map(replaceControlCharacters).join('\n'),
+    },
+  };
+}
+
+function decodeData({ data }: JsonObject): Pick<BrdsResponse, 'data'> {
+  const { state: name, reason, repairs, scrubs } = fieldsOf(data);
+  const state = DATA_STATES.find((known) => known === name);
+  if (state === undefined) return {};
+  const counts = { repairs: integerOf(repairs) ?? 0, scrubs: integerOf(scrubs) ?? 0 };
+  return { data: { state, reason: textOf(reason, REASON_MAX), ...counts } };
+}
+
+function decodeAutomaticVoters({
+  automaticVoters,
+}: JsonObject): Pick<BrdsResponse, 'automaticVoters'> {
+  const { max: rawMax, standbys, waitsFor, lastChange } = fieldsOf(automaticVoters);
+  const { text, agoMs: rawAgoMs } = fieldsOf(lastChange);
+  const [max, agoMs] = [integerOf(rawMax), integerOf(rawAgoMs)];
+  if (max === null) return {};
+  return {
+    automaticVoters: {
+      max,
+      standbys: decodeList(standbys, decodeSid),
+      waitsFor: textOf(waitsFor, REASON_MAX),
+      lastChange: agoMs === null ? null : { text: textOf(text, REASON_MAX), agoMs },
     },
   };
 }

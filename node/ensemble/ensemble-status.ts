@@ -35,6 +35,7 @@ export interface EnsembleStatus
     | 'foreignServers'
     | 'splitBrain'
     | 'reconfigured'
+    | 'automaticVoters'
   > {
   /** `well`: all healthy. `impaired`: serving, but a board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
@@ -114,6 +115,7 @@ export async function queryEnsembleStatus(
     ...(idConflicts === undefined ? {} : { idConflicts }),
     ...(first.reconfigurable === undefined ? {} : { isReconfigurable: true }),
     ...(reconfigured === undefined ? {} : { reconfigured }),
+    ...(view.automaticVoters && { automaticVoters: view.automaticVoters }),
   };
 }
 
@@ -238,8 +240,9 @@ function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: num
   return { ...status, rejoinsInMs };
 }
 
-function isHealthy({ role, health, failoverRisk }: BoardStatus): boolean {
-  return isServingRole(role) && !failoverRisk && (health === 'sound' || health === null);
+function isHealthy({ role, health, failoverRisk, dataProblem }: BoardStatus): boolean {
+  if (failoverRisk || dataProblem) return false;
+  return isServingRole(role) && (health === 'sound' || health === null);
 }
 
 /**

@@ -15,6 +15,9 @@ export const EVENT_KINDS: Readonly<Record<EventType, PeerEvent['kind']>> = {
   elected: 'election',
   leaderLost: 'election',
   members: 'election',
+  voters: 'election',
+  damaged: 'fault',
+  repaired: 'recovery',
 };
 
 /** An upper bound on the size of the encoded history, even if JSON escapes every character. */

@@ -45,6 +45,7 @@ export class EventLog {
   private readonly warnings: PeerEvent[] = [];
   /** Offline events that are retracted if the server joins the leader within `JOIN_GRACE_MS`. */
   private readonly retractable = new WeakSet<PeerEvent>();
+  private sid: number | null = null;
   private leaderSid: number | null = null;
   private members: readonly ServerSpec[] | null = null;
   private isStopped = false;
@@ -63,12 +64,21 @@ export class EventLog {
     return this.withEarlier(this.boardEvents);
   }
 
-  /** Wraps `log` so that its warnings, errors and refusals are also recorded here. */
+  /**
+   * Wraps `log` so that its warnings, errors and refusals are also recorded here. A message with the
+   * field `event` goes into the fault history instead.
+   */
   wrap(log: Log): Log {
-    const recordingLogger = (level: 'warn' | 'error'): Log['warn'] => {
+    const recordingLogger = (level: 'info' | 'warn' | 'error'): Log['warn'] => {
       return (message, fields) => {
         log[level](message, fields);
-        const { path } = fields ?? {};
+        const { path, event } = fields ?? {};
+        if (event === 'voters' || event === 'damaged' || event === 'repaired') {
+          const sentence = message.charAt(0).toUpperCase() + message.slice(1);
+          this.record(event, event === 'voters' ? null : this.sid, sentence);
+          return;
+        }
+        if (level === 'info') return;
         const text =
           typeof path === 'string' && path.length > 1
             ? message.replaceAll(path, 'a znode')
@@ -78,7 +88,7 @@ export class EventLog {
     };
     return {
       debug: (message, fields) => log.debug(message, fields),
-      info: (message, fields) => log.info(message, fields),
+      info: recordingLogger('info'),
       warn: recordingLogger('warn'),
       error: recordingLogger('error'),
       countRefusal: (attempt) => {
@@ -91,6 +101,7 @@ export class EventLog {
 
   /** Records the start of server `sid`. `earlier` are the events of its previous incarnations. */
   recordStart(sid: number, earlier: readonly PeerEvent[] = []): void {
+    this.sid = sid;
     this.earlier = earlier.slice(-EVENTS_MAX);
     this.record('started', sid, 'This server started');
   }

@@ -16,7 +16,10 @@ export type EventType =
   | 'degraded'
   | 'elected'
   | 'leaderLost'
-  | 'members';
+  | 'members'
+  | 'voters'
+  | 'damaged'
+  | 'repaired';
 
 export interface PeerEvent {
   readonly timeMs: number;
@@ -26,7 +29,7 @@ export interface PeerEvent {
   readonly count: number;
   /** Absent for warnings. */
   readonly type?: EventType;
-  /** The server that the event is about. Absent for warnings and `members`. */
+  /** The server that the event is about. Absent for warnings, `members` and `voters`. */
   readonly sid?: number;
   /** For a stop that was inferred at the next start: it happened between this time and `timeMs`. */
   readonly afterMs?: number;

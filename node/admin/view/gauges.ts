@@ -55,7 +55,13 @@ function* boardGauges({ boards: view }: ServerView): Generator<[name: string, va
   // A timestamp, not the time left, so that an alert does not depend on this board's clock.
   const expiresAtMs = own?.certificates?.[0]?.expiresAtMs;
   if (expiresAtMs !== undefined) yield ['certificate_expiry_timestamp_seconds', expiresAtMs / 1000];
+  if (view.data !== undefined) {
+    yield ['data_damaged', view.data.state === 'intact' ? 0 : 1];
+    yield ['data_repairs', view.data.repairs];
+    yield ['data_scrubs', view.data.scrubs];
+  }
   if (view.leaderSid !== view.askedSid || view.mayFail === null) return;
+  if (view.automaticVoters) yield ['standbys', view.automaticVoters.standbys.length];
   yield ['boards_that_may_fail', view.mayFail];
   yield ['boards_missing', view.boards.filter(({ role }) => !isServingRole(role)).length];
 }

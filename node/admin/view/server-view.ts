@@ -124,6 +124,7 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
       const { rivals, mayVote } = runtime.splitBrainGuard;
       const { waitReason: waitsFor, keyMismatchSids: otherKeySids, idConflicts } = runtime;
       const refusals = runtime.dialRefusals;
+      const automaticVoters = runtime.boards.voterStatus;
       return {
         ...boardsView(
           runtime.config,
@@ -131,6 +132,7 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
           members,
           history.hasVote && mayVote,
           Date.now(),
+          runtime.boards.domains,
         ),
         ...(waitsFor === null ? {} : { waitsFor }),
         ...(refusals.length === 0 ? {} : { refusals }),
@@ -144,6 +146,8 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
         ...(runtime.memberList?.reconfigured && { reconfigured: runtime.memberList.reconfigured }),
         ...(context.bridge ? { mqtt: context.bridge.report() } : {}),
         ...recoveryView(runtime, context),
+        data: runtime.dataStatus,
+        ...(automaticVoters && { automaticVoters }),
       };
     },
   };
@@ -320,6 +324,8 @@ function readBuildTime(): string {
 }
 
 function directoryBytes(directory: string): number {
+  // A repair moves the directory away.
+  if (!fs.existsSync(directory)) return 0;
   let bytes = 0;
   for (const name of fs.readdirSync(directory)) {
     // A file may be removed after the listing.

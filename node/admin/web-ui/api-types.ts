@@ -3,7 +3,9 @@
  * milliseconds. Zxids and session ids are hex strings, because a browser would round them as
  * numbers.
  */
+
 import type { BoardView } from '../../core/boards/board-report.ts';
+import type { VoterStatus } from '../../core/boards/self-care.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
 import type { OwnerKind } from '../../core/tree/owner.ts';
 import type { PeerEvent, RefusalGroup } from '../events/peer-event.ts';
@@ -37,6 +39,8 @@ export interface BoardsResponse {
   readonly risks: readonly string[];
   /** The failure domains whose loss would break the quorum, such as `rack=a`. */
   readonly criticalDomains: readonly string[];
+  /** Absent without `picket.voters`, or without a leader. */
+  readonly automaticVoters?: VoterStatus;
   /** `current` with a quorum; otherwise `old` (stale, read-only) or `closed` (unavailable). */
   readonly tree: 'current' | 'old' | 'closed';
 }

@@ -6,7 +6,8 @@
 import { buildQuorumVerifier, type SharedSettings } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
-import { analyzeDomains, type DomainFindings } from '../../core/boards/domains.ts';
+import { analyzeDomains, type DomainFindings, type Domains } from '../../core/boards/domains.ts';
+import type { DataStatus, VoterStatus } from '../../core/boards/self-care.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
@@ -54,6 +55,10 @@ export interface BoardsView extends EnsembleView {
   readonly journal?: JournalView;
   /** Absent unless this server got its ensemble id from `picket recover`. */
   readonly recovery?: RecoveryView;
+  /** Absent up to version 0.3.0. */
+  readonly data?: DataStatus;
+  /** Absent unless this server has a leader with `picket.voters`. */
+  readonly automaticVoters?: VoterStatus;
 }
 
 /** The state of this server's journal, which an election compares with that of other servers. */
@@ -123,22 +128,23 @@ export function boardsView(
   members: Pick<MembershipMemory, 'own' | 'differingLists' | 'remembered'>,
   hasVote: boolean,
   timeMs: number,
+  domains = config.domains,
 ): BoardsView {
   const others = [...members.differingLists].map(([sid, voters]) => ({ sid, voters }));
   return {
     ...view,
     timeMs,
     hasGroups: config.groups.size > 0,
-    domains: cachedDomainFindings(config),
+    domains: cachedDomainFindings(config, domains),
     voters: { own: members.own, others, remembered: members.remembered },
     hasVote,
   };
 }
 
 /** Cached: the result depends only on the configuration and is slow for large ensembles. */
-function cachedDomainFindings(config: PeerConfig): DomainFindings {
+function cachedDomainFindings(config: PeerConfig, domains: Domains): DomainFindings {
   const cached = FINDINGS_CACHE.get(config);
-  const { servers, domains } = config;
+  const { servers } = config;
   if (cached?.servers === servers && cached.domains === domains) return cached.findings;
   const findings = analyzeDomains(buildQuorumVerifier(config), domains);
   FINDINGS_CACHE.set(config, { servers, domains, findings });

@@ -154,7 +154,7 @@ function describeServers({ views }: Survey, redact: (text: string) => string): s
     ...['ensembleId', 'foreignServers', 'otherKeySids', 'reconfigured', 'matchesFile', 'isMember'],
     ...['voters', 'own', 'others', 'remembered', 'mqtt', 'state', 'lag', 'resyncs', 'boards'],
     ...['sid', 'host', 'role', 'health', 'reason', 'celsius', 'card', 'behind', 'clusterTls'],
-    'isEncrypted',
+    ...['isEncrypted', 'data', 'repairs', 'scrubs', 'automaticVoters', 'max', 'standbys'],
   ];
   const allowed: unknown = JSON.parse(JSON.stringify([...views.values()], fields));
   return JSON.stringify(

@@ -197,7 +197,10 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
       certificates = [],
       failoverRisk,
       volatileStorage,
+      dataProblem,
     } = boardOf(survey, sid) ?? {};
+    if (dataProblem)
+      yield finding('error', 'data', `server ${sid}: ${dataProblem}`, 'see docs/repair.md');
     // `picket check` covers this board, unless the server sees other mounts.
     if (volatileStorage && !(isSelf && findVolatileData(local.config).length > 0)) {
       const text = formatVolatileStorage(`the data of server ${sid}`, volatileStorage);

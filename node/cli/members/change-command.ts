@@ -1,10 +1,12 @@
 /** `picket members add`, `remove`, `promote` and `replace`: reconfiguration with safety checks. */
+
 import fs from 'node:fs';
 import process from 'node:process';
 import { readConfig, readConfigText } from '../../config/load-config.ts';
 import { memberLines, replaceCommand } from '../../config/members-in-force.ts';
 import { normalizePunctuation } from '../../config/text-file.ts';
 import type { Domains } from '../../core/boards/domains.ts';
+import { ROLES_ARE_AUTOMATIC } from '../../core/boards/self-care-format.ts';
 import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import { MembershipProblem, parseMembership } from '../../core/zab/membership/parse-membership.ts';
@@ -53,7 +55,7 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     const { current, leader } = await ensemble.findLeader();
     await ensemble.withClient(leader, checkPermission);
     const online = await ensemble.findOnline(current);
-    const actual = (await queryEndpoint(leader)).boards?.boards ?? [];
+    const { boards: actual = [], automaticVoters } = (await queryEndpoint(leader)).boards ?? {};
     const base = withSwappedHosts(
       current,
       joining,
@@ -109,6 +111,7 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     }
     const last = steps.at(-1)?.members ?? current;
     const lines = memberLines({ ...last, servers: last.servers.map(located) });
+    if (automaticVoters) printNotice(ROLES_ARE_AUTOMATIC);
     printNotice('put these lines into zoo.cfg on every board; no restart is needed');
     process.stdout.write(`${lines.join('\n')}\n`);
     return ExitCode.ok;

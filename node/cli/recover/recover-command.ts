@@ -11,6 +11,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import { ROLES_ARE_AUTOMATIC } from '../../core/boards/self-care-format.ts';
 import { invariant } from '../../core/invariant.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
@@ -142,6 +143,7 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   const members = membersOf(plan.members);
   const edits = planEdits(config, members);
   print(planLines(situation, decision, members, edits));
+  if (config.voters.max > 0) print([`Note: ${ROLES_ARE_AUTOMATIC}.`]);
   validateEdits(config, edits);
   const readOnly = edits.find((edit) => !isWritable(edit));
   if (readOnly !== undefined && !areMembersInJournal(config, plan)) {

@@ -10,6 +10,7 @@ import {
   formatSharedDomain,
 } from '../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
+import { formatVoterStatus } from '../../core/boards/self-care-format.ts';
 import { formatExpiry } from '../../core/certificate-expiry.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
@@ -108,6 +109,7 @@ function describeQuorum({ boards, hasGroups, waitsFor }: EnsembleStatus): string
   const missingCount = Math.floor(voters.length / 2) + 1 - onlineCount;
   if (hasGroups || waitsFor?.includes(AWAITING_ALL_SERVERS)) return `${online}.`;
   if (missingCount > 0) return `${online}; a quorum needs ${missingCount} more.`;
+  if (voters.some((it) => it.dataProblem)) return `${online}, but some have damaged data.`;
   return `${online} and electing a leader.`;
 }
 
@@ -184,7 +186,9 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
       : `no leader has reported it to server ${toldBySid}; use --server to query it directly`;
     if (sids.length > 0) yield `The health of ${formatServers(sids)} is unknown: ${reason}.`;
   }
-  for (const { sid, failoverRisk, volatileStorage } of boards) {
+  for (const { sid, failoverRisk, volatileStorage, dataProblem } of boards) {
+    if (dataProblem && !(sid === askedSid && waitsFor?.includes(dataProblem)))
+      yield `Warning: server ${sid}: ${dataProblem}.`;
     if (volatileStorage)
       yield `Warning: ${formatVolatileStorage(`the data of server ${sid}`, volatileStorage)}.`;
     if (failoverRisk) yield `Warning: ${formatFailoverRisk(sid, failoverRisk)}.`;
@@ -213,6 +217,7 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
     const certificate = `the certificate ${subject} in ${key} of server ${sid}`;
     yield `Warning: ${certificate} ${formatExpiry(expiresInMs)}: see docs/tls.md, "Renewal".`;
   }
+  if (status.automaticVoters) yield* formatVoterStatus(status.automaticVoters, boards);
   yield* voterNotes(status, askedSid);
   yield* bridgeNotes(status.mqtt, status.leaderSid);
   for (const domain of domains.lethal) yield `Warning: ${formatCriticalDomain(domain)}.`;
@@ -244,7 +249,8 @@ function* voterNotes(status: EnsembleStatus, askedSid: number): Generator<string
   if (reconfigured !== undefined) {
     const { version, matchesFile, isMember } = reconfigured;
     const file = `, not those in the zoo.cfg of server ${askedSid}: see picket members`;
-    yield `The members are those of reconfiguration ${version}${matchesFile ? '' : file}.`;
+    if (!status.automaticVoters || !matchesFile)
+      yield `The members are those of reconfiguration ${version}${matchesFile ? '' : file}.`;
     if (!isMember) yield `Server ${askedSid} is not a member, and has no vote.`;
     // After a reconfiguration, the voters in the other servers' zoo.cfg files do not matter.
     return;

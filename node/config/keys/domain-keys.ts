@@ -13,7 +13,12 @@ const SYNTAX_HINT = 'must be like site=lisbon,rack=a,power=ups1';
 /** Limited because names and values are included in every status response. */
 const TEXT_MAX = 64;
 
-export function readDomains(settings: Settings, membership: ParsedMembership): Domains {
+/** `areReported`: with automatic voters, each server reports the domains in its own file. */
+export function readDomains(
+  settings: Settings,
+  membership: ParsedMembership,
+  areReported: boolean,
+): Domains {
   const domains = new Map<number, ReadonlyMap<string, string>>();
   for (const [key, { value }] of settings.entries()) {
     if (!key.startsWith(PREFIX)) continue;
@@ -23,7 +28,7 @@ export function readDomains(settings: Settings, membership: ParsedMembership): D
     if (typeof parsed === 'string') settings.problem(key, parsed);
     else domains.set(sid, parsed);
   }
-  warnAboutMissingDomains(settings, membership.servers, domains);
+  if (!areReported) warnAboutMissingDomains(settings, membership.servers, domains);
   return domains;
 }
 

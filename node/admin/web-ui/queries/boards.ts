@@ -13,6 +13,7 @@ export function buildBoardsResponse(runtime: PeerRuntime, view: ServerView): Boa
     boards: views,
     domains,
     waitsFor = null,
+    automaticVoters,
   } = view.boards;
   const risks = [
     ...domains.lethal.map(formatCriticalDomain),
@@ -23,10 +24,21 @@ export function buildBoardsResponse(runtime: PeerRuntime, view: ServerView): Boa
   const stats = runtime.boards.serverStats();
   const boards = views.map((board) => ({
     ...board,
-    domains: Object.fromEntries(runtime.config.domains.get(board.sid) ?? []),
+    domains: Object.fromEntries(runtime.boards.domains.get(board.sid) ?? []),
     stats: stats.get(board.sid) ?? null,
   }));
-  return { timeMs, askedSid, leaderSid, mayFail, waitsFor, boards, risks, criticalDomains, tree };
+  return {
+    timeMs,
+    askedSid,
+    leaderSid,
+    mayFail,
+    waitsFor,
+    boards,
+    risks,
+    criticalDomains,
+    tree,
+    ...(automaticVoters && { automaticVoters }),
+  };
 }
 
 /** `old`: read-only mode, so the tree may be stale. `closed`: the tree cannot be read. */

@@ -2,6 +2,7 @@
  * Prometheus scrapes three servers on simulated boards. No alert is active while they are healthy,
  * each fault raises exactly its alerts, and every query of the dashboard returns data.
  */
+
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
@@ -20,6 +21,7 @@ import { softwareMissing } from '../../../helpers/interop/software.ts';
 import { startMosquitto } from '../../../helpers/mqtt/mqtt.ts';
 import { claimPorts } from '../../../helpers/net/ports.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../../helpers/servers/picket.ts';
+import { damageJournal } from '../../../helpers/storage/damage-journal.ts';
 import { until } from '../../../helpers/system/processes.ts';
 import { tempDir } from '../../../helpers/system/temp-dir.ts';
 import { createTestAuthority, validDays } from '../../../helpers/tls/certificates.ts';
@@ -63,6 +65,7 @@ const ensemble = await PicketEnsemble.start(3, {
     ...['secureClientPortAddress=127.0.0.1', `secureClientPort=${ports[sid + 2]}`],
     ...['ssl.clientAuth=none', `ssl.keyStore.location=${fileOf(sid, 'board.pem')}`],
     `picket.mqtt.url=${broker.url}`,
+    'picket.scrub.intervalMs=5000',
     ...STABLE_LEADER,
     ...FAKE_SIGNALS_ONLY,
   ],
@@ -157,6 +160,16 @@ test('a frozen broker', async () => {
   await expectAlerts(...SIDS.map((sid) => `PicketBridgeStalled ${sid}`)).finally(() => {
     process.kill(broker.program.pid, 'SIGCONT');
   });
+});
+
+test('damaged data, and then its repair at startup', async () => {
+  const restart = () => ensemble.kill(2, 'SIGTERM').then(() => ensemble.restart(2));
+  damageJournal(fileOf(2, 'data'));
+  await expectAlerts('PicketDataDamaged 2');
+  fs.appendFileSync(path.join(ensemble.server(2).dir, 'zoo.cfg'), '\npicket.repair=true\n');
+  await restart();
+  await expectAlerts('PicketDataRepaired 2');
+  await restart();
 });
 
 test('a dead server, with and without its target, and then a second one', async () => {

@@ -76,6 +76,7 @@ function RolePill({ board, view }: Omit<Props, 'groupKind'>): VNode | null {
   if (view.boards.length === 1) return null;
   if (board.sid === view.leaderSid) return <span class="pill info">Leader</span>;
   if (isNonMember(board, view)) return <span class="quiet">No vote</span>;
+  if (view.automaticVoters?.standbys.includes(board.sid)) return <span class="quiet">Standby</span>;
   if (board.isObserver) return <span class="quiet">Observer</span>;
   return isServingRole(board.role) ? <span class="quiet">Follower</span> : null;
 }
@@ -87,6 +88,7 @@ function Problem({ board, view }: Omit<Props, 'groupKind'>): VNode | null {
   const isLost = stateOf(board, view).tone === 'bad';
   const explanation =
     (isHaltReason ? `halt reason: ${reason}` : reason) ||
+    board.dataProblem ||
     (failoverRisk && formatFailoverRisk(sid, failoverRisk)) ||
     (volatileStorage && !isLost && formatVolatileStorage('its data', volatileStorage)) ||
     (isLost ? 'No contact. Check its power supply and network cable' : '');

@@ -1,6 +1,8 @@
 /** The overview: the ensemble's health, a card for each board, the charts and the timeline. */
+
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { formatVoterStatus } from '../../../../core/boards/self-care-format.ts';
 import { printable } from '../../../../core/printable.ts';
 import type { Board, BoardsResponse } from '../../api-types.ts';
 import { Charts, RangeChoice } from '../charts/charts.tsx';
@@ -32,6 +34,13 @@ export function BoardsView(): VNode {
       </div>
       <div class={isConnected ? 'stack' : 'stack stale'}>
         <BoardGroups view={view} />
+        {view.automaticVoters && (
+          <section class="note" aria-label="Automatic voters">
+            {formatVoterStatus(view.automaticVoters, view.boards).map((line) => (
+              <p key={line}>{printable(line)}</p>
+            ))}
+          </section>
+        )}
         {view.risks.length > 0 && (
           <section class="note warn">
             <h2>Single points of failure</h2>

@@ -23,14 +23,15 @@ export function isNonMember({ isSpare }: BoardView, view: BoardsResponse): boole
 
 /** Unknown health is not a fault: a ZooKeeper leader does not report on other servers. */
 export function stateOf(
-  { role, health, failoverRisk }: BoardView,
+  { role, health, failoverRisk, dataProblem }: BoardView,
   { leaderSid }: BoardsResponse,
 ): State {
   if (health === 'failed') return { tone: 'bad', title: 'Stopped' };
   if (role === 'offline') return { tone: 'bad', title: 'Offline' };
   if (role === null && leaderSid === null) return { tone: 'bad', title: 'Unreachable' };
   if (role === 'waiting') return { tone: 'warn', title: 'Waiting' };
-  if (health === 'degraded' || failoverRisk) return { tone: 'warn', title: 'Degraded' };
+  if (health === 'degraded' || failoverRisk || dataProblem)
+    return { tone: 'warn', title: 'Degraded' };
   if (role === 'looking') return { tone: 'warn', title: 'Leaderless' };
   if (health === null) return { tone: 'unknown', title: role === null ? 'Unknown' : 'Online' };
   return { tone: 'good', title: 'Healthy' };
