@@ -65,6 +65,9 @@ export type BoardState =
 /** In order: start, run the steps, recover after all repairs (`settling`), check (`judging`). */
 export type Phase = 'starting' | 'running' | 'settling' | 'judging';
 
+/** The values of the log field `event` that the lab records. */
+export const LOG_SUBJECTS = ['damaged', 'repaired', 'voters'] as const;
+
 export type EventBody =
   | { readonly type: 'phase'; readonly phase: Phase }
   /** The state lasts until the board's next event. `detail` gives, for example, the exit code. */
@@ -102,6 +105,15 @@ export type EventBody =
       readonly state: 'connected' | 'disconnected' | 'expired' | 'closed';
       readonly board?: number;
     }
+  /** A server's own message about damage, a data repair or a voter change, with the reason. */
+  | {
+      readonly type: 'log';
+      readonly board: number;
+      readonly subject: (typeof LOG_SUBJECTS)[number];
+      readonly text: string;
+    }
+  /** With automatic voters: the first voters, and then each change. */
+  | { readonly type: 'voters'; readonly voters: readonly number[] }
   | { readonly type: 'note'; readonly text: string };
 
 export type RunEvent = EventBody & { readonly atMs: number };

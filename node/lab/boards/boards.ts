@@ -23,6 +23,8 @@ export interface Boards {
   replace?(leaving: number, joining: number): Promise<void>;
   /** The last lines of a server's log, across restarts. */
   log(sid: number, lines: number): ValueOrReason<readonly string[]>;
+  /** The lines that a server has logged since the last call. Absent for real boards. */
+  readNewLogLines?(sid: number): readonly string[];
   /** A server's data directory as seen from this process. Stop the server before modifying it. */
   dataDir(sid: number): ValueOrReason<string>;
   /** Kills all servers that the lab started, simultaneously, and reads their journals. */
@@ -149,6 +151,10 @@ export function initialMembersOf({ boards }: Layout): number[] {
 
 export function hasSpares({ boards }: Layout): boolean {
   return boards.some(({ isSpare }) => isSpare);
+}
+
+export function hasAutomaticVoters({ config }: Pick<Layout, 'config'>): boolean {
+  return (config?.['picket.voters'] ?? 'off') !== 'off';
 }
 
 /** The message is shown to the user and states the problem and the remedy. */

@@ -20,6 +20,8 @@ export type Fault =
   | { readonly kind: 'clock'; readonly sids: readonly number[]; readonly byMs: number }
   /** Undo: repair the SD card and reboot the board. */
   | { readonly kind: 'readOnlyCard'; readonly sids: readonly number[] }
+  /** Kills the server and flips a bit in its journal. Undo: start it, with the damage. */
+  | { readonly kind: 'damage'; readonly sids: readonly number[] }
   /** Each flush takes `delayMs` longer. */
   | { readonly kind: 'slowCard'; readonly sids: readonly number[]; readonly delayMs: number }
   /**

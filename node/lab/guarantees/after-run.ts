@@ -26,6 +26,7 @@ const READ_ATTEMPTS_MAX = 3;
 
 /** The exit codes that are expected for each fault. */
 const EXPECTED_EXITS: Partial<Record<FaultKind, readonly (number | string)[]>> = {
+  damage: [ExitCode.journalDamaged],
   heat: [ExitCode.failStop],
   readOnlyCard: [
     ExitCode.journalIo,

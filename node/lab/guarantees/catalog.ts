@@ -14,6 +14,13 @@ export const Guarantee = {
   minority: 'a minority acknowledges no write',
   sessions: 'no session expires',
   powerCut: 'acknowledged writes survive a power cut',
+  standby: 'a standby replaces each failed voter',
+} as const;
+
+/** Each of these is followed by a duration. */
+export const TimedGuarantee = {
+  pause: 'writes pause for at most',
+  repair: 'damaged data is repaired within',
 } as const;
 
 /** Shorthand for the workload's guarantees plus those that must hold under any fault. */
@@ -34,7 +41,7 @@ export function expandGuarantees(
   const defaults = guarantees.filter((guarantee) => !expectedToBreak.includes(guarantee));
   if (sentence === DEFAULT_GUARANTEES)
     return isModel ? defaults : [...defaults, ...BASE_GUARANTEES];
-  const isPauseLimit = !isModel && parsePauseLimit(sentence) !== undefined;
+  const isPauseLimit = !isModel && parseLimit(sentence, TimedGuarantee.pause) !== undefined;
   if (
     writesRarely &&
     (isPauseLimit || sentence === Guarantee.writesContinue || sentence === Guarantee.minority)
@@ -44,8 +51,10 @@ export function expandGuarantees(
         '"workload: mixed"',
     );
   if (isPauseLimit) return [sentence];
-  const pause = `writes pause for at most ${/\d[\d.]* ?[a-z]+$/.exec(sentence)?.[0] ?? '2s'}`;
-  const candidates = isModel ? guarantees : [...guarantees, ...Object.values(Guarantee), pause];
+  if (!isModel && parseLimit(sentence, TimedGuarantee.repair) !== undefined) return [sentence];
+  const limit = /\d[\d.]* ?[a-z]+$/.exec(sentence)?.[0] ?? '2s';
+  const timed = Object.values(TimedGuarantee).map((start) => `${start} ${limit}`);
+  const candidates = isModel ? guarantees : [...guarantees, ...Object.values(Guarantee), ...timed];
   const guarantee = candidates.find((it) => it.toLowerCase() === sentence);
   if (guarantee !== undefined) return [guarantee];
   throw new ScenarioValueError(
@@ -54,8 +63,9 @@ export function expandGuarantees(
   );
 }
 
-/** Parses the limit in "writes pause for at most ..."; returns undefined for other guarantees. */
-export function parsePauseLimit(guarantee: string): number | undefined {
-  const [, time] = /^writes pause for at most (.+)$/.exec(guarantee) ?? [];
-  return time === undefined ? undefined : parseTime(time);
+/** The duration after `start`; undefined for other guarantees. */
+export function parseLimit(guarantee: string, start: string): number | undefined {
+  return guarantee.startsWith(`${start} `)
+    ? parseTime(guarantee.slice(start.length + 1))
+    : undefined;
 }

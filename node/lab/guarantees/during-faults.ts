@@ -4,11 +4,11 @@ import { computeWiring, isLinkUp } from '../boards/local/wiring.ts';
 import type { Finding, RunEvent, TimedRequest } from '../record.ts';
 import { formatElapsed, formatRunTime, pluralize } from '../report/format.ts';
 import { boardsText } from '../run/fault-text.ts';
-import type { RunClock } from '../run/run-clock.ts';
 import type { InjectedFault } from '../run/run-state.ts';
-import type { Scenario } from '../scenario/scenario.ts';
-import { Guarantee, parsePauseLimit } from './catalog.ts';
+import { Guarantee, parseLimit, TimedGuarantee } from './catalog.ts';
 import { brokenFinding, heldFinding, untestedFinding } from './findings.ts';
+import { type RunObservations, votersOf } from './observations.ts';
+import { checkRepairTime, checkVotersReplaced, isReplacementPending } from './self-care.ts';
 
 /**
  * How far before a session expiry to look for stalls of the lab process. A stall delays the
@@ -20,17 +20,7 @@ const CONFIRMATION_MS_MAX = 20;
 /** These faults do not require a new leader. */
 const NON_FAILOVER_FAULTS: readonly FaultKind[] = ['clock', 'forgetfulCard'];
 /** These faults take a server down although its network works. */
-const SERVER_DOWN_FAULTS: readonly FaultKind[] = ['kill', 'stop', 'hang', 'readOnlyCard'];
-
-export interface RunObservations {
-  readonly scenario: Pick<Scenario, 'guarantees' | 'layout'>;
-  readonly recorder: {
-    readonly events: readonly RunEvent[];
-    readonly requests: readonly TimedRequest[];
-  };
-  readonly clock: Pick<RunClock, 'stalledMs'>;
-  readonly faults: readonly InjectedFault[];
-}
+const SERVER_DOWN_FAULTS: readonly FaultKind[] = ['kill', 'stop', 'hang', 'readOnlyCard', 'damage'];
 
 export function checkFaultGuarantees(run: RunObservations): Record<string, Finding> {
   const findings: Record<string, Finding> = {
@@ -39,18 +29,22 @@ export function checkFaultGuarantees(run: RunObservations): Record<string, Findi
     [Guarantee.minority]: checkMinority(run),
     [Guarantee.sessions]: checkSessions(run),
     [Guarantee.oneLeader]: checkOneLeader(run),
+    [Guarantee.standby]: checkVotersReplaced(run),
   };
   for (const { promise } of run.scenario.guarantees) {
-    const limitMs = parsePauseLimit(promise);
-    if (limitMs !== undefined) findings[promise] = checkLongestPause(run, limitMs);
+    const pauseMs = parseLimit(promise, TimedGuarantee.pause);
+    if (pauseMs !== undefined) findings[promise] = checkLongestPause(run, pauseMs);
+    const repairMs = parseLimit(promise, TimedGuarantee.repair);
+    if (repairMs !== undefined) findings[promise] = checkRepairTime(run, repairMs);
   }
   return findings;
 }
 
-/** Whether a write or election that the scenario expects during this fault has yet to happen. */
+/** Whether something that the scenario expects during this fault has yet to happen. */
 export function isGuaranteePending(run: RunObservations, injected: InjectedFault): boolean {
   return run.scenario.guarantees.some(({ promise, expected }) => {
     if (expected === 'broken') return false;
+    if (promise === Guarantee.standby) return isReplacementPending(run, injected);
     if (promise === Guarantee.writesContinue)
       return !run.recorder.requests.some((request) => isWrittenDuring(request, injected));
     return (
@@ -220,10 +214,6 @@ function isWrittenDuring(request: TimedRequest, { confirmedMs, toMs }: InjectedF
 
 function endOf({ atMs, tookMs }: TimedRequest): number {
   return atMs + tookMs;
-}
-
-function votersOf({ layout }: RunObservations['scenario']): number[] {
-  return layout.boards.flatMap((it, index) => (it.isObserver || it.isSpare ? [] : [index + 1]));
 }
 
 /** Whether a fault requires a new leader, for example by cutting the leader off from a quorum. */

@@ -62,6 +62,12 @@ function describeClause(event: RunEvent): string {
       };
       return `${event.client} ${descriptions[event.state]}`;
     }
+    case 'log':
+      return event.subject === 'voters'
+        ? event.text
+        : `board ${event.board} reports: ${event.text}`;
+    case 'voters':
+      return `the voters are boards ${event.voters.join(', ')}`;
     case 'note':
       return event.text;
   }

@@ -21,7 +21,7 @@ import {
   VERDICT_TONES,
 } from './format.ts';
 import { type Content, type Html, html, table } from './html.ts';
-import { faultSpans, lengthOf } from './spans.ts';
+import { eventsOf, faultSpans, lengthOf } from './spans.ts';
 import { STYLE } from './style.ts';
 import { renderTimeline } from './timeline.ts';
 import { clientNames, computeLatencies, WAIT_MS_MIN, writeGaps } from './waits.ts';
@@ -65,6 +65,7 @@ export function renderHtmlReport(record: RunRecord): string {
     ${hasExhibits ? exhibits : timeline}
     <div class="answers">${buildSummaryAnswers(record).map(renderAnswer)}</div>
     ${hasExhibits && timeline}
+    ${selfCareSection(record)}
     ${guaranteesSection(record)}
     ${eventsSection(record)}
     ${latencySection(record)}
@@ -92,6 +93,13 @@ function renderAnswer({ question, headline, details, tone }: SummaryAnswer): Htm
   return html`<section class="card ${tone}" aria-label="${question}">
     <h2>${question}</h2>
     <p class="headline">${addNoBreakSpaces(headline)}</p>${renderLines(details)}</section>`;
+}
+
+function selfCareSection({ events }: RunRecord): Content {
+  const rows = eventsOf(events, 'log').map((it) => [formatRunTime(it.atMs), describeEvent(it)]);
+  const caption = 'What the servers did by themselves, and why, from their logs.';
+  const body = card(table(['When', 'Message'], rows));
+  return rows.length > 0 && section('Data repairs and voter changes', caption, body);
 }
 
 function guaranteesSection({ promises }: RunRecord): Content {

@@ -48,7 +48,7 @@ const COLUMNS_MAX = 300;
 const COLUMN_MS_MIN = 100;
 
 export function renderTimeline(record: RunRecord): Html {
-  const summaryLanes = [noteLanes, faultLanes, violationLanes, leaderLanes];
+  const summaryLanes = [noteLanes, faultLanes, violationLanes, leaderLanes, voterLanes];
   const groups = [
     summaryLanes.flatMap((buildLanes) => buildLanes(record)),
     record.boards.map((board) => boardLane(record, board)),
@@ -103,6 +103,18 @@ function leaderLanes(record: RunRecord): Lane[] {
     return { ...span, kind: 'leading', label, tooltip: describeEvent(span) };
   });
   return stackLanes('Leader', bars);
+}
+
+function voterLanes({ events, durationMs }: RunRecord): Lane[] {
+  const bars = toSpans(eventsOf(events, 'voters'), durationMs).map((span) => {
+    return {
+      ...span,
+      kind: 'following',
+      label: span.voters.join(' '),
+      tooltip: describeEvent(span),
+    };
+  });
+  return stackLanes('Voters', bars);
 }
 
 function stackLanes(name: string, all: readonly Bar[]): Lane[] {

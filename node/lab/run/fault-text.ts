@@ -21,7 +21,7 @@ export function repairText(fault: Fault, activeFaults: readonly Fault[]): string
     return activeFaults.every((other) => 'sids' in other)
       ? faultText(fault, undefined).repair
       : 'One network cut is repaired, but another is still active';
-  const isStop = fault.kind === 'stop' || fault.kind === 'kill';
+  const isStop = ['stop', 'kill', 'damage'].includes(fault.kind);
   const kinds: readonly Fault['kind'][] = isStop ? ['stop', 'kill', 'power'] : [fault.kind];
   const affected = activeFaults.filter(({ kind }) => kinds.includes(kind)).flatMap(sidsOf);
   const stillFaulted = fault.sids.filter((sid) => affected.includes(sid));
@@ -118,6 +118,12 @@ function describeFault(
         'read-only card',
         `${part('SD card', subject)} made read-only`,
         `${part('SD card', subjectWithoutRole)} repaired`,
+      ];
+    case 'damage':
+      return [
+        'damaged data',
+        `${part('server', subject)} killed, and a bit in the journal is flipped`,
+        `${part('server', subjectWithoutRole)} started with damaged data`,
       ];
     case 'slowCard':
       return [

@@ -16,6 +16,8 @@ export function findIncompatibility(
   const subject = `The workload ${workload.name}`;
   if (workload.localOnlyReason !== undefined)
     return `${subject} ${workload.localOnlyReason}, so it needs processes or virtual boards.`;
+  if (guarantees.some(({ promise }) => promise === Guarantee.standby))
+    return 'The lab does not track the voters of real boards; use processes or virtual boards.';
   const requirement = workload.checkBoards?.(boards);
   if (requirement)
     return `${subject} needs ${requirement}; you have ${boardsText(boards.map(({ sid }) => sid))}.`;

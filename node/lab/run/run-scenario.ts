@@ -31,6 +31,7 @@ import { findIncompatibility } from './real-compatibility.ts';
 import { Recorder } from './recorder.ts';
 import { RunClock } from './run-clock.ts';
 import { awaitAllBoards, type RunState } from './run-state.ts';
+import { recordSelfCare } from './self-care-events.ts';
 import { StepExecutor } from './step-executor.ts';
 import { createWorkloadContext } from './workload-context.ts';
 
@@ -229,6 +230,7 @@ class Run {
     const { boards, clock, states, exits, faults, waitTimeoutMs } = run;
     await boards.start();
     for (const board of boards.all) void states.poll(board);
+    recordSelfCare(run);
     let missing: number[] | undefined;
     // Do not wait if faults are active from the start, because some boards may never serve.
     if (faults.length > 0) missing = [];

@@ -27,7 +27,7 @@ export interface InjectedFault {
   readonly text: string;
   /** The leader just before the fault. */
   readonly leader: number | undefined;
-  /** The voters just before the fault. Undefined until a `replace` step changes the members. */
+  /** The voters just before the fault. Undefined if they cannot have changed since the start. */
   readonly voters?: readonly number[] | undefined;
   /** How the emulation on this kind of board differs from the real fault. */
   readonly caveat: string | undefined;

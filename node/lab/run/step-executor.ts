@@ -8,9 +8,11 @@ import {
 } from '../boards/boards.ts';
 import { type Fault, sidsOf } from '../boards/faults.ts';
 import { isGuaranteePending } from '../guarantees/during-faults.ts';
+import { findUnrepaired, haveVotersChanged } from '../guarantees/self-care.ts';
 import { formatElapsed, toSentence } from '../report/format.ts';
+import { eventsOf } from '../report/spans.ts';
 import type { PlannedStep } from '../scenario/plan.ts';
-import type { FaultStep, ReplaceStep } from '../scenario/scenario.ts';
+import type { Action, FaultStep, ReplaceStep } from '../scenario/scenario.ts';
 import { type EnsembleState, findAbsentTarget, resolveTarget } from '../scenario/targets.ts';
 import { boardsText, faultText, repairText } from './fault-text.ts';
 import { awaitAllBoards, type InjectedFault, type RunState } from './run-state.ts';
@@ -40,6 +42,8 @@ export class StepExecutor {
     for (const { action } of plan) {
       if (action.type === 'replace' && boards.replace === undefined)
         this.abortAt(action.sentence, 'the lab does not change the members of real boards');
+      if (action.type === 'wait for a voter change' && boards.kind === 'real')
+        this.abortAt(action.sentence, 'the lab does not track the voters of real boards');
       if (action.type !== 'fault') continue;
       const absent = findAbsentTarget([...action.target, ...action.other], boards.all);
       if (absent !== undefined) this.abortAt(action.sentence, `there is no ${absent}`);
@@ -55,23 +59,14 @@ export class StepExecutor {
   }
 
   async executeStep(step: PlannedStep): Promise<void> {
-    const { clock, states, waitTimeoutMs } = this.run;
     const { action } = step;
-    const timeoutText = `after ${formatElapsed(waitTimeoutMs)}`;
     if (action.type === 'fault') await this.runFaultStep(action, step);
     else if (action.type === 'replace') await this.runReplaceStep(action, step);
     else if (action.type === 'repair everything') await this.repairAll();
+    else if (action.type === 'repair any fault') await this.repairAny(step);
     else if (action.type === 'correct the server lists')
       await this.correctServerLists(action.sentence);
-    else if (action.type === 'wait for a leader') {
-      const sinceMs = clock.nowMs();
-      const leader = await clock.until(waitTimeoutMs, () => states.leader(sinceMs));
-      if (leader === null) this.abortAt(action.sentence, `there was no leader ${timeoutText}`);
-    } else if (action.type === 'wait for all boards') {
-      const missing = await awaitAllBoards(this.run);
-      if (missing.length > 0)
-        this.abortAt(action.sentence, `${boardsText(missing)} still did not serve ${timeoutText}`);
-    }
+    else await this.runWaitStep(action);
   }
 
   /** For workloads that inject faults themselves. */
@@ -83,6 +78,36 @@ export class StepExecutor {
 
   repairAll(): Promise<void> {
     return this.repair([...this.active.keys()]);
+  }
+
+  private async runWaitStep(action: Action): Promise<void> {
+    const { clock, recorder, states, waitTimeoutMs } = this.run;
+    const timeoutText = `after ${formatElapsed(waitTimeoutMs)}`;
+    if (action.type === 'wait for a leader') {
+      const sinceMs = clock.nowMs();
+      const leader = await clock.until(waitTimeoutMs, () => states.leader(sinceMs));
+      if (leader === null) this.abortAt(action.sentence, `there was no leader ${timeoutText}`);
+    } else if (action.type === 'wait for all boards') {
+      const missing = await awaitAllBoards(this.run);
+      if (missing.length > 0)
+        this.abortAt(action.sentence, `${boardsText(missing)} still did not serve ${timeoutText}`);
+    } else if (action.type === 'wait for a voter change') {
+      if (await clock.until(waitTimeoutMs, () => haveVotersChanged(recorder.events))) return;
+      const remedy = 'check picket.voters and picket.voters.delayMs under "settings"';
+      this.abortAt(action.sentence, `the voters were unchanged ${timeoutText}; ${remedy}`);
+    } else if (action.type === 'wait for the data repair') {
+      if (await clock.until(waitTimeoutMs, () => findUnrepaired(this.run).length === 0)) return;
+      const subject = `the data of ${boardsText(findUnrepaired(this.run))}`;
+      const remedy = 'a repair needs "picket.repair: true" under "settings", and a leader';
+      this.abortAt(action.sentence, `${subject} was not repaired ${timeoutText}; ${remedy}`);
+    }
+  }
+
+  private async repairAny({ action, seed }: PlannedStep): Promise<void> {
+    const active = [...this.active.keys()];
+    if (active.length === 0) return this.abortAt(action.sentence, 'no fault is active');
+    // Wait for all faults, or a write after this repair would count for the others.
+    await this.repair([new Prng(seed).pick(active)], active);
   }
 
   private async runFaultStep(action: FaultStep, { ms, seed, board }: PlannedStep): Promise<void> {
@@ -157,6 +182,7 @@ export class StepExecutor {
     const support = boards.support(fault);
     if (support.level === 'none') return this.abortAt(step, support.reason);
     const leader = states.leader();
+    const voters = eventsOf(recorder.events, 'voters').at(-1)?.voters;
     const { label, text } = faultText(fault, leader);
     if (fault.kind === 'power') states.unplugging = sids;
     const handle = await boards.inject(fault);
@@ -182,7 +208,7 @@ export class StepExecutor {
       sids,
       text,
       leader,
-      voters: this.members?.filter((sid) => !boards.all[sid - 1]?.isObserver),
+      voters: voters ?? this.members?.filter((sid) => !boards.all[sid - 1]?.isObserver),
       caveat,
       requestedMs: clock.toRunTime(handle.requestedMs),
       fromMs,
@@ -213,14 +239,17 @@ export class StepExecutor {
       return;
     const text =
       `The fault lasts up to ${formatElapsed(waitTimeoutMs)} longer (--patience): the lab ` +
-      'is waiting for the write or the new leader that the scenario expects.';
+      'is waiting for the write, new leader or voter change that the scenario expects.';
     recorder.add({ type: 'note', text });
     await clock.until(waitTimeoutMs - quietMs, areGuaranteesMet);
   }
 
-  private async repair(faultsToRepair: readonly InjectedFault[]): Promise<void> {
+  private async repair(
+    faultsToRepair: readonly InjectedFault[],
+    faultsToAwait = faultsToRepair,
+  ): Promise<void> {
     const { clock, recorder, faults } = this.run;
-    await this.awaitGuarantees(faultsToRepair);
+    await this.awaitGuarantees(faultsToAwait);
     for (const injectedFault of faultsToRepair) {
       clock.signal.throwIfAborted();
       const handle = this.active.get(injectedFault);

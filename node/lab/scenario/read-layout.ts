@@ -1,7 +1,7 @@
 /** Parses the scenario keys that describe the boards: count, failure domains and software. */
 
 import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
-import type { BoardSpec, Layout } from '../boards/boards.ts';
+import { type BoardSpec, hasAutomaticVoters, type Layout } from '../boards/boards.ts';
 import { BOARDS_MAX, findInvalidSettings } from '../boards/local/zoo-cfg.ts';
 import { DOMAIN, parseTarget } from './targets.ts';
 import { formatSuggestion, quote, ScenarioValueError } from './value-error.ts';
@@ -24,6 +24,8 @@ export const LAYOUT_KEYS = [
   'settings',
 ];
 
+/** These keys rule out reconfiguration. */
+const STATIC_KEYS = ['software', 'server lists'];
 const BOARDS_DEFAULT = 3;
 const PROGRAMS = ['this', 'other', 'apache'] as const;
 
@@ -32,7 +34,7 @@ const PROGRAMS = ['this', 'other', 'apache'] as const;
  * no key that specifies a file, a program, an address or a port.
  */
 const ALLOWED_KEYS =
-  /^(tickTime|(init|sync)Limit|m(in|ax)SessionTimeout|forceSync|picket\.cluster\.tls|picket\.fault\.[\w.]+|picket\.[\w.]+(Ms|Max|Bytes))$/;
+  /^(tickTime|(init|sync)Limit|m(in|ax)SessionTimeout|forceSync|picket\.(cluster\.tls|repair|voters)|picket\.fault\.[\w.]+|picket\.[\w.]+(Ms|Max|Bytes))$/;
 
 export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, YamlValue>): Layout {
   const boardCount = yaml.read(keys.get('boards'), (value) =>
@@ -81,7 +83,7 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, YamlValue
     });
     if (boards.filter(({ isObserver, isSpare }) => !isObserver && !isSpare).length < 2)
       throw new ScenarioValueError('spares need an ensemble; keep at least two voting boards');
-    const conflict = ['software', 'server lists'].find((key) => keys.has(key));
+    const conflict = STATIC_KEYS.find((key) => keys.has(key));
     if (conflict !== undefined)
       throw new ScenarioValueError(`"spares" cannot be combined with "${conflict}"; remove one`);
   });
@@ -120,7 +122,12 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, YamlValue
       throw new ScenarioValueError(`board ${sid} is missing from its own list; add it`);
     });
   });
-  return { boards, config: readSettings(yaml, keys.get('settings')) };
+  const config = readSettings(yaml, keys.get('settings'));
+  for (const key of hasAutomaticVoters({ config }) ? STATIC_KEYS : []) {
+    const value = keys.get(key);
+    if (value) yaml.addError(value, `picket.voters cannot be combined with "${key}"; remove one`);
+  }
+  return { boards, config };
 }
 
 function readSettings(yaml: YamlValues, settings: YamlValue | undefined): Record<string, string> {
@@ -135,8 +142,8 @@ function readSettings(yaml: YamlValues, settings: YamlValue | undefined): Record
       }
       if (!ALLOWED_KEYS.test(key))
         throw new ScenarioValueError(
-          'a scenario may set only timeouts, limits, picket.cluster.tls and picket.fault keys; ' +
-            `remove ${quote(key)}`,
+          'a scenario may set only timeouts, limits, picket.cluster.tls, picket.repair, ' +
+            `picket.voters and picket.fault keys; remove ${quote(key)}`,
         );
       const text = readSentence(value);
       if (!/^[\w.-]+$/.test(text))

@@ -40,7 +40,10 @@ export type Action =
 export const FIXED_SENTENCES = [
   'wait for a leader',
   'wait for all boards',
+  'wait for a voter change',
+  'wait for the data repair',
   'repair everything',
+  'repair any fault',
   'correct the server lists',
 ] as const;
 export type FixedSentence = (typeof FIXED_SENTENCES)[number];

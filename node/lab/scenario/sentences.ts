@@ -119,6 +119,12 @@ const FAULT_SENTENCES: readonly FaultSentence[] = [
     read: () => (sids) => ({ kind: 'forgetfulCard', sids }),
   },
   {
+    example: 'damage the data of the leader',
+    pattern: /^damage the data of (?<who>.+)$/,
+    read: () => (sids) => ({ kind: 'damage', sids }),
+    isMomentary: true,
+  },
+  {
     example: 'slow the card of the leader by 200ms',
     pattern: /^slow (?:down )?the cards? of (?<who>.+) by (?<amount>.+)$/,
     read: (amount) => {

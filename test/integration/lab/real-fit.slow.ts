@@ -54,6 +54,13 @@ test('scenarios that a single real board cannot run are "not tried"', async (t) 
   await assertRefused('observers: board 3\nsteps: stop an observer', /There is no observer/);
   await assertRefused('workload: election\nsteps: wait 1s', /captures election messages/);
   await assertRefused('workload: digests\nsteps: wait 1s', /modifies a server's files/);
+  // No step runs, not even those before the damage.
+  await assertRefused('steps: [stop board 1, damage the data of board 1]', /use virtual boards/);
+  await assertRefused('steps: wait for a voter change', /does not track the voters/);
+  await assertRefused(
+    'steps: wait 1s\nmust hold: a standby replaces each failed voter',
+    /does not track the voters/,
+  );
 });
 
 test('a real observer is recorded as one, and does not count as a voter', async (t) => {

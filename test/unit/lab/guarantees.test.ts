@@ -18,8 +18,8 @@ import { conclude } from '../../../node/lab/guarantees/conclusion.ts';
 import {
   checkFaultGuarantees,
   isGuaranteePending,
-  type RunObservations,
 } from '../../../node/lab/guarantees/during-faults.ts';
+import type { RunObservations } from '../../../node/lab/guarantees/observations.ts';
 import type { RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
 import type { Znodes } from '../../../node/lab/run/lab-tree.ts';
 import type { InjectedFault } from '../../../node/lab/run/run-state.ts';
@@ -91,7 +91,7 @@ test('no guarantee is reported as held for an empty run', () => {
   };
   assert.deepEqual(
     Object.values(findings).map((it) => it.verdict),
-    Array(11).fill('not tried'),
+    Array(12).fill('not tried'),
   );
 });
 

@@ -131,6 +131,9 @@ test('boards and guarantees that do not fit the workload are errors', () => {
     'spares: board 3\nworkload: quorum': /without spares/,
     'boards: 2\nspares: board 2': /at least two voting boards/,
     'software: {board 1: apache}\nspares: board 3': /cannot be combined with "software"/,
+    'settings: {picket.voters: 3}\nsoftware: {board 1: apache}': /picket.voters cannot be combined/,
+    'settings:\n  picket.voters: 3\n  picket.cluster.tls: accept':
+      /needs picket.cluster.tls=require/,
     'workload: election\nmust hold: writes go on during the fault': /does not write continuously/,
     'workload: registry\nmust hold: a minority acknowledges no write':
       /does not write continuously/,
@@ -215,7 +218,11 @@ test('the manual lists every key, step, guarantee and scenario, and its examples
   assert.deepEqual(listed('step'), [...STEP_EXAMPLES].sort());
   assert.deepEqual(
     listed('guarantee'),
-    [...Object.values({ ...Guarantee, ...ClientGuarantee }), 'writes pause for at most 2s'].sort(),
+    [
+      ...Object.values({ ...Guarantee, ...ClientGuarantee }),
+      'writes pause for at most 2s',
+      'damaged data is repaired within 10s',
+    ].sort(),
   );
   const examples = blocksOf(page)
     .filter(({ language }) => language === 'yaml')

@@ -40,6 +40,8 @@ function unsupportedReason(
   const { kind } = fault;
   if (!CAN_FREEZE && SIGNAL_FAULTS.includes(kind)) return 'Windows lacks the required signals';
   if (kind === 'stop') return programUnavailableReason(fault.change?.program, options);
+  if (kind === 'damage' && programs.includes('apache'))
+    return "the lab cannot damage data in ZooKeeper's format";
   const needsPreload =
     PRELOAD_FAULTS.includes(kind) || (kind === 'readOnlyCard' && options.kind === 'processes');
   if (!needsPreload || !programs.includes('apache')) return undefined;

@@ -4,13 +4,14 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
-import { MY_ID_FILE_NAME } from '../../../log/layout.ts';
+import { BOOTSTRAP_MARKER, MY_ID_FILE_NAME } from '../../../log/layout.ts';
 import type { NetAddress } from '../../../net/sockets.ts';
 import {
   type Board,
   type BoardSpec,
   type BoardsOptions,
   type Domains,
+  hasAutomaticVoters,
   initialMembersOf,
 } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
@@ -27,6 +28,7 @@ import {
 import { apacheCommand } from './apache-server.ts';
 import { type BoardFiles, boardFiles } from './board-files.ts';
 import type { Hardware } from './hardware.ts';
+import { LogFollower } from './log-follower.ts';
 import { makeSensors } from './sensors.ts';
 import { ServerService } from './server-service.ts';
 import { renderZooCfg } from './zoo-cfg.ts';
@@ -54,6 +56,7 @@ export class LocalBoard implements Board {
   /** The path as seen from this process. */
   readonly dataDir: string;
   readonly server: ServerService;
+  readonly log: LogFollower;
   /** Set from the repair of a heat fault until the next heat or read-only disk fault. */
   hasCooled = false;
   private readonly localEnv: LocalEnvironment;
@@ -76,6 +79,7 @@ export class LocalBoard implements Board {
     this.domains = spec.domains ?? {};
     this.files = boardFiles(run.dir, sid);
     this.dataDir = hardware.localPath(this.files.dataDir);
+    this.log = new LogFollower(this.files.log);
     this.localEnv = localEnv;
     this.spec = spec;
     this.server = new ServerService({
@@ -95,6 +99,8 @@ export class LocalBoard implements Board {
     fs.writeFileSync(this.files.log, '');
     fs.mkdirSync(this.dataDir, { recursive: true });
     fs.writeFileSync(path.join(this.dataDir, MY_ID_FILE_NAME), `${this.sid}\n`);
+    if (hasAutomaticVoters(this.localEnv.options.layout) && !this.spec.isSpare)
+      fs.writeFileSync(path.join(this.dataDir, BOOTSTRAP_MARKER), '');
     await this.localEnv.hardware.cards?.flush(this.sid);
   }
 

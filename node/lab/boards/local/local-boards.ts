@@ -23,13 +23,14 @@ import {
 import { PICKET_MAIN } from '../commands.ts';
 import { type Fault, type FaultKind, sidsOf } from '../faults.ts';
 import { OperationQueue } from '../operation-queue.ts';
+import { damageJournal } from './damage-journal.ts';
 import { checkDiskSpace } from './disk-space.ts';
 import { checkFaultSupport } from './fault-support.ts';
 import { LocalBoard, type LocalEnvironment } from './local-board.ts';
 import { COOL_CELSIUS, setTemperature } from './sensors.ts';
 import { computeWiring } from './wiring.ts';
 
-const SERVER_DOWN_FAULTS: readonly FaultKind[] = ['power', 'kill', 'stop'];
+const SERVER_DOWN_FAULTS: readonly FaultKind[] = ['power', 'kill', 'stop', 'damage'];
 /** A halt for one of these faults is recorded in `/run` and triggers the rejoin backoff. */
 const RECORDED_HALT_FAULTS: readonly FaultKind[] = ['heat', 'readOnlyCard'];
 
@@ -93,6 +94,10 @@ export class LocalBoards implements Boards {
     return readLog(this.board(sid), lines);
   }
 
+  readNewLogLines(sid: number): readonly string[] {
+    return this.board(sid).log.readNewLines();
+  }
+
   dataDir(sid: number): ValueOrReason<string> {
     return { value: this.board(sid).dataDir };
   }
@@ -132,7 +137,8 @@ export class LocalBoards implements Boards {
   private async applyFault(kind: FaultKind, board: LocalBoard): Promise<void> {
     if (RECORDED_HALT_FAULTS.includes(kind)) board.hasCooled = false;
     if (kind === 'power') await this.cutPower(board);
-    if (kind === 'kill') await board.server.stop('SIGKILL');
+    if (kind === 'kill' || kind === 'damage') await board.server.stop('SIGKILL');
+    if (kind === 'damage') damageJournal(board);
     if (kind === 'readOnlyCard') await this.localEnv.hardware.cards?.makeReadOnly(board.sid);
     if (kind === 'forgetfulCard') {
       // Suspend the server so that the copy is consistent.

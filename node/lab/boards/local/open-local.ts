@@ -1,7 +1,13 @@
 /** Sets up local boards. All preconditions are checked before anything is created. */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import { BoardsError, type BoardsOptions, hasSpares, LayoutError } from '../boards.ts';
+import {
+  BoardsError,
+  type BoardsOptions,
+  hasAutomaticVoters,
+  hasSpares,
+  LayoutError,
+} from '../boards.ts';
 import { GuardedRun } from '../cleanup/guarded-run.ts';
 import { RelayedHardware } from '../processes/relayed-hardware.ts';
 import { virtualUnavailableReason } from '../virtual/requirements.ts';
@@ -31,8 +37,9 @@ export async function openLocal(requestedOptions: BoardsOptions): Promise<LocalB
     fs.writeFileSync(boardFiles(run.dir, 1).key, key, { mode: 0o600 });
     const login = `super:${randomBytes(24).toString('hex')}`;
     if (hasSpares(layout)) fs.writeFileSync(boardFiles(run.dir, 1).login, login, { mode: 0o600 });
+    const isReconfigurable = hasSpares(layout) || hasAutomaticVoters(layout);
     hardware =
-      kind === 'virtual' ? new VirtualHardware(run) : new RelayedHardware(hasSpares(layout));
+      kind === 'virtual' ? new VirtualHardware(run) : new RelayedHardware(isReconfigurable);
     await hardware.build(sids, portKeys);
     const boards = new LocalBoards({ options, run, hardware, otherMain: main, login });
     await Promise.all(boards.all.map((board) => board.install()));

@@ -2,7 +2,7 @@
 import { readConfig } from '../../../config/load-config.ts';
 import { CLUSTER_KEY } from '../../../config/secret-file.ts';
 import { digestUser } from '../../clients/identity.ts';
-import { BoardsError, hasSpares, type Layout } from '../boards.ts';
+import { BoardsError, hasAutomaticVoters, hasSpares, type Layout } from '../boards.ts';
 import type { BoardFiles } from './board-files.ts';
 import type { Hardware } from './hardware.ts';
 
@@ -17,6 +17,13 @@ const DEFAULTS = {
   syncLimit: '5',
   maxClientCnxns: '0',
   '4lw.commands.whitelist': '*',
+};
+
+/** The settings that `picket.voters` requires. */
+const VOTER_DEFAULTS = {
+  reconfigEnabled: 'true',
+  'picket.cluster.tls': 'require',
+  'db.autocreate': 'false',
 };
 
 /** Bind address keys for the ports that do not use `clientPortAddress`. */
@@ -52,6 +59,7 @@ export function findInvalidSettings(settings: Settings): Map<string, string> {
   const requiredKeys = { dataDir: '/d', clientPort: '1', 'server.1': 'a:2:3', 'server.2': 'b:2:3' };
   const text = formatProperties({
     ...DEFAULTS,
+    ...(hasAutomaticVoters({ config: settings }) && VOTER_DEFAULTS),
     ...settings,
     ...requiredKeys,
     [CLUSTER_KEY.key]: '/k',
@@ -78,6 +86,7 @@ export function renderZooCfg(input: ZooCfgInput): string {
   const keys: Record<string, string> = {
     ...DEFAULTS,
     'admin.enableServer': `${ports.has('admin.serverPort')}`,
+    ...(hasAutomaticVoters(layout) && VOTER_DEFAULTS),
     ...layout.config,
     ...layout.boards[sid - 1]?.config,
     dataDir: files.dataDir,

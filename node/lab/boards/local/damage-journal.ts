@@ -1,0 +1,27 @@
+/** Damages the journal of a stopped server, as a failing SD card would. */
+import fs from 'node:fs';
+import { JournalDamagedError } from '../../../log/errors.ts';
+import { readSegments } from '../../../log/journal/journal-files.ts';
+import { scanSegment } from '../../../log/journal/segment-reader.ts';
+import { journalDirectoryOf } from '../../../log/layout.ts';
+import { OsDisk } from '../../../log/os-disk.ts';
+import { BoardsError } from '../boards.ts';
+import type { LocalBoard } from './local-board.ts';
+
+/** Flips one bit. Takes a board instead of a path, so it can reach only files of the run. */
+export function damageJournal({ name, dataDir }: LocalBoard): void {
+  try {
+    const segments = readSegments(new OsDisk(), journalDirectoryOf({ dataLogDir: dataDir }));
+    const { segment } = [...segments].at(-1) ?? {};
+    if (!segment) throw new BoardsError(`${name} has no journal yet: add "wait for all boards"`);
+    // Damage to the last batch would pass for a torn write.
+    const { records, provenEnd } = scanSegment(segment, null);
+    const flushed = records.filter(({ end }) => end <= provenEnd);
+    const { offset } = flushed[flushed.length >> 1] ?? segment.headerRecord;
+    segment.bytes.writeUInt8(segment.bytes.readUInt8(offset) ^ 1, offset);
+    fs.writeFileSync(segment.path, segment.bytes, { flag: 'r+', flush: true });
+  } catch (error) {
+    // The journal is still damaged from an earlier step.
+    if (!(error instanceof JournalDamagedError)) throw error;
+  }
+}
