@@ -3,7 +3,11 @@
  * place of the other servers. A relay serves one pair of boards and can block either direction.
  */
 import { JuteError } from '../../../jute/errors.ts';
-import { encodeInitialMessage, readInitialMessage } from '../../../jute/initial-message.ts';
+import {
+  encodeInitialMessage,
+  isProbe,
+  readInitialMessage,
+} from '../../../jute/initial-message.ts';
 import type { Command } from '../commands.ts';
 import type { ClientPort, Hardware, PeerAddress } from '../local/hardware.ts';
 import { CLIENTS, computeWiring, isLinkUp, type Wiring } from '../local/wiring.ts';
@@ -130,6 +134,7 @@ export class RelayedHardware implements Hardware {
     try {
       const initial = readInitialMessage(head);
       if (initial === null) return null;
+      if (isProbe(initial)) return head;
       const address = `${LOOPBACK}:${this.peerAddress(to, from).electionPort}`;
       return Buffer.concat([encodeInitialMessage(from, address), head.subarray(initial.bytesUsed)]);
     } catch (error) {
