@@ -57,7 +57,7 @@ export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in u
     inspectDataDirs(config);
     const disk = new OsDisk();
     const repair = checkJournal(disk, config, typeof ownSid === 'number' ? ownSid : null);
-    if (repair !== null) settings.warn('dataDir', repair, { code: 'cannot-vote' });
+    if (repair !== null) settings.warn('dataDir', repair, { code: 'data-unusable' });
     if (config.servers.length > 0) readVoters(disk, config.dataDir);
   } catch (thrown) {
     const directories = [config.dataDir, config.dataLogDir];

@@ -1,0 +1,115 @@
+/** The repair of damaged data with real processes, and the commands that meet one. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { OsDisk } from '../../../node/log/os-disk.ts';
+import { readFormerData } from '../../../node/offline/former-data.ts';
+import { peekEnsembleId, peekJournalId } from '../../../node/replica/ensemble-file.ts';
+import { beginRepair, moveDamagedData } from '../../../node/replica/repair/repair-steps.ts';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { assertExit, awaitBoards, fileOf, killAll, listRoot, recover, startAll, writeTo } from '../../helpers/commands/recover-command.ts';
+import { picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
+import { hostPort } from '../../helpers/servers/ensemble.ts';
+import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { until } from '../../helpers/system/processes.ts';
+
+const WAIT_MS = 60_000;
+
+async function start(context: TestContext, options: PicketOptions = {}): Promise<PicketEnsemble> {
+  const config = ['picket.repair=true', ...STABLE_LEADER];
+  const ensemble = await PicketEnsemble.start(3, { config, clientAddresses: true, ...options });
+  context.after(() => ensemble.stop());
+  await writeTo(ensemble, [1, 2, 3], '/kept');
+  return ensemble;
+}
+
+async function damage(ensemble: PicketEnsemble, sid: number): Promise<void> {
+  await ensemble.kill(sid);
+  const journal = fileOf(ensemble, sid, 'data/journal');
+  const name = fs.readdirSync(journal).find((it) => it.endsWith('.seg')) ?? '';
+  fs.writeFileSync(path.join(journal, name), 'damage', { flag: 'r+' });
+}
+
+/** Leaves the files of a stopped server as a power cut before its new journal would. */
+function interruptRepair(ensemble: PicketEnsemble, sid: number) {
+  const disk = new OsDisk();
+  const dataDir = fileOf(ensemble, sid, 'data');
+  const dirs = { dataDir, dataLogDir: dataDir };
+  beginRepair(disk, dirs, {
+    ensemble: { id: peekEnsembleId(disk, dirs) ?? '', isSettled: true, epoch: 1 },
+    journalId: peekJournalId(disk, dirs) ?? '',
+    voters: '1:2:3',
+    members: null,
+  });
+  moveDamagedData(disk, dirs);
+  return dirs;
+}
+
+function awaitRepair(ensemble: PicketEnsemble, sid: number) {
+  return until('the repair', WAIT_MS, () => ensemble.log(sid).includes('"event":"repaired"'));
+}
+
+function awaitReason(ensemble: PicketEnsemble, sid: number, reason: RegExp) {
+  const read = async () => JSON.stringify(await awaitBoards(ensemble, sid));
+  return until(`${reason}`, WAIT_MS, async () => reason.test(await read()));
+}
+
+test('a damaged server waits for a leader, is repaired, and then completes a quorum', async (context) => {
+  const ensemble = await start(context);
+  await ensemble.kill(2);
+  await damage(ensemble, 1);
+  assert.match(await picketOutput(['check', fileOf(ensemble, 1)]), /will copy the data/);
+  await startAll(ensemble, [1]);
+  const status = await runPicket(['status', '--server', hostPort(ensemble.server(1))]);
+  assert.match(status.output, /damaged: waiting\s+for\s+the\s+other\s+servers/);
+  await ensemble.kill(1, 'SIGTERM');
+  assert.equal(ensemble.exitCode(1), ExitCode.ok);
+  await startAll(ensemble, [1, 2]);
+  await awaitRepair(ensemble, 1);
+  await ensemble.kill(3);
+  await writeTo(ensemble, [1, 2], '/later');
+  assert.deepEqual(await listRoot(ensemble, 1), ['kept', 'later']);
+});
+
+test('after damage on a majority, set-aside and recover restore service', async (context) => {
+  const ensemble = await start(context);
+  await killAll(ensemble, [1, 2, 3]);
+  await damage(ensemble, 1);
+  const dirs = interruptRepair(ensemble, 2);
+  assert.match(await picketOutput(['check', fileOf(ensemble, 2)]), /a repair has not finished/);
+  // A restore or recovery must skip the epochs that only the damaged files still show.
+  fs.rmSync(path.join(dirs.dataDir, 'ensemble'));
+  assert.ok(readFormerData(dirs).epoch > 0);
+  for (const sid of [1, 2]) {
+    assert.match((await recover(fileOf(ensemble, sid))).output, /picket set-aside/);
+    await picketOutput(['set-aside', fileOf(ensemble, sid)]);
+  }
+  await startAll(ensemble, [1, 2]);
+  for (const sid of [3, 1, 2]) {
+    await ensemble.kill(sid);
+    await picketOutput(['recover', fileOf(ensemble, sid), '--yes']);
+    await startAll(ensemble, [sid]);
+  }
+  assert.deepEqual(await listRoot(ensemble, 2), ['kept']);
+});
+
+for (const release of RELEASES.filter(({ version }) => version === '0.3.0')) {
+  const skip = releaseSkipReason(release);
+  test('0.3.0 grants no repair, and refuses data that is partly set aside', { skip }, async (context) => {
+    const { main } = buildReleased(release);
+    const ensemble = await start(context, { main: new Map([2, 3].map((sid) => [sid, main])) });
+    await damage(ensemble, 1);
+    await startAll(ensemble, [1]);
+    await awaitReason(ensemble, 1, /the leader does not support repairs/);
+    await ensemble.kill(1);
+    interruptRepair(ensemble, 1);
+    const program = [process.execPath, main];
+    const exit = await runPicket(['server', fileOf(ensemble, 1)], { program });
+    assertExit(exit, ExitCode.dataDir, /contains no journal/);
+    await ensemble.restart(1);
+    await awaitRepair(ensemble, 1);
+    assert.deepEqual(await listRoot(ensemble, 1), ['kept']);
+  });
+}
