@@ -13,7 +13,7 @@ export const SNAPSHOTS = '/data/snapshots';
 export class RepairScene extends SimEnsemble {
   private constructor(config: readonly string[], observers: number, seed: number) {
     const timing = { tickTimeMs: 500, lateOneIn: 0, delayMaxMs: 1, diskLatencyMaxMs: 1 };
-    const sizes = { segmentBytes: 65_536, snapshotLogBytesMin: 16_384, historyEntriesMax: 2 };
+    const sizes = { segmentBytes: 65_536, snapshotLogBytesMin: 50_000, historyEntriesMax: 2 };
     const parts = { participants: 3, observers, publishes: false, hasHosts: false };
     super({
       plan: { ...generatePlan(1), ...timing, ...sizes, ...parts, seed, faults: [], vanishes: true },
@@ -31,12 +31,15 @@ export class RepairScene extends SimEnsemble {
     const scene = new RepairScene(config, observers, seed);
     for (const board of scene.boards) board.start();
     await scene.runUntil(() => scene.boards.every((it) => it.isServing && it.hasSettledId));
-    for (let left = 20; left >= 0; left -= 1) {
+    for (let left = 36; left >= 0; left -= 1) {
       scene.leader?.peer?.leaderService?.setDataIfEmpty('/', Buffer.from(left > 0 ? '' : 'kept'));
-      await scene.runFor(10);
+      const applied = () => scene.board(1).peer?.replica.tree.lastZxid;
+      const before = applied();
+      await scene.runUntil(() => applied() !== before);
     }
     await scene.runFor(200);
     assert.equal(scene.leader?.sid, 3);
+    assert.ok(listFiles(scene.board(1), /\.seg$/).length > 1);
     return scene;
   }
 
@@ -47,11 +50,11 @@ export class RepairScene extends SimEnsemble {
 
   async runFor(durationMs: number, isDone = () => false): Promise<void> {
     const endMs = this.time.nowMs + durationMs;
-    this.time.at(endMs, () => undefined);
     try {
-      // A server opens its ports through promises, which must settle before time advances.
-      do await new Promise(setImmediate);
-      while (!isDone() && this.time.runNext(endMs));
+      do {
+        // A server opens its ports through promises, which must settle before time advances.
+        if (this.boards.some(isStarting)) await new Promise(setImmediate);
+      } while (!isDone() && this.time.runNext(endMs));
     } catch (error) {
       if (!(error instanceof SimCrash)) throw error;
     }
@@ -87,6 +90,10 @@ export class RepairScene extends SimEnsemble {
     for (const file of listFiles(board, /\.seg$/)) flipByte(board, file, 4100);
     return board;
   }
+}
+
+function isStarting({ peer }: SimBoard): boolean {
+  return peer?.role === 'looking' && peer.waitReason === null;
 }
 
 export function listFiles({ drive }: SimBoard, pattern: RegExp): string[] {

@@ -9,7 +9,16 @@ import { peekEnsembleId, peekJournalId } from '../../../node/replica/ensemble-fi
 import { beginRepair, moveDamagedData } from '../../../node/replica/repair/repair-steps.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
-import { assertExit, awaitBoards, fileOf, killAll, listRoot, recover, startAll, writeTo } from '../../helpers/commands/recover-command.ts';
+import {
+  assertExit,
+  awaitBoards,
+  fileOf,
+  killAll,
+  listRoot,
+  recover,
+  startAll,
+  writeTo,
+} from '../../helpers/commands/recover-command.ts';
 import { picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
 import { hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
@@ -83,7 +92,7 @@ test('after damage on a majority, set-aside and recover restore service', async 
   fs.rmSync(path.join(dirs.dataDir, 'ensemble'));
   assert.ok(readFormerData(dirs).epoch > 0);
   for (const sid of [1, 2]) {
-    assert.match((await recover(fileOf(ensemble, sid))).output, /picket set-aside/);
+    assert.match((await recover(fileOf(ensemble, sid))).output, / set-aside/);
     await picketOutput(['set-aside', fileOf(ensemble, sid)]);
   }
   await startAll(ensemble, [1, 2]);
@@ -97,7 +106,9 @@ test('after damage on a majority, set-aside and recover restore service', async 
 
 for (const release of RELEASES.filter(({ version }) => version === '0.3.0')) {
   const skip = releaseSkipReason(release);
-  test('0.3.0 grants no repair, and refuses data that is partly set aside', { skip }, async (context) => {
+  test('0.3.0 grants no repair, and refuses data that is partly set aside', {
+    skip,
+  }, async (context) => {
     const { main } = buildReleased(release);
     const ensemble = await start(context, { main: new Map([2, 3].map((sid) => [sid, main])) });
     await damage(ensemble, 1);

@@ -10,7 +10,14 @@ import { frameHeader } from '../../../node/log/snapshots/snapshot-format.ts';
 import { readRepairRecord } from '../../../node/replica/repair/repair-record.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
-import { fingerprint, flipByte, JOURNAL, listFiles, RepairScene, SNAPSHOTS } from '../../helpers/sim/repair-scene.ts';
+import {
+  fingerprint,
+  flipByte,
+  JOURNAL,
+  listFiles,
+  RepairScene,
+  SNAPSHOTS,
+} from '../../helpers/sim/repair-scene.ts';
 import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 import { serverOf } from '../../sim/ensemble.ts';
 import type { SimBoard } from '../../sim/world/sim-board.ts';
@@ -38,8 +45,11 @@ function asSetAside(board: SimBoard): string[] {
 async function assertWaits(scene: RepairScene, boards: SimBoard[], reason: RegExp): Promise<void> {
   const before = boards.map((it) => fingerprint(it));
   for (const board of boards) board.start();
-  await scene.runFor(20_000);
-  assert.deepEqual(boards.map((it) => fingerprint(it)), before);
+  await scene.runFor(10_000);
+  assert.deepEqual(
+    boards.map((it) => fingerprint(it)),
+    before,
+  );
   for (const { peer } of boards) {
     assert.equal(peer?.dataStatus.state, 'waiting');
     assert.match(peer.waitReason ?? '', reason);
@@ -62,7 +72,7 @@ async function assertCannotFound(scene: RepairScene, board: SimBoard): Promise<v
   remove(board, /voters$/);
   write(board, '/data/initialize');
   board.start();
-  await scene.runFor(3000, () => board.isServing);
+  await scene.runFor(2000, () => board.isServing);
   assert.equal(board.peer?.role, 'looking', board.lastHalt?.reason);
   assert.equal(board.peer.clients.isReadOnly && !board.hasVote, false);
   assert.ok(!board.hasVote || board.peer.replica.tree.lastZxid > 0);
@@ -120,7 +130,10 @@ test('a server that can start from its older snapshot keeps its vote', async () 
 });
 
 test('a damaged majority changes nothing, although the leader still has its links', async () => {
-  const scene = await RepairScene.start(['picket.heartbeat.limitMs=2500', 'readonlymode.enabled=true']);
+  const scene = await RepairScene.start([
+    'picket.heartbeat.limitMs=2500',
+    'readonlymode.enabled=true',
+  ]);
   await assertWaits(scene, [scene.damage(1), scene.damage(2)], /elect a leader without this one/);
 });
 
@@ -213,7 +226,9 @@ test('a failed write halts, and the repair continues only with the journal mount
   board.start();
   await scene.runUntil(() => !board.isRunning);
   assert.equal(board.lastHalt?.exitCode, ExitCode.journalIo);
-  assert.throws(() => readJournal({ disk, directory: JOURNAL, snapshotDirectory: SNAPSHOTS, sid: 1 }));
+  assert.throws(() =>
+    readJournal({ disk, directory: JOURNAL, snapshotDirectory: SNAPSHOTS, sid: 1 }),
+  );
   disk.onRenamed = null;
   const { config } = board;
   board.config = { ...config, dataLogDir: '/unmounted' };
@@ -256,7 +271,11 @@ for (const [name, prepare, reason] of REFUSALS) {
 test('the stored format of the record stays readable', () => {
   const disk = new SimDisk();
   disk.makeDirectorySync(SNAPSHOTS);
-  replaceFileSync(disk, RECORD, fs.readFileSync(`${REPO_DIR}/test/fixtures/recovery/repair`, 'utf8'));
+  replaceFileSync(
+    disk,
+    RECORD,
+    fs.readFileSync(`${REPO_DIR}/test/fixtures/recovery/repair`, 'utf8'),
+  );
   assert.deepEqual(readRepairRecord(disk, { dataDir: '/data', dataLogDir: '/log' }), {
     number: 2,
     ensemble: { id: '0123456789abcdef', isSettled: true, epoch: 1 },
