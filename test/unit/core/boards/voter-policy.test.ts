@@ -136,7 +136,8 @@ describe('the voter policy', () => {
       const pick = (letters: string): string => prng.pick([...letters]);
       const words = Array.from({ length: 2 + prng.below(10) }, (_, i) => {
         const state = i === 0 ? 'o' : pick('oooooomddsssss');
-        return `${state}${pick(state === 'o' ? 'pphrdfx' : 'pphrdf')}@${pick('abcd')}${pick('xyz')}`;
+        const health = pick(state === 'o' ? 'pphrdfx' : 'pphrdf');
+        return `${state}${health}@${pick('abcd')}${pick('xyz')}`;
       });
       const start = parse(prng.pick([3, 5]), words.join(' '));
       if (settle(start, 7, `seed ${seed}`) !== start) changedCount += 1;
