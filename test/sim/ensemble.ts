@@ -11,6 +11,7 @@ import { VirtualTime } from '../helpers/sim/virtual-time.ts';
 import { LinkFaults } from './link-faults.ts';
 import { Operator } from './operator.ts';
 import type { Plan } from './plan.ts';
+import { selfCareLines, withSelfCare } from './self-care/setup.ts';
 import { FalseGasps } from './world/false-gasps.ts';
 import { HostAgents } from './world/host-agents.ts';
 import { type BoardOptions, SimBoard } from './world/sim-board.ts';
@@ -100,6 +101,8 @@ export class SimEnsemble {
       });
     });
     const { time, network, boards, log } = this;
+    for (const board of boards.slice(0, plan.participants))
+      if (plan.voters !== undefined) board.markForBootstrap();
     this.falseGasps = new FalseGasps(time, network, { prng: this.prng(STREAM.falseGasps), boards });
     this.hosts = plan.hasHosts
       ? new HostAgents({ boards, network, prng: this.prng(STREAM.hosts), log })
@@ -210,6 +213,7 @@ function createConfig(
     `picket.journal.packing=${plan.segmentBytes === 131_072}`,
     ...(plan.reconfig === undefined ? [] : ['reconfigEnabled=true', superDigest]),
     ...servers.map((server) => `server.${server.sid}=${formatServerLine(server)}`),
+    ...selfCareLines(plan),
     ...lines,
   ].join('\n');
   const { config } = loadConfig(text, {
@@ -217,5 +221,5 @@ function createConfig(
     readText: (file) => (file === '/data/myid' ? `${sid}` : undefined),
     hostNames: [],
   });
-  return config;
+  return withSelfCare(config, plan);
 }

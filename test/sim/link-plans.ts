@@ -1,8 +1,10 @@
 /** Plans with the faults of link-faults.ts. */
+
 import { Prng } from '../../node/core/prng.ts';
 import { addForeignDataFaults } from './foreign-data.ts';
 import { BLOCKED_PORT_LIMIT_MS, type LinkFault, PHASES } from './link-faults.ts';
 import { generateLeaderPlan, generatePlan, type Plan, type TimedFault } from './plan.ts';
+import { generateSelfCarePlan } from './self-care/scenarios.ts';
 import { generateSharedFaultPlan } from './shared-plans.ts';
 import { generateSyncPlan } from './sync-plans.ts';
 
@@ -44,12 +46,14 @@ export function generateLinkPlan(
  * The plans of a default soak. One in eight is a `generateLinkPlan`, and two in eight add outages,
  * blocked ports and frozen leaders to the other faults. Those never include a duplicate server,
  * which could form a second quorum across a partition. Two in eight have foreign data, and a few
- * long ones have faults that hit all boards at once. One in sixteen is a `generateSyncPlan`.
+ * long ones have faults that hit all boards at once. One in sixteen is a `generateSyncPlan`, and
+ * three are a `generateSelfCarePlan`.
  */
 export function generateSoakPlan(seed: number, durationMs: number): Plan {
   if (seed % 8 === 0) return generateLinkPlan(seed, durationMs);
   if (seed % 64 === 1) return generateSharedFaultPlan(seed);
   if (seed % 16 === 5) return generateSyncPlan(seed, durationMs);
+  if (seed % 8 === 4 || seed % 16 === 13) return generateSelfCarePlan(seed, durationMs);
   const plan = generatePlan(seed, durationMs);
   if (seed % 4 === 3) return addForeignDataFaults(plan);
   if (seed % 4 !== 2) return plan;

@@ -3,6 +3,7 @@
  * shrunk, saved as a plan and printed with its replay command. `--seed` and `--plan` run a single
  * plan.
  */
+
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -27,6 +28,7 @@ import {
 import { encodePlan, parsePlan } from './plan-file.ts';
 import { generateReconfigPlan } from './reconfig-plans.ts';
 import { run } from './run.ts';
+import { generateSelfCarePlan } from './self-care/scenarios.ts';
 import { generateSharedFaultPlan } from './shared-plans.ts';
 import { generateSyncPlan } from './sync-plans.ts';
 
@@ -50,6 +52,7 @@ const HELP = `usage: npm run soak -- [options]
   --corrupted     the memory of one board is corrupted
   --members       voters are added and removed; boards restart with an old zoo.cfg
   --reconfig      all default faults, and dynamic reconfigurations with a fault at any step
+  --self-care     all default faults, with repair, scrubbing and automatic voters
   --identity      faults during the ensemble id agreement, and foreign SD cards
   --hosts         servers, host agents and the supervisor fail
   --words         dying gasps are forged, replayed, late, repeated or lost
@@ -86,6 +89,7 @@ const { values } = parseArgs({
     identity: { type: 'boolean', default: false },
     members: { type: 'boolean', default: false },
     reconfig: { type: 'boolean', default: false },
+    'self-care': { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
@@ -119,6 +123,7 @@ const CAMPAIGNS = [
   ['cards', generateDataLossPlan],
   ['members', generateMembershipPlan],
   ['reconfig', generateReconfigPlan],
+  ['self-care', generateSelfCarePlan],
   ['identity', generateIdentityPlan],
 ] as const;
 const [campaign, generateCampaignPlan] = CAMPAIGNS.find(([name]) => values[name]) ?? [

@@ -6,9 +6,10 @@ import type { SimDisk } from '../helpers/storage/sim-disk.ts';
 import type { Checker } from './checkers/checker.ts';
 import type { SimEnsemble } from './ensemble.ts';
 import { faultName, type Plan, type Target, type TimedFault } from './plan.ts';
-import type { ReconfigFault } from './reconfig-faults.ts';
+import type { Strike } from './reconfig-faults.ts';
 import { Reconfigurer } from './reconfigurer.ts';
 import { injectRelapse } from './relapse.ts';
+import { SelfCareFaults } from './self-care/faults.ts';
 import { injectBitRot } from './world/bit-rot.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import type { SimClient } from './world/sim-client.ts';
@@ -23,6 +24,7 @@ export class Nemesis implements Checker {
   foreignCards: readonly SimDisk[] = [];
   /** Null unless the plan reconfigures. */
   readonly reconfigurer: Reconfigurer | null;
+  private readonly selfCare: SelfCareFaults;
   private idSteps = 0;
   private readonly ensemble: SimEnsemble;
   private readonly plan: Plan;
@@ -33,6 +35,7 @@ export class Nemesis implements Checker {
     this.ensemble = ensemble;
     this.plan = plan;
     this.clients = clients;
+    this.selfCare = new SelfCareFaults(ensemble);
     this.reconfigurer =
       plan.reconfig === undefined ? null : new Reconfigurer(ensemble, plan, plan.reconfig);
     for (const fault of plan.faults) {
@@ -62,12 +65,13 @@ export class Nemesis implements Checker {
     this.ensemble.linkFaults.end();
     network.healAll();
     falseGasps.end();
+    this.selfCare.end();
     for (const board of boards) {
       board.returnOwnCard();
       board.setTemperature(ROOM_CELSIUS);
       board.setLowVoltage(false);
       board.sensors.restoreMains();
-      board.drive.heal();
+      board.drive.heal(this.plan.repair?.isEnabled);
       board.driftClock(1);
       board.thaw();
       board.start();
@@ -137,8 +141,13 @@ export class Nemesis implements Checker {
       case 'relist':
         return this.ensemble.operator.toggleVoter(fault.sid) ? () => undefined : null;
       case 'reconfig':
-        this.reconfigure(fault);
+        this.reconfigurer?.request(fault, (board) => this.strike(fault, board));
         return () => undefined;
+      case 'duringSwap':
+        this.reconfigurer?.arm(fault.strike, (board) => this.strike(fault, board));
+        return () => undefined;
+      case 'wipeObservers':
+        return this.selfCare.wipeObservers();
       case 'newFile':
         return this.reconfigurer?.rewriteFile(fault.sid) === true ? () => undefined : null;
       case 'relapse':
@@ -210,6 +219,14 @@ export class Nemesis implements Checker {
         return start;
       case 'bitRot':
         return this.injectBitRot(fault, board);
+      case 'damage':
+        return this.selfCare.damage(board, fault, fault.forMs);
+      case 'misread':
+        log.note(board.sid, 'next read from the device will be wrong');
+        board.drive.disk.misreadsNext = true;
+        return () => undefined;
+      case 'firewall':
+        return this.selfCare.firewall(board);
       case 'newCard':
         return this.replaceCard(board);
       case 'foreignCard':
@@ -253,14 +270,12 @@ export class Nemesis implements Checker {
     }
   }
 
-  private reconfigure(fault: Extract<ReconfigFault, { kind: 'reconfig' }> & TimedFault): void {
-    const { strike, atMs, forMs } = fault;
-    const onStep = ({ sid }: SimBoard): void => {
-      if (strike === undefined) return;
-      const target = strike.onLeader ? 'leader' : sid;
-      this.startFault({ kind: strike.kind, target, atMs, forMs });
-    };
-    this.reconfigurer?.request(fault, onStep);
+  private strike(
+    { strike, atMs, forMs }: TimedFault & { strike?: Strike },
+    { sid }: SimBoard,
+  ): void {
+    if (strike === undefined) return;
+    this.startFault({ kind: strike.kind, target: strike.onLeader ? 'leader' : sid, atMs, forMs });
   }
 
   private failLeader(how: 'kill' | 'powerCut' | 'stop'): (() => void) | null {

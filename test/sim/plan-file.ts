@@ -32,7 +32,9 @@ export function parsePlan(text: string): Plan {
       throw new Error(`the plan's ${name} is not a ${typeof value}`);
     Object.assign(plan, { [name]: fileValue });
   }
-  return file.has('reconfig') ? Object.assign(plan, { reconfig: file.get('reconfig') }) : plan;
+  for (const name of ['reconfig', 'repair', 'voters'])
+    if (file.has(name)) Object.assign(plan, { [name]: file.get(name) });
+  return plan;
 }
 
 function checkFault(fault: unknown): void {

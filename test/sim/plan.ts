@@ -3,9 +3,11 @@
  * generated from a seed, and can be shrunk. A plan and a commit are enough to reproduce a run.
  * Field names and fault kinds are part of the plan file format, so they must not change.
  */
+
 import { Prng } from '../../node/core/prng.ts';
 import type { LinkFault } from './link-faults.ts';
 import type { ReconfigFault, ReconfigSetup } from './reconfig-faults.ts';
+import type { SelfCareFault, SelfCareSetup } from './self-care/setup.ts';
 import type { GaspFault } from './world/false-gasps.ts';
 import type { CableFault } from './world/serial-cable.ts';
 import type { HostAgentFault } from './world/sim-host-agent.ts';
@@ -17,6 +19,7 @@ export type Target = number | 'leader';
 export type Fault =
   | LinkFault
   | ReconfigFault
+  | SelfCareFault
   /** Kills the server with SIGKILL, and restarts it after `forMs`. */
   | { readonly kind: 'kill'; readonly target: Target }
   /** Leader failure: it is killed, loses power or is stopped while all other boards are serving. */
@@ -129,7 +132,7 @@ export type TimedFault = Fault & {
   readonly afterIdStep?: number;
 };
 
-export interface Plan {
+export interface Plan extends SelfCareSetup {
   readonly seed: number;
   readonly participants: number;
   readonly observers: number;
@@ -433,7 +436,7 @@ export function faultName(fault: Fault): string {
 
 /** The fault kinds that `generateFault` can produce. The others occur only in dedicated plans. */
 type CommonKind = Exclude<
-  Exclude<Exclude<Fault, LinkFault | ReconfigFault>['kind'], 'upsAll'>,
+  Exclude<Exclude<Fault, LinkFault | ReconfigFault | SelfCareFault>['kind'], 'upsAll'>,
   'heat' | 'heatAll' | 'lastWords' | 'busy' | 'host' | 'cable' | 'supervisor' | 'relist' | 'oldFile'
 >;
 

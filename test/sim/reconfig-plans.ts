@@ -10,7 +10,7 @@ import {
 import { CHANGES, type Strike } from './reconfig-faults.ts';
 import { generateSyncPlan } from './sync-plans.ts';
 
-const STRIKES: readonly Strike['kind'][] = [
+export const STRIKES: readonly Strike['kind'][] = [
   'powerCut',
   'powerCut',
   'powerCutAll',
@@ -95,7 +95,7 @@ function basePlan(seed: number, durationMs: number): Plan {
 }
 
 /** Spreads a fault over all boards. Any of them may be a voter, so none is wiped as an observer. */
-function retarget(fault: TimedFault, prng: Prng, boards: number): TimedFault {
+export function retarget(fault: TimedFault, prng: Prng, boards: number): TimedFault {
   const sid = (): number => 1 + prng.below(boards);
   const { atMs, forMs } = fault;
   if (fault.kind === 'observerAway') return { kind: 'stop', target: sid(), atMs, forMs };

@@ -23,7 +23,7 @@ import type { Checker } from './checkers/checker.ts';
 import type { CoverageEvent } from './checkers/coverage.ts';
 import { ADMIN_CREDENTIALS, addressOf, type SimEnsemble, serverOf } from './ensemble.ts';
 import type { Plan } from './plan.ts';
-import type { ReconfigFault, ReconfigSetup } from './reconfig-faults.ts';
+import type { ReconfigFault, ReconfigSetup, Strike } from './reconfig-faults.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import { SimClient } from './world/sim-client.ts';
 
@@ -46,7 +46,7 @@ export class Reconfigurer implements Checker {
   private inForce: Membership;
   private waiting: Order | null = null;
   private sent: Order | null = null;
-  private armed: (Order & { stepsLeft: number }) | null = null;
+  private armed: { kind: Strike['kind']; strike: Order['strike']; stepsLeft: number } | null = null;
   /** For each board, the token of its last append that changed the membership. */
   private readonly tokens = new Map<number, number>();
 
@@ -113,8 +113,7 @@ export class Reconfigurer implements Checker {
       `power cut: ${who} ${step} ${isPending ? 'a reconfiguration' : 'an activation'}` as const;
     this.ensemble.time.at(this.ensemble.time.nowMs, () => {
       armed.strike(board);
-      if (armed.change.strike?.kind.startsWith('powerCut') && board.peer === null)
-        this.onEvent(event);
+      if (armed.kind.startsWith('powerCut') && board.peer === null) this.onEvent(event);
     });
   }
 
@@ -122,6 +121,11 @@ export class Reconfigurer implements Checker {
   request(change: Change, strike: (board: SimBoard) => void): void {
     this.waiting = { change, strike };
     this.sendWaiting();
+  }
+
+  /** Calls `strike` at that step of the next reconfiguration, whoever requests it. */
+  arm({ kind, step }: Strike, strike: Order['strike']): void {
+    this.armed = { kind, strike, stepsLeft: step };
   }
 
   /** Like the playbook after a change. A file without the board's own line would be invalid. */
@@ -150,7 +154,7 @@ export class Reconfigurer implements Checker {
     // A change that would leave too few voters becomes an addition.
     if (!this.send(change.how, prng) && !this.send('add', prng)) return;
     if (change.isDoubled === true) this.send('shuffle', prng);
-    if (change.strike !== undefined) this.armed = { ...waiting, stepsLeft: change.strike.step };
+    if (change.strike !== undefined) this.arm(change.strike, waiting.strike);
   }
 
   private send(how: Change['how'], prng: Prng): boolean {

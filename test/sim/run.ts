@@ -2,6 +2,7 @@
  * Runs one plan. No rule may be violated during the fault phase. Then all faults are healed, and
  * the ensemble must converge within a time limit.
  */
+
 import { InvariantError } from '../../node/core/invariant.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
 import { checkAppliedOnce, checkNothingLost } from '../../node/lab/checkers/durability.ts';
@@ -34,6 +35,7 @@ import { Silence } from './checkers/silence.ts';
 import { SoftFaults } from './checkers/soft-faults.ts';
 import { SyncedReads } from './checkers/synced-reads.ts';
 import { Transients } from './checkers/transients.ts';
+import { VoterChanges } from './checkers/voter-changes.ts';
 import { addressOf, SimEnsemble } from './ensemble.ts';
 import { createForeignCards } from './foreign-data.ts';
 import { Nemesis, SLOW } from './nemesis.ts';
@@ -80,6 +82,7 @@ class Run {
   private readonly coverage: Coverage;
   private readonly agreement: Agreement;
   private readonly identity: Identity;
+  private readonly voterChanges: VoterChanges | null;
   private readonly clients: readonly SimClient[];
   private readonly workload: Workload;
   private readonly nemesis: Nemesis;
@@ -111,18 +114,22 @@ class Run {
     const { reconfigurer } = this.nemesis;
     const reconfigurations =
       reconfigurer && new Reconfigurations(scene, this.agreement, reconfigurer.history);
+    const voterChanges = plan.voters === undefined ? null : new VoterChanges(scene, plan.voters);
+    this.voterChanges = voterChanges;
     const results = new Results(
       scene,
       this.agreement,
-      ({ session }) => reconfigurer?.owns(session) === true,
+      ({ session, zxid }) =>
+        reconfigurer?.owns(session) === true || voterChanges?.zxids.has(zxid) === true,
     );
     const published = new MqttChecker(scene, results);
     this.coverage = new Coverage(scene, this.agreement, published);
-    for (const source of [reconfigurer, reconfigurations])
+    for (const source of [reconfigurer, reconfigurations, voterChanges])
       if (source !== null) source.onEvent = (name) => this.coverage.count(name);
     this.checkers = [
       this.agreement,
       ...(reconfigurer && reconfigurations ? [reconfigurer, reconfigurations] : []),
+      ...(voterChanges ? [voterChanges] : []),
       new PrimaryOrder(scene, this.agreement),
       { finish: () => checkAppliedOnce(history.operations, this.agreement.committed) },
       { finish: () => checkNothingLost(history.operations, this.agreement.committed) },
@@ -182,6 +189,7 @@ class Run {
       this.workload.stop();
       if (this.plan.vanishes) this.clients.at(-1)?.stop();
       await this.settle();
+      await this.awaitStableVoters();
       await this.runIdlePhase();
       for (const client of this.clients) this.workload.readFinalState(client);
       await this.settle();
@@ -230,6 +238,17 @@ class Run {
       await null;
       for (const checker of this.stepCheckers) checker.afterEvent?.();
     }
+  }
+
+  /** Ends, because the checker limits the number of changes. */
+  private async awaitStableVoters(): Promise<void> {
+    const { voterChanges, ensemble } = this;
+    if (voterChanges === null) return;
+    for (let count = -1; count < voterChanges.zxids.size; ) {
+      count = voterChanges.zxids.size;
+      await this.runUntil(ensemble.time.nowMs + voterChanges.quietMs, () => false);
+    }
+    await this.settle();
   }
 
   /** Idles, with only pings, until the abandoned session has expired. */

@@ -49,6 +49,10 @@ export class SimDisk implements Disk {
   dropsWrites = false;
   /** Called after each rename. */
   onRenamed: ((from: string, to: string) => void) | null = null;
+  /** Called before each mutating operation. */
+  onOperation: ((operation: string) => void) | null = null;
+  /** The next read from the device returns wrong bytes. */
+  misreadsNext = false;
   private readonly corruption = new SimCorruption();
   private readonly directories = new Map<string, SimDirectory>([['/', new SimDirectory()]]);
   private readonly capacityBytes: number;
@@ -74,12 +78,11 @@ export class SimDisk implements Disk {
     this.failAt(this.operations + 1, fault);
   }
 
-  /** Removes all injected faults and corruption. */
+  /** Removes all injected faults, but not the corruption. */
   clearFaults(): void {
     this.faults.clear();
     this.isFull = false;
     this.flushFault = null;
-    this.undoCorruption();
   }
 
   /** Corrupts the stored bytes at `offset`: see SimCorruption. */
@@ -266,7 +269,12 @@ export class SimDisk implements Disk {
 
   readDirect(path: string, offset: number, length: number, done: ReadDone): void {
     this.submit(
-      () => this.readDirectSync(path, offset, length),
+      () => {
+        const bytes = this.readDirectSync(path, offset, length);
+        if (this.misreadsNext) bytes.fill(0xa5);
+        this.misreadsNext = false;
+        return bytes;
+      },
       (error, bytes) => done(error, bytes ?? null),
     );
   }
@@ -312,6 +320,7 @@ export class SimDisk implements Disk {
    */
   operate<T>(operation: string, action: () => T, onError: () => void = () => {}): T {
     if (this.isDead) throw new SimCrash(`the machine has stopped: ${operation}`);
+    this.onOperation?.(operation);
     this.operations += 1;
     const fault = this.faults.get(this.operations);
     if (fault?.type === 'error') {

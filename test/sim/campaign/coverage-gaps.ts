@@ -7,10 +7,12 @@ import {
   type CoverageEvent,
   HOST_AGENT_EVENTS,
   RECONFIG_EVENTS,
+  SELF_CARE_EVENTS,
 } from '../checkers/coverage.ts';
 
 /** Expected only in long campaigns. */
 const RARE_EVENTS: ReadonlySet<CoverageEvent> = new Set([
+  ...SELF_CARE_EVENTS,
   'torn tail',
   'start refused',
   'damaged snapshot skipped',
@@ -43,8 +45,13 @@ function expectedEvents(seeds: number, campaign: string): readonly CoverageEvent
   if (campaign === 'hosts') return seeds < SEEDS_FOR_HOSTS ? [] : HOST_AGENT_EVENTS;
   if (seeds < SEEDS_FOR_FREQUENT) return [];
   if (campaign === 'reconfig') return RECONFIG_EVENTS;
+  if (campaign === 'self-care') return SELF_CARE_EVENTS;
   if (campaign !== '' && campaign !== 'cards') return [];
+  const absent: readonly CoverageEvent[] = campaign === 'cards' ? SELF_CARE_EVENTS : [];
   return COVERAGE_EVENTS.filter(
-    (name) => !SPECIAL_EVENTS.has(name) && (seeds >= SEEDS_FOR_ALL || !RARE_EVENTS.has(name)),
+    (name) =>
+      !SPECIAL_EVENTS.has(name) &&
+      !absent.includes(name) &&
+      (seeds >= SEEDS_FOR_ALL || !RARE_EVENTS.has(name)),
   );
 }

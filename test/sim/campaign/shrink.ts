@@ -66,8 +66,8 @@ class Shrinker {
 
   private async simplifyEnvironment(): Promise<void> {
     const { participants, clients } = this.best;
-    // The changes of a reconfiguration depend on the number of boards.
-    const isResizable = this.best.reconfig === undefined;
+    // Reconfigurations and repairs depend on the number of boards.
+    const isResizable = this.best.reconfig === undefined && this.best.repair === undefined;
     for (const count of isResizable ? [1, 3, 4] : []) {
       if (count < participants && (await this.accept({ ...this.best, participants: count }))) break;
     }

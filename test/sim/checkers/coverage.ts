@@ -46,7 +46,23 @@ export const RECONFIG_EVENTS = [
   'power cut: learner has flushed an activation',
 ] as const;
 
+/** These occur only with repair, scrubbing or automatic voters. */
+export const SELF_CARE_EVENTS = [
+  'data set aside',
+  'power cut during a repair',
+  'backup restored',
+  'scrub',
+  'data rewritten',
+  'power cut during a rewrite',
+  'voter swapped',
+  'voter swapped for health',
+  'voters increased',
+  'voters reduced',
+  'commit with two of seven boards',
+] as const;
+
 export const COVERAGE_EVENTS = [
+  ...SELF_CARE_EVENTS,
   ...HOST_AGENT_EVENTS,
   ...RECONFIG_EVENTS,
   'election',
@@ -125,6 +141,9 @@ const LOG_PREFIXES: readonly (readonly [string, CoverageEvent])[] = [
   ['halts with 21: storage failed: not enough free space', 'halt on a full disk'],
   ['halts with 21: storage failed: EIO: /data/', 'halt on a failed flush'],
   ['a reconnect storm breaks', 'connections broken by a storm'],
+  ['is interrupted in a repair', 'power cut during a repair'],
+  ['is interrupted in a rewrite', 'power cut during a rewrite'],
+  ['is restored from a backup', 'backup restored'],
   ['gets an empty card', 'observer starts empty'],
   ['MQTT bridge: resuming from the cursor', 'MQTT cursor resumed'],
 ];
@@ -187,6 +206,9 @@ export class Coverage implements Checker {
     if (leader !== null && epochOf(zxid) < leader.establishedEpoch) {
       this.count('history committed by the next leader');
     }
+    const { boards } = this.scene.ensemble;
+    if (leader !== null && boards.length === 7 && boards.filter((it) => it.isRunning).length === 2)
+      this.count('commit with two of seven boards');
   }
 
   onDyingGasp({ sid }: SimBoard, incarnation: Incarnation): void {

@@ -34,9 +34,31 @@ interface EligibleFile {
 export function injectBitRot(
   disk: SimDisk,
   config: PeerConfig,
+  options: RotOptions,
+): string | null {
+  // Recovery reads only the newest snapshot. It gets the same weight as the whole journal.
+  const newest = snapshotFiles(disk, config).slice(-1);
+  const files = journalFiles(disk, config).flatMap((segment) => [segment, ...newest]);
+  return corruptOne(disk, files, options);
+}
+
+/** Corrupts the chosen part of the data, and describes the damage to each file. */
+export function injectDamage(
+  disk: SimDisk,
+  config: PeerConfig,
+  options: RotOptions & { readonly what: 'journal' | 'newest snapshot' | 'all snapshots' },
+): string[] {
+  const { what } = options;
+  const snapshots = snapshotFiles(disk, config).slice(what === 'all snapshots' ? 0 : -1);
+  const choices = what === 'journal' ? [journalFiles(disk, config)] : snapshots.map((it) => [it]);
+  return choices.flatMap((files) => corruptOne(disk, files, options) ?? []);
+}
+
+function corruptOne(
+  disk: SimDisk,
+  files: readonly EligibleFile[],
   { place, how, isCached }: RotOptions,
 ): string | null {
-  const files = eligibleFiles(disk, config);
   const target = files[Math.floor(place * 997) % files.length];
   if (target === undefined) return null;
   const { file, parts: ranges } = target;
@@ -65,12 +87,12 @@ function computeOffset(ranges: readonly ByteRange[], place: number): number {
   return (ranges.at(-1)?.to ?? 1) - 1;
 }
 
-function eligibleFiles(disk: SimDisk, { dataLogDir, dataDir, sid }: PeerConfig): EligibleFile[] {
+function journalFiles(disk: SimDisk, { dataLogDir, sid }: PeerConfig): EligibleFile[] {
   const copy = disk.durableView();
   const journal = path.join(dataLogDir, 'journal');
   const { seqs } = findJournal(copy, journal, sid);
   const segments = seqs.map((seq) => readSegment(copy, journal, seq));
-  const files = segments.map((segment, index): EligibleFile => {
+  return segments.map((segment, index): EligibleFile => {
     const { headerRecord, path: file } = segment;
     const { records, provenEnd } = scanSegment(
       segment,
@@ -81,15 +103,15 @@ function eligibleFiles(disk: SimDisk, { dataLogDir, dataDir, sid }: PeerConfig):
     const ranges = [headerRecord, ...proven].map(({ offset, end }) => ({ from: offset, to: end }));
     return { file, parts: ranges };
   });
-  // Recovery reads only the newest snapshot. It gets the same weight as the whole journal.
-  const snapshots = path.join(dataDir, 'snapshots');
-  const newest = copy
-    .listSync(snapshots)
+}
+
+/** Oldest first. */
+function snapshotFiles(disk: SimDisk, { dataDir }: PeerConfig): EligibleFile[] {
+  const copy = disk.durableView();
+  const directory = path.join(dataDir, 'snapshots');
+  return copy
+    .listSync(directory)
     .filter((name) => snapshotZxid(name) !== null)
-    .sort()
-    .at(-1);
-  if (newest === undefined) return files;
-  const file = path.join(snapshots, newest);
-  const snapshot = { file, parts: [{ from: 0, to: copy.readFileSync(file).length }] };
-  return files.flatMap((place) => [place, snapshot]);
+    .map((name) => path.join(directory, name))
+    .map((file) => ({ file, parts: [{ from: 0, to: copy.readFileSync(file).length }] }));
 }

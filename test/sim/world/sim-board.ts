@@ -303,6 +303,12 @@ export class SimBoard {
     return Buffer.from(disk.peek('/data/ensemble')).includes('state=settled');
   }
 
+  /** Creates the file `initialize`. */
+  markForBootstrap(): void {
+    this.options.log.note(this.sid, 'gets the file initialize');
+    this.drive.createEmptyFile('/data', 'initialize');
+  }
+
   /** Swaps in another ensemble's SD card. Leaves the board powered off, as does `returnOwnCard`. */
   insertForeignCard(image: SimDisk): void {
     this.cutPower();

@@ -14,6 +14,13 @@ export interface DriveSettings {
 
 export class SimDrive {
   readonly disk: SimDisk;
+  /** How often lasting damage was injected. */
+  damages = 0;
+  /** Asked before each operation. From the first yes until the power cut, none takes effect. */
+  losesPowerAt: ((operation: string) => boolean) | null = null;
+  /** Called before each operation of a server that takes effect. */
+  onOperation: ((operation: string) => void) | null = null;
+  private isLosingPower = false;
   private readonly host: SimMachine;
   private readonly prng: Prng;
   private readonly settings: DriveSettings;
@@ -29,6 +36,15 @@ export class SimDrive {
       capacityBytes: settings.capacityBytes,
       onSubmit: () => this.onSubmit(),
     });
+    this.disk.onOperation = (operation) => this.beforeOperation(operation);
+  }
+
+  createEmptyFile(directory: string, name: string): void {
+    const { disk } = this;
+    if (disk.listSync(directory).includes(name)) return;
+    disk.makeDirectorySync(directory);
+    disk.openSync(`${directory}/${name}`, 'create');
+    disk.syncDirectorySync(directory);
   }
 
   stall(forMs: number): void {
@@ -51,8 +67,10 @@ export class SimDrive {
     this.disk.flushFault = how;
   }
 
-  /** Heals all faults. */
-  heal(): void {
+  /** Heals all faults. With `keepsDamage`, corruption is left for the server to repair. */
+  heal(keepsDamage = false): void {
+    if (!keepsDamage) this.disk.undoCorruption();
+    this.losesPowerAt = null;
     this.disk.clearFaults();
     this.stalledUntilMs = 0;
   }
@@ -65,8 +83,20 @@ export class SimDrive {
 
   powerLost(): void {
     this.disk.powerCut(this.prng);
+    this.isLosingPower = false;
     this.busyUntilMs = 0;
     this.stalledUntilMs = 0;
+  }
+
+  /** Synchronous code cannot be interrupted, so its remaining operations fail instead. */
+  private beforeOperation(operation: string): void {
+    if (!this.host.isRunning) return;
+    if (this.losesPowerAt?.(operation) === true) {
+      this.losesPowerAt = null;
+      this.isLosingPower = true;
+    }
+    if (this.isLosingPower) this.failAfter(0, 'EIO');
+    else this.onOperation?.(operation);
   }
 
   private onSubmit(): void {

@@ -1,0 +1,303 @@
+/** Directed plans for repair and automatic voters. A seed varies their timing and their victims. */
+import { Prng } from '../../../node/core/prng.ts';
+import type { CoverageEvent } from '../checkers/coverage.ts';
+import { type Fault, generateLeaderPlan, type Plan, type TimedFault } from '../plan.ts';
+import { generateDamage, generateMixedPlan, generateStrike, ROLE_CHANGES } from './plans.ts';
+import type { DamageFault, VotersSetup } from './setup.ts';
+
+export interface Scenario {
+  readonly plan: (prng: Prng, seed: number) => Partial<Plan> & Pick<Plan, 'faults'>;
+  /** Events that show that the plan did what its name says, and events that must not occur. */
+  readonly shows?: readonly CoverageEvent[];
+  readonly lacks?: readonly CoverageEvent[];
+}
+
+const DELAY_MS = 2000;
+/** Long enough for an election, the delay and a voter change. */
+const STEP_MS = 6000;
+const ANY_CHANGE = ['voter swapped', 'voters reduced', 'voters increased'] as const;
+const REPAIR = { repair: { isEnabled: true, scrubIntervalMs: 0 } };
+const SCRUB = { repair: { isEnabled: true, scrubIntervalMs: 1000 } };
+/** Writes a few snapshots and recycles segments within five seconds. */
+const BUSY = { clients: 2, thinkMaxMs: 60, window: 2 };
+
+export const SCENARIOS = {
+  'seven boards are unplugged down to two': {
+    plan: (prng) => unplugInTurn(prng, false),
+    shows: ['voter swapped', 'voters reduced', 'commit with two of seven boards'],
+  },
+  'a blackout follows each unplugged board': {
+    plan: (prng) => unplugInTurn(prng, true),
+    shows: ['voters reduced', 'commit with two of seven boards'],
+  },
+  'the leader or the standby fails during a swap': {
+    plan: (prng) =>
+      withVoters(3, 2, [
+        at(3000, 1500, { kind: 'duringSwap', strike: generateStrike(prng) }),
+        off(1, 3000, 2 * STEP_MS),
+      ]),
+    shows: ['voter swapped'],
+  },
+  'the standby of an idle ensemble is wiped': {
+    plan: () => ({
+      ...withVoters(3, 1, [at(3000, 100, { kind: 'newCard', target: 4 }), off(1, 3200, STEP_MS)]),
+      clients: 0,
+    }),
+    shows: ['voter swapped'],
+  },
+  'the standby lags': {
+    plan: () =>
+      withVoters(3, 1, [
+        off(1, 3000, 2 * STEP_MS),
+        off(4, 2000, 4000),
+        at(6100, 2000, { kind: 'stall', target: 4 }),
+      ]),
+    shows: ['voter swapped'],
+  },
+  'the standby is firewalled': {
+    plan: () =>
+      withVoters(3, 1, [at(0, 15_000, { kind: 'firewall', target: 4 }), off(1, 3000, 10_000)]),
+    lacks: ANY_CHANGE,
+  },
+  'the observers are ineligible or not upgraded': {
+    plan: () => withVoters(3, 2, [off(1, 3000, STEP_MS)], { ineligibleSid: 4, outdatedSid: 5 }),
+    lacks: ANY_CHANGE,
+  },
+  'the leader or a follower is not upgraded': {
+    plan: (_, seed) => withVoters(3, 1, [off(1, 3000, STEP_MS)], { outdatedSid: 3 - (seed % 2) }),
+    lacks: ANY_CHANGE,
+  },
+  'all former voters return first, with empty cards': {
+    plan: () =>
+      withVoters(3, 3, [
+        ...[1, 2, 3].map((sid) => off(sid, sid * STEP_MS, (4 - sid) * STEP_MS)),
+        at(4 * STEP_MS + 1, STEP_MS, { kind: 'wipeObservers' }),
+      ]),
+    shows: ['empty card with an outdated file'],
+  },
+  'a rack fails and returns': {
+    plan: () =>
+      withVoters(
+        5,
+        2,
+        [1, 2, 3].map((sid) => off(sid, STEP_MS, STEP_MS)),
+        { racks: [0, 0, 0, 1, 1, 2, 2] },
+      ),
+    shows: ['voter swapped'],
+  },
+  'a better rack appears while a voter reboots': {
+    plan: () =>
+      withVoters(5, 1, [off(6, 1, 3000), off(4, 4000, 1700)], { racks: [0, 0, 0, 1, 2, 3] }),
+    shows: ['reconfiguration'],
+  },
+  'a voter hears the others, but is not heard': {
+    plan: () =>
+      withVoters(
+        3,
+        1,
+        [2, 3, 4].map((other) => at(3000, STEP_MS, { kind: 'cutOneWay', target: 1, other })),
+      ),
+    shows: ['voter swapped'],
+  },
+  'a board flaps, each time for less than the delay': {
+    plan: (prng) => {
+      const target = 1 + prng.below(3);
+      const kinds = ['failStop', 'powerCut', 'kill', 'stop', 'failStop'] as const;
+      return withVoters(
+        3,
+        1,
+        kinds.map((kind, index) => at(3000 + 1800 * index, 1000, { kind, target })),
+      );
+    },
+    lacks: ANY_CHANGE,
+  },
+  'two voters stay hot': {
+    plan: () =>
+      withVoters(
+        3,
+        2,
+        [1, 2].map((target) => at(3000 * target, 62_000, { kind: 'heat', target, celsius: 82 })),
+      ),
+    shows: ['voter swapped for health'],
+  },
+  'all boards are hot': {
+    plan: () => withVoters(3, 2, [at(3000, 45_000, { kind: 'heatAll', celsius: 82 })]),
+    lacks: ANY_CHANGE,
+  },
+  'an administrator changes roles and stops a board during a swap': {
+    plan: (prng) =>
+      withVoters(5, 2, [
+        at(3000, STEP_MS, { kind: 'kill', target: 1 }),
+        at(3000 + DELAY_MS - 5 + prng.below(20), 1, {
+          kind: 'reconfig',
+          how: 'change role',
+          choice: prng.next(),
+        }),
+        at(3000 + DELAY_MS + prng.below(20), STEP_MS, { kind: 'stop', target: 6 }),
+      ]),
+    shows: ['reconfiguration'],
+  },
+  'each board is damaged in turn': {
+    plan: (prng) => ({
+      ...REPAIR,
+      faults: [1, 2, 3].map((sid) => damage(prng, sid, sid * STEP_MS, { lure: 'initialize' })),
+    }),
+    shows: ['data set aside'],
+    lacks: ['backup restored'],
+  },
+  'the newest snapshot is damaged': {
+    plan: (prng) => ({
+      ...REPAIR,
+      ...BUSY,
+      faults: [damage(prng, 1, 5000, { what: 'newest snapshot' })],
+    }),
+    shows: ['damaged snapshot skipped'],
+    lacks: ['data set aside'],
+  },
+  'both followers are damaged at once': {
+    plan: (prng) => ({ ...REPAIR, faults: [1, 2].map((sid) => damage(prng, sid, 3000)) }),
+    shows: ['backup restored'],
+    lacks: ['data set aside'],
+  },
+  'the only two boards with a write are damaged': {
+    plan: (prng) => ({
+      ...REPAIR,
+      faults: [
+        off(1, 2000, 3000),
+        ...[2, 3].map((sid) => damage(prng, sid, 4000, { lure: 'initialize' })),
+      ],
+    }),
+    shows: ['backup restored'],
+    lacks: ['data set aside'],
+  },
+  'the power fails during a repair': {
+    plan: (prng, seed) => {
+      const lure = seed % 2 === 0 ? 'initialize' : 'one-server file';
+      const faults = [damage(prng, 1, 3000, { cutAtStep: (7 * seed) % 41, lure })];
+      return { ...REPAIR, durationMs: 9000, faults };
+    },
+    shows: ['power cut during a repair', 'data set aside'],
+    lacks: ['backup restored'],
+  },
+  'a card keeps failing': {
+    plan: (prng) => ({
+      ...REPAIR,
+      faults: [1, 2, 3, 4, 5].map((turn) => damage(prng, 1, 4000 * turn)),
+    }),
+    shows: ['data set aside', 'backup restored'],
+  },
+  'all boards rot before a blackout': {
+    plan: (prng) => ({
+      ...withVoters(3, 1, [
+        off(1, 500, 4000),
+        ...[1, 2, 3, 4].map((sid) =>
+          at(6000, 1, { ...generateDamage(prng, sid), cutsPower: false }),
+        ),
+        at(12_000, 100, { kind: 'powerCutAll' }),
+      ]),
+      ...SCRUB,
+      ...BUSY,
+    }),
+    shows: ['data rewritten'],
+    lacks: ['data set aside', 'backup restored'],
+  },
+  'the power fails during a rewrite': {
+    plan: (prng, seed) => ({
+      ...SCRUB,
+      ...BUSY,
+      durationMs: 7000,
+      faults: [
+        at(4000, 100, {
+          ...generateDamage(prng, 1 + (seed % 3)),
+          what: 'all snapshots',
+          cutsPower: false,
+          cutAtStep: (7 * seed) % 23,
+        }),
+      ],
+    }),
+    shows: ['power cut during a rewrite'],
+    lacks: ['backup restored'],
+  },
+  'intact cards are scrubbed under load, and some reads go wrong': {
+    plan: () => ({
+      ...SCRUB,
+      ...BUSY,
+      faults: [1, 2, 3].map((target) => at(2000 * target, 2000, { kind: 'misread', target })),
+    }),
+    shows: ['scrub', 'segment recycled'],
+    lacks: ['data rewritten'],
+  },
+} satisfies Record<string, Scenario>;
+
+/** A third of the plans are scenarios, which take turns; the others have random faults. */
+export function generateSelfCarePlan(seed: number, durationMs: number): Plan {
+  const scenarios = Object.values<Scenario>(SCENARIOS);
+  const scenario = seed % 3 === 0 ? scenarios[(seed / 3) % scenarios.length] : undefined;
+  return scenario ? generateScenarioPlan(scenario, seed) : generateMixedPlan(seed, durationMs);
+}
+
+export function generateScenarioPlan(scenario: Scenario, seed: number): Plan {
+  const details = scenario.plan(new Prng(seed), seed);
+  const endMs = Math.max(...details.faults.map(({ atMs, forMs }) => atMs + forMs));
+  return {
+    ...generateLeaderPlan(seed, endMs + 1000),
+    participants: 3,
+    observers: 0,
+    clients: 1,
+    window: 1,
+    thinkMaxMs: 400,
+    tickTimeMs: 500,
+    diskLatencyMaxMs: 5,
+    segmentBytes: 65_536,
+    snapshotLogBytesMin: 131_072,
+    publishes: false,
+    ...details,
+  };
+}
+
+function at(atMs: number, forMs: number, fault: Fault): TimedFault {
+  return { ...fault, atMs, forMs };
+}
+
+function off(target: number, atMs: number, forMs: number): TimedFault {
+  return { kind: 'powerCut', target, atMs, forMs };
+}
+
+/** By default, the board reboots with a damaged journal. */
+function damage(
+  prng: Prng,
+  sid: number,
+  atMs: number,
+  details: Partial<DamageFault> = {},
+): TimedFault {
+  return at(atMs, 20, {
+    ...generateDamage(prng, sid),
+    what: 'journal',
+    cutsPower: true,
+    ...details,
+  });
+}
+
+function withVoters(
+  max: 3 | 5,
+  observers: number,
+  faults: readonly TimedFault[],
+  details: Partial<VotersSetup> = {},
+) {
+  const voters = { max, delayMs: DELAY_MS, racks: [], ...details };
+  return { participants: max, observers, reconfig: ROLE_CHANGES, voters, faults };
+}
+
+/** Starts with a voter. The boards return in any order. */
+function unplugInTurn(prng: Prng, hasBlackouts: boolean) {
+  const left = [1, 2, 3, 4, 5, 6, 7];
+  const stepMs = hasBlackouts ? 1.5 * STEP_MS : STEP_MS;
+  const faults: TimedFault[] = [];
+  for (let step = 1; step <= 5; step += 1) {
+    const [sid = 0] = left.splice(prng.below(step === 1 ? 5 : left.length), 1);
+    faults.push(off(sid, step * stepMs, (6 - step) * stepMs + prng.below(STEP_MS)));
+    for (const other of hasBlackouts ? left : [])
+      faults.push(off(other, step * stepMs + STEP_MS, 10 + prng.below(1000)));
+  }
+  return withVoters(5, 2, faults);
+}
