@@ -295,7 +295,10 @@ export class Nemesis implements Checker {
       how,
       isCached: board.host.isOn,
     });
-    if (damage !== null) log.note(board.sid, `${damage} on disk`);
+    if (damage !== null) {
+      log.note(board.sid, `${damage} on disk`);
+      board.drive.damages += 1;
+    }
     if (cutsPower) board.start();
     if (damage === null) return cutsPower ? () => undefined : null;
     const { disk } = board.drive;

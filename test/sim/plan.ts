@@ -172,6 +172,8 @@ export interface Plan extends SelfCareSetup {
   readonly hasHosts: boolean;
   /** If present, the servers have `reconfigEnabled=true`. */
   readonly reconfig?: ReconfigSetup;
+  /** Coverage events that fail a directed plan. */
+  readonly forbids?: readonly string[];
   readonly faults: readonly TimedFault[];
 }
 

@@ -29,6 +29,7 @@ import { Quorums } from './checkers/quorums.ts';
 import { QuotaCounts } from './checkers/quotas.ts';
 import { Reconfigurations } from './checkers/reconfigurations.ts';
 import { Recovery } from './checkers/recovery.ts';
+import { REPAIR_MS_MAX, Repairs } from './checkers/repairs.ts';
 import { Results } from './checkers/results.ts';
 import { idlePhaseMs, Sessions, TIMEOUT_TICKS_MAX } from './checkers/sessions.ts';
 import { Silence } from './checkers/silence.ts';
@@ -82,6 +83,7 @@ class Run {
   private readonly coverage: Coverage;
   private readonly agreement: Agreement;
   private readonly identity: Identity;
+  private readonly repairs: Repairs | null;
   private readonly voterChanges: VoterChanges | null;
   private readonly clients: readonly SimClient[];
   private readonly workload: Workload;
@@ -116,6 +118,8 @@ class Run {
       reconfigurer && new Reconfigurations(scene, this.agreement, reconfigurer.history);
     const voterChanges = plan.voters === undefined ? null : new VoterChanges(scene, plan.voters);
     this.voterChanges = voterChanges;
+    const amnesia = new Amnesia();
+    this.repairs = plan.repair === undefined ? null : new Repairs(scene, amnesia);
     const results = new Results(
       scene,
       this.agreement,
@@ -124,7 +128,7 @@ class Run {
     );
     const published = new MqttChecker(scene, results);
     this.coverage = new Coverage(scene, this.agreement, published);
-    for (const source of [reconfigurer, reconfigurations, voterChanges])
+    for (const source of [reconfigurer, reconfigurations, voterChanges, this.repairs])
       if (source !== null) source.onEvent = (name) => this.coverage.count(name);
     this.checkers = [
       this.agreement,
@@ -143,7 +147,8 @@ class Run {
       new GaspRecovery(scene),
       new Recovery(scene),
       new HostAgentChecker(),
-      new Amnesia(),
+      amnesia,
+      ...(this.repairs ? [this.repairs] : []),
       this.identity,
       new Sessions(scene),
       results,
@@ -156,6 +161,7 @@ class Run {
       new Divergence(scene),
       new FailoverClients(scene, this.agreement, plan),
       this.coverage,
+      { finish: () => checkForbidden(plan, this.coverage) },
     ];
     this.stepCheckers = this.checkers.filter((checker) => checker.afterEvent !== undefined);
     this.sendCheckers = this.checkers.filter((checker) => checker.onSend !== undefined);
@@ -188,6 +194,7 @@ class Run {
       this.nemesis.end();
       this.workload.stop();
       if (this.plan.vanishes) this.clients.at(-1)?.stop();
+      await this.awaitRepairs();
       await this.settle();
       await this.awaitStableVoters();
       await this.runIdlePhase();
@@ -238,6 +245,16 @@ class Run {
       await null;
       for (const checker of this.stepCheckers) checker.afterEvent?.();
     }
+  }
+
+  /** Servers that must not repair themselves get their data back, to show that none was lost. */
+  private async awaitRepairs(): Promise<void> {
+    if (this.plan.repair?.isEnabled !== true) return;
+    const { boards, time } = this.ensemble;
+    await this.runUntil(time.nowMs + 3 * REPAIR_MS_MAX, () => this.isQuiescent());
+    const unrepaired = boards.filter((board) => !board.isRunning || board.isWaitingForRepair);
+    for (const board of unrepaired) this.repairs?.checkUnrepaired(board);
+    for (const board of unrepaired) board.restoreBackup();
   }
 
   /** Ends, because the checker limits the number of changes. */
@@ -321,6 +338,11 @@ export function attachCheckers(board: SimBoard, checkers: readonly Checker[]): v
     for (const checker of appliedCheckers) checker.afterApply?.(board, applied);
     return applied;
   };
+}
+
+function checkForbidden({ forbids }: Plan, { counts }: Coverage): void {
+  const event = [...counts.keys()].find((name) => forbids?.includes(name));
+  if (event !== undefined) throw new Violation('scenario', `this must not occur: ${event}`);
 }
 
 function describeBoard({ sid, peer, lastHalt: halted }: SimBoard): string {

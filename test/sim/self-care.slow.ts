@@ -10,7 +10,5 @@ for (const [name, scenario] of Object.entries<Scenario>(SCENARIOS)) {
     const { violation, trace, sightings } = await run(plan, { linesMax: 60 });
     assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
     for (const event of scenario.shows ?? []) assert.ok(sightings.has(event), `missing: ${event}`);
-    for (const event of scenario.lacks ?? [])
-      assert.ok(!sightings.has(event), `occurred: ${event}`);
   });
 }

@@ -14,7 +14,8 @@ export interface ShrinkOptions {
 }
 
 export async function shrink(plan: Plan, first: Verdict, options: ShrinkOptions): Promise<Plan> {
-  if (first.violation === null) return plan;
+  // What a directed plan forbids depends on all of its faults.
+  if (first.violation === null || plan.forbids !== undefined) return plan;
   return await new Shrinker(plan, first, options).shrink(first);
 }
 

@@ -26,6 +26,15 @@ export class Amnesia implements Checker {
     if (isNew || this.amnesicBoards.has(board)) this.amnesicBoards.set(board, null);
   }
 
+  /** A repair has set the board's data aside. */
+  onDataLost(board: SimBoard): void {
+    this.amnesicBoards.set(board, null);
+  }
+
+  isAmnesic(board: SimBoard): boolean {
+    return this.amnesicBoards.has(board);
+  }
+
   beforeApply(): void {
     this.hasCommitted = true;
   }

@@ -47,9 +47,11 @@ export class DurableState implements Checker {
     if (peer === null) return;
     const durable = stateOf(peer.peer.history);
     const before = this.drives.get(drive);
-    if (before !== undefined && hasLost(before, durable))
-      fail(board, `restarts with ${format(durable)}, but had ${format(before.durable)}`);
-    checkDisk(board, durable);
+    // Apart from the injected damage, the disk of a waiting server must be complete too.
+    const stored = board.isWaitingForRepair ? readState(board) : durable;
+    if (before !== undefined && hasLost(before, stored))
+      fail(board, `restarts with ${format(stored)}, but had ${format(before.durable)}`);
+    checkDisk(board, stored);
     const lists = peer.peer.members.remembered;
     const diskFailures = drive.disk.failures;
     this.drives.set(drive, { durable, appends: [], flushes: 0, diskFailures, lists });
@@ -110,13 +112,17 @@ function recordFlush(board: SimBoard, tracked: Tracked, token: number): void {
 
 /** One flush may also cover `later` appends, which are reported next. */
 function checkDisk(board: SimBoard, expected: State, later: readonly State[] = []): void {
+  const found = readState(board);
+  if (![expected, ...later].some((state) => isSame(state, found)))
+    fail(board, `takes ${format(expected)} for durable, but its disk has ${format(found)}`);
+}
+
+function readState(board: SimBoard): State {
   const history = readFlushed(board, board.drive);
   if (history instanceof Error)
     fail(board, `could not recover after a power cut: ${history.message}`);
   const { promisedEpoch: acceptedEpoch, currentEpoch, txns, committed } = history;
-  const found = { acceptedEpoch, currentEpoch, last: txns.at(-1)?.zxid ?? committed };
-  if (![expected, ...later].some((state) => isSame(state, found)))
-    fail(board, `takes ${format(expected)} for durable, but its disk has ${format(found)}`);
+  return { acceptedEpoch, currentEpoch, last: txns.at(-1)?.zxid ?? committed };
 }
 
 /** `epoch` is that of the sender's leader. */

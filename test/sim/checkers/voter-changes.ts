@@ -113,8 +113,8 @@ export class VoterChanges implements Checker {
       nowMs - Math.max(term.startMs, term.learners.get(sid)?.lostMs ?? 0) < delayMs;
 
     require(membersOf(previous) === membersOf(next), 'also changes the members');
-    require(after.length === 3 || after.length === max, 'that number is not allowed');
-    require(after.includes(leader.sid), 'it is the leader');
+    require(after.length === 3 ||
+      (after.length === 5 && Math.max(max, before.length) >= 5), 'that number is not allowed');
     const staying = after.filter((sid) => before.includes(sid) && isOnline(sid));
     require(2 * staying.length > after.length, `only ${staying} stay and are online`);
     require(!before.includes(outdatedSid) || !isOnline(outdatedSid), 'a voter lacks the setting');
@@ -140,6 +140,7 @@ export class VoterChanges implements Checker {
       const isHot = (sid: number): boolean =>
         isUnwell(sid) && this.scene.ensemble.board(sid).sensors.celsius > ROOM_CELSIUS;
       require(demoted.some(isUnwell), 'they are no better');
+      require(after.includes(leader.sid), 'it should transfer its leadership first');
       require(!promoted.some(isHot), 'the standby is hot too');
       require(nowMs - term.healthSwapMs >= healthMs, 'it has just made a swap for health');
       term.healthSwapMs = nowMs - TOLERANCE_MS;

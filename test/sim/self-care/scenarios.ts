@@ -9,7 +9,7 @@ export interface Scenario {
   readonly plan: (prng: Prng, seed: number) => Partial<Plan> & Pick<Plan, 'faults'>;
   /** Events that show that the plan did what its name says, and events that must not occur. */
   readonly shows?: readonly CoverageEvent[];
-  readonly lacks?: readonly CoverageEvent[];
+  readonly forbids?: readonly CoverageEvent[];
 }
 
 const DELAY_MS = 2000;
@@ -57,15 +57,15 @@ export const SCENARIOS = {
   'the standby is firewalled': {
     plan: () =>
       withVoters(3, 1, [at(0, 15_000, { kind: 'firewall', target: 4 }), off(1, 3000, 10_000)]),
-    lacks: ANY_CHANGE,
+    forbids: ANY_CHANGE,
   },
   'the observers are ineligible or not upgraded': {
     plan: () => withVoters(3, 2, [off(1, 3000, STEP_MS)], { ineligibleSid: 4, outdatedSid: 5 }),
-    lacks: ANY_CHANGE,
+    forbids: ANY_CHANGE,
   },
   'the leader or a follower is not upgraded': {
     plan: (_, seed) => withVoters(3, 1, [off(1, 3000, STEP_MS)], { outdatedSid: 3 - (seed % 2) }),
-    lacks: ANY_CHANGE,
+    forbids: ANY_CHANGE,
   },
   'all former voters return first, with empty cards': {
     plan: () =>
@@ -109,7 +109,7 @@ export const SCENARIOS = {
         kinds.map((kind, index) => at(3000 + 1800 * index, 1000, { kind, target })),
       );
     },
-    lacks: ANY_CHANGE,
+    forbids: ANY_CHANGE,
   },
   'two voters stay hot': {
     plan: () =>
@@ -122,7 +122,7 @@ export const SCENARIOS = {
   },
   'all boards are hot': {
     plan: () => withVoters(3, 2, [at(3000, 45_000, { kind: 'heatAll', celsius: 82 })]),
-    lacks: ANY_CHANGE,
+    forbids: ANY_CHANGE,
   },
   'an administrator changes roles and stops a board during a swap': {
     plan: (prng) =>
@@ -143,7 +143,7 @@ export const SCENARIOS = {
       faults: [1, 2, 3].map((sid) => damage(prng, sid, sid * STEP_MS, { lure: 'initialize' })),
     }),
     shows: ['data set aside'],
-    lacks: ['backup restored'],
+    forbids: ['backup restored'],
   },
   'the newest snapshot is damaged': {
     plan: (prng) => ({
@@ -152,12 +152,12 @@ export const SCENARIOS = {
       faults: [damage(prng, 1, 5000, { what: 'newest snapshot' })],
     }),
     shows: ['damaged snapshot skipped'],
-    lacks: ['data set aside'],
+    forbids: ['data set aside'],
   },
   'both followers are damaged at once': {
     plan: (prng) => ({ ...REPAIR, faults: [1, 2].map((sid) => damage(prng, sid, 3000)) }),
     shows: ['backup restored'],
-    lacks: ['data set aside'],
+    forbids: ['data set aside'],
   },
   'the only two boards with a write are damaged': {
     plan: (prng) => ({
@@ -168,7 +168,7 @@ export const SCENARIOS = {
       ],
     }),
     shows: ['backup restored'],
-    lacks: ['data set aside'],
+    forbids: ['data set aside'],
   },
   'the power fails during a repair': {
     plan: (prng, seed) => {
@@ -177,7 +177,7 @@ export const SCENARIOS = {
       return { ...REPAIR, durationMs: 9000, faults };
     },
     shows: ['power cut during a repair', 'data set aside'],
-    lacks: ['backup restored'],
+    forbids: ['backup restored'],
   },
   'a card keeps failing': {
     plan: (prng) => ({
@@ -199,7 +199,7 @@ export const SCENARIOS = {
       ...BUSY,
     }),
     shows: ['data rewritten'],
-    lacks: ['data set aside', 'backup restored'],
+    forbids: ['data set aside', 'backup restored'],
   },
   'the power fails during a rewrite': {
     plan: (prng, seed) => ({
@@ -216,7 +216,7 @@ export const SCENARIOS = {
       ],
     }),
     shows: ['power cut during a rewrite'],
-    lacks: ['backup restored'],
+    forbids: ['backup restored'],
   },
   'intact cards are scrubbed under load, and some reads go wrong': {
     plan: () => ({
@@ -225,7 +225,7 @@ export const SCENARIOS = {
       faults: [1, 2, 3].map((target) => at(2000 * target, 2000, { kind: 'misread', target })),
     }),
     shows: ['scrub', 'segment recycled'],
-    lacks: ['data rewritten'],
+    forbids: ['data rewritten'],
   },
 } satisfies Record<string, Scenario>;
 
@@ -251,6 +251,7 @@ export function generateScenarioPlan(scenario: Scenario, seed: number): Plan {
     segmentBytes: 65_536,
     snapshotLogBytesMin: 131_072,
     publishes: false,
+    forbids: scenario.forbids ?? [],
     ...details,
   };
 }

@@ -303,6 +303,25 @@ export class SimBoard {
     return Buffer.from(disk.peek('/data/ensemble')).includes('state=settled');
   }
 
+  get isWaitingForRepair(): boolean {
+    return this.peer?.dataStatus.state === 'waiting';
+  }
+
+  /** Lets checkers/acked-durable.ts count the data that a repair is about to set aside. */
+  keepCopyOfCard(): void {
+    const copy = this.newDrive();
+    copy.disk.restore(this.drive.disk);
+    this.removedDrives.push(copy);
+  }
+
+  /** Undoes the damage, as an operator with a perfect backup would. */
+  restoreBackup(): void {
+    this.kill();
+    this.options.log.note(this.sid, 'is restored from a backup');
+    this.drive.disk.undoCorruption();
+    this.start();
+  }
+
   /** Creates the file `initialize`. */
   markForBootstrap(): void {
     this.options.log.note(this.sid, 'gets the file initialize');

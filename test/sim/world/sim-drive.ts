@@ -14,7 +14,7 @@ export interface DriveSettings {
 
 export class SimDrive {
   readonly disk: SimDisk;
-  /** How often lasting damage was injected. */
+  /** How often corruption was injected. */
   damages = 0;
   /** Asked before each operation. From the first yes until the power cut, none takes effect. */
   losesPowerAt: ((operation: string) => boolean) | null = null;
