@@ -68,6 +68,7 @@ export class SimEnsemble {
     this.lines = config;
     this.log = new SimLog(this.time, linesMax, echo);
     this.network = new SimNetwork(this.time, this.prng(STREAM.network), plan);
+    this.network.resetsHandshakes = plan.voters === undefined;
     this.broker = plan.publishes
       ? new SimBroker(this.time, this.prng(STREAM.broker), this.log, plan.broker)
       : null;

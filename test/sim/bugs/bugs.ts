@@ -1,4 +1,7 @@
 /** All seeded bugs. */
+import { REPAIR_BUGS } from './repair-bugs.ts';
+import { SCRUB_BUGS } from './scrub-bugs.ts';
+import { VOTER_BUGS } from './voter-bugs.ts';
 import { ACCESS_BUGS } from './access-bugs.ts';
 import { AMNESIA_BUGS } from './amnesia-bugs.ts';
 import { BRIDGE_BUGS } from './bridge-bugs.ts';
@@ -37,6 +40,9 @@ export const BUGS: readonly Bug[] = [
   ...LINK_BUGS,
   ...MEMBERS_BUGS,
   ...RECONFIG_BUGS,
+  ...REPAIR_BUGS,
+  ...SCRUB_BUGS,
+  ...VOTER_BUGS,
   ...IDENTITY_BUGS,
   ...TRANSIENT_BUGS,
   ...ACCESS_BUGS,

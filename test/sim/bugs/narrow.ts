@@ -1,4 +1,6 @@
 /** Plans narrowed to a bug's trigger, so that a few short runs find it. */
+import { generateScenarioPlan, SCENARIOS } from '../self-care/scenarios.ts';
+import type { Bug } from './bug.ts';
 import { generatePlan, type Plan, type Target, type TimedFault } from '../plan.ts';
 
 /** Resizes the ensemble and drops faults for boards that no longer exist. */
@@ -10,6 +12,11 @@ export function withBoards(plan: Plan, participants: number, observers: number):
       exists('other' in fault ? fault.other : 'leader'),
   );
   return { ...plan, participants, observers, faults };
+}
+
+/** Searches with a directed plan for repair or automatic voters. */
+export function inScenario(name: keyof typeof SCENARIOS, seedsMax = 5): Pick<Bug, 'narrow' | 'seedsMax'> {
+  return { narrow: ({ seed }) => generateScenarioPlan(SCENARIOS[name], seed), seedsMax };
 }
 
 const SHORT_MS = 8000;

@@ -24,6 +24,7 @@ export const REPAIR_MS_MAX = 6000;
 
 interface Card {
   repairs: number;
+  wasSetAside: boolean;
   /** The data files when a repair made its first write; null once that repair has moved them. */
   filesBefore: readonly string[] | null;
   /** How many of the drive's damages were injected before the last clean scrub began. */
@@ -59,7 +60,7 @@ export class Repairs implements Checker {
 
   onStart(board: SimBoard): void {
     const { drive, isWaitingForRepair: isWaiting } = board;
-    const card = this.cards.get(drive) ?? { repairs: 0, filesBefore: null, scrubbedDamages: 0 };
+    const card = this.cards.get(drive) ?? { repairs: 0, wasSetAside: false, filesBefore: null, scrubbedDamages: 0 };
     const startMs = this.scene.ensemble.time.nowMs;
     const idle = { mayRepair: false, isRewriting: false, scrubs: 0 };
     const process = { card, startMs, isWaiting, damages: drive.damages, ...idle };
@@ -71,7 +72,7 @@ export class Repairs implements Checker {
     card.filesBefore = null;
     if (isWaiting && drive.damages === card.scrubbedDamages)
       this.fail(board, 'cannot start, although its data was intact or scrubbed');
-    if (card.repairs > 0 && board.hasVote && this.amnesia.isAmnesic(board))
+    if (board.hasVote && (isWaiting || (card.wasSetAside && this.amnesia.isAmnesic(board))))
       this.fail(board, 'starts with a vote that it has not regained');
   }
 
@@ -90,6 +91,8 @@ export class Repairs implements Checker {
       process.isWaiting = false;
       this.checkSetAside(board, process.card);
     }
+    if (process.card.wasSetAside && this.amnesia.isAmnesic(board) && !hasRecord(drive.disk))
+      this.fail(board, 'has neither its vote nor the record');
     if (scrubs > process.scrubs) {
       if (state === 'intact') process.card.scrubbedDamages = process.damages;
       Object.assign(process, { scrubs, damages: drive.damages });
@@ -149,6 +152,7 @@ export class Repairs implements Checker {
     const expected = card.filesBefore?.map((name) => `${name}.damaged`).join();
     if (kept !== expected) this.fail(board, `keeps ${kept || 'nothing'} instead of ${expected}`);
     card.filesBefore = null;
+    card.wasSetAside = true;
     this.amnesia.onDataLost(board);
     this.countRepair(board, card, 'data set aside');
   }

@@ -29,8 +29,9 @@ export class SelfCareFaults {
     if (texts.length === 0) return fault.cutsPower ? undo : null;
     drive.damages += 1;
     // On a server without a vote, the marker would be an operator's decision to risk writes.
-    if (fault.lure === 'initialize' && fault.cutsPower && hasVote) board.markForBootstrap();
-    if (fault.cutAtStep !== undefined) this.interruptRepair(board, fault, fault.cutAtStep, forMs);
+    const marks = fault.lure === 'initialize' && fault.cutsPower && hasVote;
+    if (marks) board.markForBootstrap();
+    if (fault.cutAtStep !== undefined) this.interruptRepair(board, fault, forMs, marks);
     return undo;
   }
 
@@ -61,14 +62,14 @@ export class SelfCareFaults {
     };
   }
 
-  private interruptRepair(board: SimBoard, fault: DamageFault, step: number, forMs: number): void {
+  private interruptRepair(board: SimBoard, fault: DamageFault, forMs: number, marks: boolean): void {
     const { time, log } = this.ensemble;
     const { drive, config } = board;
     const restoreFile = (): void => {
       board.cutPower();
       board.config = config;
     };
-    let stepsLeft = step;
+    let stepsLeft = fault.cutAtStep ?? 0;
     drive.losesPowerAt = (operation) => {
       // A serving server writes all the time, so count only the changes to its directories.
       const isRoutine = board.isServing && (operation === 'write' || operation === 'datasync');
@@ -77,6 +78,7 @@ export class SelfCareFaults {
       log.note(board.sid, `is interrupted in a ${board.isServing ? 'rewrite' : 'repair'}`);
       time.at(time.nowMs, () => {
         board.cutPower();
+        if (marks) board.markForBootstrap();
         if (fault.lure !== 'one-server file') return;
         this.ensemble.writeServers(board, [serverOf(board.sid)]);
         this.undos.push(restoreFile);

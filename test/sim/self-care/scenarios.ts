@@ -87,8 +87,20 @@ export const SCENARIOS = {
   },
   'a better rack appears while a voter reboots': {
     plan: () =>
-      withVoters(5, 1, [off(6, 1, 3000), off(4, 4000, 1700)], { racks: [0, 0, 0, 1, 2, 3] }),
+      withVoters(5, 1, [off(6, 1, 3000), at(4800, 1700, { kind: 'kill', target: 4 })], { racks: [0, 0, 0, 1, 2, 3] }),
     shows: ['reconfiguration'],
+  },
+  'the voters start in one rack': {
+    plan: () => ({ ...withVoters(3, 2, [], { racks: [0, 0, 0, 1, 2] }), durationMs: STEP_MS }),
+    shows: ['voter swapped'],
+  },
+  'the standby has damaged data': {
+    plan: (prng) => ({
+      ...withVoters(3, 1, [damage(prng, 4, 1000, { cutsPower: false }), off(1, 3000, STEP_MS)]),
+      repair: { isEnabled: false, scrubIntervalMs: 1000 },
+      clients: 0,
+    }),
+    forbids: ANY_CHANGE,
   },
   'a voter hears the others, but is not heard': {
     plan: () =>
@@ -100,8 +112,8 @@ export const SCENARIOS = {
     shows: ['voter swapped'],
   },
   'a board flaps, each time for less than the delay': {
-    plan: (prng) => {
-      const target = 1 + prng.below(3);
+    plan: (_, seed) => {
+      const target = 1 + ((seed + 1) % 3);
       const kinds = ['failStop', 'powerCut', 'kill', 'stop', 'failStop'] as const;
       return withVoters(
         3,
@@ -118,6 +130,14 @@ export const SCENARIOS = {
         2,
         [1, 2].map((target) => at(3000 * target, 62_000, { kind: 'heat', target, celsius: 82 })),
       ),
+    shows: ['voter swapped for health'],
+  },
+  'a voter is hot, and the standby is new': {
+    plan: () => withVoters(3, 1, [off(4, 1, 25_000), at(1, 50_000, { kind: 'heat', target: 1, celsius: 82 })]),
+    shows: ['voter swapped for health'],
+  },
+  'all voters are hot': {
+    plan: () => withVoters(3, 1, [3, 2, 1].map((target) => at(3000 * (3 - target), 40_000, { kind: 'heat', target, celsius: 82 }))),
     shows: ['voter swapped for health'],
   },
   'all boards are hot': {
@@ -186,6 +206,10 @@ export const SCENARIOS = {
     }),
     shows: ['data set aside', 'backup restored'],
   },
+  'a card keeps rotting': {
+    plan: (prng) => ({ ...SCRUB, faults: [1, 2, 3, 4, 5].map((turn) => damage(prng, 1, 2500 * turn, { cutsPower: false })) }),
+    shows: ['data rewritten'],
+  },
   'all boards rot before a blackout': {
     plan: (prng) => ({
       ...withVoters(3, 1, [
@@ -238,14 +262,15 @@ export function generateSelfCarePlan(seed: number, durationMs: number): Plan {
 
 export function generateScenarioPlan(scenario: Scenario, seed: number): Plan {
   const details = scenario.plan(new Prng(seed), seed);
-  const endMs = Math.max(...details.faults.map(({ atMs, forMs }) => atMs + forMs));
+  const endMs = Math.max(0, ...details.faults.map(({ atMs, forMs }) => atMs + forMs));
   return {
     ...generateLeaderPlan(seed, endMs + 1000),
     participants: 3,
     observers: 0,
     clients: 1,
     window: 1,
-    thinkMaxMs: 400,
+    // Long plans get a lighter load.
+    thinkMaxMs: endMs > 30_000 ? 1500 : 400,
     tickTimeMs: 500,
     diskLatencyMaxMs: 5,
     segmentBytes: 65_536,

@@ -66,6 +66,8 @@ export class SimNetwork {
   /** Cut links, as `from>to` addresses. */
   private readonly cuts = new Set<string>();
   /** By address and port. */
+  /** A reset may overtake the handshake. Unlike with TCP, probes of a port then fail at random. */
+  resetsHandshakes = true;
   private readonly blockedPorts = new Map<string, PortBlock>();
   private waiting: QueuedPacket[] = [];
   /** Datagram listeners, by address and port. */
@@ -75,7 +77,7 @@ export class SimNetwork {
     delayMs: () => this.delayMs(),
     whenUp: (from, to, action) => this.whenUp(from, to, action),
     splitAt: (length) => (length > 1 && this.prng.oneIn(16) ? 1 + this.prng.below(length - 1) : 0),
-    dropsInFlight: () => this.prng.oneIn(2),
+    dropsInFlight: (isPeerConnecting) => this.prng.oneIn(2) && (this.resetsHandshakes || !isPeerConnecting),
     sent: (host, process) => this.onSent?.(host, process),
   };
 

@@ -20,7 +20,7 @@ export interface Wire {
   /** The offset at which to split a chunk of this length; 0 for no split. */
   splitAt(length: number): number;
   /** Whether destroying a socket loses its in-flight data. */
-  dropsInFlight(): boolean;
+  dropsInFlight(isPeerConnecting: boolean): boolean;
   /** A process on the host has handed bytes to its kernel. */
   sent(host: SimMachine, process: number): void;
 }
@@ -286,7 +286,7 @@ export class SimSocket extends EventEmitter implements Socket {
     const { peer, wire, host } = this;
     if (peer === null || peer.destroyed || this.hasSentEnd) return;
     const { time } = host;
-    const dropsData = wire.dropsInFlight();
+    const dropsData = wire.dropsInFlight(peer.state === 'connecting');
     const atMs = dropsData
       ? time.nowMs + wire.delayMs()
       : Math.max(this.lastArrivalMs, time.nowMs + wire.delayMs());
