@@ -34,6 +34,9 @@ const HEALTHY: Series = {
   'boards_that_may_fail 1': 1,
   'boards_missing 1': 0,
   'board_health 2': 0,
+  'data_damaged 2': 0,
+  'data_repairs 2': 0,
+  'uptime 2': '0+3600000x99',
   'fsynctime_count 2': '0+10x99',
   'fsynctime_sum 2': '0+2490x99',
   'device_life_used_percent 2': 80,
@@ -73,6 +76,7 @@ const BY_MINUTE: readonly Case[] = [
   ],
   ['two voters', { 'quorum_size 1': 2, 'boards_that_may_fail 1': 0 }, { 30: [] }],
   ['a degraded board', { 'board_health 2': 1 }, { 4: [], 5: ['BoardDegraded 2'] }],
+  ['damaged data', { 'data_damaged 2': 1 }, { 4: [], 5: ['DataDamaged 2'] }],
   ['slow flushes', { 'fsynctime_sum 2': '0+2510x99' }, { 15: [], 16: ['DiskSlow 2'] }],
   [
     'one slow flush on an idle server',
@@ -89,6 +93,8 @@ const BY_HOUR: readonly Case[] = [
   ['healthy', { [`${BACKUP} 1`]: 0, [`${BACKUP} 2`]: '1+3600x99' }, { 60: [] }],
   ['a worn eMMC', { 'device_life_used_percent 2': 90 }, { 5: [], 6: ['DiskWorn 2'] }],
   ['a worn SD card', { 'device_life_left_days 2': 99 }, { 6: ['DiskWorn 2'] }],
+  ['a repair at startup', { 'data_repairs 2': 1 }, { 1: ['DataRepaired 2'], 25: [] }],
+  ['a later repair', { 'data_repairs 2': '0x29 1x99' }, { 29: [], 31: ['DataRepaired 2'], 56: [] }],
   ['an old backup', { [`${BACKUP} 1`]: 1 }, { 49: [], 50: ['BackupOld'] }],
   ['a backup from the future', { [`${BACKUP} 1`]: 9 * DAY }, { 1: ['BackupOld'] }],
   [
