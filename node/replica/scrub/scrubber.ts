@@ -26,8 +26,6 @@ export interface ScrubberOptions extends Pick<RewriteContext, 'store' | 'servedT
   readonly disk: Disk;
   readonly clock: Timers;
   readonly log: Log;
-  /** The state or the reason of `status` has changed. */
-  readonly onChange?: () => void;
 }
 
 const DAY_MS = 86_400_000;
@@ -109,7 +107,7 @@ export class Scrubber {
   }
 
   private *scrub(): Task {
-    const { config, store, log, onChange } = this.options;
+    const { config, store, log } = this.options;
     const { damaged } = store.journal.remover;
     for (const file of this.files.list()) {
       const problem = yield* this.files.findDamage(file);
@@ -121,7 +119,6 @@ export class Scrubber {
       this.isUrgent = config.repair.isEnabled;
       const fields = { ...(isFirst && { event: 'damaged' }), file: file.path, problem };
       log.error(`${describeDamage(file)} on disk; the data in memory is not affected`, fields);
-      onChange?.();
     }
     this.scrubs += 1;
   }
@@ -135,7 +132,7 @@ export class Scrubber {
   }
 
   private *repair(): Task {
-    const { config, disk, clock, store, log, onChange } = this.options;
+    const { config, disk, clock, store, log } = this.options;
     const refusal = this.findRefusal();
     if (refusal !== null) return this.setObstacle(refusal);
     for (const file of listDamagedFiles(disk, config)) {
@@ -149,7 +146,6 @@ export class Scrubber {
     for (const { path } of this.damagedFiles) store.journal.remover.damaged.set(path, 'keep');
     this.obstacle = '';
     this.isRepairing = true;
-    onChange?.();
     try {
       const context = { ...this.options, files: this.files, wait: () => this.wait() };
       for (let i = 0; i < REWRITES_MAX && this.damagedFiles.length > 0; i += 1) {
@@ -164,7 +160,6 @@ export class Scrubber {
       log.warn('repaired the damaged data by rewriting it from memory', { event: 'repaired' });
     } finally {
       this.isRepairing = false;
-      onChange?.();
     }
   }
 
@@ -206,7 +201,6 @@ export class Scrubber {
     if (obstacle === this.obstacle) return;
     this.obstacle = obstacle;
     if (obstacle !== '') this.options.log.warn(`the damaged data is not repaired: ${obstacle}`);
-    this.options.onChange?.();
   }
 }
 

@@ -296,6 +296,18 @@ for (const isPacked of [false, true]) {
   });
 }
 
+test('a segment is not missing while its purge waits for the directory flush', () => {
+  const server = setUp();
+  server.disk.onRenamed = (_from, to) => {
+    if (to.endsWith('.spare')) server.disk.syncDirectory = () => {};
+  };
+  const oldest = server.file('.seg', 0);
+  server.write(1);
+  server.snapshot();
+  server.scrub();
+  assert.deepEqual([server.files(oldest), server.events], [[], []]);
+});
+
 test('a snapshot that is replaced during both reads is not damaged', () => {
   const server = new ScrubbedStore({ scrubIntervalMs: DAY_MS });
   server.propose(randomBytes(200_000));
