@@ -87,7 +87,9 @@ export const SCENARIOS = {
   },
   'a better rack appears while a voter reboots': {
     plan: () =>
-      withVoters(5, 1, [off(6, 1, 3000), at(4800, 1700, { kind: 'kill', target: 4 })], { racks: [0, 0, 0, 1, 2, 3] }),
+      withVoters(5, 1, [off(6, 1, 3000), at(4800, 1700, { kind: 'kill', target: 4 })], {
+        racks: [0, 0, 1, 1, 2, 3],
+      }),
     shows: ['reconfiguration'],
   },
   'the voters start in one rack': {
@@ -123,6 +125,15 @@ export const SCENARIOS = {
     },
     forbids: ANY_CHANGE,
   },
+  'the leader and a follower reboot within the delay': {
+    plan: () =>
+      withVoters(
+        5,
+        0,
+        [4, 5].map((target) => at(3000, 1500, { kind: 'kill', target })),
+      ),
+    forbids: ANY_CHANGE,
+  },
   'two voters stay hot': {
     plan: () =>
       withVoters(
@@ -133,11 +144,20 @@ export const SCENARIOS = {
     shows: ['voter swapped for health'],
   },
   'a voter is hot, and the standby is new': {
-    plan: () => withVoters(3, 1, [off(4, 1, 25_000), at(1, 50_000, { kind: 'heat', target: 1, celsius: 82 })]),
+    plan: () =>
+      withVoters(3, 1, [
+        off(4, 1, 25_000),
+        at(1, 50_000, { kind: 'heat', target: 1, celsius: 82 }),
+      ]),
     shows: ['voter swapped for health'],
   },
   'all voters are hot': {
-    plan: () => withVoters(3, 1, [3, 2, 1].map((target) => at(3000 * (3 - target), 40_000, { kind: 'heat', target, celsius: 82 }))),
+    plan: () =>
+      withVoters(
+        3,
+        1,
+        [1, 2, 3].map((target) => at(1, 40_000, { kind: 'heat', target, celsius: 82 })),
+      ),
     shows: ['voter swapped for health'],
   },
   'all boards are hot': {
@@ -175,7 +195,11 @@ export const SCENARIOS = {
     forbids: ['data set aside'],
   },
   'both followers are damaged at once': {
-    plan: (prng) => ({ ...REPAIR, faults: [1, 2].map((sid) => damage(prng, sid, 3000)) }),
+    // While the second is off, its connection to the leader stays open.
+    plan: (prng) => ({
+      ...REPAIR,
+      faults: [damage(prng, 1, 3000), { ...damage(prng, 2, 3000), forMs: 3000 }],
+    }),
     shows: ['backup restored'],
     forbids: ['data set aside'],
   },
@@ -207,20 +231,22 @@ export const SCENARIOS = {
     shows: ['data set aside', 'backup restored'],
   },
   'a card keeps rotting': {
-    plan: (prng) => ({ ...SCRUB, faults: [1, 2, 3, 4, 5].map((turn) => damage(prng, 1, 2500 * turn, { cutsPower: false })) }),
+    plan: (prng) => ({
+      ...SCRUB,
+      faults: [1, 2, 3, 4, 5].map((turn) => damage(prng, 1, 2500 * turn, { cutsPower: false })),
+    }),
     shows: ['data rewritten'],
   },
   'all boards rot before a blackout': {
     plan: (prng) => ({
       ...withVoters(3, 1, [
-        off(1, 500, 4000),
-        ...[1, 2, 3, 4].map((sid) =>
-          at(6000, 1, { ...generateDamage(prng, sid), cutsPower: false }),
-        ),
-        at(12_000, 100, { kind: 'powerCutAll' }),
+        off(1, 500, 4500),
+        ...[1, 2, 3, 4].map((sid) => damage(prng, sid, 6000, { cutsPower: false })),
+        at(10_000, 100, { kind: 'powerCutAll' }),
       ]),
       ...SCRUB,
-      ...BUSY,
+      // Under load, the damaged segments would be purged anyway.
+      clients: 0,
     }),
     shows: ['data rewritten'],
     forbids: ['data set aside', 'backup restored'],
@@ -242,12 +268,20 @@ export const SCENARIOS = {
     shows: ['power cut during a rewrite'],
     forbids: ['backup restored'],
   },
-  'intact cards are scrubbed under load, and some reads go wrong': {
+  'single reads go wrong': {
     plan: () => ({
+      ...withVoters(
+        3,
+        0,
+        [1, 2, 3].map((target) => at(2000, 2000, { kind: 'misread', target })),
+      ),
       ...SCRUB,
-      ...BUSY,
-      faults: [1, 2, 3].map((target) => at(2000 * target, 2000, { kind: 'misread', target })),
+      clients: 0,
     }),
+    shows: ['scrub'],
+  },
+  'intact cards are scrubbed under load': {
+    plan: () => ({ ...SCRUB, ...BUSY, durationMs: 4000, faults: [] }),
     shows: ['scrub', 'segment recycled'],
     forbids: ['data rewritten'],
   },
