@@ -3,6 +3,7 @@ import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { type Board, PORTS } from './board.ts';
 import { awaitStatus, checkTolerance } from './checks.ts';
 import { bringIntoService, runAsAdvised } from './remedies.ts';
+import { awaitRoles } from './roles.ts';
 import { choice, linesOf, type Operation, type Site, stopAll, votersOf } from './site.ts';
 
 /** Founds the ensemble. Two of three runs use TLS. */
@@ -112,6 +113,7 @@ export async function repairAll(site: Site): Promise<void> {
     await site.start(board);
   }
   await bringIntoService(site, site.memberBoards);
+  await awaitRoles(site);
   const text = await awaitStatus(site, site.console, /^Healthy|correct the outdated file/);
   if (text.startsWith('Healthy')) return;
   for (const board of site.memberBoards) {

@@ -32,6 +32,9 @@ const SETTINGS = {
   maxSessionTimeout: SESSION_TIMEOUT_MS,
   clientPort: PORTS.client,
   'admin.enableServer': false,
+  // A busy test machine is not a fault of a board.
+  'picket.fault.flushes': 'observe',
+  'picket.fault.pauses': 'observe',
   '4lw.commands.whitelist': '*',
   'DigestAuthenticationProvider.superDigest': digestUser(LOGIN),
 };
@@ -66,6 +69,8 @@ export class Board {
   blockedPort: number | undefined;
   /** The number of key rotation steps that this board has had, three for each key. */
   keyStep = 0;
+  /** How often the present card has been damaged. */
+  damageCount = 0;
   /** The output of a server that refused to run, until the next start. */
   refusal: string | undefined;
   crash: string | undefined;
@@ -74,6 +79,7 @@ export class Board {
   private membersFile: string;
   private settings: Settings = {};
   private logOffset = 0;
+  private killAt: number | undefined;
 
   constructor(sid: number, env: BoardEnvironment) {
     this.sid = sid;
@@ -141,12 +147,15 @@ export class Board {
   }
 
   wipe(): void {
+    this.damageCount = 0;
     fs.rmSync(this.files.card, { recursive: true, force: true });
     fs.mkdirSync(this.files.dataDir, { recursive: true });
     fs.writeFileSync(path.join(this.files.dataDir, 'myid'), `${this.sid}\n`);
   }
 
-  start(): void {
+  /** `killAt` is the number of the file operation before which the server dies. */
+  start(killAt?: number): void {
+    this.killAt = killAt;
     this.refusal = undefined;
     this.isRunning = true;
     this.server.start();
@@ -225,12 +234,18 @@ export class Board {
         process.execPath,
         '--import',
         preload,
+        ...(this.killAt === undefined ? [] : ['--import', KILLER]),
         main,
         'server',
         config,
       ]),
       ['ignore', output, output, 'ipc'],
-      { PICKET_LOG: 'json', RUNTIME_DIRECTORY: runtimeDir, [SETUP_ENV]: JSON.stringify(setup) },
+      {
+        PICKET_LOG: 'json',
+        RUNTIME_DIRECTORY: runtimeDir,
+        [SETUP_ENV]: JSON.stringify(setup),
+        KILL_AT_STEP: `${this.killAt}`,
+      },
     );
     fs.closeSync(output);
     log(`board ${this.sid}: started at ${this.host}`);
@@ -246,7 +261,7 @@ export class Board {
     const text = `server ${this.sid} exited with ${how}: ${errors.join('\n')}`;
     this.env.log(text);
     if (REFUSALS.includes(how)) this.refusal = text;
-    else this.crash = text;
+    else if (how !== 'SIGKILL' || this.killAt === undefined) this.crash = text;
   }
 }
 

@@ -6,6 +6,7 @@ import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { readHistory } from '../../../node/offline/picket-data.ts';
 import type { Board } from './board.ts';
 import { bringIntoService } from './remedies.ts';
+import { awaitRoles } from './roles.ts';
 import { isQuorum, type Site, stopAll, votersOf } from './site.ts';
 
 /** Each `picket status` is a new process. */
@@ -18,6 +19,7 @@ export async function checkService(site: Site): Promise<void> {
   const { clients } = site;
   const holdCount = clients.holds.length;
   await bringIntoService(site, site.healthy);
+  await awaitRoles(site);
   await site.until(
     'availability',
     () => 'the lock',

@@ -55,6 +55,7 @@ export const recover: Operation = (site) => {
   return candidates
     .flatMap((one, index) => [[one], ...candidates.slice(index + 1).map((other) => [one, other])])
     .filter((survivors) => !isQuorum(site.members, survivors))
+    .filter((survivors) => survivors.some((it) => !site.down.has(it) || it.damageCount === 0))
     .flatMap((survivors) =>
       // Unplugged boards are the rarer case, because the command waits several seconds for them.
       ['killed', 'killed', 'unplugged'].map((how) =>
@@ -117,9 +118,10 @@ async function restoreOn(
   // The restored ensemble is no successor of the lost boards', so they return only as new members.
   site.lost.clear();
   site.members = new Map(site.members);
+  const keepsFiles = haveUsableFiles(site, boards);
   for (const board of boards) {
     if (isWiped) board.wipe();
-    board.setServerLines(linesOf(site.members));
+    if (!keepsFiles) board.setServerLines(linesOf(site.members));
     const args = ['restore', file, '--config', board.files.config, '--yes'];
     // A single voter would serve if it started between two attempts.
     clients.avoided.add(board);
@@ -132,6 +134,18 @@ async function restoreOn(
   clients.discardAfter(zxid, discarded);
   clients.avoided.clear();
   await site.start(...site.running);
+}
+
+/** Whether all members are restored from equal files, in which at most the roles are outdated. */
+function haveUsableFiles(site: Site, boards: readonly Board[]): boolean {
+  const lines = site.console.serverLines;
+  return (
+    site.votersMax > 0 &&
+    boards.filter((board) => !site.hasFault(board)).length === site.members.size &&
+    boards.every((board) => board.serverLines.join() === lines.join()) &&
+    lines.filter((line) => line.endsWith('participant')).length === 3 &&
+    site.comparable(lines) === site.comparable(linesOf(site.members))
+  );
 }
 
 async function recoverFrom(
@@ -160,7 +174,12 @@ async function recoverFrom(
   for (const board of new Set([first, ...survivors])) {
     await board.stop();
     const args = ['recover', board.files.config];
-    const plan = await board.picket(args);
+    let plan = await board.picket(args);
+    if (board !== first && /(damaged|repair).*picket set-aside/s.test(plan.text)) {
+      site.count('remedy: set-aside');
+      await runAsAdvised(site, board, ['set-aside', board.files.config]);
+      plan = await board.picket(args);
+    }
     if (board === first) {
       const lastZxid = /writes after zxid (\w+).* will be LOST/.exec(plan.text)?.[1];
       site.clients.discardAfter(Number(lastZxid ?? Number.POSITIVE_INFINITY));

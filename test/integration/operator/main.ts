@@ -1,7 +1,7 @@
 /** `npm run suite -- operator`: runs the random operator. README.md lists the options. */
 import { parseArgs } from 'node:util';
 import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
-import { KINDS, kindOf } from './steps.ts';
+import { KINDS, kindOf, MODES } from './steps.ts';
 import { describeFailure, runTrial, STEPS_PER_SEED, shrink, type Trial } from './trial.ts';
 
 const { values } = parseArgs({
@@ -9,6 +9,7 @@ const { values } = parseArgs({
     minutes: { type: 'string', default: '5' },
     first: { type: 'string', default: '1' },
     seed: { type: 'string' },
+    mode: { type: 'string' },
     length: { type: 'string', default: `${STEPS_PER_SEED}` },
     steps: { type: 'string' },
     shrink: { type: 'boolean' },
@@ -22,18 +23,21 @@ let failureCount = 0;
 
 const missing = virtualUnavailableReason();
 if (missing !== undefined) refuse(`cannot run on this machine: ${missing}`);
+const modes = MODES.filter((mode) => mode === (values.mode ?? mode));
+if (modes.length === 0) refuse(`--mode: "${values.mode}" is unknown; use ${MODES.join(' or ')}`);
 if (values.steps !== undefined) await run('steps', parseSteps(values.steps));
 else if (values.seed !== undefined) await runSeed(numberOption('seed'));
 else {
   const endMs = performance.now() + numberOption('minutes') * 60_000;
-  do await runSeed(numberOption('first') + runCount);
+  do await runSeed(numberOption('first') + runCount / modes.length);
   while (performance.now() < endMs && (failureCount === 0 || values['keep-going']));
 }
 printSummary();
 process.exitCode = failureCount === 0 ? 0 : 1;
 
-function runSeed(seed: number): Promise<void> {
-  return run(`seed ${seed}`, { seed, length: numberOption('length') });
+async function runSeed(seed: number): Promise<void> {
+  for (const mode of modes)
+    await run(`seed ${seed} (${mode})`, { seed, mode, length: numberOption('length') });
 }
 
 async function run(name: string, steps: Trial['steps']): Promise<void> {

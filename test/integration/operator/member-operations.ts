@@ -184,9 +184,12 @@ async function reconfigure(
   command: string[],
 ): Promise<void> {
   // The stored addresses of the other members may be outdated.
-  const withoutHosts = (lines: string) => lines.replace(/=[\d.]+/g, '');
+  const withoutHosts = (lines: string) => site.comparable([lines]).replace(/=[\d.]+/g, '');
+  const hasPromoted = (lines: string) =>
+    command[0] !== 'promote' || new RegExp(`server.${command[1]}=[^,]*participant`).test(lines);
   const isDone = (lines: string) =>
     withoutHosts(lines) === withoutHosts(linesOf(next).join()) &&
+    hasPromoted(lines) &&
     lines.includes(command.find((word) => word.startsWith('server.')) ?? '');
   const before = await readMembers(site, console);
   const killAt =
@@ -217,7 +220,11 @@ async function reconfigure(
   }
   const printed: string[] = expectSuccess(result).match(/^server\..*/gm) ?? [];
   for (const [board, role] of next) {
-    if (site.hasFault(board) || printed.includes(lineOf(board, role))) continue;
+    if (
+      site.hasFault(board) ||
+      site.comparable(printed).includes(site.comparable([lineOf(board, role)]))
+    )
+      continue;
     throw new Violation('advice', `the lines for zoo.cfg lack ${lineOf(board, role)}: ${printed}`);
   }
   const after = await readMembers(site, console);

@@ -1,5 +1,6 @@
 /** Reads the messages of servers and commands, and does what they recommend. */
 import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { TOO_MANY_REPAIRS } from '../../../node/log/damaged-files.ts';
 import type { Board, CommandResult } from './board.ts';
 import { expectSuccess, linesOf, type Members, type Site } from './site.ts';
 
@@ -25,6 +26,10 @@ export async function bringIntoService(
   await site.until('availability', describe, async () => {
     for (const board of waiting.keys()) {
       const view = await board.view();
+      if ((board.refusal ?? view?.data?.reason)?.includes(TOO_MANY_REPAIRS)) {
+        await replaceCard(site, board);
+        continue;
+      }
       const isReady = view?.ensembleId && (view.hasVote || members.get(board) === 'observer');
       if (isReady && site.clients.hasWritten(board, startMs)) {
         waiting.delete(board);
@@ -90,6 +95,13 @@ export function splitWords(command: string): string[] {
   return command.match(/[^\s']+/g) ?? [];
 }
 
+async function replaceCard(site: Site, board: Board): Promise<void> {
+  site.count('remedy: new card');
+  await board.stop();
+  board.wipe();
+  await site.start(board);
+}
+
 async function runInterrupted(
   site: Site,
   board: Board,
@@ -119,8 +131,13 @@ async function followAdvice(
   if (await storeAddress(site, other, message)) return true;
   const args = splitWords(COMMAND.exec(message)?.[1] ?? '');
   const isOutdated = board.serverLines.sort().join() !== linesOf(members).join();
+  // Once the ensemble has stored its members, roles that changed by themselves need no edit.
+  const isHarmless =
+    site.votersMax > 0 &&
+    site.comparable(board.serverLines) === site.comparable(linesOf(members)) &&
+    (await other.view())?.reconfigured !== undefined;
   // `picket members` has asked for this edit. A server that finds no member cannot know of it.
-  const isOverdue = waitedMs > OUTDATED_FILE_AFTER_MS;
+  const isOverdue = waitedMs > OUTDATED_FILE_AFTER_MS && !isHarmless;
   const needsEdit = isOutdated && (UPDATE_FILE.test(message) || isOverdue);
   if (!needsEdit && args.length === 0) return false;
   site.env.log(`board ${board.sid} advises: ${message}`);

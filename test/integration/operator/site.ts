@@ -51,6 +51,8 @@ export class Site {
   backup: Backup | undefined;
   keyStep = 0;
   votersMin = 2;
+  /** `picket.voters`; 0 if that and `picket.repair` are off. */
+  votersMax = 0;
   /** Dynamic reconfiguration is off, as it is by default. */
   isStatic = false;
   /** Where to interrupt the present step's command, until that has happened. */
@@ -100,6 +102,12 @@ export class Site {
       this.members,
       this.healthy.filter((it) => it !== board),
     );
+  }
+
+  /** Joins server lines, without their roles if those can change at any time. */
+  comparable(lines: readonly string[]): string {
+    const text = lines.toSorted().join();
+    return this.votersMax === 0 ? text : text.replace(/:(participant|observer)/g, '');
   }
 
   newAddress(): string {

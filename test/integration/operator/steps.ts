@@ -1,9 +1,14 @@
 /** Draws and parses steps. `restore:all@7` is a kind, its arguments, and where to interrupt it. */
 import type { Prng } from '../../../node/core/prng.ts';
+import * as automatic from './automatic-operations.ts';
 import * as boards from './board-operations.ts';
 import * as data from './data-operations.ts';
 import * as members from './member-operations.ts';
 import { type Choice, type Operation, type Site, votersOf } from './site.ts';
+
+/** In the automatic mode, `picket.repair` and `picket.voters` are on. */
+export const MODES = ['manual', 'automatic'] as const;
+export type Mode = (typeof MODES)[number];
 
 /** `interruptions` is about the number of file operations of the step's command. */
 type Kind = readonly [operation: Operation, weight: number, interruptions?: number];
@@ -11,6 +16,7 @@ type Kind = readonly [operation: Operation, weight: number, interruptions?: numb
 /** Operations that are seldom possible have high weights. */
 export const KINDS: Readonly<Record<string, Kind>> = {
   found: [boards.found, 1],
+  'found-automatic': [automatic.foundAutomatic, 1],
   add: [members.add, 3, 1],
   remove: [members.remove, 2, 1],
   replace: [members.replace, 2, 1],
@@ -33,16 +39,22 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   restart: [boards.restart, 1],
   tolerance: [boards.tolerance, 3],
   repair: [boards.repair, 3],
+  'damage-running': [automatic.damageRunning, 6],
+  'damage-stopped': [automatic.damageStopped, 4],
+  'damage-blackout': [automatic.damageInBlackout, 3],
+  'damage-down': [automatic.damageDown, 8, 30],
+  'damage-majority': [automatic.damageMajority, 2],
 };
 
 /** Most operations need three voters, so a smaller ensemble should soon grow. */
 const GROWTH_WEIGHT = 16;
 
-export function drawStep(site: Site, prng: Prng): string {
+export function drawStep(site: Site, prng: Prng, mode: Mode): string {
+  const otherStart = mode === 'manual' ? 'found-automatic' : 'found';
   const isSmall = votersOf(site.members).length < 3;
   const kind = prng.pick(
     Object.entries(KINDS).flatMap(([name, [, weight]]) => {
-      if (choicesOf(site, name).length === 0) return [];
+      if (name === otherStart || choicesOf(site, name).length === 0) return [];
       return Array<string>(name === 'add' && isSmall ? GROWTH_WEIGHT : weight).fill(name);
     }),
   );
@@ -64,6 +76,7 @@ export function kindOf(step: string): string {
 }
 
 function choicesOf(site: Site, kind: string): Choice[] {
-  if ((kind === 'found') !== (site.members.size === 0)) return [];
+  if (kind.startsWith('found') !== (site.members.size === 0)) return [];
+  if (kind.startsWith('damage') && site.votersMax === 0) return [];
   return KINDS[kind]?.[0](site) ?? [];
 }

@@ -4,11 +4,14 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { wrapInNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
 import { BOARD_COUNT } from './site.ts';
+import type { Mode } from './steps.ts';
 
 export const STEPS_PER_SEED = 12;
 
 export interface Trial {
-  readonly steps: readonly string[] | { readonly seed: number; readonly length: number };
+  readonly steps:
+    | readonly string[]
+    | { readonly seed: number; readonly length: number; readonly mode?: Mode };
   /** Another build's `picket` command. */
   readonly main?: string | undefined;
   /** Prints the commands and their output. */

@@ -55,7 +55,8 @@ function* generateSteps({ steps }: Trial): Generator<string> {
   if (!('seed' in steps)) return yield* steps;
   const prng = new Prng(steps.seed);
   // The first step founds the ensemble.
-  for (let index = 0; index <= steps.length; index += 1) yield drawStep(site, prng);
+  for (let index = 0; index <= steps.length; index += 1)
+    yield drawStep(site, prng, steps.mode ?? 'manual');
 }
 
 function log(text: string): void {
