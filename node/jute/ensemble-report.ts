@@ -21,7 +21,7 @@ export interface EnsembleReport {
   readonly stored?: { readonly host: string; readonly version: number };
   /** The caller's data is damaged, and it asks whether it may set it aside. */
   readonly needsRepair?: boolean;
-  /** The response to `needsRepair`. Version 0.3.0 sends none. */
+  /** The response to `needsRepair`. */
   readonly repair?: RepairResponse;
 }
 

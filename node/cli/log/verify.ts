@@ -15,6 +15,7 @@ import {
   JournalDamagedError,
   JournalMissingError,
   OldJournalError,
+  RepairUnfinishedError,
   SnapshotDamagedError,
   type StorageError,
 } from '../../log/errors.ts';
@@ -33,6 +34,7 @@ import {
 } from '../../log/journal/segment-reader.ts';
 import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { readRepairFence } from '../../log/repair-fence.ts';
 import { snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
 import { verifySnapshot } from '../../log/snapshots/snapshot-reader.ts';
 import type { DumpFields } from './fields.ts';
@@ -75,6 +77,7 @@ export function verifyData(directories: DataDirs): DataReport {
   }
   const states = new Set(files.map(({ state }) => state));
   const problem = catchProblem(() => {
+    if (readRepairFence(disk, snapshots)) throw new RepairUnfinishedError(path.dirname(snapshots));
     const location = { disk, directory: journal, snapshotDirectory: snapshots, sid: null };
     const contents = readJournal(location, DISCARDING_SINK);
     if (contents === null) {

@@ -45,12 +45,16 @@ export class LeaderSearch {
       );
     }
     if (this.servers.length === 0) return 'no other server is known; list the members in zoo.cfg';
-    if (own.length === 0) return NO_LEADER;
-    const sid = own.find(({ repair }) => repair !== undefined)?.repair?.leader;
-    const leader = own.find(({ from }) => from === sid);
-    if (sid !== undefined && leader === undefined)
-      return `leader ${sid} does not respond; check that it runs Picket and is listed in zoo.cfg`;
-    if (leader?.repair === undefined) return 'the leader does not support repairs; upgrade it';
+    // ZooKeeper and earlier versions respond only to the votes with which the core probes.
+    if (own.length === 0 && zab.othersHaveLeader !== true) return NO_LEADER;
+    const leader = own.find(({ from, repair }) => from === repair?.leader);
+    if (leader === undefined) {
+      return (
+        'the leader does not respond to repair requests; check that it runs Picket 0.4.0 or ' +
+        'later, has the same cluster key and is listed in zoo.cfg'
+      );
+    }
+    const sid = leader.from;
     if (!this.mayJoin(leader)) return `leader ${sid} does not list this server in its zoo.cfg`;
     return `leader ${sid} has no quorum without this server`;
   }

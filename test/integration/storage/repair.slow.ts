@@ -80,6 +80,20 @@ test('a damaged server waits for a leader, is repaired, and then completes a quo
   await ensemble.kill(3);
   await writeTo(ensemble, [1, 2], '/later');
   assert.deepEqual(await listRoot(ensemble, 1), ['kept', 'later']);
+
+  await context.test('a restore replaces damaged data and an unfinished repair', async () => {
+    const backup = fileOf(ensemble, 1, 'tree.backup');
+    await picketOutput(['backup', backup, '--config', fileOf(ensemble, 1), '--allow-same-disk']);
+    await killAll(ensemble, [1, 2]);
+    await damage(ensemble, 1);
+    const { dataDir } = interruptRepair(ensemble, 2);
+    const verified = await runPicket(['log', 'verify', dataDir]);
+    assertExit(verified, ExitCode.journalDamaged, /repair .* was interrupted/);
+    for (const sid of [1, 2])
+      await picketOutput(['restore', backup, '--config', fileOf(ensemble, sid), '--yes']);
+    await startAll(ensemble, [1, 2]);
+    assert.deepEqual(await listRoot(ensemble, 2), ['kept', 'later']);
+  });
 });
 
 test('after damage on a majority, set-aside and recover restore service', async (context) => {
@@ -113,7 +127,7 @@ for (const release of RELEASES.filter(({ version }) => version === '0.3.0')) {
     const ensemble = await start(context, { main: new Map([2, 3].map((sid) => [sid, main])) });
     await damage(ensemble, 1);
     await startAll(ensemble, [1]);
-    await awaitReason(ensemble, 1, /the leader does not support repairs/);
+    await awaitReason(ensemble, 1, /the leader does not respond to repair requests/);
     await ensemble.kill(1);
     interruptRepair(ensemble, 1);
     const program = [process.execPath, main];
