@@ -122,7 +122,7 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   row(
     'journalDamaged',
     'the journal is damaged or incomplete',
-    'follow the advice in the log: mount the missing disk, enable picket.repair, or set the data aside',
+    'follow the advice in the log: mount the missing disk, set picket.repair or run set-aside',
   ),
   row(
     'journalIo',

@@ -649,7 +649,8 @@ export class PeerRuntime {
     this.ages.setServing(role !== 'looking');
     this.service.enter(role, leader, epoch);
     // An observer must complete its repair even if picket.repair was switched off meanwhile.
-    if (role === 'observing' && this.repair.isActive && !this.config.repair.isEnabled) this.service.learnerService?.requestNoOpTxn();
+    if (role === 'observing' && this.repair.isActive && !this.config.repair.isEnabled)
+      this.service.learnerService?.requestNoOpTxn();
     if (role === 'following' || role === 'observing') this.onSteppedDown?.();
     this.guard.onRoleChanged(role);
     if (role !== 'looking') this.splitBrainGuard.onServing();

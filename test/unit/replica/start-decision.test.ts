@@ -102,7 +102,8 @@ function rule(name: string, matches: (it: Case) => boolean, ...outcomes: string[
 }
 
 test('a server in a repair never founds an ensemble, votes or runs standalone', () => {
-  const outcomes = (cases: Case[]) => new Set(cases.map((it) => outcomeOf({ decision: it.inRepair })));
+  const outcomes = (cases: Case[]) =>
+    new Set(cases.map((it) => outcomeOf({ decision: it.inRepair })));
   assert.deepEqual(outcomes(CASES), new Set(['join', 'wait', 'refuse']));
   assert.deepEqual(outcomes(CASES.filter((it) => it.isStandalone)), new Set(['refuse']));
 });
