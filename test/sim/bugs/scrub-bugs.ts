@@ -24,9 +24,9 @@ export const SCRUB_BUGS: readonly Bug[] = [
   {
     name: 'scrub-reads-the-tail',
     description: 'the unwritten end of a segment counts as damage',
-    file: 'replica/scrub/file-checks',
-    from: 'while (reader.position < segment.end)',
-    to: 'while (reader.position <= segment.end)',
+    file: 'log/journal/segment-writer',
+    from: 'end: offset,',
+    to: 'end: offset + 1,',
     ...inScenario('intact cards are scrubbed under load'),
   },
   {

@@ -2,6 +2,8 @@
 import type { Bug } from './bug.ts';
 import { inScenario } from './narrow.ts';
 
+const IN_TEST = { seedsMax: 0, test: 'unit/core/boards/voter-policy.test' };
+
 export const VOTER_BUGS: readonly Bug[] = [
   {
     name: 'dead-voter-removed',
@@ -164,11 +166,6 @@ export const VOTER_BUGS: readonly Bug[] = [
     file: 'core/boards/voter-policy',
     from: 'demoted.some(({ sid }) => sid === situation.leaderSid)',
     to: 'false',
-    extraPatch: {
-      file: 'core/boards/voter-policy',
-      from: 'demoted.filter(({ sid }) => sid === leaderSid).length',
-      to: '0',
-    },
-    ...inScenario('all voters are hot', 15),
+    ...IN_TEST,
   },
 ];
