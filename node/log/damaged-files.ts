@@ -19,6 +19,10 @@ export function readRepairCount(disk: Disk, dirs: DataDirs): number {
   return Math.max(0, ...names.map((name) => Number(REPAIR_MARKER.exec(name)?.[1] ?? 0)));
 }
 
+export function describeRepairCount(disk: Disk, dirs: DataDirs): string {
+  return `repair ${readRepairCount(disk, dirs)} of at most ${REPAIRS_MAX} on this disk`;
+}
+
 /** The empty file that counts a repair. The first has the number 1. */
 export function repairMarkerOf(dirs: DataDirs, number: number): string {
   return path.join(snapshotDirectoryOf(dirs), `repaired.${number}`);

@@ -74,8 +74,8 @@ export class SnapshotDamagedError extends StorageError {
 
 /** Damage, with the reason why `picket.repair` does not apply. */
 export class NotRepairedError extends StorageError {
-  constructor({ problem, remedy }: StorageError, reason: string) {
-    super('NotRepairedError', problem, `${reason}. ${remedy}`);
+  constructor(damage: StorageError, reason: string, remedy = damage.remedy) {
+    super('NotRepairedError', damage.problem, `${reason}. ${remedy}`);
   }
 }
 

@@ -65,8 +65,8 @@ export class EventLog {
   }
 
   /**
-   * Wraps `log` so that its warnings, errors and refusals are also recorded here. A message with the
-   * field `event` goes into the fault history instead.
+   * Wraps `log` so that its warnings, errors and refusals are also recorded here. A message with
+   * the field `event` goes into the fault history instead.
    */
   wrap(log: Log): Log {
     const recordingLogger = (level: 'info' | 'warn' | 'error'): Log['warn'] => {

@@ -85,7 +85,7 @@ export function checkStart({ config, settings }: ConfigReadResult): void {
 
 /** Describes a repair that the server would begin or continue. Throws if it would exit instead. */
 function checkJournal(disk: OsDisk, config: PeerConfig, sid: number | null): string | null {
-  const next = 'The server will copy the data from a leader, and has no vote until then';
+  const next = 'The server has no vote, and will copy the data if its own ensemble has a leader';
   try {
     if (readRepairFence(disk, snapshotDirectoryOf(config)) === null)
       findJournal(disk, journalDirectoryOf(config), sid);

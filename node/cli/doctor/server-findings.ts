@@ -36,6 +36,8 @@ const BROKER_PORTS: Readonly<Record<string, number>> = {
 };
 /** systemd's `ExecMainCode` for a process that exited by itself. */
 const EXITED = '1';
+const DAMAGE_REMEDY =
+  'keep the other servers running, and let it repair its data (docs/repair.md) or replace the disk';
 const RESTART = 'restart the server, if picket spare says that it is safe to take down';
 
 export function* processFindings(local: LocalServer, survey: Survey): Findings {
@@ -127,9 +129,11 @@ function describeExit(unit: Unit): { text: string; remedy?: string } | undefined
 function* changeFindings({ config }: LocalServer, { own }: Survey): Findings {
   const running = viewOf(own)?.settings;
   const written = sharedSettings(config);
+  // The members of a reconfiguration are in the journal, which may be unreadable.
+  const hasMembersInFile = viewOf(own)?.reconfigured === undefined;
   // An older server reports fewer settings.
-  const keys = Object.keys({ ...running, ...written }).filter(
-    (key) => running?.[key] !== undefined || MEMBER_KEY.test(key),
+  const keys = Object.keys({ ...running, ...written }).filter((key) =>
+    MEMBER_KEY.test(key) ? hasMembersInFile : running?.[key] !== undefined,
   );
   const changed = keys.filter((key) => running !== undefined && running[key] !== written[key]);
   if (changed.length > 0) {
@@ -199,8 +203,9 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
       volatileStorage,
       dataProblem,
     } = boardOf(survey, sid) ?? {};
-    if (dataProblem)
-      yield finding('error', 'data', `server ${sid}: ${dataProblem}`, 'see docs/repair.md');
+    // A server that waits for a repair reports a more precise reason below.
+    if (dataProblem && survey.views.get(sid)?.data?.state !== 'waiting')
+      yield finding('error', 'data', `server ${sid}: ${dataProblem}`, DAMAGE_REMEDY);
     // `picket check` covers this board, unless the server sees other mounts.
     if (volatileStorage && !(isSelf && findVolatileData(local.config).length > 0)) {
       const text = formatVolatileStorage(`the data of server ${sid}`, volatileStorage);

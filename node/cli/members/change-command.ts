@@ -111,7 +111,7 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     }
     const last = steps.at(-1)?.members ?? current;
     const lines = memberLines({ ...last, servers: last.servers.map(located) });
-    if (automaticVoters) printNotice(ROLES_ARE_AUTOMATIC);
+    if (automaticVoters && (joining ?? promoted)) printNotice(ROLES_ARE_AUTOMATIC);
     printNotice('put these lines into zoo.cfg on every board; no restart is needed');
     process.stdout.write(`${lines.join('\n')}\n`);
     return ExitCode.ok;

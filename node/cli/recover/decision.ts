@@ -103,6 +103,13 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
     );
   }
   const [firstRecovered] = recovered;
+  const source = survivors.find(({ sid }) => sid === firstRecovered?.recovery?.founders[0]);
+  if (
+    source?.recovery &&
+    source.ensembleId === firstRecovered?.ensembleId &&
+    !recovered.includes(source)
+  )
+    return refuse('the recovered servers are electing a leader', 'Try again in a few seconds');
   if (firstRecovered?.recovery !== undefined)
     return planJoin(own, firstRecovered.recovery, recovered);
 

@@ -95,6 +95,7 @@ export function nextStepLines(members: Membership, waiting: readonly number[]): 
 }
 
 function describeData(survivor: Survivor): string {
+  if (survivor.isDamaged) return 'damaged; its files may hold newer writes';
   const { epoch, zxid, isDiverged, isRestored, ensembleId, recovery } = survivor;
   const missingId = isRestored ? 'restored from a backup' : 'without an ensemble id';
   return [

@@ -36,6 +36,8 @@ export interface Survivor extends JournalView {
   readonly ensembleId: string | null;
   readonly hasVote: boolean;
   readonly hasLeader: boolean;
+  /** It waits for a repair or is in one, so its damaged files may hold more than it reports. */
+  readonly isDamaged?: boolean;
   /** The version of the last reconfiguration that the server knows; 0 if there is none. */
   readonly version: number;
   /** The server's current and remembered voter lists. It needs a quorum of each one. */
@@ -196,5 +198,6 @@ function toSurvivor(response: BrdsResponse, journal: JournalView): Survivor {
     version: Number.parseInt(reconfigured?.version ?? '0', 16),
     lists: [voters.own, ...voters.remembered],
     recovery: response.recovery,
+    isDamaged: !hasVote && response.data !== undefined && response.data.state !== 'intact',
   };
 }

@@ -131,7 +131,8 @@ function formatTable(boards: readonly BoardStatus[], showsHardware: boolean): st
 }
 
 function formatCells(board: BoardStatus): readonly string[] {
-  const { sid, host, role, health, celsius, behind, card } = board;
+  const { sid, host, role, celsius, behind, card } = board;
+  const health = board.dataProblem && board.health === 'sound' ? 'damaged' : board.health;
   return [
     String(sid),
     host,

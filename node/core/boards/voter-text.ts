@@ -60,7 +60,7 @@ export function explainNoChange(
   if (degraded.length > 0 && standbys.length > 0) {
     const period = `${(HEALTH_PERIOD_DELAYS * delayMs) / 1000} s`;
     const standby = 'a standby in suitable failure domains that was healthy as long';
-    return `replacing degraded ${named(degraded)} needs a fault of ${period}, and ${standby}`;
+    return `degraded ${named(degraded)} can be replaced after ${period}, by ${standby}`;
   }
   const nextSize = voters.length < 3 ? 3 : 5;
   const couldGrow = voters.length < max && candidates.length + obstacles.length >= nextSize;

@@ -40,7 +40,10 @@ export function refuseRepair(disk: Disk, config: PeerConfig, damage: Damage): Er
     const hint = 'With picket.repair=true, the server repairs such damage by itself';
     return obstacle === null ? new NotRepairedError(damage, hint) : damage;
   }
-  return obstacle === null ? null : new NotRepairedError(damage, `Not repaired: ${obstacle}`);
+  if (obstacle === null) return null;
+  // Setting the data aside would let the failing disk vote again.
+  const remedy = obstacle === TOO_MANY_REPAIRS ? 'See docs/repair.md, "Limits"' : damage.remedy;
+  return new NotRepairedError(damage, `Not repaired: ${obstacle}`, remedy);
 }
 
 /** The last readable members in the journal. They may be outdated, and only help find a leader. */

@@ -9,6 +9,7 @@ import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import {
+  describeRepairCount,
   listDamagedFiles,
   REPAIRS_MAX,
   readRepairCount,
@@ -157,7 +158,8 @@ export class Scrubber {
         return this.setObstacle('a repair has failed; replace the disk');
       this.obstacle = '';
       this.repairs += 1;
-      log.warn('repaired the damaged data by rewriting it from memory', { event: 'repaired' });
+      const count = describeRepairCount(disk, config);
+      log.warn(`repaired the damaged data from memory (${count})`, { event: 'repaired' });
     } finally {
       this.isRepairing = false;
     }

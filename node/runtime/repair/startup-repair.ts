@@ -12,7 +12,7 @@ import type { Input } from '../../core/zab/inputs.ts';
 import type { Output } from '../../core/zab/outputs.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
 import type { RepairResponse } from '../../jute/ensemble-report.ts';
-import { REPAIRS_MAX, readRepairCount } from '../../log/damaged-files.ts';
+import { describeRepairCount } from '../../log/damaged-files.ts';
 import { explainDiskError, JournalMissingError, StorageError } from '../../log/errors.ts';
 import type { EnsembleProbe } from '../../net/peer/ensemble-probe.ts';
 import { peekJournalId } from '../../replica/ensemble-file.ts';
@@ -156,7 +156,7 @@ export class StartupRepair {
     finishRepair(disk, config);
     this.isActive = false;
     this.repairs += 1;
-    const count = `repair ${readRepairCount(disk, config)} of at most ${REPAIRS_MAX} on this disk`;
+    const count = describeRepairCount(disk, config);
     log.warn(`repaired the data with a copy from the leader (${count})`, { event: 'repaired' });
   }
 

@@ -51,9 +51,9 @@ interopTest('repairs and voter changes are reported', ['chromium'], async (t) =>
 
   await t.test('a manual change warns that it may be undone', async () => {
     fs.writeFileSync(fileOf(4, 'login'), SUPER_LOGIN, { mode: 0o600 });
-    const servers = [leader, kept, 4].map((sid) => hostPort(ensemble.server(sid))).join();
-    const options = ['--login-file', fileOf(4, 'login'), '--server', servers];
-    const { output } = await runPicket(['members', 'remove', `${lost}`, ...options]);
+    await ensemble.restart(lost);
+    const options = ['--login-file', fileOf(4, 'login'), '--server', ensemble.connectString];
+    const { output } = await runPicket(['members', 'promote', `${lost}`, ...options]);
     assert.match(output, /the leader may change these roles again/);
   });
 
@@ -68,9 +68,13 @@ interopTest('repairs and voter changes are reported', ['chromium'], async (t) =>
     damageJournal(fileOf(kept, 'data'));
     await user.expectText('picket.repair is off', `article[aria-label="Server ${kept}"]`);
     const problem = `server ${kept}: the journal is damaged`;
-    assert.match(await picket('status'), new RegExp(`^Degraded.*Warning: ${problem}`));
+    assert.match(
+      await picket('status'),
+      new RegExp(`^Degraded.*ing damaged .*Warning: ${problem}`),
+    );
     assert.match(await mntr(kept), /^zk_data_damaged\t1$/m);
-    const { output } = await runPicket(['doctor', '--json', fileOf(4, 'zoo.cfg')]);
+    const { output } = await runPicket(['doctor', '--json', fileOf(kept, 'zoo.cfg')]);
+    assert.doesNotMatch(output, /restart-needed/);
     assert.ok(output.includes(problem), output);
   });
 });

@@ -73,6 +73,7 @@ test('a damaged server waits for a leader, is repaired, and then completes a quo
   await startAll(ensemble, [1]);
   const status = await runPicket(['status', '--server', hostPort(ensemble.server(1))]);
   assert.match(status.output, /damaged: waiting\s+for\s+the\s+other\s+servers/);
+  assert.match((await recover(fileOf(ensemble, 3))).output, /damaged; its files may hold/);
   await ensemble.kill(1, 'SIGTERM');
   assert.equal(ensemble.exitCode(1), ExitCode.ok);
   await startAll(ensemble, [1, 2]);

@@ -137,6 +137,12 @@ test('another survivor joins the recovered one, and gets a vote only before it h
   assert.deepEqual(foundersOf({ sid: 2, ...EMPTY }, recovered(1, false)), [1]);
   assert.match(reasonOf(decideFor(7, [{ sid: 3 }, recovered(2)])), /server 1 .* does not answer/);
   assert.match(reasonOf(decideFor(7, [{ sid: 4 }, recovered(1)])), /without this server/);
+  const electing = [
+    { sid: 3, ...EMPTY },
+    { ...recovered(1, false), hasLeader: false },
+    recovered(2),
+  ];
+  assert.match(reasonOf(decideFor(7, electing)), /electing a leader/);
   const waiting = { sid: 3, lists: ['1:2:3:4:5:6:7'] };
   assert.equal(decideFor(3, [recovered(1), { sid: 2 }, waiting]).kind, 'done');
   assert.deepEqual(accepted(decideFor(3, [recovered(1), waiting])).plan.origin.founders, [1, 3]);

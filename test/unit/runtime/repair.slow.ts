@@ -189,7 +189,7 @@ test('the fourth damage is not repaired, and only the last files are kept', asyn
     assert.deepEqual(fingerprint(board, /\.damaged$/), expected);
   }
   const board = scene.damage(1);
-  assertExits(board, /Not repaired: the disk has needed 3 repairs/);
+  assertExits(board, /Not repaired: the disk has needed 3 repairs(?!.*set-aside)/);
   remove(board, /repaired\./);
   await scene.awaitRepair(board);
 });

@@ -170,7 +170,7 @@ describe('automatic voters on a leader', () => {
     term.run(100);
     term.overrides.set(2, { isHealthy: false }).set(3, { isHealthy: false });
     assert.equal(term.run(600), '123');
-    assert.match(term.runtime.waitsFor, /degraded servers 2 and 3 needs a fault of 600 s/);
+    assert.match(term.runtime.waitsFor, /degraded servers 2 and 3 can be replaced after 600 s/);
     assert.equal(term.run(1), '134');
     assert.equal(term.run(599), '134');
     assert.equal(term.run(1), '145');
