@@ -1,7 +1,5 @@
 /** All seeded bugs. */
-import { REPAIR_BUGS } from './repair-bugs.ts';
-import { SCRUB_BUGS } from './scrub-bugs.ts';
-import { VOTER_BUGS } from './voter-bugs.ts';
+
 import { ACCESS_BUGS } from './access-bugs.ts';
 import { AMNESIA_BUGS } from './amnesia-bugs.ts';
 import { BRIDGE_BUGS } from './bridge-bugs.ts';
@@ -17,12 +15,15 @@ import { LINK_BUGS } from './link-bugs.ts';
 import { MEMBERS_BUGS } from './members-bugs.ts';
 import { RECONFIG_BUGS } from './reconfig-bugs.ts';
 import { RECONNECT_BUGS } from './reconnect-bugs.ts';
+import { REPAIR_BUGS } from './repair-bugs.ts';
 import { REQUEST_BUGS } from './request-bugs.ts';
+import { SCRUB_BUGS } from './scrub-bugs.ts';
 import { SIGNAL_BUGS } from './signal-bugs.ts';
 import { SYNC_REQUEST_BUGS } from './sync-request-bugs.ts';
 import { SYNCHRONIZATION_BUGS } from './synchronization-bugs.ts';
 import { TRANSFER_BUGS } from './transfer-bugs.ts';
 import { TRANSIENT_BUGS } from './transient-bugs.ts';
+import { VOTER_BUGS } from './voter-bugs.ts';
 
 export const BUGS: readonly Bug[] = [
   ...ELECTION_BUGS,

@@ -1,7 +1,8 @@
 /** Plans narrowed to a bug's trigger, so that a few short runs find it. */
+
+import { generatePlan, type Plan, type Target, type TimedFault } from '../plan.ts';
 import { generateScenarioPlan, SCENARIOS } from '../self-care/scenarios.ts';
 import type { Bug } from './bug.ts';
-import { generatePlan, type Plan, type Target, type TimedFault } from '../plan.ts';
 
 /** Resizes the ensemble and drops faults for boards that no longer exist. */
 export function withBoards(plan: Plan, participants: number, observers: number): Plan {
@@ -15,7 +16,10 @@ export function withBoards(plan: Plan, participants: number, observers: number):
 }
 
 /** Searches with a directed plan for repair or automatic voters. */
-export function inScenario(name: keyof typeof SCENARIOS, seedsMax = 5): Pick<Bug, 'narrow' | 'seedsMax'> {
+export function inScenario(
+  name: keyof typeof SCENARIOS,
+  seedsMax = 5,
+): Pick<Bug, 'narrow' | 'seedsMax'> {
   return { narrow: ({ seed }) => generateScenarioPlan(SCENARIOS[name], seed), seedsMax };
 }
 

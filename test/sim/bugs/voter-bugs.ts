@@ -9,8 +9,8 @@ export const VOTER_BUGS: readonly Bug[] = [
     name: 'dead-voter-removed',
     description: 'a swap removes the dead voter from the members',
     file: 'runtime/board/automatic-voters',
-    from: 'committed.servers.map((server) => withNewRole',
-    to: 'committed.servers.filter(({ sid }) => sid !== change.demoted[0]?.sid).map((server) => withNewRole',
+    from: '.map((server) => withNewRole',
+    to: '.filter(({ sid }) => sid !== change.demoted[0]?.sid).map((server) => withNewRole',
     ...inScenario('a voter hears the others, but is not heard'),
   },
   {

@@ -77,7 +77,8 @@ export class Term {
     if (connection?.syncedMs == null) return;
     connection.hasVote ||= message.type === 'ack' && counterOf(message.zxid) > 0;
     const { nowMs } = this;
-    if (!connection.hasVote || nowMs - connection.heardMs > SILENCE_MS) connection.presentMs = nowMs;
+    if (!connection.hasVote || nowMs - connection.heardMs > SILENCE_MS)
+      connection.presentMs = nowMs;
     connection.heardMs = nowMs;
     if (nowMs - connection.presentMs >= STEADY_MS) this.steadyMs.set(connection.sid, nowMs);
   }

@@ -60,7 +60,12 @@ export class Repairs implements Checker {
 
   onStart(board: SimBoard): void {
     const { drive, isWaitingForRepair: isWaiting } = board;
-    const card = this.cards.get(drive) ?? { repairs: 0, wasSetAside: false, filesBefore: null, scrubbedDamages: 0 };
+    const card = this.cards.get(drive) ?? {
+      repairs: 0,
+      wasSetAside: false,
+      filesBefore: null,
+      scrubbedDamages: 0,
+    };
     const startMs = this.scene.ensemble.time.nowMs;
     const idle = { mayRepair: false, isRewriting: false, scrubs: 0 };
     const process = { card, startMs, isWaiting, damages: drive.damages, ...idle };

@@ -8,7 +8,7 @@
  * - A swap for health needs a lasting fault and a healthy standby, and is rare.
  * - After the faults, the changes stop, with as many voters as the boards allow.
  */
-import { Term } from './leader-term.ts';
+
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import { type Membership, sidsWithRole } from '../../../node/core/zab/membership/configuration.ts';
 import { configurationIn } from '../../../node/core/zab/membership/reconfig-txn.ts';
@@ -22,6 +22,7 @@ import type { SimBoard } from '../world/sim-board.ts';
 import { ROOM_CELSIUS } from '../world/sim-sensors.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 import type { CoverageEvent } from './coverage.ts';
+import { Term } from './leader-term.ts';
 
 const RULE = 'automatic voters';
 const HEALTH_DELAYS = 10;
@@ -87,7 +88,9 @@ export class VoterChanges implements Checker {
     const { max, racks, ineligibleSid, outdatedSid } = this.setup;
     if (leader?.peer == null || outdatedSid !== undefined) return;
     const { length } = sidsWithRole(leader.peer.config.servers, 'participant');
-    const eligible = boards.filter(({ sid, peer }) => sid !== ineligibleSid && peer?.dataStatus.state === 'intact').length;
+    const eligible = boards.filter(
+      ({ sid, peer }) => sid !== ineligibleSid && peer?.dataStatus.state === 'intact',
+    ).length;
     // Three voters may be spread better over racks than five.
     if (racks.length === 0 && eligible >= max && length < max)
       fail(leader, `ends with ${length} voters, although ${eligible} boards are eligible`);
@@ -123,7 +126,10 @@ export class VoterChanges implements Checker {
     const online = before.filter((sid) => term.isSteady(sid));
     expect(!online.some((sid) => sid === outdatedSid), 'a voter lacks the setting');
     expect(!demoted.some(isInDelay), 'the delay has not passed');
-    expect(!demoted.some((sid) => online.includes(sid)) || !before.some(isInDelay), 'a delay is running');
+    expect(
+      !demoted.some((sid) => online.includes(sid)) || !before.some(isInDelay),
+      'a delay is running',
+    );
   }
 
   private checkPromotions({ term, promoted, expect }: Change): void {
@@ -147,8 +153,14 @@ export class VoterChanges implements Checker {
     const hotForMs = (sid: number): number => nowMs - (this.hotMs.get(sid) ?? nowMs);
     expect(promoted.length === demoted.length, 'health is no reason to shrink');
     expect(!demoted.includes(term.leader.sid), 'it should transfer its leadership instead');
-    expect(demoted.every((sid) => hotForMs(sid) >= periodMs), 'they have not been hot for long');
-    expect(promoted.every((sid) => term.syncedForMs(sid) >= periodMs), 'the standby is unproven');
+    expect(
+      demoted.every((sid) => hotForMs(sid) >= periodMs),
+      'they have not been hot for long',
+    );
+    expect(
+      promoted.every((sid) => term.syncedForMs(sid) >= periodMs),
+      'the standby is unproven',
+    );
     expect(!promoted.some((sid) => this.hotMs.has(sid)), 'the standby is hot too');
     expect(nowMs - this.healthSwapMs >= periodMs, 'it has just made a swap for health');
     this.healthSwapMs = nowMs;

@@ -62,7 +62,12 @@ export class SelfCareFaults {
     };
   }
 
-  private interruptRepair(board: SimBoard, fault: DamageFault, forMs: number, marks: boolean): void {
+  private interruptRepair(
+    board: SimBoard,
+    fault: DamageFault,
+    forMs: number,
+    marks: boolean,
+  ): void {
     const { time, log } = this.ensemble;
     const { drive, config } = board;
     const restoreFile = (): void => {

@@ -77,7 +77,8 @@ export class SimNetwork {
     delayMs: () => this.delayMs(),
     whenUp: (from, to, action) => this.whenUp(from, to, action),
     splitAt: (length) => (length > 1 && this.prng.oneIn(16) ? 1 + this.prng.below(length - 1) : 0),
-    dropsInFlight: (isPeerConnecting) => this.prng.oneIn(2) && (this.resetsHandshakes || !isPeerConnecting),
+    dropsInFlight: (isPeerConnecting) =>
+      this.prng.oneIn(2) && (this.resetsHandshakes || !isPeerConnecting),
     sent: (host, process) => this.onSent?.(host, process),
   };
 

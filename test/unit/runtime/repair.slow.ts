@@ -252,6 +252,7 @@ function upgradeSnapshot(board: SimBoard): void {
 
 const REFUSALS: [name: string, prepare: (board: SimBoard) => void, reason: RegExp][] = [
   ['without picket.repair', switchOff, /With picket.repair=true/],
+  ['in standalone mode', (it) => Object.assign(it.config, { mode: 'standalone' }), /is damaged/],
   ['without an id', (it) => remove(it, /ensemble$/), /no settled ensemble id/],
   ['after a recovery', (it) => write(it, '/data/superseded'), /a recovery has replaced/],
   ['with unmounted snapshots', (it) => remove(it, /snapshots/), /mount its disk/],
