@@ -209,10 +209,16 @@ async function reconfigure(
     // The killed command's last request may have been committed only just now.
     if (result.code !== 0 && isDone(await readMembers(site, console))) return;
   }
+  // An automatic change may come before the command's first step, but not between its steps.
+  if (site.votersMax > 0 && result.code === ExitCode.conflict && !remainingStep(result)) {
+    site.count('remedy: repeat');
+    result = await runMembers(site, console, command);
+  }
   if (result.code !== 0 && (await storeAddress(site, console, result.text)))
     result = await runMembers(site, console, command);
   if (result.code !== 0 && site.healthy.length < site.members.size) {
-    if (killAt === undefined && (await readMembers(site, console)) !== before)
+    const current = await readMembers(site, console);
+    if (killAt === undefined && site.comparable([current]) !== site.comparable([before]))
       expectSuccess(result);
     site.count('remedy: repair before a change');
     await repairAll(site);

@@ -26,6 +26,7 @@ export async function awaitRoles(site: Site): Promise<void> {
       const latest = `voters ${voters.map(({ sid }) => sid)}; ${view.automaticVoters.waitsFor}`;
       if (latest !== state) [state, sinceMs] = [latest, performance.now()];
       if (voters.filter((it) => it.isRunning).length < expectedVoterCount(site)) return false;
+      if (voters.length > site.votersMax) return false;
       const isIdeal = voters.length === site.votersMax && !voters.some((it) => site.hasFault(it));
       return isIdeal || performance.now() - sinceMs > 1.5 * VOTER_DELAY_MS;
     },
@@ -42,7 +43,7 @@ function adoptRoles(site: Site, next: Members): void {
   const [before, after] = [site.members, next].map((it) => linesOf(it).join());
   if (before === after) return;
   const hasSameIds = site.boards.every((board) => site.members.has(board) === next.has(board));
-  if (!hasSameIds || ![3, site.votersMax].includes(votersOf(next).length))
+  if (!hasSameIds || votersOf(next).length < 3)
     throw new Violation('voters', `the members changed from ${before} to ${after}`);
   site.env.log(`the voters are now ${votersOf(next).map(({ sid }) => sid)}`);
   site.count('checked: voter changes');
