@@ -290,7 +290,9 @@ export const SCENARIOS = {
 /** A third of the plans are scenarios, which take turns; the others have random faults. */
 export function generateSelfCarePlan(seed: number, durationMs: number): Plan {
   const scenarios = Object.values<Scenario>(SCENARIOS);
-  const scenario = seed % 3 === 0 ? scenarios[(seed / 3) % scenarios.length] : undefined;
+  // Each round starts one later, so that the seeds of the default soak also reach every scenario.
+  const turn = seed / 3 + Math.floor(seed / 3 / scenarios.length);
+  const scenario = seed % 3 === 0 ? scenarios[turn % scenarios.length] : undefined;
   return scenario ? generateScenarioPlan(scenario, seed) : generateMixedPlan(seed, durationMs);
 }
 
