@@ -115,9 +115,15 @@ function decodeBoard(value: unknown): BoardView | null {
     card: decodeText(card) || null,
     facts: decodeFacts(facts),
     ...pickLinkProtection(rest),
+    ...decodeDomains(rest),
     behind: integerOf(behind),
     isSpare: typeof isSpare === 'boolean' ? isSpare : null,
   };
+}
+
+function decodeDomains({ domains }: JsonObject): Pick<BoardView, 'domains'> {
+  const entries = Object.entries(fieldsOf(domains)).map((entry) => entry.map(decodeText));
+  return entries.length === 0 ? {} : { domains: Object.fromEntries(entries) };
 }
 
 function decodeBridge({ mqtt }: JsonObject): Pick<BrdsResponse, 'mqtt'> {

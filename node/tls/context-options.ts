@@ -36,6 +36,23 @@ export function defaultSuites(hasAes = hasAesInstructions()): string[] {
   return hasAes ? [...AES_SUITES, ...CHACHA_SUITES] : [...CHACHA_SUITES, ...AES_SUITES];
 }
 
+/** For TLS 1.3 with a pre-shared key and without certificates. */
+export function pskContextOptions(): SecureContextOptions {
+  // OpenSSL ties a pre-shared key to SHA-256, and ignores the key if another suite is chosen.
+  const suites = defaultSuites().filter((name) => /^TLS_.*_SHA256$/.test(name));
+  return {
+    ...BASE_OPTIONS,
+    // With a session id context, an OpenSSL client rejects its own pre-shared key as a session
+    // from another context.
+    sessionIdContext: '',
+    minVersion: 'TLSv1.3',
+    ciphers: suites.join(':'),
+    // Trust no CA. Otherwise, the dialed server could authenticate with a certificate from a
+    // public CA instead of the key.
+    ca: [],
+  };
+}
+
 /** Returns the options, or the reason why no handshake could succeed. */
 export function contextOptions(config: TlsConfig): SecureContextOptions | string {
   const available = new Set(tls.getCiphers());

@@ -5,7 +5,7 @@
 
 import { buildQuorumVerifier, type SharedSettings } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import type { EnsembleView } from '../../core/boards/board-report.ts';
+import type { BoardView, EnsembleView } from '../../core/boards/board-report.ts';
 import { analyzeDomains, type DomainFindings, type Domains } from '../../core/boards/domains.ts';
 import type { DataStatus, VoterStatus } from '../../core/boards/self-care.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
@@ -131,8 +131,13 @@ export function boardsView(
   domains = config.domains,
 ): BoardsView {
   const others = [...members.differingLists].map(([sid, voters]) => ({ sid, voters }));
+  const withDomains = (it: BoardView): BoardView => ({
+    ...it,
+    domains: Object.fromEntries(domains.get(it.sid) ?? []),
+  });
   return {
     ...view,
+    ...(config.voters.max > 0 && { boards: view.boards.map(withDomains) }),
     timeMs,
     hasGroups: config.groups.size > 0,
     domains: cachedDomainFindings(config, domains),

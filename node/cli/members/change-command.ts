@@ -11,7 +11,6 @@ import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import { MembershipProblem, parseMembership } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
-import { parseConfigVersion } from '../../core/zab/voter-list.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -21,8 +20,8 @@ import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { runClientCommand } from '../script/failure.ts';
-import { findRisks, planChange, withSwappedHosts } from './change-plan.ts';
-import { COMMAND, EnsembleAccess } from './ensemble-access.ts';
+import { findRisks, planChange, reportedDomains, withSwappedHosts } from './change-plan.ts';
+import { EnsembleAccess } from './ensemble-access.ts';
 import { awaitCaughtUp, awaitDialable, awaitMovable, awaitServing } from './readiness.ts';
 
 export interface ChangeRequest {
@@ -44,13 +43,14 @@ export interface ChangeOptions extends ConnectionOptions {
  */
 const UNUSED_VERSION = 2 ** 31 - 1;
 
+const COMMAND = 'members';
 const printNotice = (message: string): void => notify(COMMAND, message);
 
 export function runChange(request: ChangeRequest, options: ChangeOptions): Promise<number> {
   return runClientCommand(COMMAND, async () => {
     const joining = request.joining === undefined ? undefined : parseLine(request.joining);
     const target = await resolveTarget(options, { warn: printNotice, opensSession: true });
-    const ensemble = new EnsembleAccess(target);
+    const ensemble = new EnsembleAccess(COMMAND, target);
     await ensemble.identifyNamedServers();
     const { current, leader } = await ensemble.findLeader();
     await ensemble.withClient(leader, checkPermission);
@@ -75,7 +75,7 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
       throw new CommandError(`server ${promoted.sid} has moved; ${remedy}`);
     }
     const undialable = actual.filter((it) => it.failoverRisk).map(({ sid }) => sid);
-    const domains = readDomains(options.config, joining);
+    const domains = new Map([...reportedDomains(actual), ...readDomains(options.config, joining)]);
     const risks = findRisks(current, online, steps, domains, undialable);
     if (risks.length > 0 && !options.force) {
       throw new CommandError(
@@ -97,13 +97,7 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
       // then known nowhere else.
       const next = steps[index + 1];
       if (next !== undefined) printNotice(`the step after this one is: ${next.command}`);
-      const change = { members: memberLines(members), version };
-      // The leader may have changed during the wait, or through the previous step.
-      const { leader: server } = await ensemble.findLeader();
-      const result = await ensemble
-        .withClient(server, (client) => client.reconfig(change))
-        .catch(explainRefusal);
-      version = parseConfigVersion(result.text());
+      version = await ensemble.commit(members, version);
       printNotice(summary);
       if (moved === undefined) continue;
       ensemble.expectAt(moved);
@@ -142,20 +136,6 @@ async function checkPermission(client: Client): Promise<void> {
 
 function ignoreBadVersion(error: unknown): void {
   if (!isError(error, 'BadVersion')) throw error;
-}
-
-function explainRefusal(error: unknown): never {
-  if (isError(error, 'NewConfigNoQuorum')) {
-    const remedy = 'start or remove the servers that picket status shows as offline first';
-    throw new CommandError(`too few of the new voters are online; ${remedy}`, ExitCode.rejected);
-  }
-  if (isError(error, 'BadArguments')) {
-    const remedy = 'its log has the reason, such as a voter without reconfigEnabled=true';
-    throw new CommandError(`the leader has refused the new list; ${remedy}`);
-  }
-  if (!isError(error, 'BadVersion') && !isError(error, 'ReconfigInProgress')) throw error;
-  const remedy = 'run picket status, and repeat the command if it still applies';
-  throw new CommandError(`the members have changed meanwhile; ${remedy}`, ExitCode.conflict);
 }
 
 function parseLine(line: string): ServerSpec {

@@ -2,7 +2,9 @@
  * Plans a membership change as a series of reconfigurations, each of which adds, removes or
  * changes one server, and finds the risks of that change.
  */
+
 import { memberLines, replaceCommand } from '../../config/members-in-force.ts';
+import type { BoardView } from '../../core/boards/board-report.ts';
 import { analyzeDomains, type Domains, formatCriticalDomain } from '../../core/boards/domains.ts';
 import { toleratedFailures } from '../../core/boards/spare.ts';
 import {
@@ -79,6 +81,11 @@ export function withSwappedHosts(
     return { ...server, host, ...(server.clientHost === server.host && { clientHost: host }) };
   });
   return { ...current, servers };
+}
+
+/** With automatic voters, a board's failure domains may be only in its own zoo.cfg. */
+export function reportedDomains(boards: readonly BoardView[]): Domains {
+  return new Map(boards.map(({ sid, domains = {} }) => [sid, new Map(Object.entries(domains))]));
 }
 
 /** The reasons to refuse the steps unless they are forced. `undialable` voters add no tolerance. */

@@ -6,27 +6,31 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatHostPort } from '../../client/connect-string.ts';
 import type { Endpoint } from '../../client/transport.ts';
-import type { Configuration } from '../../core/zab/membership/configuration.ts';
+import { memberLines } from '../../config/members-in-force.ts';
+import type { Configuration, Membership } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { parseConfigVersion } from '../../core/zab/voter-list.ts';
 import { MemberQueries } from '../../ensemble/member-queries.ts';
-import type { Client } from '../../library/index.ts';
+import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import type { Target } from '../connection/target.ts';
 import { connectTo } from '../script/session.ts';
 
-export const COMMAND = 'members';
 export const POLL_MS = 200;
 const TIMEOUT_MS = 10_000;
 
 export class EnsembleAccess extends MemberQueries {
+  /** The subcommand that prints the notices. */
+  readonly command: string;
   private readonly target: Target;
   /** The new addresses of the servers that this command has moved. */
   private readonly moved: Endpoint[] = [];
 
-  constructor(target: Target) {
+  constructor(command: string, target: Target) {
     super(target.hosts);
+    this.command = command;
     this.target = target;
   }
 
@@ -64,6 +68,17 @@ export class EnsembleAccess extends MemberQueries {
     }
   }
 
+  /** Replaces the members of `version`, and returns the new version. */
+  async commit(members: Membership, version: number): Promise<number> {
+    // The leader may have changed during a wait, or through the previous step.
+    const { leader } = await this.findLeader();
+    const change = { members: memberLines(members), version };
+    const result = await this.withClient(leader, (client) => client.reconfig(change)).catch(
+      explainRefusal,
+    );
+    return parseConfigVersion(result.text());
+  }
+
   /** Without `endpoint`, the session is opened on one of the servers that the user named. */
   async withClient<T>(
     endpoint: Endpoint | undefined,
@@ -72,7 +87,7 @@ export class EnsembleAccess extends MemberQueries {
     const server = (endpoint ? [endpoint] : [...this.target.hosts, ...this.moved])
       .map(formatHostPort)
       .join();
-    const client = await connectTo(COMMAND, { ...this.target, server }, TIMEOUT_MS);
+    const client = await connectTo(this.command, { ...this.target, server }, TIMEOUT_MS);
     try {
       return await work(client);
     } finally {
@@ -89,4 +104,18 @@ export class EnsembleAccess extends MemberQueries {
         'and standaloneEnabled=false',
     );
   }
+}
+
+function explainRefusal(error: unknown): never {
+  if (isError(error, 'NewConfigNoQuorum')) {
+    const remedy = 'start or remove the servers that picket status shows as offline first';
+    throw new CommandError(`too few of the new voters are online; ${remedy}`, ExitCode.rejected);
+  }
+  if (isError(error, 'BadArguments')) {
+    const remedy = 'its log has the reason, such as a voter without reconfigEnabled=true';
+    throw new CommandError(`the leader has refused the new list; ${remedy}`);
+  }
+  if (!isError(error, 'BadVersion') && !isError(error, 'ReconfigInProgress')) throw error;
+  const remedy = 'run picket status, and repeat the command if it still applies';
+  throw new CommandError(`the members have changed meanwhile; ${remedy}`, ExitCode.conflict);
 }

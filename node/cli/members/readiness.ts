@@ -9,7 +9,7 @@ import { probePort } from '../../ensemble/probe-port.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { notify } from '../common/report.ts';
-import { COMMAND, type EnsembleAccess, POLL_MS } from './ensemble-access.ts';
+import { type EnsembleAccess, POLL_MS } from './ensemble-access.ts';
 
 const IS_BEHIND = 'is behind the leader';
 const START_REMEDY =
@@ -148,7 +148,7 @@ async function awaitReady(
       const remedy = REMEDIES.get(reason) ?? START_REMEDY;
       throw new CommandError(`server ${sid} ${reason}; ${remedy}`, ExitCode.unreachable);
     }
-    if (reason !== lastReason) notify(COMMAND, `waiting: server ${sid} ${reason}`);
+    if (reason !== lastReason) notify(ensemble.command, `waiting: server ${sid} ${reason}`);
     lastReason = reason;
     await delay(POLL_MS);
     await ensemble.identifyNamedServers();

@@ -1,14 +1,9 @@
-/**
- * Puts the recovered members into zoo.cfg and its dynamicConfigFile. Lines that no longer apply
- * become comments, and all others stay as they are.
- */
-import fs from 'node:fs';
-import path from 'node:path';
+/** Puts the recovered members into zoo.cfg and its dynamicConfigFile. */
+
 import { loadConfig } from '../../config/load-config.ts';
 import { isMembershipKey } from '../../config/membership.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { parseProperties } from '../../config/properties.ts';
-import { readTextFile, readTextIfExists } from '../../config/text-file.ts';
+import { readTextIfExists } from '../../config/text-file.ts';
 import {
   findServer,
   isReconfiguration,
@@ -16,17 +11,7 @@ import {
   sidsWithRole,
 } from '../../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
-import { realPath } from '../../formats/optional-files.ts';
-import { accessErrorCode } from '../../log/denied-access.ts';
-import { OsDisk } from '../../log/os-disk.ts';
-import { replaceFileSync } from '../../log/replace-file.ts';
-
-export interface FileEdit {
-  readonly file: string;
-  readonly text: string;
-  readonly removedKeys: readonly string[];
-  readonly addedLines: readonly string[];
-}
+import { editConfig, type FileEdit } from '../common/config-editor.ts';
 
 /**
  * Returns an edit for each file that changes. Applied in this order, every edit leaves a valid
@@ -59,8 +44,13 @@ export function planEdits(config: PeerConfig, members: Membership): FileEdit[] {
   const dynamicFile = config.dynamicConfigFile ?? null;
   const settings = disablesStandalone ? ['standaloneEnabled=false'] : [];
   const edits = [
-    edit(config.file, isObsolete, dynamicFile === null ? [...settings, ...newLines] : settings),
-    ...(dynamicFile === null ? [] : [edit(dynamicFile, isObsolete, newLines)]),
+    editConfig(
+      'recover',
+      config.file,
+      isObsolete,
+      dynamicFile === null ? [...settings, ...newLines] : settings,
+    ),
+    ...(dynamicFile === null ? [] : [editConfig('recover', dynamicFile, isObsolete, newLines)]),
   ];
   return edits.filter((it) => it.removedKeys.length + it.addedLines.length > 0);
 }
@@ -74,41 +64,10 @@ export function validateEdits(config: PeerConfig, edits: readonly FileEdit[]): v
   loadConfig(readText(file) ?? '', hasDynamicFile ? { file, readText } : { file });
 }
 
-export function isWritable({ file }: FileEdit): boolean {
-  const target = realPath(file) ?? file;
-  return [target, path.dirname(target)].every((it) => !accessErrorCode(it, fs.constants.W_OK));
-}
-
-/** Replaces the file atomically and durably, and keeps its owner and mode. */
-export function writeEdit({ file, text }: FileEdit): void {
-  const target = fs.realpathSync(file);
-  const options = { permissions: fs.statSync(target), temporary: `${target}.recovery` };
-  replaceFileSync(new OsDisk(), target, text, options);
-}
-
 export function describeEdit({ file, removedKeys, addedLines }: FileEdit): string {
   const steps = [
     ...(removedKeys.length > 0 ? [`comment out ${removedKeys.join(', ')}`] : []),
     ...(addedLines.length > 0 ? [`add ${addedLines.join(', ')}`] : []),
   ];
   return `In ${file}, ${steps.join(', and ')}`;
-}
-
-function edit(file: string, isObsolete: (key: string) => boolean, addedLines: string[]): FileEdit {
-  const { text } = readTextFile(file);
-  const lines = text.split(/\r\n|\r|\n/);
-  const obsolete = parseProperties(text).entries.filter(({ key }) => isObsolete(key));
-  for (const { line, continuations } of obsolete) {
-    for (let index = line - 1; index < line + continuations.length; index += 1)
-      lines[index] = `# Before picket recover: ${lines[index]}`;
-  }
-  if (lines.at(-1) === '') lines.pop();
-  // Start with a blank line, in case the file's last line ends with a continuation backslash.
-  const added = addedLines.length > 0 ? ['', '# Added by picket recover', ...addedLines] : [];
-  return {
-    file,
-    text: [...lines, ...added, ''].join(fs.readFileSync(file).includes('\r') ? '\r\n' : '\n'),
-    removedKeys: [...new Set(obsolete.map(({ key }) => key))],
-    addedLines,
-  };
 }

@@ -1,10 +1,12 @@
 /** What `picket recover` prints: the servers, the plan with its risks, and the next steps. */
+
 import { formatServers } from '../../core/boards/domains.ts';
 import { findServer, type Membership } from '../../core/zab/membership/configuration.ts';
 import { parseVoterList } from '../../core/zab/voter-list.ts';
 import { formatZxid } from '../../core/zxid.ts';
+import type { FileEdit } from '../common/config-editor.ts';
 import { formatTable } from '../common/table-lines.ts';
-import { describeEdit, type FileEdit } from './config-edit.ts';
+import { describeEdit } from './config-edit.ts';
 import { type Decision, hasData, type Situation } from './decision.ts';
 import type { Survivor } from './survey.ts';
 

@@ -29,6 +29,7 @@ import { predictStart, readLocalState } from '../../offline/start-prediction.ts'
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
+import { isWritable, writeEdit } from '../common/config-editor.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveCommandTarget, type Target } from '../connection/target.ts';
@@ -41,7 +42,7 @@ import {
   removePlan,
   storePlan,
 } from './apply-plan.ts';
-import { describeEdit, isWritable, planEdits, validateEdits, writeEdit } from './config-edit.ts';
+import { describeEdit, planEdits, validateEdits } from './config-edit.ts';
 import { type ConfirmationOptions, confirm } from './confirmation.ts';
 import { decide, type RecoveryPlan, type Situation } from './decision.ts';
 import { nextStepLines, planLines, situationLines } from './plan-text.ts';

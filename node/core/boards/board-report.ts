@@ -128,6 +128,8 @@ export interface BoardView extends LinkProtection {
   readonly behind: number | null;
   /** The leader's verdict on whether it is safe to take down; null without a leader. */
   readonly isSpare: boolean | null;
+  /** Its failure domains by kind. `brds` has them only with automatic voters. */
+  readonly domains?: Readonly<Record<string, string>>;
 }
 
 export interface EnsembleView {

@@ -1,10 +1,12 @@
 /** The decisions of `picket recover`, its edits of zoo.cfg, and its stored formats. */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { writeEdit } from '../../../node/cli/common/config-editor.ts';
 import { readPlan } from '../../../node/cli/recover/apply-plan.ts';
-import { planEdits, validateEdits, writeEdit } from '../../../node/cli/recover/config-edit.ts';
+import { planEdits, validateEdits } from '../../../node/cli/recover/config-edit.ts';
 import { confirm } from '../../../node/cli/recover/confirmation.ts';
 import { type Decision, decide, type Situation } from '../../../node/cli/recover/decision.ts';
 import type { Survivor } from '../../../node/cli/recover/survey.ts';

@@ -13,7 +13,7 @@ import { acceptedKeys, type ClusterKey } from '../../../core/boards/key-forms.ts
 import type { Timers } from '../../../core/clock.ts';
 import { errorCode, errorMessage } from '../../../core/system-error.ts';
 import { TlsAcceptor } from '../../../tls/acceptor.ts';
-import { BASE_OPTIONS, defaultSuites } from '../../../tls/context-options.ts';
+import { pskContextOptions } from '../../../tls/context-options.ts';
 import type { GuardedSocket } from './guarded-socket.ts';
 import { findKeyIdentity, formatKeyIdentity } from './key-identity.ts';
 import type { PeerPortName } from './peer-security.ts';
@@ -35,19 +35,7 @@ export class ClusterTls implements TlsMethod {
     this.key = key;
     this.keyId = deriveKeyId(key);
     this.keysById = new Map(acceptedKeys(key).map((it) => [deriveKeyId(it), it]));
-    // OpenSSL ties a pre-shared key to SHA-256, and ignores the key if another suite is chosen.
-    const suites = defaultSuites().filter((name) => /^TLS_.*_SHA256$/.test(name));
-    this.secureContext = tls.createSecureContext({
-      ...BASE_OPTIONS,
-      // With a session id context, an OpenSSL client rejects its own pre-shared key as a session
-      // from another context.
-      sessionIdContext: '',
-      minVersion: 'TLSv1.3',
-      ciphers: suites.join(':'),
-      // Trust no CA. Otherwise, the dialed server could authenticate with a certificate from a
-      // public CA instead of the cluster key.
-      ca: [],
-    });
+    this.secureContext = tls.createSecureContext(pskContextOptions());
     // The context has no certificate, so no handshake can succeed without a key.
     const newAcceptor = (port: PeerPortName): TlsAcceptor =>
       new TlsAcceptor({
