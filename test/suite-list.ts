@@ -58,6 +58,10 @@ export const SUITES: Suites = {
     about: '`picket recover` with several survivors, after reconfigurations, and with new disks',
     steps: ['--long membership/recover'],
   },
+  joining: {
+    about: '`picket init`, `invite`, `join` and `leave` with mistakes and interruptions; root',
+    steps: ['--long membership/joining'],
+  },
   'interrupted-recovery': {
     about: '`picket recover`, killed before each of its file operations',
     steps: ['--long membership/interrupted-recovery'],
@@ -83,6 +87,7 @@ export const SUITES: Suites = {
       'sim/main --first 2 --seeds 24 --seconds 60 --hosts',
       'sim/main --first 1 --seeds 32 --seconds 20 --words',
       'sim/main --first 3 --seeds 40 --seconds 60 --members',
+      'sim/main --seeds 100 --self-care',
       `sim/bugs/main applied-when-proposed applied-wrongly-on-one-peer digests-not-compared
         amnesiac-acknowledges list-guards-only-after-its-commit uncommitted-tail-recovered
         container-deleted-over-a-create requests-prepared-against-the-past`,

@@ -2,6 +2,7 @@
  * Defines the subcommands of `picket` with their arguments and options. `--help`, the man page and
  * the bash completion are all generated from these definitions.
  */
+
 import fs from 'node:fs';
 import process from 'node:process';
 import { Argument, Command, Option } from 'commander';
@@ -29,6 +30,7 @@ import { packageVersion } from './package-files.ts';
 import type { PowerCliAction, PowerCommandOptions } from './power/power-command.ts';
 import { addRecoverCommand } from './recover/recover-options.ts';
 import { addScriptCommands } from './script/script-options.ts';
+import { addSetupCommands } from './setup/setup-options.ts';
 import type { SpareOptions } from './spare/spare-command.ts';
 import type { StatusOptions } from './status/status-command.ts';
 import { addStorageCommands } from './storage/storage-options.ts';
@@ -91,6 +93,9 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
       const { runCli } = await import('./shell/cli-command.ts');
       setExitCode(await runCli(args));
     });
+
+  program.commandsGroup('Setting up boards:');
+  addSetupCommands(program, setExitCode);
 
   program.commandsGroup('Shell scripts:');
   addScriptCommands(program, setExitCode);

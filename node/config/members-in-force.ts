@@ -33,13 +33,17 @@ export function withMembers(config: PeerConfig, members: Membership): PeerConfig
   };
 }
 
-/** Whether zoo.cfg is up to date. With automatic voters, its roles are expected to differ. */
+/**
+ * Whether zoo.cfg is up to date. With automatic voters, an empty server founds no ensemble, so its
+ * file need only lead to another member: roles change, and boards join and leave elsewhere.
+ */
 export function matchesFile(file: PeerConfig, inForce: Membership): boolean {
   if (file.voters.max === 0) return haveSameMembers(file, inForce);
-  const servers = file.servers.map((server) => {
-    return { ...server, role: findServer(inForce, server.sid)?.role ?? server.role };
-  });
-  return haveSameMembers({ ...file, servers }, inForce);
+  const known = inForce.servers.filter(({ sid }) => findServer(file, sid));
+  if (!findServer(inForce, file.sid) || known.length < Math.min(2, inForce.servers.length))
+    return false;
+  const servers = known.map((it) => ({ ...(findServer(file, it.sid) ?? it), role: it.role }));
+  return haveSameMembers({ ...file, servers }, { ...inForce, servers: known });
 }
 
 /** The warning that a reconfiguration overrides zoo.cfg. Null if both list the same members. */
@@ -51,7 +55,8 @@ export function describeOverride(file: PeerConfig, inForce: Membership): string 
   if (findServer(inForce, file.sid) === undefined) {
     return `${text}; server ${file.sid} is not among them, and runs as a non-voting follower`;
   }
-  const update = 'update the file, because it applies again after a disk replacement';
+  const how = file.voters.max > 0 ? ' (picket invite does so)' : '';
+  const update = `update the file${how}, because it applies again after a disk replacement`;
   const commands = inForce.servers.flatMap(({ sid, host, role }) => {
     const line = findServer(file, sid);
     return line === undefined || line.host === host ? [] : replaceCommand({ ...line, role });

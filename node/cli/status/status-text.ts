@@ -95,7 +95,7 @@ function formatHeadline(status: EnsembleStatus): string {
   return `Healthy. ${summary}${storage}${bridge}${expiry}`;
 }
 
-function toleranceText(failures: number): string {
+export function toleranceText(failures: number): string {
   if (failures === 0) return 'Tolerates no failures.';
   return `Tolerates ${failures} ${failures === 1 ? 'failure' : 'failures'}.`;
 }

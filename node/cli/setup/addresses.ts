@@ -1,0 +1,112 @@
+/** Chooses this board's address, and checks that boards can find and reach each other. */
+import { once } from 'node:events';
+import net from 'node:net';
+import os from 'node:os';
+import { errorCode } from '../../core/system-error.ts';
+import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
+import { isHost, parseServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { probePort } from '../../ensemble/probe-port.ts';
+import { systemResolver } from '../../net/names.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { warn } from '../common/report.ts';
+
+export const RENAME_REMEDY =
+  'rename this board with sudo hostnamectl set-hostname NAME and reboot, or use --address';
+
+/** This board's server line, as an observer without an id. `option` is the value of --address. */
+export async function chooseAddress(option: string | undefined): Promise<ServerSpec> {
+  const given = (option ?? `${os.hostname().split('.')[0]}.local`).toLowerCase();
+  const text = net.isIPv6(given) ? `[${given}]` : given;
+  const parsed = parseServerLine(0, `${text}${/:\d+$/.test(text) ? '' : ':2888:3888'}:observer`);
+  const server = typeof parsed === 'string' || parsed.addresses > 1 ? undefined : parsed.server;
+  if (server === undefined || !isHost(server.host) || isAnyAddress(server.host)) {
+    const form = "this board's name or IP address, optionally with two ports, as in HOST:2888:3888";
+    throw new CommandError(`--address: ${given} is invalid; give ${form}`);
+  }
+  const { host } = server;
+  const foreign = await findForeignAddress(host);
+  if (foreign === host)
+    throw new CommandError(`--address: this board does not have ${host}; see ip address`);
+  if (foreign !== null)
+    throw new CommandError(
+      `${host} is another machine, ${foreign}; ${RENAME_REMEDY}`,
+      ExitCode.conflict,
+    );
+  if (net.isIP(host) !== 0 && !isLoopbackHost(host))
+    warn(`the other boards lose this one if ${host} changes; reserve it in your DHCP server`);
+  return server;
+}
+
+/** Null if `host` is this machine. */
+export async function findForeignAddress(host: string): Promise<string | null> {
+  const addresses = await resolve(host);
+  const areOwn = await Promise.all(addresses.map(systemResolver.isOwn));
+  return areOwn.includes(true) ? null : addresses.join(', ');
+}
+
+export function resolve(host: string): Promise<readonly string[]> {
+  return systemResolver.lookUp(host).catch(() => {
+    const remedy = host.endsWith('.local')
+      ? 'install avahi-daemon and libnss-mdns on all boards, and put them on one network'
+      : 'add it to DNS or /etc/hosts';
+    throw new CommandError(
+      `${host} does not resolve on ${os.hostname()}; ${remedy}, or use IP addresses with --address`,
+      ExitCode.unreachable,
+    );
+  });
+}
+
+export async function requireOpenPorts(
+  { host, quorumPort, electionPort }: ServerSpec,
+  ...others: number[]
+): Promise<void> {
+  await resolve(host);
+  const ports = [quorumPort, electionPort, ...others];
+  const states = await Promise.all(ports.map((port) => probePort({ host, port })));
+  const blocked = ports.filter((_, index) => states[index] !== 'open').join(' and ');
+  if (blocked === '') return;
+  const problem = `${os.hostname()} cannot connect to TCP port ${blocked} of ${host}`;
+  throw new CommandError(`${problem}; allow that in the firewall`, ExitCode.unreachable);
+}
+
+/** Listens on the ports of a stopped server during `work`, so that another board can test them. */
+export async function whileListening<T>(server: ServerSpec, work: () => Promise<T>): Promise<T> {
+  const { host, quorumPort, electionPort, clientPort } = server;
+  const listeners: net.Server[] = [];
+  try {
+    for (const port of [quorumPort, electionPort, clientPort ?? []].flat()) {
+      const listener = net.createServer((socket) => socket.destroy());
+      listeners.push(listener);
+      await once(listener.listen(port, listenHostOf(host)), 'listening').catch((error: unknown) => {
+        const option = port === clientPort ? 'clientPort in zoo.cfg' : '--address HOST:PORT:PORT';
+        const remedy = `stop the program that uses it, or choose another with ${option}`;
+        throw new CommandError(`cannot listen on port ${port} (${errorCode(error)}); ${remedy}`);
+      });
+    }
+    return await work();
+  } finally {
+    for (const listener of listeners) listener.close();
+  }
+}
+
+/** Empty for all addresses. An ensemble on loopback opens nothing to the network. */
+export function listenHostOf(host: string): string {
+  return isLoopbackHost(host) ? host : '';
+}
+
+/** IPv4 first, without loopback. */
+export function interfaceAddresses(): string[] {
+  const all = Object.values(os.networkInterfaces()).flatMap((it) => it ?? []);
+  const external = all.filter(({ internal }) => !internal).map(({ address }) => address);
+  return external.sort((a, b) => net.isIP(a) - net.isIP(b));
+}
+
+export function isSameAddress(a: ServerSpec, b: ServerSpec): boolean {
+  const hasSamePorts = a.quorumPort === b.quorumPort && a.electionPort === b.electionPort;
+  return hasSamePorts && a.host.toLowerCase() === b.host.toLowerCase();
+}
+
+export function withClientAddress(server: ServerSpec, port: number, host = '0.0.0.0'): ServerSpec {
+  return port === 0 ? server : { ...server, clientHost: host, clientPort: port };
+}

@@ -1,0 +1,167 @@
+/** The inviter's checks of the ensemble and of a joining board, and the choice of its id. */
+import type { BrdsResponse } from '../../admin/words/boards.ts';
+import { loadConfigFile, readConfigText } from '../../config/load-config.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
+import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
+import {
+  findServer,
+  formatMembership,
+  type Membership,
+} from '../../core/zab/membership/configuration.ts';
+import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { isSameAddress, RENAME_REMEDY, requireOpenPorts, resolve } from './addresses.ts';
+import { accessEnsemble, queryOwnServer } from './ensemble-state.ts';
+import { type LocalBoard, SUPER_DIGEST } from './local-board.ts';
+import type { JoinRequest, Offer } from './messages.ts';
+import { poll } from './setup-run.ts';
+import { listSharedKeys } from './shared-keys.ts';
+
+type Request = JoinRequest & { readonly server: ServerSpec };
+
+/** Longer than an election. */
+const LEADER_TIMEOUT_MS = 5000;
+/** Also in the lines that a command has commented out, since other files may still list that id. */
+const USED_ID = /^(?:# Before picket \w+: )?(?:server|picket\.domain|picket\.power)\.(\d+)/gm;
+const ROTATION_REMEDY = 'finish it first (docs/cluster-tls.md, "Rotating the key")';
+
+/** Throws unless this board has all that an invitation needs. */
+export function readSecrets(board: LocalBoard): Pick<Offer, 'clusterKey' | 'superLogin'> {
+  const { config } = loadConfigFile(board.file);
+  if (config.mode === 'standalone')
+    throw new CommandError('this board is not in an ensemble; start one with picket init');
+  const { clusterKey = '', superLogin = '' } = board;
+  const missing = [
+    !config.reconfigEnabled && 'reconfigEnabled=true',
+    config.clusterTls !== 'require' && 'picket.cluster.tls=require',
+    config.mayStartEmpty && 'db.autocreate=false',
+    config.voters.max === 0 && 'picket.voters=5 (or 3)',
+    config.superDigest === undefined && SUPER_DIGEST,
+    superLogin === '' && `the super user's USER:PASSWORD in ${board.loginFile}`,
+  ].filter(Boolean);
+  if (missing.length > 0)
+    throw new CommandError(
+      `every member first needs ${missing.join(', ')}; see docs/automatic-voters.md`,
+    );
+  if (config.secondClusterKeyFile !== undefined)
+    throw new CommandError(`a key rotation is in progress; ${ROTATION_REMEDY}`, ExitCode.rejected);
+  return { clusterKey, superLogin };
+}
+
+export async function requireServer(board: LocalBoard): Promise<BrdsResponse> {
+  const view = await queryOwnServer(board);
+  if (view !== undefined) return view;
+  const remedy = 'start it, or run picket invite on another member';
+  throw new CommandError(
+    `the inviting board's server does not respond; ${remedy}`,
+    ExitCode.unreachable,
+  );
+}
+
+/** Writes the current members into zoo.cfg, and returns them with the leader's view. */
+export async function updateMembers(
+  board: LocalBoard,
+): Promise<{ members: Membership; view: BrdsResponse }> {
+  await poll(LEADER_TIMEOUT_MS, async () => (await requireServer(board)).leaderSid !== null);
+  const own = await requireServer(board);
+  if (own.leaderSid === null) {
+    throw new CommandError(
+      `the ensemble has no quorum (${own.waitsFor ?? 'no leader'})`,
+      ExitCode.noQuorum,
+      'Start the missing voters. If their data is lost, run picket recover on a surviving board ' +
+        '(docs/recovery.md), and then join again',
+    );
+  }
+  const { current, leader } = await (await accessEnsemble(board)).findLeader();
+  if (findServer(current, own.askedSid) === undefined)
+    throw new CommandError('the inviting board is not a member; run picket invite on another');
+  // A member may have moved to an address that is only in the files so far.
+  const servers = current.servers.map((server) => {
+    return { ...server, host: (own.boards.find(({ sid }) => sid === server.sid) ?? server).host };
+  });
+  board.update(servers);
+  return { members: { ...current, servers }, view: (await queryEndpoint(leader)).boards ?? own };
+}
+
+export async function makeOffer(board: LocalBoard, request: Request): Promise<Offer> {
+  const secrets = readSecrets(board);
+  const { members, view } = await updateMembers(board);
+  if (view.otherKeySids !== undefined) {
+    const problem = "the members' cluster keys differ, as during a key rotation";
+    throw new CommandError(`${problem}; ${ROTATION_REMEDY}`, ExitCode.rejected);
+  }
+  const { config, settings } = board.read();
+  await checkName(request, members);
+  const onlineSids = view.boards.filter(({ role }) => isServingRole(role)).map(({ sid }) => sid);
+  const used = Array.from(readConfigText(board.file).matchAll(USED_ID), ([, sid]) => Number(sid));
+  const sid = chooseId(request, members, onlineSids, used);
+  const { clientPort } = request.server;
+  await requireOpenPorts(request.server, ...(clientPort && config.clientPort ? [clientPort] : []));
+  return {
+    sid,
+    ensembleId: view.ensembleId ?? '',
+    members: formatMembership(members),
+    onlineSids,
+    settings: { ...listSharedKeys(settings), clientPort: `${config.clientPort}` },
+    ...secrets,
+  };
+}
+
+async function checkName(
+  { server: { host }, addresses }: Request,
+  { servers }: Membership,
+): Promise<void> {
+  const isOnLoopback = servers.every((it) => isLoopbackHost(it.host));
+  if (isOnLoopback !== isLoopbackHost(host)) {
+    const remedy = isOnLoopback ? 'as in 127.0.0.1:2889:3889' : 'that the other boards can reach';
+    const problem = `${isOnLoopback ? 'the ensemble' : host} is only on loopback`;
+    throw new CommandError(`${problem}; give an --address ${remedy}`);
+  }
+  const resolved = await resolve(host);
+  if (isOnLoopback || resolved.some((it) => addresses.includes(it))) return;
+  const problem = `for the ensemble, ${host} is another machine, ${resolved.join(', ')}`;
+  throw new CommandError(`${problem}; ${RENAME_REMEDY}`, ExitCode.conflict);
+}
+
+function chooseId(
+  request: Request,
+  members: Membership,
+  online: readonly number[],
+  used: readonly number[],
+): number {
+  const { server, sid, isReplacement, hasData } = request;
+  const conflict = (text: string): CommandError => new CommandError(text, ExitCode.conflict);
+  const namesake = members.servers.find((it) => isSameAddress(it, server));
+  if (hasData && sid !== null && findServer(members, sid) !== namesake)
+    throw conflict(
+      `the joining board has the data of a server ${sid}, but that id is taken; ` +
+        'set it aside with picket leave --local, and join again',
+    );
+  if (namesake !== undefined) {
+    const subject = `server ${namesake.sid} has the name ${server.host}`;
+    if (namesake.sid === sid) return sid;
+    if (online.includes(namesake.sid))
+      throw conflict(`${subject}, and is online; ${RENAME_REMEDY}`);
+    if (isReplacement) return namesake.sid;
+    throw conflict(
+      `${subject}. If this is that board with a new disk, add --replace. ` +
+        `Otherwise, ${RENAME_REMEDY}`,
+    );
+  }
+  if (hasData && sid !== null) return sid;
+  if (isReplacement) {
+    const names = members.servers.map(({ host }) => host).join(', ');
+    throw conflict(
+      `--replace: ${server.host} is not among the members, ${names}; omit it to join as a new one`,
+    );
+  }
+  const free = Array.from({ length: SID_MAX }, (_, i) => i + 1).filter(
+    (it) => !findServer(members, it),
+  );
+  const next = free.find((it) => it > Math.max(...used)) ?? free[0];
+  if (next === undefined) throw conflict('all server ids are in use; remove a member first');
+  return next;
+}

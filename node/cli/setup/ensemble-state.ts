@@ -1,0 +1,109 @@
+/** Connects a setup command to this board's server and its ensemble, and summarizes their state. */
+import type { BrdsResponse } from '../../admin/words/boards.ts';
+import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
+import { formatCriticalDomain, formatServers } from '../../core/boards/domains.ts';
+import { toleratedFailures } from '../../core/boards/spare.ts';
+import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
+import { sidsWithRole } from '../../core/zab/membership/configuration.ts';
+import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { queryServer } from '../../ensemble/query-server.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { exposureLines, listExposures } from '../check/exposures.ts';
+import { CommandError } from '../common/command-error.ts';
+import { boardAccessOf } from '../connection/board-access.ts';
+import { resolveCommandTarget } from '../connection/target.ts';
+import { EnsembleAccess } from '../members/ensemble-access.ts';
+import { toleranceText } from '../status/status-text.ts';
+import type { LocalBoard } from './local-board.ts';
+import { poll } from './setup-run.ts';
+
+/** As the super user: through `servers`, or by default through this board's server. */
+export async function accessEnsemble(
+  board: LocalBoard,
+  servers?: readonly ServerSpec[],
+): Promise<EnsembleAccess> {
+  const { config, command, loginFile } = board;
+  const options = { loginFile, ...(servers && { server: connectString(config, servers) }) };
+  const context = { opensSession: true, board: boardAccessOf(config) };
+  return new EnsembleAccess(command, await resolveCommandTarget(command, options, context));
+}
+
+/** Undefined if this board's server does not respond. */
+export async function queryOwnServer({
+  config,
+  command,
+}: LocalBoard): Promise<BrdsResponse | undefined> {
+  const context = { opensSession: false, board: boardAccessOf(config) };
+  const [endpoint] = (await resolveCommandTarget(command, {}, context)).hosts;
+  const response = endpoint && (await queryServer(endpoint));
+  const isOwn = response?.kind === 'boards' && response.boards.askedSid === config.sid;
+  return isOwn ? response.boards : undefined;
+}
+
+/** Waits until this board's server serves, and has all data that a vote needs. */
+export async function awaitOwnServer(
+  board: LocalBoard,
+  waitMs: number,
+  isVoter = false,
+): Promise<void> {
+  let reason = '';
+  const isReady = await poll(waitMs, async () => {
+    const view = await queryOwnServer(board);
+    const role = view?.boards.find(({ sid }) => sid === view.askedSid)?.role;
+    reason = view === undefined ? 'it does not respond' : (view.waitsFor ?? 'it has not caught up');
+    return view?.hasVote === true && isServingRole(role) && !(isVoter && role === 'observing');
+  });
+  if (isReady) return;
+  throw new CommandError(
+    `the server is not serving: ${reason}`,
+    ExitCode.unreachable,
+    `Run picket doctor ${shellQuote(board.file)}, and then repeat this command, ` +
+      'or undo it with picket leave',
+  );
+}
+
+/** What the ensemble tolerates, how to connect, and what this board's settings leave open. */
+export async function summarize(board: LocalBoard, ensemble: EnsembleAccess): Promise<string[]> {
+  const read = board.read();
+  const { current, leader } = await ensemble.findLeader();
+  const [online, { boards }] = await Promise.all([
+    ensemble.findOnline(current),
+    queryEndpoint(leader),
+  ]);
+  const voters = sidsWithRole(current.servers, 'participant');
+  const observers = sidsWithRole(current.servers, 'observer');
+  const offline = [...voters, ...observers].filter((sid) => !online.has(sid));
+  const mayGrow = voters.length < read.config.voters.max && online.size >= read.config.voters.max;
+  const sentences = [
+    `Voters: ${formatServers(voters)}.`,
+    observers.length > 0 && `Observers: ${formatServers(observers)}.`,
+    offline.length > 0 && `Offline: ${formatServers(offline)}.`,
+    toleranceText(Math.max(0, toleratedFailures(current.verifier, online))),
+    voters.length === 2 && 'Both voters are needed until a third board joins.',
+    mayGrow && 'The leader promotes eligible observers within a minute.',
+  ];
+  return [
+    sentences.filter(Boolean).join(' '),
+    ...(boards?.domains.lethal ?? [])
+      .filter(() => voters.length > 2)
+      .map((it) => `Warning: ${formatCriticalDomain(it)}.`),
+    `Connect string: ${connectString(read.config, current.servers)}`,
+    ...exposureLines(listExposures(read)),
+  ];
+}
+
+function connectString(config: PeerConfig, servers: readonly ServerSpec[]): string {
+  return servers.map((it) => formatHostPort(clientEndpoint(config, it))).join();
+}
+
+function clientEndpoint(
+  { clientPort, secureClientPort }: PeerConfig,
+  server: ServerSpec,
+): HostPort {
+  if (clientPort === 0) return { host: server.host, port: secureClientPort };
+  return clientAddressOf(server, clientPort);
+}

@@ -1,0 +1,112 @@
+/** `picket init`: makes this board an ensemble of one, which other boards can join. */
+import { createHash, randomBytes } from 'node:crypto';
+import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
+import { storedInForce } from '../../core/zab/membership/configurations.ts';
+import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
+import { otherVoters } from '../../replica/start-decision.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { chooseAddress, isSameAddress, whileListening, withClientAddress } from './addresses.ts';
+import { accessEnsemble, awaitOwnServer, summarize } from './ensemble-state.ts';
+import { type InviteOptions, invite } from './invite-command.ts';
+import { type Installation, type LocalBoard, SUPER_DIGEST } from './local-board.ts';
+import { isRunning, startServer, stopServer } from './services.ts';
+import { print, runSetup } from './setup-run.ts';
+
+export interface InitOptions extends InviteOptions {
+  readonly address?: string;
+  readonly domain?: string;
+  /** In milliseconds. */
+  readonly wait: number;
+  readonly invite: boolean;
+}
+
+const RESET_REMEDY = 'To start over, first run picket leave';
+
+export function runInit(options: InitOptions): Promise<number> {
+  return runSetup('init', options.config, async (board) => {
+    const installation = await planInstallation(board, options);
+    const edit = await board.prepare(installation);
+    if (edit.addedLines.length + edit.removedKeys.length > 0) await stopServer(board);
+    if (!isRunning(board)) board.install(installation, edit);
+    await startServer(board);
+    await awaitOwnServer(board, options.wait);
+    print(
+      `Serving as server ${installation.sid}.`,
+      ...(await summarize(board, await accessEnsemble(board))),
+    );
+    if (options.invite) await invite(board, options);
+  });
+}
+
+async function planInstallation(board: LocalBoard, options: InitOptions): Promise<Installation> {
+  const { config, settings } = board.read();
+  const { sid, servers, clientPort, clientPortAddress } = config;
+  const state = readLocalState(config);
+  const stored = storedInForce(config, state.members)?.servers;
+  if ((stored ?? servers).some((it) => it.sid !== sid) || otherVoters(config, state).length > 0) {
+    const remedy = `To add boards, run picket invite. ${RESET_REMEDY}`;
+    throw new CommandError('this board is a member of an ensemble', ExitCode.conflict, remedy);
+  }
+  // Boards may have joined that this file does not list.
+  if (servers.length > 0 && (state.isRepairing || 'reason' in predictStart(config))) {
+    const remedy = `To return to it, use picket join --replace. ${RESET_REMEDY} --local`;
+    throw new CommandError(
+      'this board has lost the data of its ensemble',
+      ExitCode.conflict,
+      remedy,
+    );
+  }
+  if (clientPort === 0 && config.secureClientPort === 0)
+    throw new CommandError(`${board.file} has no valid client port; set clientPort=2181`);
+  const address = withClientAddress(
+    await chooseAddress(options.address),
+    clientPort,
+    clientPortAddress,
+  );
+  if (stored?.some((it) => !isSameAddress(it, address))) {
+    const remedy = 'Give that address with --address, or change it with picket members replace';
+    throw new CommandError(
+      `this server is a member at ${stored[0]?.host}`,
+      ExitCode.conflict,
+      remedy,
+    );
+  }
+  if (!isRunning(board)) await whileListening(address, async () => undefined);
+  const superLogin = board.superLogin ?? `super:${randomSecret()}`;
+  return {
+    sid,
+    servers: stored ?? [{ ...address, sid, role: 'participant' }],
+    values: {
+      reconfigEnabled: 'true',
+      standaloneEnabled: 'false',
+      quorumListenOnAllIPs: `${!isLoopbackHost(address.host)}`,
+      'db.autocreate': 'false',
+      'picket.cluster.tls': 'require',
+      'picket.repair': settings.text('picket.repair') ?? 'true',
+      'picket.voters': `${config.voters.max || 5}`,
+      [SUPER_DIGEST]: digestOf(board, superLogin),
+    },
+    domain: options.domain,
+    clusterKey: board.clusterKey ?? randomSecret(),
+    superLogin,
+    isFounder:
+      !state.hasVote && !state.hasTransactions && (!board.hasData || state.hasBootstrapMarker),
+  };
+}
+
+function digestOf({ config, loginFile }: LocalBoard, login: string): string {
+  if (config.digestAlgorithm === null)
+    throw new CommandError(
+      'the super user needs digest logins; remove DigestAuthenticationProvider.enabled',
+    );
+  const hash = createHash(config.digestAlgorithm).update(login).digest('base64');
+  const digest = `${login.split(':')[0]}:${hash}`;
+  if (digest === (config.superDigest ?? digest)) return digest;
+  const remedy = `write its USER:PASSWORD into ${loginFile}, or remove ${SUPER_DIGEST}`;
+  throw new CommandError(`${config.file} has a super user already; ${remedy}`);
+}
+
+function randomSecret(): string {
+  return randomBytes(32).toString('hex');
+}

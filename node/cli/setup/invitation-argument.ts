@@ -1,0 +1,45 @@
+/** Reads the invitation of `picket join`. No error repeats it, because it holds the secret. */
+import process from 'node:process';
+import { type HostPort, parseConnectString } from '../../client/connect-string.ts';
+import { readTextFile } from '../../config/text-file.ts';
+import { attempt } from '../../formats/optional-files.ts';
+import { CommandError } from '../common/command-error.ts';
+import { SECRET_DIGITS } from './invitation.ts';
+import { INVITATION_PORT } from './limits.ts';
+
+const REMEDY = 'copy it from the output of picket init or picket invite';
+const DIGITS = `[0-9a-f]{${SECRET_DIGITS}}`;
+const INPUT_BYTES_MAX = 4096;
+
+export async function readInvitation(
+  argument: string,
+  file: string | undefined,
+): Promise<{ inviter: HostPort; secret: string }> {
+  const [, host = '', inline = ''] = /^([^/]*)\/?(.*)$/s.exec(argument.trim()) ?? [];
+  const text = /:\d+$/.test(host) ? host : `${host}:${INVITATION_PORT}`;
+  const [inviter, other] = attempt(() => parseConnectString(text).hosts) ?? [];
+  // A secret in the place of the host must not go to a name server.
+  if (inviter === undefined || other !== undefined || new RegExp(DIGITS, 'i').test(host))
+    throw new CommandError(`the invitation must be HOST/SECRET or HOST:PORT/SECRET; ${REMEDY}`);
+  if (file !== undefined && (inline !== '' || new RegExp(`^${DIGITS}$`, 'i').test(file)))
+    throw new CommandError(
+      '--secret-file: give the name of a file, and the invitation without /SECRET',
+    );
+  const given =
+    inline || (file === undefined ? await readLine() : readTextFile(file, INPUT_BYTES_MAX).text);
+  const [, secret] =
+    new RegExp(`(?:^|/)(${DIGITS})(?:\\s|$)`).exec(given.trim().toLowerCase()) ?? [];
+  if (secret === undefined)
+    throw new CommandError(`the secret must be ${SECRET_DIGITS} hexadecimal digits; ${REMEDY}`);
+  return { inviter, secret };
+}
+
+async function readLine(): Promise<string> {
+  if (process.stdin.isTTY) process.stderr.write('Secret: ');
+  let text = '';
+  for await (const chunk of process.stdin) {
+    text += chunk;
+    if (text.includes('\n') || text.length > INPUT_BYTES_MAX) break;
+  }
+  return text;
+}

@@ -1,0 +1,121 @@
+/** `picket invite`: hands the settings and secrets of this ensemble to joining boards, in turn. */
+
+import net from 'node:net';
+import process from 'node:process';
+import { formatHostPort } from '../../client/connect-string.ts';
+import { formatAge } from '../../core/boards/board-format.ts';
+import { errorMessage } from '../../core/system-error.ts';
+import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
+import { findServer } from '../../core/zab/membership/configuration.ts';
+import type { JsonObject } from '../../formats/json.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify } from '../common/report.ts';
+import { interfaceAddresses, listenHostOf, resolve } from './addresses.ts';
+import { makeOffer, readSecrets, requireServer, updateMembers } from './admission.ts';
+import { accessEnsemble, summarize } from './ensemble-state.ts';
+import { type Channel, listen } from './invitation.ts';
+import { HANDSHAKE_TIMEOUT_MS, INVITATION_PORT, STEP_TIMEOUT_MS } from './limits.ts';
+import type { LocalBoard } from './local-board.ts';
+import { decodeRequest, type Refusal } from './messages.ts';
+import { print, runSetup } from './setup-run.ts';
+
+export interface InviteOptions {
+  readonly config: string;
+  readonly port: number;
+  /** In milliseconds. */
+  readonly for: number;
+}
+
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM'];
+
+export function runInvite(options: InviteOptions): Promise<number> {
+  return runSetup('invite', options.config, (board) => invite(board, options));
+}
+
+export async function invite(
+  board: LocalBoard,
+  { port, for: validMs }: InviteOptions,
+): Promise<void> {
+  readSecrets(board);
+  await requireServer(board);
+  const report = (error: unknown): void => notify(board.command, errorMessage(error));
+  // Without a quorum, the invitation still runs, to give the joining board the remedy.
+  await updateMembers(board).catch(report);
+  const { config } = board;
+  const { host = '' } = findServer(config, config.sid) ?? {};
+  const address = await formatAddress(host, port);
+  let end = (_reason: string): void => undefined;
+  const ended = new Promise<string>((done) => {
+    end = done;
+  });
+  let queue = Promise.resolve();
+  const listener = await listen(
+    { host: listenHostOf(host), port },
+    {
+      onChannel: (channel) => {
+        queue = queue.then(() =>
+          admit(board, channel)
+            .catch(report)
+            .finally(() => channel.close()),
+        );
+      },
+      onRefused: report,
+      onTooManyFailures: () => end('has ended after too many wrong secrets'),
+    },
+  );
+  const timer = setTimeout(end, validMs, 'has expired');
+  const stop = (): void => end('has ended');
+  for (const signal of STOP_SIGNALS) process.once(signal, stop);
+  const command = `picket join ${address}/${listener.secret}`;
+  print(
+    `On each other board, within ${formatAge(validMs)}:`,
+    board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE`,
+    'Anyone with this secret can take over the ensemble. Press Ctrl-C when all boards have joined.',
+  );
+  const reason = await ended;
+  listener.close();
+  clearTimeout(timer);
+  for (const signal of STOP_SIGNALS) process.off(signal, stop);
+  await queue;
+  print(`The invitation ${reason}. To add more boards, run picket invite.`);
+  await updateMembers(board);
+  print(...(await summarize(board, await accessEnsemble(board))));
+}
+
+async function admit(board: LocalBoard, channel: Channel): Promise<void> {
+  const message = await channel.receive(HANDSHAKE_TIMEOUT_MS);
+  if (message === null) return;
+  const { host, sid } = await respond(board, channel, message);
+  print(`${host} (${channel.remoteAddress}) has received the secrets.`);
+  for (const expected of ['added', 'joined']) {
+    const { step } = (await channel.receive(STEP_TIMEOUT_MS)) ?? {};
+    if (step !== expected) return print(`${host} has not finished joining; see its output.`);
+    await updateMembers(board);
+  }
+  print(`${host} has joined as server ${sid}.`);
+}
+
+async function respond(
+  board: LocalBoard,
+  channel: Channel,
+  message: JsonObject,
+): Promise<{ host: string; sid: number }> {
+  try {
+    const request = decodeRequest(message);
+    const offer = await makeOffer(board, request);
+    channel.send(offer);
+    return { host: request.server.host, sid: offer.sid };
+  } catch (error) {
+    const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.rejected;
+    channel.send({ refusal: errorMessage(error), exitCode } satisfies Refusal);
+    throw new CommandError(`refused ${channel.remoteAddress}: ${errorMessage(error)}`);
+  }
+}
+
+/** An IP address, so that a board that cannot resolve names still gets a precise error. */
+async function formatAddress(host: string, port: number): Promise<string> {
+  const remote = (await resolve(host)).filter((it) => !isLoopbackHost(it));
+  const [ip = host] = isLoopbackHost(host) ? [] : [...remote, ...interfaceAddresses()];
+  return port === INVITATION_PORT && !net.isIPv6(ip) ? ip : formatHostPort({ host: ip, port });
+}

@@ -1,0 +1,210 @@
+/**
+ * `picket join`. The files are written before the server becomes a member, so that a repeated
+ * command recognizes that member as its own. It joins as an observer, which cannot cost the quorum.
+ */
+import { findServer, sidsWithRole } from '../../core/zab/membership/configuration.ts';
+import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { peekEnsembleId } from '../../replica/ensemble-file.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { planChange } from '../members/change-plan.ts';
+import type { EnsembleAccess } from '../members/ensemble-access.ts';
+import { awaitCaughtUp, awaitDialable } from '../members/readiness.ts';
+import { packageVersion } from '../package-files.ts';
+import {
+  chooseAddress,
+  interfaceAddresses,
+  isSameAddress,
+  requireOpenPorts,
+  whileListening,
+  withClientAddress,
+} from './addresses.ts';
+import { accessEnsemble, awaitOwnServer, summarize } from './ensemble-state.ts';
+import { type Channel, connect } from './invitation.ts';
+import { readInvitation } from './invitation-argument.ts';
+import { STEP_TIMEOUT_MS } from './limits.ts';
+import type { LocalBoard } from './local-board.ts';
+import { decodeOffer, type JoinRequest } from './messages.ts';
+import { isRunning, startServer } from './services.ts';
+import { print, retryChange, runSetup } from './setup-run.ts';
+import { adoptSharedKeys } from './shared-keys.ts';
+
+export interface JoinOptions {
+  readonly config: string;
+  readonly address?: string;
+  readonly domain?: string;
+  readonly secretFile?: string;
+  readonly replace: boolean;
+  /** In milliseconds. */
+  readonly wait: number;
+}
+
+type Offer = ReturnType<typeof decodeOffer>;
+
+/** Each board that joins through another invitation at the same time can take the offered id. */
+const OFFERS_MAX = 8;
+/** From here on, the leader chooses the voters. */
+const VOTERS_MIN = 3;
+
+export function runJoin(invitation: string, options: JoinOptions): Promise<number> {
+  return runSetup('join', options.config, async (board) => {
+    const { inviter, secret } = await readInvitation(invitation, options.secretFile);
+    const address = await chooseAddress(options.address);
+    if (board.hasData && earlierId(board, address) === null) throw existingData(board);
+    for (let count = 0; count < OFFERS_MAX; count += 1) {
+      const channel = await connect(inviter, secret);
+      if (await join(board, channel, address, options).finally(() => channel.close())) return;
+    }
+    throw new CommandError(
+      'other boards keep taking the offered id; repeat this command',
+      ExitCode.conflict,
+    );
+  });
+}
+
+/** Returns false if another board has taken the id. */
+async function join(
+  board: LocalBoard,
+  channel: Channel,
+  address: ServerSpec,
+  options: JoinOptions,
+): Promise<boolean> {
+  const offer = await requestOffer(board, channel, address, options);
+  const others = offer.servers.filter(
+    ({ sid }) => sid !== offer.sid && offer.onlineSids.includes(sid),
+  );
+  await Promise.all(
+    others.map((it) => requireOpenPorts(it, ...(it.clientPort ? [it.clientPort] : []))),
+  );
+  const own = await install(board, offer, address, options.domain);
+  const ensemble = await accessEnsemble(board, others.length > 0 ? others : undefined);
+  if (!(await retryChange(() => addObserver(ensemble, own)))) return false;
+  channel.send({ step: 'added' });
+  await startServer(board);
+  await awaitOwnServer(board, options.wait);
+  if (board.config.voters.isEligible) await retryChange(() => promote(ensemble, own, options.wait));
+  const { current } = await ensemble.findLeader();
+  await awaitOwnServer(board, options.wait, current.verifier.isParticipant(own.sid));
+  board.update(current.servers);
+  const summary = await summarize(board, ensemble);
+  channel.send({ step: 'joined' });
+  print(`Joined as server ${own.sid}.`, ...summary);
+  return true;
+}
+
+async function requestOffer(
+  board: LocalBoard,
+  channel: Channel,
+  address: ServerSpec,
+  options: JoinOptions,
+): Promise<Offer> {
+  const { config, hasData } = board;
+  const server = withClientAddress(address, config.clientPort);
+  const exchange = () => {
+    channel.send({
+      version: packageVersion(),
+      line: formatServerLine(server),
+      addresses: interfaceAddresses(),
+      isReplacement: options.replace,
+      sid: earlierId(board, address),
+      hasData,
+    } satisfies JoinRequest);
+    return channel.receive(2 * STEP_TIMEOUT_MS);
+  };
+  const message = await (isRunning(board) ? exchange() : whileListening(server, exchange));
+  if (message === null) {
+    const remedy = 'run picket invite again, and use the command that it prints';
+    throw new CommandError(`the invitation has ended; ${remedy}`, ExitCode.unreachable);
+  }
+  const offer = decodeOffer(message);
+  if (!hasData) return offer;
+  const isSameEnsemble =
+    (peekEnsembleId(new OsDisk(), config) ?? offer.ensembleId) === offer.ensembleId;
+  if (isSameEnsemble && offer.sid === config.sid && offer.clusterKey === board.clusterKey)
+    return offer;
+  throw existingData(board);
+}
+
+/** Returns this server's line. */
+async function install(
+  board: LocalBoard,
+  offer: Offer,
+  address: ServerSpec,
+  domain: string | undefined,
+): Promise<ServerSpec> {
+  const { sid, clusterKey, superLogin } = offer;
+  const { settings } = board.read();
+  const shared = adoptSharedKeys(offer.settings, settings, address.host);
+  const { clientPort, clientPortAddress = settings.text('clientPortAddress') } = shared;
+  const own =
+    offer.servers.find((it) => it.sid === sid) ??
+    withClientAddress({ ...address, sid }, Number(clientPort), clientPortAddress);
+  // Ids from an earlier ensemble or attempt mean other boards now.
+  const isNew = earlierId(board, address) !== sid;
+  const values = {
+    ...(isNew && board.withoutKeysOfIds),
+    ...shared,
+    'picket.cluster.secondKeyFile': null,
+  };
+  const servers = offer.servers.includes(own) ? offer.servers : [...offer.servers, own];
+  const installation = { sid, servers, values, domain, clusterKey, superLogin, isFounder: false };
+  board.install(installation, await board.prepare(installation));
+  return own;
+}
+
+/** Returns false if the id belongs to another board. */
+async function addObserver(ensemble: EnsembleAccess, own: ServerSpec): Promise<boolean> {
+  const { current } = await ensemble.findLeader();
+  const listed = findServer(current, own.sid);
+  if (listed !== undefined) return isSameAddress(listed, own);
+  for (const { members } of planChange(current, new Set(), {
+    joining: { ...own, role: 'observer' },
+  }))
+    await ensemble.commit(members, current.configVersion);
+  return true;
+}
+
+/** Makes the second and the third board voters, with the steps of `picket members promote`. */
+async function promote(ensemble: EnsembleAccess, own: ServerSpec, waitMs: number): Promise<void> {
+  for (;;) {
+    const { current } = await ensemble.findLeader();
+    const listed = findServer(current, own.sid);
+    if (listed !== undefined && !isSameAddress(listed, own))
+      throw new CommandError(
+        `another board has taken the id ${own.sid}; run picket leave --local, and join again`,
+      );
+    const isNeeded = sidsWithRole(current.servers, 'participant').length < VOTERS_MIN;
+    if (listed?.role === 'participant' || (listed !== undefined && !isNeeded)) return;
+    // The second board is briefly not a member: see planPromotion.
+    const joining = { ...own, role: isNeeded ? 'participant' : 'observer' } as const;
+    const [step] = planChange(
+      current,
+      await ensemble.findOnline(current),
+      listed ? { promoted: own.sid } : { joining },
+    );
+    if (step === undefined) return;
+    await awaitCaughtUp(ensemble, listed ?? joining, false, waitMs);
+    await awaitDialable(ensemble, own, waitMs);
+    await ensemble.commit(step.members, current.configVersion);
+  }
+}
+
+/** The id that this board's files already have for `address`, or null. */
+function earlierId(board: LocalBoard, address: ServerSpec): number | null {
+  const { config, ownSid } = board.read();
+  return config.servers.find((it) => it.sid === ownSid && isSameAddress(it, address))?.sid ?? null;
+}
+
+function existingData({ config, file }: LocalBoard): CommandError {
+  const command =
+    config.servers.length === 0
+      ? `stop the server and run picket set-aside ${shellQuote(file)}`
+      : 'run picket leave, with --local for a cloned disk or an ensemble that is gone';
+  return new CommandError(
+    `${config.dataDir} has data already, and nothing was changed`,
+    ExitCode.conflict,
+    `To set it aside, ${command}. Then join again`,
+  );
+}

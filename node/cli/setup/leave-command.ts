@@ -1,0 +1,204 @@
+/** `picket leave`: removes this board from its ensemble, and undoes `init` or `join`. */
+
+import path from 'node:path';
+import type { BrdsResponse } from '../../admin/words/boards.ts';
+import { invariant } from '../../core/invariant.ts';
+import {
+  type Configuration,
+  findServer,
+  verifierOf,
+} from '../../core/zab/membership/configuration.ts';
+import { storedInForce } from '../../core/zab/membership/configurations.ts';
+import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { MY_ID_FILE_NAME } from '../../log/layout.ts';
+import { tryReadStoredMembership } from '../../offline/picket-data.ts';
+import { lockAndSetAside } from '../../offline/set-aside.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { notify } from '../common/report.ts';
+import { findRisks, planChange, reportedDomains, type Step } from '../members/change-plan.ts';
+import type { EnsembleAccess } from '../members/ensemble-access.ts';
+import { toFailure } from '../script/failure.ts';
+import { findForeignAddress, isSameAddress } from './addresses.ts';
+import { accessEnsemble, queryOwnServer, summarize } from './ensemble-state.ts';
+import { type LocalBoard, SUPER_DIGEST } from './local-board.ts';
+import { disableServices, isRunning, stopServer } from './services.ts';
+import { poll, print, retryChange, runSetup } from './setup-run.ts';
+
+export interface LeaveOptions {
+  readonly config: string;
+  readonly force: boolean;
+  readonly local: boolean;
+}
+
+const ENSEMBLE_KEYS = [
+  ...['reconfigEnabled', 'standaloneEnabled', 'quorumListenOnAllIPs', 'db.autocreate'],
+  ...['picket.cluster.tls', 'picket.cluster.keyFile', 'picket.cluster.secondKeyFile'],
+  ...['picket.repair', 'picket.voters', SUPER_DIGEST],
+];
+/** Long enough for an observer to become a standby after it has joined, or after an election. */
+const STANDBY_TIMEOUT_MS = 20_000;
+const SETTLE_TIMEOUT_MS = 10_000;
+const LOCAL_REMEDY = 'To reset only this board, run picket leave --local';
+
+export function runLeave(options: LeaveOptions): Promise<number> {
+  return runSetup('leave', options.config, async (board) => {
+    if (board.config.servers.length === 0 && !options.local)
+      return print('This board is not in an ensemble. Nothing was changed.');
+    if (options.local) await refuseServingMember(board);
+    // An interrupted run deletes the login only after the member and its data are gone.
+    const isRemoved = !board.hasData && board.superLogin === undefined;
+    const lines =
+      options.local || isRemoved
+        ? ['If the ensemble still lists this server, run picket members remove on a member.']
+        : await removeMember(board, options.force);
+    await reset(board);
+    print(
+      'This board has left. Its server is stopped, and its secrets are deleted.',
+      'Only a key rotation and a new super user revoke copies of them: see docs/joining.md.',
+      ...lines,
+    );
+  });
+}
+
+async function refuseServingMember(board: LocalBoard): Promise<void> {
+  const view = isRunning(board) ? await queryOwnServer(board) : undefined;
+  const { leaderSid = null, boards = [], askedSid } = view ?? {};
+  const own = boards.find(({ sid }) => sid === askedSid);
+  if (leaderSid === null || own === undefined || boards.length === 1) return;
+  if (view?.reconfigured?.isMember === false || (await findForeignAddress(own.host)) !== null)
+    return;
+  throw new CommandError(
+    'this server is a serving member; omit --local, or stop it first',
+    ExitCode.boardNeeded,
+  );
+}
+
+/** Returns the summary of the remaining ensemble. */
+async function removeMember(board: LocalBoard, isForced: boolean): Promise<string[]> {
+  const { config } = board;
+  const own = findServer(config, config.sid);
+  if (own === undefined || (await findForeignAddress(own.host)) !== null) {
+    const problem = `server ${config.sid} is another machine, so this disk may be a clone`;
+    throw new CommandError(problem, ExitCode.conflict, LOCAL_REMEDY);
+  }
+  const { servers } = storedInForce(config, tryReadStoredMembership(config)) ?? config;
+  if (servers.every(({ sid }) => sid === own.sid)) {
+    if (isForced) return ['It was the last member, so the ensemble no longer exists.'];
+    const problem = 'this is the last member, so leaving ends the ensemble';
+    throw new CommandError(problem, ExitCode.boardNeeded, 'To go ahead anyway, add --force');
+  }
+  if (!config.reconfigEnabled || board.superLogin === undefined) {
+    const problem = `this needs reconfigEnabled=true, and the super user in ${board.loginFile}`;
+    throw new CommandError(problem, undefined, 'See docs/reconfiguration.md');
+  }
+  const ensemble = await accessEnsemble(board, servers);
+  await ensemble.findLeader().catch((error: unknown) => {
+    if (toFailure(error).exitCode !== ExitCode.unreachable) throw error;
+    const remedy = `Start the missing voters. ${LOCAL_REMEDY}`;
+    throw new CommandError('found no leader, and changed nothing', ExitCode.noQuorum, remedy);
+  });
+  await retryChange(async () => {
+    const view = await awaitStandby(ensemble, own.sid);
+    const { current } = await ensemble.findLeader();
+    const listed = findServer(current, own.sid);
+    if (listed === undefined || !isSameAddress(listed, own)) return;
+    const online = await ensemble.findOnline(current);
+    const step = planRemoval(current, own.sid, online, view, isForced);
+    // Once the data is gone, a repeated command finds the members only in the file.
+    board.update(current.servers);
+    await ensemble.commit(step.members, current.configVersion);
+    notify(board.command, step.summary);
+    await poll(SETTLE_TIMEOUT_MS, async () => {
+      const servers = step.members.servers.filter(({ sid }) => online.has(sid));
+      const reports = await Promise.all(servers.map((it) => ensemble.queryMember(it)));
+      return (
+        reports.some(({ mode }) => mode === 'leader') &&
+        reports.every(
+          ({ mode }, index) =>
+            mode !== undefined && (mode === 'observer') === (servers[index]?.role === 'observer'),
+        )
+      );
+    });
+  });
+  return await summarize(board, ensemble);
+}
+
+/** Returns the leader's view, once it has a standby for the voter `sid` or none is in sight. */
+async function awaitStandby(
+  ensemble: EnsembleAccess,
+  sid: number,
+): Promise<BrdsResponse | undefined> {
+  const { current, leader } = await ensemble.findLeader();
+  let view: BrdsResponse | undefined;
+  await poll(current.verifier.isParticipant(sid) ? STANDBY_TIMEOUT_MS : 0, async () => {
+    view = (await queryEndpoint(leader)).boards;
+    return (
+      view?.automaticVoters?.standbys.length !== 0 ||
+      view.boards.every((it) => it.role !== 'observing')
+    );
+  });
+  return view;
+}
+
+/** Gives the vote to the standby that leaves the fewest risks, in the same reconfiguration. */
+function planRemoval(
+  current: Configuration,
+  leaving: number,
+  online: ReadonlySet<number>,
+  view: BrdsResponse | undefined,
+  isForced: boolean,
+): Step {
+  const { boards = [], automaticVoters } = view ?? {};
+  const { participants } = current.verifier;
+  if (participants.size === 1 && participants.has(leaving)) {
+    const remedy = 'First let the observers leave, or use picket members promote or remove';
+    throw new CommandError('this server is the only voter', ExitCode.boardNeeded, remedy);
+  }
+  const [removal] = planChange(current, online, { leaving });
+  invariant(removal !== undefined, 'removing a member takes a step');
+  const standbys = participants.has(leaving) ? (automaticVoters?.standbys ?? []) : [];
+  const swaps = standbys.flatMap((sid) => {
+    const servers = removal.members.servers.map((it) =>
+      it.sid === sid ? ({ ...it, role: 'participant' } as const) : it,
+    );
+    const members = { ...removal.members, servers };
+    // An observer acknowledges nothing, so the other voters must commit the change.
+    const others = new Set([...online].filter((it) => it !== sid));
+    if (!online.has(sid) || participants.has(sid) || !verifierOf(members).containsQuorum(others))
+      return [];
+    return {
+      ...removal,
+      members,
+      summary: `${removal.summary}, and gave its vote to server ${sid}`,
+    };
+  });
+  const undialable = boards.filter((it) => it.failoverRisk).map(({ sid }) => sid);
+  const risksOf = (step: Step): string[] =>
+    findRisks(current, online, [step], reportedDomains(boards), undialable);
+  const best = [...swaps, removal].reduce((a, b) =>
+    risksOf(b).length < risksOf(a).length ? b : a,
+  );
+  const [risk] = risksOf(best);
+  if (isForced || risk === undefined) return best;
+  throw new CommandError(risk, ExitCode.boardNeeded, 'To go ahead anyway, add --force');
+}
+
+/** zoo.cfg goes last, because its server lines tell a repeated command that work is left. */
+async function reset(board: LocalBoard): Promise<void> {
+  const { config } = board;
+  await disableServices(board);
+  await stopServer(board);
+  const { targets } = lockAndSetAside(config);
+  if (targets.length > 0) print(`Moved the data to ${targets.join(' and ')}.`);
+  board.remove(board.loginFile);
+  for (const file of [board.keyFile, config.clusterKeyFile, config.secondClusterKeyFile]) {
+    if (file?.startsWith(board.keyFile)) board.remove(file);
+    else if (file !== undefined) print(`Delete ${file} yourself, unless another server uses it.`);
+  }
+  board.remove(path.join(config.dataDir, MY_ID_FILE_NAME));
+  board.update([], {
+    ...board.withoutKeysOfIds,
+    ...Object.fromEntries(ENSEMBLE_KEYS.map((key) => [key, null])),
+  });
+}

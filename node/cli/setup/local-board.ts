@@ -1,0 +1,217 @@
+/** The files of this board that `init`, `invite`, `join` and `leave` read and write. */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { ConfigError } from '../../config/config-error.ts';
+import { canonicalKey } from '../../config/keys/known-keys.ts';
+import { type ConfigReadResult, readConfig, readConfigText } from '../../config/load-config.ts';
+import { isMembershipKey } from '../../config/membership.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { CLUSTER_KEY, readSecret, SecretFileError } from '../../config/secret-file.ts';
+import { readTextIfExists } from '../../config/text-file.ts';
+import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { escapePropertyValue } from '../../formats/property-value.ts';
+import { inspectDataDirs, makeDirectory } from '../../log/data-dir.ts';
+import type { Permissions } from '../../log/disk.ts';
+import {
+  BOOTSTRAP_MARKER,
+  journalDirectoryOf,
+  MY_ID_FILE_NAME,
+  snapshotDirectoryOf,
+} from '../../log/layout.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { removeIfExists, replaceFileSync } from '../../log/replace-file.ts';
+import { findVolatileData } from '../../log/volatile-data.ts';
+import { listDataFiles } from '../../offline/set-aside.ts';
+import { checkPortNumbers } from '../check/port-findings.ts';
+import { checkStores } from '../check/store-findings.ts';
+import { CommandError } from '../common/command-error.ts';
+import { editConfig, type FileEdit, isWritable, writeEdit } from '../common/config-editor.ts';
+import { warn } from '../common/report.ts';
+import { readLoginFile } from '../connection/client-logins.ts';
+import { findLocalServer, type LocalServer } from '../doctor/local-server.ts';
+
+/** Values by zoo.cfg key. Null removes a key. */
+export type Values = Readonly<Record<string, string | null>>;
+
+export interface Installation {
+  readonly sid: number;
+  readonly servers: readonly ServerSpec[];
+  readonly values: Values;
+  /** The value of --domain. */
+  readonly domain: string | undefined;
+  readonly clusterKey: string;
+  readonly superLogin: string;
+  /** Whether this server starts the ensemble without data. */
+  readonly isFounder: boolean;
+}
+
+export const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
+const PLAYBOOK_BLOCK = /^# BEGIN picket\.cluster/m;
+
+export class LocalBoard {
+  readonly command: string;
+  readonly file: string;
+  readonly keyFile: string;
+  readonly loginFile: string;
+  readonly server: LocalServer;
+  private readonly disk = new OsDisk();
+
+  /** The file may be invalid, as an interrupted command can leave it. Throws CommandError. */
+  constructor(command: string, file: string) {
+    this.command = command;
+    this.file = path.resolve(file);
+    if (fs.existsSync(file) && !isWritable(this))
+      throw new CommandError(`cannot change ${this.file}; run this command with sudo`);
+    if (PLAYBOOK_BLOCK.test(readConfigText(this.file))) {
+      const remedy = 'edit the inventory, and run the playbook reconfigure';
+      throw new CommandError(`the Ansible playbooks manage this board; ${remedy}`);
+    }
+    const read = this.read();
+    if (read.config.dataDir === '') throw new ConfigError(read.findings.problems);
+    if (read.config.dynamicConfigFile !== undefined)
+      throw new CommandError(
+        `dynamicConfigFile is set; move its lines into ${this.file}, and remove the key`,
+      );
+    // Several servers on one machine may have their files in one directory.
+    const prefix =
+      path.basename(file) === 'zoo.cfg' ? path.dirname(this.file) + path.sep : `${this.file}.`;
+    this.keyFile = `${prefix}cluster-key`;
+    this.loginFile = `${prefix}super-login`;
+    this.server = findLocalServer(read, undefined);
+  }
+
+  read(): ConfigReadResult {
+    return readConfig(readConfigText(this.file), { file: this.file });
+  }
+
+  get config(): PeerConfig {
+    return this.read().config;
+  }
+
+  /** Damaged data counts too. */
+  get hasData(): boolean {
+    const { config } = this;
+    return (
+      [journalDirectoryOf(config), snapshotDirectoryOf(config)].flatMap(listDataFiles).length > 0
+    );
+  }
+
+  get clusterKey(): string | undefined {
+    const file = this.config.clusterKeyFile ?? this.keyFile;
+    try {
+      return fs.existsSync(file) ? readSecret(file, CLUSTER_KEY).text : undefined;
+    } catch (error) {
+      throw error instanceof SecretFileError ? new CommandError(error.message) : error;
+    }
+  }
+
+  get superLogin(): string | undefined {
+    if (!fs.existsSync(this.loginFile)) return undefined;
+    const { user, password } = readLoginFile('the super user', this.loginFile, warn);
+    return `${user}:${password}`;
+  }
+
+  /** The values that remove the failure domains and relays, which belong to server ids. */
+  get withoutKeysOfIds(): Values {
+    const keys = Array.from(this.read().settings.entries(), ([key]) => key);
+    return Object.fromEntries(
+      keys.filter((key) => /^picket\.(domain|power)\./.test(key)).map((key) => [key, null]),
+    );
+  }
+
+  /** Checks an installation as `picket check` would, and throws if it is invalid. */
+  async prepare({ sid, servers, values, domain, clusterKey }: Installation): Promise<FileEdit> {
+    const { file, config } = this;
+    const edit = this.edit(servers, {
+      ...values,
+      [CLUSTER_KEY.key]: this.keyFile,
+      ...(domain !== undefined && { [`picket.domain.${sid}`]: domain }),
+    });
+    const planned = new Map([
+      [this.keyFile, clusterKey],
+      [path.join(config.dataDir, MY_ID_FILE_NAME), `${sid}`],
+    ]);
+    const result = readConfig(edit.text, {
+      file,
+      readText: (name) => planned.get(name) ?? readTextIfExists(name),
+    });
+    checkPortNumbers(result);
+    await checkStores(result);
+    const { problems, warningDetails } = result.findings;
+    const fatal = [
+      ...problems,
+      ...warningDetails.filter(
+        ({ id }) => id?.code === 'store-unusable' || id?.code === 'certificate-host',
+      ),
+    ];
+    if (fatal.length > 0) {
+      const lines = fatal.map(
+        ({ key, message }) => `  ${key === `picket.domain.${sid}` ? '--domain' : key}: ${message}`,
+      );
+      throw new CommandError(
+        [`nothing was changed, because ${file} would not work:`, ...lines].join('\n'),
+      );
+    }
+    inspectDataDirs(config);
+    for (const { warning } of config.faults.isTrial ? [] : findVolatileData(config)) warn(warning);
+    return edit;
+  }
+
+  /** Each file is durable before the next. The others have no effect until zoo.cfg is written. */
+  install({ sid, clusterKey, superLogin, isFounder }: Installation, edit: FileEdit): void {
+    const { dataDir } = this.config;
+    const gid = this.server.user?.gid ?? 0;
+    const forServer = process.geteuid?.() === 0 ? { uid: 0, gid, mode: 0o640 } : 0o600;
+    this.writeSecret(this.keyFile, clusterKey, forServer);
+    this.writeSecret(this.loginFile, superLogin, 0o600);
+    makeDirectory(this.disk, dataDir);
+    const marker = path.join(dataDir, BOOTSTRAP_MARKER);
+    if (isFounder) replaceFileSync(this.disk, marker, '');
+    else this.remove(marker);
+    replaceFileSync(this.disk, path.join(dataDir, MY_ID_FILE_NAME), `${sid}\n`);
+    const addsPassword = edit.addedLines.some((line) => /^[^=]*password=/i.test(line));
+    writeEdit(edit, addsPassword ? forServer : undefined);
+  }
+
+  /** Puts these servers and values into zoo.cfg. */
+  update(servers: readonly ServerSpec[], values: Values = {}): void {
+    const edit = this.edit(servers, values);
+    if (edit.addedLines.length + edit.removedKeys.length > 0) writeEdit(edit);
+  }
+
+  remove(file: string): void {
+    if (!fs.existsSync(file)) return;
+    removeIfExists(this.disk, file);
+    this.disk.syncDirectorySync(path.dirname(file));
+  }
+
+  private edit(servers: readonly ServerSpec[], values: Values): FileEdit {
+    const { settings } = this.read();
+    const lines = servers.map((it) => [`server.${it.sid}`, formatServerLine(it)] as const);
+    const wanted = new Map([...Object.entries(values), ...lines]);
+    const differs = (key: string): boolean =>
+      wanted.has(key) ? wanted.get(key) !== settings.text(key) : isMembershipKey(key);
+    const added = [...wanted].flatMap(([key, value]) =>
+      value !== null && differs(key) ? `${key}=${escapePropertyValue(value)}` : [],
+    );
+    return editConfig(
+      this.command,
+      this.file,
+      (key) => differs(canonicalKey(key)),
+      added,
+      isMembershipKey,
+    );
+  }
+
+  /** Keeps another secret in that place, because it may be the only copy. */
+  private writeSecret(file: string, secret: string, permissions: Permissions): void {
+    if (fs.existsSync(file) && readTextIfExists(file)?.trim() !== secret) {
+      let number = 1;
+      while (fs.existsSync(`${file}.old.${number}`)) number += 1;
+      fs.renameSync(file, `${file}.old.${number}`);
+      warn(`the previous ${file} is now ${file}.old.${number}`);
+    }
+    replaceFileSync(this.disk, file, `${secret}\n`, { permissions });
+  }
+}

@@ -1,0 +1,60 @@
+/** Starts and stops this board's server, through systemd if its unit runs this zoo.cfg. */
+import { execFile } from 'node:child_process';
+import process from 'node:process';
+import { promisify } from 'node:util';
+import { errorMessage } from '../../core/system-error.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
+import { lockOwner } from '../../log/lock/lock-file.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { outputOf } from '../doctor/local-server.ts';
+import type { LocalBoard } from './local-board.ts';
+import { poll, print } from './setup-run.ts';
+
+const UNITS = ['picket.service', 'picket-host.service'];
+const STOP_TIMEOUT_MS = 40_000;
+
+export function isRunning({ server }: LocalBoard): boolean {
+  return lockOwner(server.config.dataDir) !== undefined;
+}
+
+export async function startServer(board: LocalBoard): Promise<void> {
+  if (board.server.unit !== undefined) return await systemctl(['enable', '--now'], UNITS);
+  if (isRunning(board)) return;
+  print('Start the server in another terminal:', `  picket server ${shellQuote(board.file)}`);
+}
+
+export async function stopServer(board: LocalBoard): Promise<void> {
+  if (board.server.unit !== undefined) await systemctl(['stop'], UNITS);
+  const { dataDir } = board.server.config;
+  const pid = lockOwner(dataDir);
+  // The lock may also belong to a command such as picket restore.
+  const isServer =
+    typeof pid === 'number' &&
+    pid === board.server.process?.pid &&
+    board.server.process.configFile !== undefined;
+  if (isServer) process.kill(pid, 'SIGTERM');
+  if (await poll(isServer ? STOP_TIMEOUT_MS : 0, async () => !isRunning(board))) return;
+  throw new CommandError(
+    `${dataDir} is in use; stop the server, and repeat this command`,
+    ExitCode.dataDirInUse,
+  );
+}
+
+export async function disableServices({ server }: LocalBoard): Promise<void> {
+  if (server.unit !== undefined)
+    await systemctl(['disable', '--now'], [...UNITS, 'picket-backup.timer']);
+}
+
+async function systemctl(args: readonly string[], units: readonly string[]): Promise<void> {
+  const run = promisify(execFile);
+  const installed = units.filter((unit) => outputOf('systemctl', 'cat', unit) !== '');
+  try {
+    await run('systemctl', [...args, ...installed]);
+    // The board may be unplugged next, and systemctl does not flush its links.
+    await run('sync', ['-f', '/etc/systemd/system']);
+  } catch (error) {
+    const remedy = 'Run sudo picket doctor, fix the cause, and repeat this command';
+    throw new CommandError(`${errorMessage(error).trim()}\n${remedy}`, ExitCode.rejected);
+  }
+}
