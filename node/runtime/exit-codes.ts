@@ -219,7 +219,8 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   ),
   row(
     'conflict',
-    'the znode has a different version, has children, or has an ephemeral parent',
+    'the znode has a different version, has children, or has an ephemeral parent; ' +
+      'or a name, id or data directory is in use',
     'read it again and retry; `picket rm -r` also deletes children',
   ),
   row(
