@@ -8,7 +8,7 @@ import { connectClient } from '../clients/client-tree.ts';
 import { awaitEqualZxids, type Ensemble } from '../servers/ensemble.ts';
 import type { ServerExit } from '../servers/server-home.ts';
 import { until } from '../system/processes.ts';
-import { MAIN, runPicket } from './run-picket.ts';
+import { MAIN, type RunOptions, runPicket } from './run-picket.ts';
 
 const WAIT_MS = 60_000;
 const KILLER = path.join(import.meta.dirname, 'kill-at-step.js');
@@ -19,9 +19,11 @@ export function fileOf(ensemble: Ensemble, sid: number, name = 'zoo.cfg'): strin
 
 /** With `killAtStep`, the exit code is null unless the command needs fewer file operations. */
 export function recover(file: string, flags: readonly string[] = [], killAtStep = 0) {
-  const program = [process.execPath, '--import', KILLER, MAIN];
-  const env = { KILL_AT_STEP: `${killAtStep}` };
-  return runPicket(['recover', file, ...flags], { program, env });
+  return runPicket(['recover', file, ...flags], killedAt(killAtStep));
+}
+
+export function killedAt(step: number): RunOptions {
+  return { program: [process.execPath, '--import', KILLER, MAIN], env: { KILL_AT_STEP: `${step}` } };
 }
 
 export function assertExit({ code, output }: ServerExit, expected: number, pattern: RegExp): void {
