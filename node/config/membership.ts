@@ -4,6 +4,7 @@ import { isIPv4 } from 'node:net';
 import { APACHE_SID_MAX, SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { clientAddressOf } from '../core/zab/membership/client-address.ts';
 import { isHost, parseServerLine } from '../core/zab/membership/server-line.ts';
+import { readVoters } from './keys/self-care-keys.ts';
 import type { Membership, ServerSpec } from './peer-config.ts';
 import type { Settings } from './settings.ts';
 import { parseSid, SID_RANGE } from './sid.ts';
@@ -73,6 +74,23 @@ export function checkHosts(
     const reason = source.explain(key) ?? `${host} is not a host name or address`;
     if (isRequired(sid)) source.problem(key, reason);
     else source.warn(key, reason);
+  }
+}
+
+export function warnOfVoterCount(
+  settings: Settings,
+  key: string,
+  participants: number,
+  isHierarchical = false,
+): void {
+  if (participants <= 2) {
+    const message =
+      'the ensemble tolerates no server failure; fault tolerance needs at least 3 servers';
+    const noun = participants === 1 ? 'participant' : 'participants';
+    settings.warn(key, `${participants} ${noun}: ${message}`);
+  } else if (participants % 2 === 0 && !isHierarchical) {
+    const hint = `no more failures are tolerated than with ${participants - 1}; use an odd number`;
+    settings.warn(key, `${participants} participants: ${hint}`);
   }
 }
 
@@ -204,15 +222,9 @@ function checkSize(
     else settings.warn(firstKey, 'is the only server, so it runs standalone, as in ZooKeeper');
     return false;
   }
-  if (participants <= 2) {
-    const message =
-      'the ensemble tolerates no server failure; fault tolerance needs at least 3 servers';
-    const noun = participants === 1 ? 'participant' : 'participants';
-    settings.warn(firstKey, `${participants} ${noun}: ${message}`);
-  } else if (participants % 2 === 0 && !isHierarchical) {
-    const hint = `no more failures are tolerated than with ${participants - 1}; use an odd number`;
-    settings.warn(firstKey, `${participants} participants: ${hint}`);
-  }
+  // With automatic voters, the file may be outdated, so `picket check` counts the stored members.
+  if (readVoters(settings).max === 0)
+    warnOfVoterCount(settings, firstKey, participants, isHierarchical);
   return true;
 }
 

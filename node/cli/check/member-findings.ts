@@ -2,8 +2,9 @@
 import { authenticatesServers, isReconfigurable } from '../../config/config-text.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import { describeOverride, withMembers } from '../../config/members-in-force.ts';
+import { warnOfVoterCount } from '../../config/membership.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { findServer } from '../../core/zab/membership/configuration.ts';
+import { findServer, sidsWithRole } from '../../core/zab/membership/configuration.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { findMoves } from '../../runtime/moved-servers.ts';
@@ -38,6 +39,10 @@ export async function checkStoredMembers({
     const problem = `is not used while server ${sid} is on ${host} but this file lists ${fileHost}`;
     settings.warn(`picket.power.${sid}`, `${problem}; update it together with server.${sid}`);
   }
+  const voters = sidsWithRole((inForce ?? config).servers, 'participant').length;
+  // From three voters on, their number is the leader's choice.
+  if (config.voters.max > 0 && (voters === 1 || voters === 2))
+    warnOfVoterCount(settings, 'picket.voters', voters);
   if (inForce === null) return config;
   const override = describeOverride(config, inForce);
   if (override !== null) settings.warn(KEY, override);
