@@ -40,7 +40,7 @@ Architecture: ${arch}
 Maintainer: ${MAINTAINER}
 Installed-Size: ${Math.ceil(bytes / 1024)}
 Depends: ${(node === null ? [...DEPENDS, DEBIAN_NODE] : DEPENDS).join(', ')}
-Suggests: bash-completion, gpiod, polkitd
+Suggests: avahi-daemon, bash-completion, gpiod, libnss-mdns, polkitd
 Section: net
 Priority: optional
 Description: ZooKeeper-compatible coordination service for small boards

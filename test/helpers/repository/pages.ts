@@ -21,7 +21,11 @@ export const SETTING_UP = [
 ];
 
 /** Pages whose commands need systemd and dpkg; test/provisioning runs them. */
-export const ON_SYSTEMD = ['docs/highly-available-service.md', 'docs/package.md'];
+export const ON_SYSTEMD = [
+  'docs/first-hour.md',
+  'docs/highly-available-service.md',
+  'docs/package.md',
+];
 
 /** The manual and the top-level documents, except the changelog. */
 export function pages(): SourceFile[] {

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { addressOf } from '../../../node/lab/boards/virtual/network.ts';
-import { run } from '../../helpers/system/processes.ts';
+import { Program, run } from '../../helpers/system/processes.ts';
 
 export const SUDO_PASSWORD = 'raspberry';
 /** With a display and no terminal, sudo gets the password from this program. */
@@ -39,6 +39,13 @@ export class BoardShell {
   /** Like `sh`, but as the login user, who enters the password whenever sudo asks for it. */
   shAsUser(script: string): Promise<string> {
     return this.shWithInput(script, '/dev/null', false);
+  }
+
+  /** Like `shAsUser`, but in a terminal, where the script can get Enter and Ctrl-C. */
+  openTerminal(script: string): Program {
+    const typed = quoteForShell(`sudo() { command sudo --askpass "$@"; }\n${script}`);
+    const command = `${ASKPASS} TERM=dumb bash -ec ${typed}`;
+    return new Program('ssh', ['-tt', '-F', this.ssh.configFile, this.name, command]);
   }
 
   /** Copies a file with its mode and creates its parent directories. Does not flush. */

@@ -19,6 +19,7 @@ const TIMEOUT_MS = 20 * 60_000;
 /** These need the Internet. `Site` builds the package instead. */
 const DOWNLOADS = /^(?:sudo apt install|npm) .*\n/gm;
 const NPM_DIR = path.join(process.execPath, '../../lib/node_modules/npm');
+const LINK_NPM = 'ln -s /opt/npm/bin/npm-cli.js /usr/local/bin/npm';
 
 const site = await Site.start({
   boards: 3,
@@ -58,7 +59,7 @@ test('the pages for npm set up an ensemble that returns after a power cut', asyn
   });
   await reflashWith(rig.dir, '.tgz');
   const [config] = blocksOf(readFile('docs/configuration.md'));
-  await site.runOnAll(`ln -s /opt/npm/bin/npm-cli.js /usr/local/bin/npm
+  await site.runOnAll(`${LINK_NPM}
     mkdir /etc/picket; echo '${config?.text}' >/etc/picket/zoo.cfg`);
   await runBlocks(rig, [
     onAllBoards('docs/install.md', 'npm install'),
@@ -69,6 +70,19 @@ test('the pages for npm set up an ensemble that returns after a power cut', asyn
   await runBlocks(rig, blocksOf(readFile('docs/ensemble.md')).slice(1, 3));
   await site.cycleAllPower();
   await site.leader();
+});
+
+test('picket init works after an installation with npm', async () => {
+  await reflashWith(rig.dir, '.tgz');
+  await site.runOnAll(LINK_NPM);
+  await runBlocks(rig, [
+    onAllBoards('docs/install.md', 'npm install'),
+    onAllBoards('docs/ensemble.md', 'useradd'),
+    onAllBoards('docs/install.md', 'dataDir'),
+  ]);
+  const board = rig.board(1);
+  assert.match(await board.shAsUser('sudo picket init --no-invite'), /^Serving as server 1/);
+  assert.match(await board.sh('systemctl is-active picket picket-host'), /^active\nactive$/m);
 });
 
 test('adopting an ensemble with .local names keeps it off Wi-Fi', async () => {
