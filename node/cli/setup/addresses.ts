@@ -12,8 +12,8 @@ import { CommandError } from '../common/command-error.ts';
 import { warn } from '../common/report.ts';
 
 export const RENAME_REMEDY =
-  'rename this board with sudo hostnamectl set-hostname NAME and reboot (if the old name ' +
-  'returns, flash the card with a new one), or use --address';
+  'rename this board with sudo hostnamectl set-hostname NAME and in /etc/hosts, and reboot ' +
+  '(if the old name returns, flash the card with a new one), or use --address';
 
 /** This board's server line, as an observer without an id. `option` is the value of --address. */
 export async function chooseAddress(option: string | undefined): Promise<ServerSpec> {

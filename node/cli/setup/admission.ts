@@ -15,7 +15,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { isSameAddress, RENAME_REMEDY, requireOpenPorts, resolve } from './addresses.ts';
 import { accessEnsemble, queryOwnServer } from './ensemble-state.ts';
-import { type LocalBoard, SUPER_DIGEST } from './local-board.ts';
+import { LEAVE_REMEDY, type LocalBoard, SUPER_DIGEST } from './local-board.ts';
 import type { JoinRequest, Offer } from './messages.ts';
 import { poll } from './setup-run.ts';
 import { listSharedKeys } from './shared-keys.ts';
@@ -69,10 +69,10 @@ export async function updateMembers(
   const own = await requireServer(board);
   if (own.leaderSid === null) {
     throw new CommandError(
-      `the ensemble has no quorum (${own.waitsFor ?? 'no leader'})`,
+      'the ensemble has no quorum; picket status on a member shows the missing voters',
       ExitCode.noQuorum,
-      'Start the missing voters. If their data is lost, run picket recover on a surviving board ' +
-        '(docs/recovery.md), and then join again',
+      'Start them. If their data is lost, run picket recover on a surviving board ' +
+        '(docs/recovery.md), and then join without --replace',
     );
   }
   const { current, leader } = await (await accessEnsemble(board)).findLeader();
@@ -137,8 +137,8 @@ function chooseId(
   const namesake = members.servers.find((it) => isSameAddress(it, server));
   if (hasData && sid !== null && findServer(members, sid) !== namesake)
     throw conflict(
-      `the joining board has the data of a server ${sid}, but that id is taken; ` +
-        'set it aside with picket leave --local, and join again',
+      `the joining board has data already, as a server ${sid} that this ensemble does not know. ` +
+        `To set it aside, ${LEAVE_REMEDY}. Then join again`,
     );
   if (namesake !== undefined) {
     const subject = `server ${namesake.sid} has the name ${server.host}`;

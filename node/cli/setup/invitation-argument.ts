@@ -1,7 +1,8 @@
 /** Reads the invitation of `picket join`. No error repeats it, because it holds the secret. */
+import fs from 'node:fs';
 import process from 'node:process';
 import { type HostPort, parseConnectString } from '../../client/connect-string.ts';
-import { readTextFile } from '../../config/text-file.ts';
+import { decodeText, readTextFile } from '../../config/text-file.ts';
 import { attempt } from '../../formats/optional-files.ts';
 import { CommandError } from '../common/command-error.ts';
 import { SECRET_DIGITS } from './invitation.ts';
@@ -9,6 +10,7 @@ import { INVITATION_PORT } from './limits.ts';
 
 const REMEDY = 'copy it from the output of picket init or picket invite';
 const DIGITS = `[0-9a-f]{${SECRET_DIGITS}}`;
+const SECRET = new RegExp(DIGITS, 'i');
 const INPUT_BYTES_MAX = 4096;
 
 export async function readInvitation(
@@ -19,9 +21,9 @@ export async function readInvitation(
   const text = /:\d+$/.test(host) ? host : `${host}:${INVITATION_PORT}`;
   const [inviter, other] = attempt(() => parseConnectString(text).hosts) ?? [];
   // A secret in the place of the host must not go to a name server.
-  if (inviter === undefined || other !== undefined || new RegExp(DIGITS, 'i').test(host))
+  if (inviter === undefined || other !== undefined || SECRET.test(host))
     throw new CommandError(`the invitation must be HOST/SECRET or HOST:PORT/SECRET; ${REMEDY}`);
-  if (file !== undefined && (inline !== '' || new RegExp(`^${DIGITS}$`, 'i').test(file)))
+  if (file !== undefined && (inline !== '' || (SECRET.test(file) && !fs.existsSync(file))))
     throw new CommandError(
       '--secret-file: give the name of a file, and the invitation without /SECRET',
     );
@@ -36,10 +38,10 @@ export async function readInvitation(
 
 async function readLine(): Promise<string> {
   if (process.stdin.isTTY) process.stderr.write('Secret: ');
-  let text = '';
+  let bytes = Buffer.alloc(0);
   for await (const chunk of process.stdin) {
-    text += chunk;
-    if (text.includes('\n') || text.length > INPUT_BYTES_MAX) break;
+    bytes = Buffer.concat([bytes, chunk]);
+    if (bytes.includes('\n') || bytes.length > INPUT_BYTES_MAX) break;
   }
-  return text;
+  return decodeText(bytes).text;
 }

@@ -131,8 +131,12 @@ export async function connect(address: HostPort, secret: string): Promise<Channe
     checkServerIdentity: () => new Error('it presented a certificate instead of the secret'),
   });
   const channel = new Channel(socket);
-  await once(socket, 'secureConnect', { signal }).catch(() => {
+  await once(socket, 'secureConnect', { signal }).catch((error: unknown) => {
     socket.destroy();
+    if (!errorCode(error).startsWith('ERR_SSL_')) {
+      const problem = `${where} is not an invitation, or has too many connections`;
+      throw new CommandError(`${problem}; ${remedy}`, ExitCode.unreachable);
+    }
     const problem = `${where} does not accept this secret: it is wrong or has expired`;
     throw new CommandError(`${problem}; ${remedy}`, ExitCode.denied);
   });

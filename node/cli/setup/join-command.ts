@@ -25,7 +25,7 @@ import { accessEnsemble, awaitOwnServer, summarize } from './ensemble-state.ts';
 import { type Channel, connect } from './invitation.ts';
 import { readInvitation } from './invitation-argument.ts';
 import { STEP_TIMEOUT_MS } from './limits.ts';
-import type { LocalBoard } from './local-board.ts';
+import { LEAVE_REMEDY, type LocalBoard } from './local-board.ts';
 import { decodeOffer, type JoinRequest } from './messages.ts';
 import { isRunning, startServer } from './services.ts';
 import { print, retryChange, runSetup } from './setup-run.ts';
@@ -201,7 +201,7 @@ function existingData({ config, file }: LocalBoard): CommandError {
   const command =
     config.servers.length === 0
       ? `stop the server and run picket set-aside ${shellQuote(file)}`
-      : 'run picket leave, with --local for a cloned disk or an ensemble that is gone';
+      : LEAVE_REMEDY;
   return new CommandError(
     `${config.dataDir} has data already, and nothing was changed`,
     ExitCode.conflict,

@@ -1,7 +1,10 @@
 /** `picket leave`: removes this board from its ensemble, and undoes `init` or `join`. */
 
+import fs from 'node:fs';
 import path from 'node:path';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
+import type { Endpoint } from '../../client/transport.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
 import { invariant } from '../../core/invariant.ts';
 import {
   type Configuration,
@@ -43,8 +46,12 @@ const LOCAL_REMEDY = 'To reset only this board, run picket leave --local';
 
 export function runLeave(options: LeaveOptions): Promise<number> {
   return runSetup('leave', options.config, async (board) => {
-    if (board.config.servers.length === 0 && !options.local)
-      return print('This board is not in an ensemble. Nothing was changed.');
+    if (board.config.servers.length === 0 && !options.local) {
+      print('This board is not in an ensemble. Nothing was changed.');
+      // An interrupted join may have written the secrets, but not zoo.cfg.
+      if (fs.existsSync(board.keyFile)) print(`It still has a cluster key. ${LOCAL_REMEDY}.`);
+      return;
+    }
     if (options.local) await refuseServingMember(board);
     // An interrupted run deletes the login only after the member and its data are gone.
     const isRemoved = !board.hasData && board.superLogin === undefined;
@@ -74,19 +81,22 @@ async function refuseServingMember(board: LocalBoard): Promise<void> {
   );
 }
 
-/** Returns the summary of the remaining ensemble. */
+/**
+ * Returns the summary of the remaining ensemble. It puts the members into zoo.cfg, because a
+ * repeated command finds them only there once the data is gone.
+ */
 async function removeMember(board: LocalBoard, isForced: boolean): Promise<string[]> {
   const { config } = board;
   const own = findServer(config, config.sid);
-  if (own === undefined || (await findForeignAddress(own.host)) !== null) {
-    const problem = `server ${config.sid} is another machine, so this disk may be a clone`;
-    throw new CommandError(problem, ExitCode.conflict, LOCAL_REMEDY);
-  }
+  if (own === undefined || (await findForeignAddress(own.host)) !== null)
+    throw cloneError(config.sid);
   const { servers } = storedInForce(config, tryReadStoredMembership(config)) ?? config;
   if (servers.every(({ sid }) => sid === own.sid)) {
-    if (isForced) return ['It was the last member, so the ensemble no longer exists.'];
     const problem = 'this is the last member, so leaving ends the ensemble';
-    throw new CommandError(problem, ExitCode.boardNeeded, 'To go ahead anyway, add --force');
+    if (!isForced)
+      throw new CommandError(problem, ExitCode.boardNeeded, 'To go ahead anyway, add --force');
+    board.update(servers);
+    return ['It was the last member, so the ensemble no longer exists.'];
   }
   if (!config.reconfigEnabled || board.superLogin === undefined) {
     const problem = `this needs reconfigEnabled=true, and the super user in ${board.loginFile}`;
@@ -100,12 +110,12 @@ async function removeMember(board: LocalBoard, isForced: boolean): Promise<strin
   });
   await retryChange(async () => {
     const view = await awaitStandby(ensemble, own.sid);
-    const { current } = await ensemble.findLeader();
+    const { current, leader } = await ensemble.findLeader();
     const listed = findServer(current, own.sid);
     if (listed === undefined || !isSameAddress(listed, own)) return;
+    await refuseClone(board, leader);
     const online = await ensemble.findOnline(current);
     const step = planRemoval(current, own.sid, online, view, isForced);
-    // Once the data is gone, a repeated command finds the members only in the file.
     board.update(current.servers);
     await ensemble.commit(step.members, current.configVersion);
     notify(board.command, step.summary);
@@ -124,7 +134,22 @@ async function removeMember(board: LocalBoard, isForced: boolean): Promise<strin
   return await summarize(board, ensemble);
 }
 
-/** Returns the leader's view, once it has a standby for the voter `sid` or none is in sight. */
+/** A clone's /etc/hosts may resolve the name to itself, but the leader sees the original serve. */
+async function refuseClone(board: LocalBoard, leader: Endpoint): Promise<void> {
+  const { sid } = board.config;
+  const isServingIn = (view: BrdsResponse | undefined): boolean =>
+    isServingRole(view?.boards.find((it) => it.sid === sid)?.role);
+  const isOriginal = async (): Promise<boolean> =>
+    isServingIn(await queryOwnServer(board)) || !isServingIn((await queryEndpoint(leader)).boards);
+  if (!(await poll(SETTLE_TIMEOUT_MS, isOriginal))) throw cloneError(sid);
+}
+
+function cloneError(sid: number): CommandError {
+  const problem = `server ${sid} is another machine, so this disk may be a clone`;
+  return new CommandError(problem, ExitCode.rejected, LOCAL_REMEDY);
+}
+
+/** Returns the leader's view, once the observers that could replace `sid` are standbys. */
 async function awaitStandby(
   ensemble: EnsembleAccess,
   sid: number,
@@ -133,10 +158,9 @@ async function awaitStandby(
   let view: BrdsResponse | undefined;
   await poll(current.verifier.isParticipant(sid) ? STANDBY_TIMEOUT_MS : 0, async () => {
     view = (await queryEndpoint(leader)).boards;
-    return (
-      view?.automaticVoters?.standbys.length !== 0 ||
-      view.boards.every((it) => it.role !== 'observing')
-    );
+    if (view?.automaticVoters === undefined) return true;
+    const { standbys } = view.automaticVoters;
+    return view.boards.every((it) => it.role !== 'observing' || standbys.includes(it.sid));
   });
   return view;
 }

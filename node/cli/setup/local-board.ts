@@ -47,6 +47,8 @@ export interface Installation {
 }
 
 export const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
+export const LEAVE_REMEDY =
+  'run picket leave, with --local for a cloned disk or an ensemble that is gone';
 const PLAYBOOK_BLOCK = /^# BEGIN picket\.cluster/m;
 
 export class LocalBoard {
