@@ -1,0 +1,157 @@
+/** A board without systemd for `picket init`, `invite`, `join` and `leave`, on loopback. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { type Client, connect } from '../../../node/library/index.ts';
+import { NO_FAULT_STORE_ENV } from '../boards/no-fault-store.ts';
+import { claimPorts } from '../net/ports.ts';
+import { STABLE_LEADER } from '../servers/picket.ts';
+import type { ServerExit } from '../servers/server-home.ts';
+import type { Program } from '../system/processes.ts';
+import { tempDir } from '../system/temp-dir.ts';
+import { assertExit } from './recover-command.ts';
+import { type RunOptions, startPicket } from './run-picket.ts';
+
+export class SetupBoard {
+  readonly dir = tempDir();
+  readonly file = this.path('zoo.cfg');
+  readonly clientPort: number;
+  /** The value of --address; empty for the default. */
+  address: string;
+  /** For the commands and the server. */
+  options: RunOptions = {};
+  launch = startPicket;
+  server: Program | undefined;
+
+  static async create(...lines: string[]): Promise<SetupBoard> {
+    const board = new SetupBoard(await claimPorts(3));
+    board.flash(...lines);
+    return board;
+  }
+
+  private constructor([clientPort = 0, ...ports]: number[]) {
+    this.clientPort = clientPort;
+    this.address = ['127.0.0.1', ...ports].join(':');
+  }
+
+  path(name: string): string {
+    return path.join(this.dir, name);
+  }
+
+  read(name = 'zoo.cfg'): string {
+    return fs.readFileSync(this.path(name), 'utf8');
+  }
+
+  /** Gives the board a new card. */
+  flash(...lines: string[]): void {
+    for (const name of fs.readdirSync(this.dir)) fs.rmSync(this.path(name), { recursive: true });
+    fs.writeFileSync(this.file, `dataDir=${this.path('data')}\n`);
+    this.set(`clientPort=${this.clientPort}`, 'clientPortAddress=127.0.0.1', ...STABLE_LEADER);
+    this.set('admin.enableServer=false', 'picket.journal.segmentBytes=65536', ...lines);
+  }
+
+  /** Replaces the card with a copy of another one, in this board's directory. */
+  copyCard({ dir }: SetupBoard): void {
+    this.flash();
+    const filter = (name: string): boolean => !/\.sock$|^picket\./.test(path.basename(name));
+    fs.cpSync(dir, this.dir, { recursive: true, filter });
+    fs.writeFileSync(this.file, this.read().replaceAll(dir, this.dir));
+  }
+
+  /** Edits zoo.cfg. A key without a value is removed. */
+  set(...lines: string[]): void {
+    const keys = lines.map((line) => line.split('=')[0]);
+    const kept = this.read()
+      .split('\n')
+      .filter((it) => !keys.includes(it.split('=')[0]));
+    const added = lines.filter((it) => it.includes('='));
+    fs.writeFileSync(this.file, [...kept, ...added, ''].join('\n'));
+  }
+
+  /** Starts a command, and also the server if the command asks for that. */
+  start(line: string, options: RunOptions = {}, startsServer = true): Program {
+    const [name = '', ...rest] = line.trim().split(' ');
+    const file = /^(server|recover|set-aside)$/.test(name) ? [this.file] : ['--config', this.file];
+    const address = /^(init|join)$/.test(name) && this.address ? ['--address', this.address] : [];
+    const program = this.launch([name, ...address, ...rest, ...file], {
+      ...this.options,
+      ...options,
+      env: { ...NO_FAULT_STORE_ENV, NODE_EXTRA_CA_CERTS: '', ...this.options.env, ...options.env },
+    });
+    if (startsServer)
+      program.waitFor(/Start the server in/).then(
+        () => this.startServer(),
+        () => undefined,
+      );
+    return program;
+  }
+
+  startServer(): Program {
+    this.server = this.start('server', {}, false);
+    return this.server;
+  }
+
+  async restart(): Promise<void> {
+    await this.server?.stop('SIGTERM');
+    await this.startServer().waitFor(/picket is up/);
+  }
+
+  run(line: string, options?: RunOptions): Promise<ServerExit> {
+    return this.start(line, options).awaitExit(90_000);
+  }
+
+  async succeeds(line: string, pattern = /^/, options?: RunOptions): Promise<string> {
+    const exit = await this.run(line, options);
+    assertExit(exit, 0, pattern);
+    return exit.output;
+  }
+
+  /** The command must also leave zoo.cfg and the files beside it as they are. */
+  async refuses(line: string, code: number, pattern: RegExp, options?: RunOptions): Promise<void> {
+    const state = () => [this.read(), fs.readdirSync(this.dir)];
+    const before = state();
+    const exit = await this.run(line, options);
+    assertExit(exit, code, pattern);
+    assert.doesNotMatch(exit.output, /[0-9a-f]{31}/);
+    assert.deepEqual(state(), before);
+  }
+
+  /** Runs `init` or `invite` until it prints the command `join`. */
+  async invite(line = 'invite', options?: RunOptions) {
+    const program = this.start(`${line} --port ${await claimPorts(1)}`, options);
+    const [join, host = '', secret = ''] = await program.waitFor(/join (\S+)\/(\w{32})/);
+    return { program, join, host, secret };
+  }
+
+  async write(znode: string): Promise<void> {
+    await this.withClient((client) => client.create(znode, ''));
+  }
+
+  async assertHas(znode: string): Promise<void> {
+    await this.withClient(async (client) => {
+      await client.sync();
+      assert.ok(await client.get(znode), `${znode} is missing`);
+    });
+  }
+
+  private async withClient(work: (client: Client) => Promise<unknown>): Promise<void> {
+    const client = await connect(`127.0.0.1:${this.clientPort}`);
+    await work(client).finally(() => client.close());
+  }
+}
+
+export function threeBoards(...lines: string[]): Promise<[SetupBoard, SetupBoard, SetupBoard]> {
+  const create = () => SetupBoard.create(...lines);
+  return Promise.all([create(), create(), create()]);
+}
+
+/** Forms an ensemble that has the znode /kept, and returns the first board's invitation. */
+export async function form(first: SetupBoard, ...others: SetupBoard[]) {
+  const invitation = await first.invite('init');
+  await first.write('/kept');
+  for (const board of others) {
+    await board.succeeds(invitation.join);
+    await invitation.program.waitFor(/has joined/);
+  }
+  return invitation;
+}
