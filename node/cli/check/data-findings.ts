@@ -27,6 +27,9 @@ import { isDamage, refuseRepair } from '../../replica/repair/damage-survey.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 
+export const REPAIR_NOTE =
+  'The server has no vote, and will copy the data if its own ensemble has a leader';
+
 /** Records the findings in `settings`. Returns whether a server is using the directories. */
 export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in use' | 'free' {
   if (config.dataDir === '') return 'free';
@@ -85,7 +88,6 @@ export function checkStart({ config, settings }: ConfigReadResult): void {
 
 /** Describes a repair that the server would begin or continue. Throws if it would exit instead. */
 function checkJournal(disk: OsDisk, config: PeerConfig, sid: number | null): string | null {
-  const next = 'The server has no vote, and will copy the data if its own ensemble has a leader';
   try {
     if (readRepairFence(disk, snapshotDirectoryOf(config)) === null)
       findJournal(disk, journalDirectoryOf(config), sid);
@@ -93,7 +95,7 @@ function checkJournal(disk: OsDisk, config: PeerConfig, sid: number | null): str
     if (!isDamage(error)) throw error;
     const refusal = refuseRepair(disk, config, error);
     if (refusal !== null) throw refusal;
-    return `${error.problem}. ${next}`;
+    return `${error.problem}. ${REPAIR_NOTE}`;
   }
-  return readLocalState(config).isRepairing ? `a repair has not finished. ${next}` : null;
+  return readLocalState(config).isRepairing ? `a repair has not finished. ${REPAIR_NOTE}` : null;
 }

@@ -1,4 +1,5 @@
 /** Checks the disks of the data directories, and the data of a stopped server. */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
@@ -9,7 +10,9 @@ import { findExistingAncestor } from '../../log/file-system.ts';
 import { journalDirectoryOf, MY_ID_FILE_NAME, snapshotDirectoryOf } from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { Quarantine } from '../../replica/quarantine.ts';
+import { isDamage, refuseRepair } from '../../replica/repair/damage-survey.ts';
 import { readVoters } from '../../replica/voters-file.ts';
+import { REPAIR_NOTE } from '../check/data-findings.ts';
 import { verifyData } from '../log/verify.ts';
 import { type Findings, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';
@@ -78,7 +81,10 @@ export function* dataFindings({ config, isRunning }: LocalServer): Findings {
   }
   // Reading the whole journal would slow down a running server's disk.
   if (isRunning) return;
-  const { problem, files } = verifyData(config);
+  const { problem, files } = verifyData(config, (error) => {
+    const refusal = isDamage(error) ? refuseRepair(disk, config, error) : error;
+    return refusal?.message ?? `${error.problem}. ${REPAIR_NOTE}`;
+  });
   if (problem !== null) yield finding('error', 'data', problem);
   for (const { file } of problem === null ? files.filter((it) => it.state === 'damaged') : []) {
     const remedy = 'the server can start without it, but check the disk';

@@ -36,8 +36,7 @@ const BROKER_PORTS: Readonly<Record<string, number>> = {
 };
 /** systemd's `ExecMainCode` for a process that exited by itself. */
 const EXITED = '1';
-const DAMAGE_REMEDY =
-  'keep the other servers running, and let it repair its data (docs/repair.md) or replace the disk';
+const DAMAGE_REMEDY = 'until this is fixed, keep the other servers running; see docs/repair.md';
 const RESTART = 'restart the server, if picket spare says that it is safe to take down';
 
 export function* processFindings(local: LocalServer, survey: Survey): Findings {

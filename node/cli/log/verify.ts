@@ -56,7 +56,11 @@ export interface DataReport {
 
 const disk = new OsDisk();
 
-export function verifyData(directories: DataDirs): DataReport {
+/** `explain` words the problem that prevents a start. */
+export function verifyData(
+  directories: DataDirs,
+  explain = (error: StorageError): string => error.message,
+): DataReport {
   const journal = journalDirectoryOf(directories);
   const snapshots = snapshotDirectoryOf(directories);
   const seals = readSeals(journal);
@@ -89,7 +93,7 @@ export function verifyData(directories: DataDirs): DataReport {
   });
   if (problem !== null) states.add('damaged');
   const state = states.has('damaged') ? 'damaged' : states.has('torn') ? 'torn' : 'whole';
-  return { files, state, canStart: problem === null, problem };
+  return { files, state, canStart: problem === null, problem: problem && explain(problem) };
 }
 
 /** Verifies a file whose name `isDumpable` accepts. */
@@ -179,12 +183,12 @@ function toDamageReport(file: string, error: unknown): FileReport {
   return { file, state: 'damaged', problem: asDamageError(error).problem };
 }
 
-function catchProblem(read: () => unknown): string | null {
+function catchProblem(read: () => unknown): StorageError | null {
   try {
     read();
     return null;
   } catch (error) {
-    return asDamageError(error).message;
+    return asDamageError(error);
   }
 }
 

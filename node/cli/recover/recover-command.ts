@@ -26,6 +26,7 @@ import { journalDirectoryOf, SUPERSEDED_FILE_NAME } from '../../log/layout.ts';
 import { type DirectoryLock, lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
+import { isDamage } from '../../replica/repair/damage-survey.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -46,7 +47,14 @@ import { describeEdit, planEdits, validateEdits } from './config-edit.ts';
 import { type ConfirmationOptions, confirm } from './confirmation.ts';
 import { decide, type RecoveryPlan, type Situation } from './decision.ts';
 import { nextStepLines, planLines, situationLines } from './plan-text.ts';
-import { locateKnownMembers, queryServers, readLocalSurvivor } from './survey.ts';
+import {
+  damagedSurvivor,
+  type KnownMembers,
+  locateKnownMembers,
+  queryServers,
+  readLocalSurvivor,
+  type Survivor,
+} from './survey.ts';
 
 const GENERATED_FILE_ADVICE = 'If it is generated, change its source too, such as the inventory.';
 
@@ -123,10 +131,8 @@ async function preview(config: PeerConfig, target: Target, locked: Error): Promi
 
 async function begin(config: PeerConfig, target: Target, flags: RecoverOptions): Promise<ExitCode> {
   inspectDataDirs(config);
-  // Throws if the disk is that of another server.
-  findJournal(new OsDisk(), journalDirectoryOf(config), config.sid);
   const known = await locateKnownMembers(config);
-  const local = readLocalSurvivor(config, known);
+  const { local, damage } = readOwnData(config, known);
   const hasVote = local.hasVote && predictStart(config).kind !== 'wait';
   const own = { ...local, hasVote, successor: readLocalState(config).successor };
   const others = known.servers.filter(({ sid }) => sid !== config.sid);
@@ -135,8 +141,10 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   };
   const newId = randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex');
   const situation = await survey();
-  print(situationLines(situation));
   const decision = decide(situation, newId);
+  // Damaged data cannot be the source, but a server that joins the source sets its data aside.
+  if (damage !== null && decision.kind !== 'recover') throw damage;
+  print(situationLines(situation));
   if (decision.kind === 'refuse') return refuse(decision.reason);
   if (decision.kind === 'done') return reportDone(situation, decision.members);
 
@@ -163,6 +171,20 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   if (plan.isSource) print([`Copied the data to ${copyData(config)}.`]);
   storePlan(config.dataDir, plan);
   return await finish(config, plan, findUnrecoveredSids(latest, plan.ensembleId));
+}
+
+function readOwnData(
+  config: PeerConfig,
+  known: KnownMembers,
+): { local: Survivor; damage: Error | null } {
+  try {
+    // Throws if the disk is that of another server.
+    findJournal(new OsDisk(), journalDirectoryOf(config), config.sid);
+    return { local: readLocalSurvivor(config, known), damage: null };
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+    return { local: damagedSurvivor(config, known), damage: error };
+  }
 }
 
 async function resume(config: PeerConfig, target: Target, plan: RecoveryPlan): Promise<ExitCode> {

@@ -21,7 +21,12 @@ import { decodeTxn } from '../../jute/txns.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { readFormerData } from '../../offline/former-data.ts';
 import { readHistory, tryReadStoredMembership } from '../../offline/picket-data.ts';
-import { readEnsembleId, readJournalId, readOrigin } from '../../replica/ensemble-file.ts';
+import {
+  peekEnsembleId,
+  readEnsembleId,
+  readJournalId,
+  readOrigin,
+} from '../../replica/ensemble-file.ts';
 import { Quarantine } from '../../replica/quarantine.ts';
 import type { SuccessorEnsemble } from '../../replica/superseded-file.ts';
 import { readVoters } from '../../replica/voters-file.ts';
@@ -100,6 +105,13 @@ export async function locateKnownMembers(config: PeerConfig): Promise<KnownMembe
     (it) => moves.find(({ stored }) => stored === it)?.inFile ?? it,
   );
   return { ...known, servers, onlyInFile: [...known.onlyInFile, ...moves.map((it) => it.stored)] };
+}
+
+/** Stands in for `readLocalSurvivor` if the data is unreadable. */
+export function damagedSurvivor(config: PeerConfig, { version, lists }: KnownMembers): Survivor {
+  const ensembleId = peekEnsembleId(new OsDisk(), config);
+  const state = { epoch: 0, zxid: 0, isDiverged: false, hasVote: false, hasLeader: false };
+  return { sid: config.sid, ensembleId, version, lists, isDamaged: true, ...state };
 }
 
 /** Reads and verifies the whole journal. The caller must hold the lock. Throws StorageError. */

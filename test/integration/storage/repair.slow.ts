@@ -70,6 +70,7 @@ test('a damaged server waits for a leader, is repaired, and then completes a quo
   await ensemble.kill(2);
   await damage(ensemble, 1);
   assert.match(await picketOutput(['check', fileOf(ensemble, 1)]), /will copy the data/);
+  assert.doesNotMatch((await runPicket(['doctor', fileOf(ensemble, 1)])).output, /set-aside/);
   await startAll(ensemble, [1]);
   const status = await runPicket(['status', '--server', hostPort(ensemble.server(1))]);
   assert.match(status.output, /damaged: waiting\s+for\s+the\s+other\s+servers/);
@@ -106,10 +107,10 @@ test('after damage on a majority, set-aside and recover restore service', async 
   // A restore or recovery must skip the epochs that only the damaged files still show.
   fs.rmSync(path.join(dirs.dataDir, 'ensemble'));
   assert.ok(readFormerData(dirs).epoch > 0);
-  for (const sid of [1, 2]) {
+  for (const sid of [1, 2])
     assert.match((await recover(fileOf(ensemble, sid))).output, / set-aside/);
-    await picketOutput(['set-aside', fileOf(ensemble, sid)]);
-  }
+  // Server 1 keeps its damaged data until it joins the recovered server.
+  await picketOutput(['set-aside', fileOf(ensemble, 2)]);
   await startAll(ensemble, [1, 2]);
   for (const sid of [3, 1, 2]) {
     await ensemble.kill(sid);
