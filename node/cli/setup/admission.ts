@@ -21,6 +21,7 @@ import { poll } from './setup-run.ts';
 import { listSharedKeys } from './shared-keys.ts';
 
 type Request = JoinRequest & { readonly server: ServerSpec };
+export type Secrets = Pick<Offer, 'clusterKey' | 'superLogin'>;
 
 /** Longer than an election. */
 const LEADER_TIMEOUT_MS = 5000;
@@ -29,10 +30,12 @@ const USED_ID = /^(?:# Before picket \w+: )?(?:server|picket\.domain|picket\.pow
 const ROTATION_REMEDY = 'finish it first (docs/cluster-tls.md, "Rotating the key")';
 
 /** Throws unless this board has all that an invitation needs. */
-export function readSecrets(board: LocalBoard): Pick<Offer, 'clusterKey' | 'superLogin'> {
+export function readSecrets(board: LocalBoard): Secrets {
   const { config } = loadConfigFile(board.file);
   if (config.mode === 'standalone')
-    throw new CommandError('this board is not in an ensemble; start one with picket init');
+    throw new CommandError(
+      'the inviting board is not in an ensemble; start one there with picket init',
+    );
   const { clusterKey = '', superLogin = '' } = board;
   const missing = [
     !config.reconfigEnabled && 'reconfigEnabled=true',
@@ -86,8 +89,11 @@ export async function updateMembers(
   return { members: { ...current, servers }, view: (await queryEndpoint(leader)).boards ?? own };
 }
 
-export async function makeOffer(board: LocalBoard, request: Request): Promise<Offer> {
-  const secrets = readSecrets(board);
+export async function makeOffer(
+  board: LocalBoard,
+  request: Request,
+): Promise<Omit<Offer, keyof Secrets>> {
+  readSecrets(board);
   const { members, view } = await updateMembers(board);
   if (view.otherKeySids !== undefined) {
     const problem = "the members' cluster keys differ, as during a key rotation";
@@ -100,13 +106,16 @@ export async function makeOffer(board: LocalBoard, request: Request): Promise<Of
   const sid = chooseId(request, members, onlineSids, used);
   const { clientPort } = request.server;
   await requireOpenPorts(request.server, ...(clientPort && config.clientPort ? [clientPort] : []));
+  const { domains = {} } = view.boards.find((it) => it.sid === sid) ?? {};
   return {
     sid,
     ensembleId: view.ensembleId ?? '',
     members: formatMembership(members),
     onlineSids,
     settings: { ...listSharedKeys(settings), clientPort: `${config.clientPort}` },
-    ...secrets,
+    domain: Object.entries(domains)
+      .map((it) => it.join('='))
+      .join(),
   };
 }
 
@@ -153,9 +162,12 @@ function chooseId(
   }
   if (hasData && sid !== null) return sid;
   if (isReplacement) {
-    const names = members.servers.map(({ host }) => host).join(', ');
+    const [own, ...names] = [server, ...members.servers].map(
+      (it) => `${it.host}:${it.quorumPort}:${it.electionPort}`,
+    );
     throw conflict(
-      `--replace: ${server.host} is not among the members, ${names}; omit it to join as a new one`,
+      `--replace: ${own} is not among the members, ${names.join(', ')}; ` +
+        'omit it to join as a new one',
     );
   }
   const free = Array.from({ length: SID_MAX }, (_, i) => i + 1).filter(

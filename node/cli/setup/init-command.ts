@@ -11,7 +11,7 @@ import { accessEnsemble, awaitOwnServer, summarize } from './ensemble-state.ts';
 import { type InviteOptions, invite } from './invite-command.ts';
 import { type Installation, type LocalBoard, SUPER_DIGEST } from './local-board.ts';
 import { isRunning, startServer, stopServer } from './services.ts';
-import { print, runSetup } from './setup-run.ts';
+import { checkDomainOption, print, runSetup } from './setup-run.ts';
 
 export interface InitOptions extends InviteOptions {
   readonly address?: string;
@@ -25,6 +25,7 @@ const RESET_REMEDY = 'To start over, first run picket leave';
 
 export function runInit(options: InitOptions): Promise<number> {
   return runSetup('init', options.config, async (board) => {
+    checkDomainOption(options.domain);
     const installation = await planInstallation(board, options);
     const edit = await board.prepare(installation);
     if (edit.addedLines.length + edit.removedKeys.length > 0) await stopServer(board);
@@ -78,6 +79,8 @@ async function planInstallation(board: LocalBoard, options: InitOptions): Promis
     sid,
     servers: stored ?? [{ ...address, sid, role: 'participant' }],
     values: {
+      initLimit: `${config.initLimitTicks}`,
+      syncLimit: `${config.syncLimitTicks}`,
       reconfigEnabled: 'true',
       standaloneEnabled: 'false',
       quorumListenOnAllIPs: `${!isLoopbackHost(address.host)}`,

@@ -8,16 +8,17 @@ import { errorMessage } from '../../core/system-error.ts';
 import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import type { JsonObject } from '../../formats/json.ts';
+import { attempt } from '../../formats/optional-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { notify } from '../common/report.ts';
 import { interfaceAddresses, listenHostOf, resolve } from './addresses.ts';
-import { makeOffer, readSecrets, requireServer, updateMembers } from './admission.ts';
+import { makeOffer, readSecrets, requireServer, type Secrets, updateMembers } from './admission.ts';
 import { accessEnsemble, summarize } from './ensemble-state.ts';
 import { type Channel, listen } from './invitation.ts';
 import { HANDSHAKE_TIMEOUT_MS, INVITATION_PORT, STEP_TIMEOUT_MS } from './limits.ts';
 import type { LocalBoard } from './local-board.ts';
-import { decodeRequest, type Refusal } from './messages.ts';
+import { decodeRequest, type Offer, type Refusal } from './messages.ts';
 import { print, runSetup } from './setup-run.ts';
 
 export interface InviteOptions {
@@ -27,6 +28,7 @@ export interface InviteOptions {
   readonly for: number;
 }
 
+const OUTDATED = 'has ended, because this board has left or has other secrets now';
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'];
 
 export function runInvite(options: InviteOptions): Promise<number> {
@@ -37,7 +39,12 @@ export async function invite(
   board: LocalBoard,
   { port, for: validMs }: InviteOptions,
 ): Promise<void> {
-  readSecrets(board);
+  const secrets = readSecrets(board);
+  // The secret must not outlive a key rotation, or lead into this board's next ensemble.
+  const isOutdated = (): boolean =>
+    !attempt(
+      () => board.clusterKey === secrets.clusterKey && board.superLogin === secrets.superLogin,
+    );
   await requireServer(board);
   const report = (error: unknown): void => notify(board.command, errorMessage(error));
   // Without a quorum, the invitation still runs, to give the joining board the remedy.
@@ -54,8 +61,9 @@ export async function invite(
     { host: listenHostOf(host), port },
     {
       onChannel: (channel) => {
+        if (isOutdated()) return end(OUTDATED);
         queue = queue.then(() =>
-          admit(board, channel)
+          admit(board, secrets, channel)
             .catch(report)
             .finally(() => channel.close()),
         );
@@ -67,10 +75,11 @@ export async function invite(
   const timer = setTimeout(end, validMs, 'has expired');
   const stop = (): void => end('has ended');
   for (const signal of STOP_SIGNALS) process.once(signal, stop);
+  const ports = isLoopbackHost(host) ? ` --address ${host}:PORT:PORT` : '';
   const command = `picket join ${address}/${listener.secret}`;
   print(
     `On each other board, within ${formatAge(validMs)}:`,
-    board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE`,
+    board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE${ports}`,
     'Anyone with this secret can take over the ensemble. Press Ctrl-C when all boards have joined.',
   );
   const reason = await ended;
@@ -78,15 +87,16 @@ export async function invite(
   clearTimeout(timer);
   for (const signal of STOP_SIGNALS) process.off(signal, stop);
   await queue;
-  print(`The invitation ${reason}. To add more boards, run picket invite.`);
+  print(board.withConfigOption(`The invitation ${reason}. To add more boards, run picket invite.`));
+  if (isOutdated()) return;
   await updateMembers(board);
   print(...(await summarize(board, await accessEnsemble(board))));
 }
 
-async function admit(board: LocalBoard, channel: Channel): Promise<void> {
+async function admit(board: LocalBoard, secrets: Secrets, channel: Channel): Promise<void> {
   const message = await channel.receive(HANDSHAKE_TIMEOUT_MS);
   if (message === null) return;
-  const { host, sid } = await respond(board, channel, message);
+  const { host, sid } = await respond(board, secrets, channel, message);
   print(`${host} (${channel.remoteAddress}) has received the secrets.`);
   for (const expected of ['added', 'joined']) {
     const { step } = (await channel.receive(STEP_TIMEOUT_MS)) ?? {};
@@ -98,13 +108,14 @@ async function admit(board: LocalBoard, channel: Channel): Promise<void> {
 
 async function respond(
   board: LocalBoard,
+  secrets: Secrets,
   channel: Channel,
   message: JsonObject,
 ): Promise<{ host: string; sid: number }> {
   try {
     const request = decodeRequest(message);
     const offer = await makeOffer(board, request);
-    channel.send(offer);
+    channel.send({ ...offer, ...secrets } satisfies Offer);
     return { host: request.server.host, sid: offer.sid };
   } catch (error) {
     const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.rejected;

@@ -28,7 +28,7 @@ import { STEP_TIMEOUT_MS } from './limits.ts';
 import { LEAVE_REMEDY, type LocalBoard } from './local-board.ts';
 import { decodeOffer, type JoinRequest } from './messages.ts';
 import { isRunning, startServer } from './services.ts';
-import { print, retryChange, runSetup } from './setup-run.ts';
+import { checkDomainOption, print, retryChange, runSetup } from './setup-run.ts';
 import { adoptSharedKeys } from './shared-keys.ts';
 
 export interface JoinOptions {
@@ -50,6 +50,7 @@ const VOTERS_MIN = 3;
 
 export function runJoin(invitation: string, options: JoinOptions): Promise<number> {
   return runSetup('join', options.config, async (board) => {
+    checkDomainOption(options.domain);
     const { inviter, secret } = await readInvitation(invitation, options.secretFile);
     const address = await chooseAddress(options.address);
     if (board.hasData && earlierId(board, address) === null) throw existingData(board);
@@ -75,10 +76,12 @@ async function join(
   const others = offer.servers.filter(
     ({ sid }) => sid !== offer.sid && offer.onlineSids.includes(sid),
   );
+  const securePorts = requireSameSecurePort(board, offer);
   await Promise.all(
-    others.map((it) => requireOpenPorts(it, ...(it.clientPort ? [it.clientPort] : []))),
+    others.map((it) => requireOpenPorts(it, ...(it.clientPort ? [it.clientPort] : securePorts))),
   );
-  const own = await install(board, offer, address, options.domain);
+  const domain = options.domain ?? ((options.replace && offer.domain) || undefined);
+  const own = await install(board, offer, address, domain);
   const ensemble = await accessEnsemble(board, others.length > 0 ? others : undefined);
   if (!(await retryChange(() => addObserver(ensemble, own)))) return false;
   channel.send({ step: 'added' });
@@ -125,6 +128,18 @@ async function requestOffer(
   if (isSameEnsemble && offer.sid === config.sid && offer.clusterKey === board.clusterKey)
     return offer;
   throw existingData(board);
+}
+
+/** A server line has no secure port, so a TLS-only ensemble must use one for all. Returns that. */
+function requireSameSecurePort({ config, file }: LocalBoard, offer: Offer): number[] {
+  const { clientPort, secureClientPort } = offer.settings;
+  if (clientPort !== '0' || secureClientPort === undefined) return [];
+  const port = Number(secureClientPort);
+  if ([0, port].includes(config.secureClientPort)) return [port];
+  throw new CommandError(
+    `without a plain client port, all members need secureClientPort=${port}; set that in ${file}` +
+      ', and on one machine give each server its own --address and secureClientPortAddress',
+  );
 }
 
 /** Returns this server's line. */

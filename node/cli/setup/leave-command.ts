@@ -49,7 +49,8 @@ export function runLeave(options: LeaveOptions): Promise<number> {
     if (board.config.servers.length === 0 && !options.local) {
       print('This board is not in an ensemble. Nothing was changed.');
       // An interrupted join may have written the secrets, but not zoo.cfg.
-      if (fs.existsSync(board.keyFile)) print(`It still has a cluster key. ${LOCAL_REMEDY}.`);
+      if (fs.existsSync(board.keyFile))
+        print(board.withConfigOption(`It still has a cluster key. ${LOCAL_REMEDY}.`));
       return;
     }
     if (options.local) await refuseServingMember(board);

@@ -10,7 +10,9 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../config/secret-file.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { statOf } from '../../formats/optional-files.ts';
 import { escapePropertyValue } from '../../formats/property-value.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
 import { inspectDataDirs, makeDirectory } from '../../log/data-dir.ts';
 import type { Permissions } from '../../log/disk.ts';
 import {
@@ -28,6 +30,7 @@ import { checkStores } from '../check/store-findings.ts';
 import { CommandError } from '../common/command-error.ts';
 import { editConfig, type FileEdit, isWritable, writeEdit } from '../common/config-editor.ts';
 import { warn } from '../common/report.ts';
+import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import { readLoginFile } from '../connection/client-logins.ts';
 import { findLocalServer, type LocalServer } from '../doctor/local-server.ts';
 
@@ -122,6 +125,14 @@ export class LocalBoard {
     );
   }
 
+  /** Adds --config to the commands in `text` that are meant for this board, if they need it. */
+  withConfigOption(text: string): string {
+    if (this.file === BOARD_CONFIG_DEFAULT) return text;
+    const commands =
+      this.command === 'join' ? /picket leave/g : /picket (init|invite|leave)(?! on)/g;
+    return text.replace(commands, (it) => `${it} --config ${shellQuote(this.file)}`);
+  }
+
   /** Checks an installation as `picket check` would, and throws if it is invalid. */
   async prepare({ sid, servers, values, domain, clusterKey }: Installation): Promise<FileEdit> {
     const { file, config } = this;
@@ -148,13 +159,14 @@ export class LocalBoard {
       ),
     ];
     if (fatal.length > 0) {
-      const lines = fatal.map(
-        ({ key, message }) => `  ${key === `picket.domain.${sid}` ? '--domain' : key}: ${message}`,
-      );
+      const lines = fatal.map(({ key, message }) => `  ${key}: ${message}`);
       throw new CommandError(
         [`nothing was changed, because ${file} would not work:`, ...lines].join('\n'),
       );
     }
+    // The closing summary has the fault tolerance.
+    for (const { key, message } of warningDetails)
+      if (key !== 'picket.voters' && !isMembershipKey(key)) warn(`${file}: ${key}: ${message}`);
     inspectDataDirs(config);
     for (const { warning } of config.faults.isTrial ? [] : findVolatileData(config)) warn(warning);
     return edit;
@@ -173,7 +185,8 @@ export class LocalBoard {
     else this.remove(marker);
     replaceFileSync(this.disk, path.join(dataDir, MY_ID_FILE_NAME), `${sid}\n`);
     const addsPassword = edit.addedLines.some((line) => /^[^=]*password=/i.test(line));
-    writeEdit(edit, addsPassword ? forServer : undefined);
+    if (edit.addedLines.length + edit.removedKeys.length > 0)
+      writeEdit(edit, addsPassword ? forServer : undefined);
   }
 
   /** Puts these servers and values into zoo.cfg. */
@@ -208,12 +221,16 @@ export class LocalBoard {
 
   /** Keeps another secret in that place, because it may be the only copy. */
   private writeSecret(file: string, secret: string, permissions: Permissions): void {
-    if (fs.existsSync(file) && readTextIfExists(file)?.trim() !== secret) {
+    const existing = statOf(file);
+    const isSame = readTextIfExists(file)?.trim() === secret;
+    if (existing !== undefined && !isSame) {
       let number = 1;
       while (fs.existsSync(`${file}.old.${number}`)) number += 1;
       fs.renameSync(file, `${file}.old.${number}`);
       warn(`the previous ${file} is now ${file}.old.${number}`);
     }
     replaceFileSync(this.disk, file, `${secret}\n`, { permissions });
+    // Only the permissions may be new, so picket doctor must not ask for a restart.
+    if (existing !== undefined && isSame) fs.utimesSync(file, existing.atime, existing.mtime);
   }
 }

@@ -38,6 +38,8 @@ export interface Offer {
   readonly members: string;
   readonly onlineSids: readonly number[];
   readonly settings: Readonly<Record<string, string>>;
+  /** The last known failure domains of this id, as in --domain; may be empty. */
+  readonly domain: string;
   readonly clusterKey: string;
   readonly superLogin: string;
 }
@@ -79,7 +81,7 @@ export function decodeOffer(
   message: JsonObject,
 ): Offer & { readonly servers: readonly ServerSpec[] } {
   const { refusal, exitCode, sid, ensembleId, members, onlineSids, settings } = message;
-  const { clusterKey, superLogin } = message;
+  const { domain, clusterKey, superLogin } = message;
   if (refusal !== undefined)
     throw new CommandError(
       textOf(refusal, TEXT_MAX),
@@ -99,6 +101,7 @@ export function decodeOffer(
     settings: Object.fromEntries(
       entries.flatMap(([key, it]) => (typeof it === 'string' ? [[key, it]] : [])),
     ),
+    domain: textOf(domain, TEXT_MAX),
     clusterKey,
     superLogin,
   };

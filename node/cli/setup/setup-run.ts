@@ -1,9 +1,10 @@
 /** Error handling, output and waiting for the setup commands. */
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
+import { parseDomains } from '../../config/keys/domain-keys.ts';
 import { printable } from '../../core/printable.ts';
-import { isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { POLL_MS } from '../members/ensemble-access.ts';
 import { toFailure } from '../script/failure.ts';
@@ -19,11 +20,18 @@ export function runSetup(
   work: (board: LocalBoard) => Promise<void>,
 ): Promise<number> {
   return runTool(name, async () => {
-    await work(new LocalBoard(name, file)).catch((error: unknown) => {
-      throw isError(error) ? toFailure(error) : error;
+    const board = new LocalBoard(name, file);
+    await work(board).catch((error: unknown) => {
+      const { message, exitCode } = toFailure(error);
+      throw new CommandError(board.withConfigOption(message), exitCode);
     });
     return ExitCode.ok;
   });
+}
+
+export function checkDomainOption(domain: string | undefined): void {
+  const parsed = domain === undefined ? null : parseDomains(domain);
+  if (typeof parsed === 'string') throw new CommandError(`--domain: ${parsed}`);
 }
 
 export function print(...lines: readonly string[]): void {

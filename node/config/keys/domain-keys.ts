@@ -33,7 +33,7 @@ export function readDomains(
 }
 
 /** Returns the values by name, or an error message. */
-function parseDomains(text: string): ReadonlyMap<string, string> | string {
+export function parseDomains(text: string): ReadonlyMap<string, string> | string {
   const domains = new Map<string, string>();
   for (const part of text.split(',')) {
     const [name = '', value = '', ...rest] = part.split('=').map((each) => each.trim());

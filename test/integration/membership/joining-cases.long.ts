@@ -36,7 +36,7 @@ test('an expired secret, another version and existing data are refused', async (
   await b.refuses(`join ${host}/${old.secret}`, denied, /has expired/);
   await b.refuses(`join ${host} ${secret}`, invalid, /too many arguments/);
   await b.refuses(join, rejected, /Picket 9\.9\.9.* same version/, { program: installCopy() });
-  await b.refuses(`${join} --domain rack`, invalid, /--domain: /);
+  await b.refuses(`${old.join} --domain rack`, invalid, /--domain: /);
   await b.refuses(`${join} --address ${a.address}`, invalid, /cannot listen .* --address/);
   await b.restart();
   await b.write('/own');
@@ -52,8 +52,8 @@ test('a member of another ensemble must leave that first', async () => {
   const [a, b, c] = await threeBoards();
   await form(a, b);
   const { join } = await form(c);
-  await a.refuses(join, conflict, /has data already.* leave, /);
-  await b.refuses(join, conflict, /has data already.* leave, /);
+  await a.refuses(join, conflict, /has data already.* leave --config \S+, with/);
+  await b.refuses(join, conflict, /has data already.* leave --config \S+, with/);
   await b.succeeds('leave');
   await b.succeeds(join, /Both voters/);
   await a.write('/after');
@@ -86,7 +86,9 @@ test('a join whose server never starts costs no quorum, and leave undoes it', as
   await a.succeeds('leave --force');
 });
 
-test('clocks in 1970 do not matter', { skip: !FAKETIME && 'needs faketime' }, async () => {
+test('clocks in 1970 and repeated joins do no harm', {
+  skip: !FAKETIME && 'needs faketime',
+}, async () => {
   const [a, b, c] = await threeBoards();
   setDate(a.dir, `-${Math.floor(Date.now() / 1000) - 60}`);
   for (const board of [a, c]) board.options = { env: fakeDateEnv(a.dir) };
@@ -94,7 +96,11 @@ test('clocks in 1970 do not matter', { skip: !FAKETIME && 'needs faketime' }, as
   assert.match(`${a.server?.output}`, /1970-01-01/);
   await c.succeeds(join, /Tolerates 1 failure/);
   setDate(a.dir, '+0');
-  await c.succeeds(join, /Joined as server 3/);
+  const times = () => ['zoo.cfg', 'cluster-key'].map((it) => fs.statSync(b.path(it)).mtime);
+  await b.succeeds(join);
+  const before = times();
+  await b.succeeds(join, /Joined as server 2/);
+  assert.deepEqual(times(), before);
 });
 
 test('with one of two voters lost, join --replace names recover', async () => {
@@ -131,7 +137,8 @@ test('a board joins only once the inviter has finished a key rotation', async ()
   }
   for (const board of [a, b]) await useKeys(board, 'cluster-key.new', 'cluster-key');
   await useKeys(a, 'cluster-key.new');
-  await c.succeeds(join, /Tolerates 1 failure/);
+  await c.refuses(join, unreachable, /invitation has ended/);
+  await c.succeeds((await a.invite()).join, /Tolerates 1 failure/);
   await useKeys(b, 'cluster-key.new');
   assert.equal(c.read('cluster-key'), key);
   await b.succeeds('leave --force');
@@ -210,7 +217,7 @@ test('the commands work without root', {
 
 test('a board takes over TLS-only clients and MQTT, once it has their files', async () => {
   const [a, b] = await threeBoards();
-  const [port, brokerPort] = await claimPorts(2);
+  const [port, otherPort, brokerPort] = await claimPorts(3);
   const { boardCa, bundleFile, board } = await createCertificates();
   // Relative names stand for a path that is the same on each board.
   for (const it of [a, b]) it.options = { cwd: it.dir };
@@ -233,7 +240,9 @@ test('a board takes over TLS-only clients and MQTT, once it has their files', as
   provide(a, board.file);
   const { join } = await a.invite('init');
   b.address = b.address.replace('127.0.0.1', '127.0.0.2');
-  b.set('secureClientPortAddress=127.0.0.2');
+  b.set(`secureClientPort=${otherPort}`);
+  await b.refuses(join, invalid, new RegExp(`all members need secureClientPort=${port}`));
+  b.set(`secureClientPort=${port}`, 'secureClientPortAddress=127.0.0.2');
   await b.refuses(join, invalid, /^(?=.*board\.pem)(?=.*picket\.mqtt\.passwordFile)/s);
   provide(b, board.file);
   await b.refuses(join, invalid, /keyStore.*127\.0\.0\.2/);
@@ -242,6 +251,27 @@ test('a board takes over TLS-only clients and MQTT, once it has their files', as
   assert.doesNotMatch(b.read(), new RegExp(`^[^#\n]*${b.clientPort}`, 'm'));
   assert.match(b.read(), /^picket\.mqtt\.url=/m);
   await a.succeeds('leave', /Voters: server 2\./);
+});
+
+test('with a plain client port, the secure ports may differ', async () => {
+  const [a, b] = await threeBoards(...(await createCertificates()).storeLines());
+  for (const it of [a, b])
+    it.set(`secureClientPort=${await claimPorts(1)}`, 'secureClientPortAddress=127.0.0.1');
+  await form(a, b);
+  await a.succeeds('leave', /Voters: server 2\./);
+});
+
+test("an invitation does not lead into its board's next ensemble", async () => {
+  const [a, b] = await threeBoards();
+  const { join, program } = await form(a);
+  await a.succeeds('leave --force');
+  a.set('tickTme=500');
+  assert.doesNotMatch(
+    await a.succeeds('init --no-invite', /warning: .*tickTme/),
+    /Limit|participant/,
+  );
+  await b.refuses(join, unreachable, /invitation has ended/);
+  assert.match(await program.awaitSuccess(), /has left or has other secrets/);
 });
 
 test('a backup is restored as the manual says', async () => {
@@ -264,7 +294,7 @@ test('init does not found an ensemble again after its data is lost', async () =>
   await a.server?.stop();
   for (const name of ['journal', 'snapshots'])
     fs.rmSync(a.path(`data/${name}`), { recursive: true });
-  await a.refuses('init --no-invite', conflict, /lost the data.* leave --local/);
+  await a.refuses('init --no-invite', conflict, /lost the data.* leave --config \S+ --local/);
   await a.succeeds('leave --local');
   await form(a);
 });

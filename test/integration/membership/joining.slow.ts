@@ -20,9 +20,13 @@ test('boards join a standalone server, get a new card and leave, and its data st
 
   await b.refuses(`join ${host}/${'0'.repeat(32)}`, ExitCode.denied, /wrong or has expired/);
   const input = Buffer.from(`${secret}\r\n`, 'utf16le').toString();
-  const second = await b.succeeds(`join ${host}`, /server 2\.\n.*Both voters are needed/, {
-    input,
-  });
+  const second = await b.succeeds(
+    `join ${host} --domain rack=b`,
+    /server 2\.\n.*Both voters are needed/,
+    {
+      input,
+    },
+  );
   const third = await c.succeeds(`${join} --domain rack=c`, /server 3\.\n.*Tolerates 1 failure/);
   assert.ok(third.includes([a, b, c].map((it) => `127.0.0.1:${it.clientPort}`).join()), third);
   assert.match(c.read(), /^maxClientCnxns=77$.*^picket.domain.3=rack=c$/ms);
@@ -37,6 +41,7 @@ test('boards join a standalone server, get a new card and leave, and its data st
   b.flash();
   await b.refuses(join, ExitCode.conflict, /server 2 has the name .* add --replace/);
   await b.succeeds(`${join} --replace`, /server 2\.\n.*Tolerates 1 failure/);
+  assert.match(b.read(), /^picket.domain.2=rack=b$/m);
   assert.match(a.read(), /^server\.3=.*participant/m);
   assert.equal((await program.stop('SIGINT')).code, 0);
   assert.match(program.output, /joined as server 3.*has ended.*Tolerates 1 failure/s);
