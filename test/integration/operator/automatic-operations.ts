@@ -10,6 +10,12 @@ import { damagePart, isIntact, type Part, partsOf } from './damage.ts';
 import { VOTER_DELAY_MS } from './roles.ts';
 import { choice, linesOf, type Operation, type Site, stopAll, votersOf } from './site.ts';
 
+export const SHORT_DELAYS = {
+  'picket.voters.delayMs': VOTER_DELAY_MS,
+  'picket.scrub.intervalMs': 3000,
+  'picket.journal.segmentBytes': 512 * 1024,
+};
+
 /** Founds an ensemble of three voters. The other members start as observers. */
 export const foundAutomatic: Operation = (site) =>
   ['3of4', '3of5', '5of5'].flatMap((layout) =>
@@ -27,10 +33,8 @@ export const foundAutomatic: Operation = (site) =>
             'db.autocreate': false,
             'picket.cluster.tls': 'require',
             'picket.voters': votersMax,
-            'picket.voters.delayMs': VOTER_DELAY_MS,
             'picket.repair': true,
-            'picket.scrub.intervalMs': 3000,
-            'picket.journal.segmentBytes': 512 * 1024,
+            ...SHORT_DELAYS,
           });
           board.setServerLines(linesOf(site.members));
         }
@@ -124,6 +128,6 @@ function spareHealthy(site: Site): Board[] {
 
 function onParts(boards: Board[], run: (board: Board, part: Part) => Promise<void>) {
   return boards.flatMap((board) =>
-    partsOf(board).map((part) => choice([board.sid, part], () => run(board, part))),
+    partsOf(board).map((part) => choice([board.number, part], () => run(board, part))),
   );
 }

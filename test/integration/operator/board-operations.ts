@@ -35,7 +35,7 @@ export const kill = onSpareBoard(async (site, board) => {
 });
 
 export const restart: Operation = (site) =>
-  site.running.map((board) => choice([board.sid], () => restartBoard(site, board)));
+  site.running.map((board) => choice([board.number], () => restartBoard(site, board)));
 
 export const killAll: Operation = (site) => [choice([], () => killAndStartAll(site))];
 
@@ -43,7 +43,7 @@ export const wipe = onSpareBoard(async (site, board) => {
   await board.stop('SIGKILL');
   board.wipe();
   // Otherwise nothing distinguishes this board from a new ensemble of one.
-  if (board.serverLines.filter((line) => !line.includes('observer')).length === 1)
+  if (!site.isJoined && board.serverLines.filter((line) => !line.includes('observer')).length === 1)
     board.configure({ 'db.autocreate': false });
   await site.start(board);
 });
@@ -71,7 +71,7 @@ export const emptyFile = onSpareBoard(async (site, board) => {
 export const block: Operation = (site) =>
   spareBoards(site).flatMap((board) =>
     (['quorum', 'quorum', 'election'] as const).map((port) =>
-      choice([board.sid, port], async () => {
+      choice([board.number, port], async () => {
         await board.block(PORTS[port]);
         await electIfFavored(site, board);
       }),
@@ -82,15 +82,8 @@ export const block: Operation = (site) =>
 export const rotateKey: Operation = (site) =>
   [1, 2, 3].flatMap((steps) =>
     [undefined, ...spareBoards(site)].map((skipped) =>
-      choice(skipped ? [steps, `without${skipped.sid}`] : [steps], async () => {
-        for (let step = 0; step < steps; step += 1) {
-          site.keyStep += 1;
-          for (const board of site.running.filter((it) => it !== skipped)) {
-            board.setKeyStep(site.keyStep);
-            await restartBoard(site, board);
-          }
-          await bringIntoService(site, site.healthy);
-        }
+      choice(skipped ? [steps, `without${skipped.number}`] : [steps], async () => {
+        for (let step = 0; step < steps; step += 1) await takeKeyStep(site, skipped);
         if (skipped !== undefined) await electIfFavored(site, skipped);
       }),
     ),
@@ -100,7 +93,7 @@ export const tolerance: Operation = (site) =>
   votersOf(site.members).length < 3
     ? []
     : [undefined, ...site.healthy].map((first) =>
-        choice([first?.sid ?? 'leader'], () => checkTolerance(site, first)),
+        choice([first?.number ?? 'leader'], () => checkTolerance(site, first)),
       );
 
 export const repair: Operation = (site) =>
@@ -135,6 +128,15 @@ export async function reconnect(site: Site, board: Board): Promise<void> {
   board.setKeyStep(site.keyStep);
 }
 
+export async function takeKeyStep(site: Site, skipped?: Board): Promise<void> {
+  site.keyStep += 1;
+  for (const board of site.running.filter((it) => it !== skipped)) {
+    board.setKeyStep(site.keyStep);
+    await restartBoard(site, board);
+  }
+  await bringIntoService(site, site.healthy);
+}
+
 export async function restartBoard(site: Site, board: Board): Promise<void> {
   await board.stop();
   await site.start(board);
@@ -158,5 +160,5 @@ async function killAndStartAll(site: Site): Promise<void> {
 }
 
 function onSpareBoard(run: (site: Site, board: Board) => Promise<void>): Operation {
-  return (site) => spareBoards(site).map((board) => choice([board.sid], () => run(site, board)));
+  return (site) => spareBoards(site).map((board) => choice([board.number], () => run(site, board)));
 }

@@ -1,9 +1,11 @@
 /** A board in the lab's network, with files that the operator and the commands edit in place. */
+import type { ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { BrdsResponse } from '../../../node/admin/words/boards.ts';
+import { SUPER_DIGEST } from '../../../node/cli/setup/local-board.ts';
 import { queryServer } from '../../../node/ensemble/query-server.ts';
 import type { GuardedRun } from '../../../node/lab/boards/cleanup/guarded-run.ts';
 import { type Command, programFile, shellCommand } from '../../../node/lab/boards/commands.ts';
@@ -36,7 +38,6 @@ const SETTINGS = {
   'picket.fault.flushes': 'observe',
   'picket.fault.pauses': 'observe',
   '4lw.commands.whitelist': '*',
-  'DigestAuthenticationProvider.superDigest': digestUser(LOGIN),
 };
 /** The exits with which a server asks for an operator. Any other is a crash. */
 const REFUSALS: readonly (number | string)[] = [
@@ -62,8 +63,10 @@ export interface CommandResult {
 }
 
 export class Board {
-  readonly sid: number;
+  readonly number: number;
   readonly files: BoardFiles;
+  /** The board's number, unless `picket init` or `picket join` has chosen another id. */
+  sid: number;
   host: string;
   isRunning = false;
   blockedPort: number | undefined;
@@ -74,6 +77,8 @@ export class Board {
   /** The output of a server that refused to run, until the next start. */
   refusal: string | undefined;
   crash: string | undefined;
+  /** Whether `picket leave` may have stopped the server. */
+  isLeaving = false;
   private readonly env: BoardEnvironment;
   private readonly server: ServerService;
   private membersFile: string;
@@ -81,11 +86,12 @@ export class Board {
   private logOffset = 0;
   private killAt: number | undefined;
 
-  constructor(sid: number, env: BoardEnvironment) {
-    this.sid = sid;
+  constructor(number: number, env: BoardEnvironment) {
+    this.number = number;
+    this.sid = number;
     this.env = env;
-    this.host = addressOf(sid);
-    this.files = boardFiles(env.run.dir, sid);
+    this.host = addressOf(number);
+    this.files = boardFiles(env.run.dir, number);
     this.membersFile = this.files.config;
     this.server = new ServerService({
       launch: () => this.launch(),
@@ -102,9 +108,37 @@ export class Board {
     const dynamicConfigFile = hasDynamicFile ? `${config}.dynamic` : undefined;
     this.membersFile = dynamicConfigFile ?? config;
     for (const file of [config, this.membersFile]) fs.writeFileSync(file, '');
-    this.configure({ ...SETTINGS, ...settings, dataDir, dynamicConfigFile });
+    this.configure({
+      ...SETTINGS,
+      ...settings,
+      [SUPER_DIGEST]: digestUser(LOGIN),
+      dataDir,
+      dynamicConfigFile,
+    });
     this.setKeyStep(0);
     this.wipe();
+  }
+
+  /** A new card with only the package. The founder gets `settings`, and hands them on. */
+  flash(settings?: Settings): void {
+    const { config, dataDir, dir } = this.files;
+    this.wipe();
+    for (const file of [`${dataDir}/myid`, `${dir}/cluster-key`, `${dir}/super-login`])
+      fs.rmSync(file, { force: true });
+    fs.writeFileSync(config, '');
+    this.settings = {};
+    this.configure({ ...(settings && SETTINGS), ...settings, clientPort: PORTS.client, dataDir });
+  }
+
+  /** Takes note of the id and the secrets that `picket init` or `picket join` has written. */
+  adoptSetup(keyStep: number): void {
+    const { dataDir, dir, key, login } = this.files;
+    this.sid = Number(fs.readFileSync(`${dataDir}/myid`, 'utf8'));
+    this.keyStep = keyStep;
+    this.settings = {};
+    if (fs.existsSync(`${key}${keyStep / 3}`)) return;
+    fs.copyFileSync(`${dir}/cluster-key`, `${key}${keyStep / 3}`);
+    fs.copyFileSync(`${dir}/super-login`, login);
   }
 
   /** Undefined removes a key. */
@@ -117,7 +151,7 @@ export class Board {
   }
 
   get serverLines(): string[] {
-    return fs.readFileSync(this.membersFile, 'utf8').match(/^server\..*/gm) ?? [];
+    return fs.readFileSync(this.membersFile, 'utf8').match(/^server\.[^;\n]*/gm) ?? [];
   }
 
   setServerLines(lines: readonly string[]): void {
@@ -157,18 +191,19 @@ export class Board {
   start(killAt?: number): void {
     this.killAt = killAt;
     this.refusal = undefined;
+    this.isLeaving = false;
     this.isRunning = true;
     this.server.start();
   }
 
   stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
-    if (this.isRunning) this.env.log(`board ${this.sid}: ${signal}`);
+    if (this.isRunning) this.env.log(`board ${this.number}: ${signal}`);
     this.isRunning = false;
     return this.server.stop(signal);
   }
 
   setCable(isConnected: boolean): Promise<void> {
-    return this.env.run.execute('switch the link', setCable(this.sid, isConnected));
+    return this.env.run.execute('switch the link', setCable(this.number, isConnected));
   }
 
   moveTo(host: string): Promise<void> {
@@ -196,22 +231,29 @@ export class Board {
   }
 
   /** Runs a command. `killAt` is the number of a file operation, or a pattern in stderr. */
-  async picket(args: readonly string[], killAt?: number | RegExp): Promise<CommandResult> {
+  async picket(
+    args: readonly string[],
+    killAt?: number | RegExp,
+    onOutput?: (text: string, child: ChildProcess) => void,
+  ): Promise<CommandResult> {
     const { run, main, log } = this.env;
     const flags = typeof killAt === 'number' ? ['--import', KILLER] : [];
-    const command = wrapInBoardNamespace(this.sid, [process.execPath, ...flags, main, ...args]);
+    const command = wrapInBoardNamespace(this.number, [process.execPath, ...flags, main, ...args]);
     const child = run.spawn(command, ['ignore', 'pipe', 'pipe'], { KILL_AT_STEP: `${killAt}` });
     if (killAt instanceof RegExp)
       child.stderr?.on('data', (text) => killAt.test(text) && child.kill('SIGKILL'));
+    child.stdout?.on('data', (text) => onOutput?.(text, child));
     const { stdout, stderr } = await waitForExit(child);
     // Messages spell out the program's path, because it is not in PATH.
     const text = (stdout + stderr).replace(/node \S+\/picket\.js|npx picket/g, 'picket');
-    log(`board ${this.sid}: picket ${args.join(' ')}\n${text}exit: ${child.exitCode ?? 'killed'}`);
+    log(
+      `board ${this.number}: picket ${args.join(' ')}\n${text}exit: ${child.exitCode ?? 'killed'}`,
+    );
     return { code: child.exitCode, text };
   }
 
   private execute(description: string, command: Command): Promise<void> {
-    return this.env.run.execute(description, wrapInBoardNamespace(this.sid, command));
+    return this.env.run.execute(description, wrapInBoardNamespace(this.number, command));
   }
 
   private launch() {
@@ -230,7 +272,7 @@ export class Board {
     const output = fs.openSync(this.files.log, 'a');
     this.logOffset = fs.fstatSync(output).size;
     const child = run.spawn(
-      wrapInBoardNamespace(this.sid, [
+      wrapInBoardNamespace(this.number, [
         process.execPath,
         '--import',
         preload,
@@ -248,7 +290,7 @@ export class Board {
       },
     );
     fs.closeSync(output);
-    log(`board ${this.sid}: started at ${this.host}`);
+    log(`board ${this.number}: started at ${this.host}`);
     return child;
   }
 
@@ -256,6 +298,7 @@ export class Board {
     this.isRunning = false;
     // Cancels the automatic restart.
     void this.stop();
+    if (this.isLeaving && how === ExitCode.ok) return;
     const lines = `${fs.readFileSync(this.files.log).subarray(this.logOffset)}`.trim().split('\n');
     const errors = lines.filter((line) => !/^{"level":"(info|warn)"/.test(line));
     const text = `server ${this.sid} exited with ${how}: ${errors.join('\n')}`;

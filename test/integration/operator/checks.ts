@@ -39,7 +39,7 @@ export async function awaitStatus(site: Site, board: Board, pattern: RegExp): Pr
   let text = '';
   await site.until(
     'status',
-    () => `${pattern} on board ${board.sid}: ${text}`,
+    () => `${pattern} on board ${board.number}: ${text}`,
     async () => {
       if (text !== '') await delay(STATUS_POLL_MS);
       text = (await board.picket(['status'])).text.replace(/\s+/g, ' ');

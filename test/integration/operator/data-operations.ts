@@ -20,7 +20,7 @@ import {
 
 export const backup: Operation = (site) =>
   site.healthy.map((board) =>
-    choice([board.sid], async () => {
+    choice([board.number], async () => {
       const flags = ['--config', board.files.config, '--allow-same-disk', '--wait', '20', '--json'];
       const text = await runAsAdvised(site, board, ['backup', site.env.run.dir, ...flags]);
       const { file, zxid } = JSON.parse(text.slice(0, text.lastIndexOf('}') + 1));
@@ -37,7 +37,7 @@ export const restore: Operation = (site) => {
     choice(['wiped'], () => restoreOn(site, last, running, true)),
     ...spareBoards(site).map((skipped) => {
       const boards = running.filter((board) => board !== skipped);
-      return choice([`without${skipped.sid}`], () => restoreOn(site, last, boards, false));
+      return choice([`without${skipped.number}`], () => restoreOn(site, last, boards, false));
     }),
   ];
 };
@@ -59,7 +59,7 @@ export const recover: Operation = (site) => {
     .flatMap((survivors) =>
       // Unplugged boards are the rarer case, because the command waits several seconds for them.
       ['killed', 'killed', 'unplugged'].map((how) =>
-        choice([survivors.map(({ sid }) => sid).join('+'), how], () =>
+        choice([survivors.map(({ number }) => number).join('+'), how], () =>
           recoverFrom(site, survivors, how === 'unplugged'),
         ),
       ),
@@ -102,11 +102,13 @@ export const splitBrain: Operation = (site) =>
     });
   });
 
-async function restoreOn(
+/** `setUp` starts the servers afterward. */
+export async function restoreOn(
   site: Site,
   { file, zxid, discarded }: Backup,
   boards: readonly Board[],
   isWiped: boolean,
+  setUp = () => site.start(...site.running),
 ): Promise<void> {
   const { clients } = site;
   await stopAll(site.boards);
@@ -118,7 +120,7 @@ async function restoreOn(
   // The restored ensemble is no successor of the lost boards', so they return only as new members.
   site.lost.clear();
   site.members = new Map(site.members);
-  const keepsFiles = haveUsableFiles(site, boards);
+  const keepsFiles = site.isJoined || haveUsableFiles(site, boards);
   for (const board of boards) {
     if (isWiped) board.wipe();
     if (!keepsFiles) board.setServerLines(linesOf(site.members));
@@ -133,7 +135,7 @@ async function restoreOn(
   }
   clients.discardAfter(zxid, discarded);
   clients.avoided.clear();
-  await site.start(...site.running);
+  await setUp();
 }
 
 /** Whether all members are restored from equal files, in which at most the roles are outdated. */

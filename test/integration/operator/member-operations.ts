@@ -23,7 +23,7 @@ import {
 export const add: Operation = (site) =>
   outsiders(site).flatMap((board) =>
     (['participant', 'participant', 'observer'] as const).flatMap((role) =>
-      change(site, [board.sid, role], withRole(site.members, board, role), [
+      change(site, [board.number, role], withRole(site.members, board, role), [
         'add',
         lineOf(board, role),
       ]),
@@ -32,14 +32,14 @@ export const add: Operation = (site) =>
 
 export const remove: Operation = (site) =>
   site.memberBoards.flatMap((board) =>
-    change(site, [board.sid], without(site.members, board), ['remove', `${board.sid}`]),
+    change(site, [board.number], without(site.members, board), ['remove', `${board.sid}`]),
   );
 
 export const replace: Operation = (site) =>
   [...site.members].flatMap(([old, role]) =>
     outsiders(site).flatMap((board) => {
       const next = withRole(without(site.members, old), board, role);
-      return change(site, [old.sid, board.sid], next, [
+      return change(site, [old.number, board.number], next, [
         'replace',
         `${old.sid}`,
         lineOf(board, role),
@@ -51,7 +51,7 @@ export const promote: Operation = (site) =>
   site.healthy
     .filter((board) => site.members.get(board) === 'observer')
     .flatMap((board) =>
-      change(site, [board.sid], withRole(site.members, board, 'participant'), [
+      change(site, [board.number], withRole(site.members, board, 'participant'), [
         'promote',
         `${board.sid}`,
       ]),
@@ -60,7 +60,7 @@ export const promote: Operation = (site) =>
 export const demote: Operation = (site) =>
   votersOf(site.members).flatMap((board) => {
     const command = ['replace', `${board.sid}`, lineOf(board, 'observer')];
-    return change(site, [board.sid], withRole(site.members, board, 'observer'), command);
+    return change(site, [board.number], withRole(site.members, board, 'observer'), command);
   });
 
 /** One board gets a new address, and the files are corrected. */
@@ -68,7 +68,7 @@ export const move: Operation = (site) =>
   [...site.members]
     .filter(([board]) => !site.hasFault(board) && site.canSpare(board))
     .map(([board, role]) =>
-      choice([board.sid], async () => {
+      choice([board.number], async () => {
         const isReconfigured = (await board.view())?.reconfigured !== undefined;
         const others = site.running.filter((it) => it !== board);
         await board.stop();
@@ -129,6 +129,7 @@ function change(site: Site, args: Choice['args'], next: Members, command: string
     await stopAll(removed);
     if (updatesFiles) for (const board of site.running) board.setServerLines(linesOf(next));
   };
+  if (site.isJoined) return [choice(args, () => run(false))];
   return [choice(args, () => run(true)), choice([...args, 'stale'], () => run(false))];
 }
 
@@ -261,14 +262,14 @@ async function readMembers(site: Site, board: Board): Promise<string> {
   return lines ?? '';
 }
 
-function outsiders(site: Site): Board[] {
+export function outsiders(site: Site): Board[] {
   return site.boards.filter((board) => !site.members.has(board));
 }
 
-function withRole(members: Members, board: Board, role: Role): Members {
+export function withRole(members: Members, board: Board, role: Role): Members {
   return new Map(members).set(board, role);
 }
 
-function without(members: Members, board: Board): Members {
+export function without(members: Members, board: Board): Members {
   return new Map([...members].filter(([it]) => it !== board));
 }

@@ -137,10 +137,10 @@ async function followAdvice(
     site.comparable(board.serverLines) === site.comparable(linesOf(members)) &&
     (await other.view())?.reconfigured !== undefined;
   // `picket members` has asked for this edit. A server that finds no member cannot know of it.
-  const isOverdue = waitedMs > OUTDATED_FILE_AFTER_MS && !isHarmless;
+  const isOverdue = waitedMs > OUTDATED_FILE_AFTER_MS && !isHarmless && !site.isJoined;
   const needsEdit = isOutdated && (UPDATE_FILE.test(message) || isOverdue);
   if (!needsEdit && args.length === 0) return false;
-  site.env.log(`board ${board.sid} advises: ${message}`);
+  site.env.log(`board ${board.number} advises: ${message}`);
   site.count(`remedy: ${needsEdit ? 'update the file' : args[0]}`);
   if (!needsEdit && board.isRunning) await checkAdviceAgrees(board, `picket ${args[0]}`);
   await board.stop();

@@ -16,11 +16,13 @@ export async function awaitRoles(site: Site): Promise<void> {
     async () => {
       const view = await site.console.view();
       if (!view?.automaticVoters) return false;
-      const roles = site.boards.flatMap((board) =>
+      const roles = site.memberBoards.flatMap((board) =>
         view.boards
           .filter(({ sid }) => sid === board.sid)
           .map(({ isObserver }) => [board, isObserver ? 'observer' : 'participant'] as const),
       );
+      if (roles.length !== view.boards.length || roles.length !== site.members.size)
+        throw new Violation('voters', `the members are now ${view.boards.map(({ sid }) => sid)}`);
       adoptRoles(site, new Map(roles));
       const voters = votersOf(site.members);
       const latest = `voters ${voters.map(({ sid }) => sid)}; ${view.automaticVoters.waitsFor}`;
@@ -42,8 +44,7 @@ function expectedVoterCount({ members, healthy, votersMax }: Site): number {
 function adoptRoles(site: Site, next: Members): void {
   const [before, after] = [site.members, next].map((it) => linesOf(it).join());
   if (before === after) return;
-  const hasSameIds = site.boards.every((board) => site.members.has(board) === next.has(board));
-  if (!hasSameIds || votersOf(next).length < 3)
+  if (votersOf(next).length < 3)
     throw new Violation('voters', `the members changed from ${before} to ${after}`);
   site.env.log(`the voters are now ${votersOf(next).map(({ sid }) => sid)}`);
   site.count('checked: voter changes');

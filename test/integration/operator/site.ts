@@ -55,6 +55,8 @@ export class Site {
   votersMax = 0;
   /** Dynamic reconfiguration is off, as it is by default. */
   isStatic = false;
+  /** `picket init` founded the ensemble, so files are edited only where a message asks for it. */
+  isJoined = false;
   /** Where to interrupt the present step's command, until that has happened. */
   interruptAt: number | undefined;
   private addressCount = 0;

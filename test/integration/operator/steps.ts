@@ -4,10 +4,11 @@ import * as automatic from './automatic-operations.ts';
 import * as boards from './board-operations.ts';
 import * as data from './data-operations.ts';
 import * as members from './member-operations.ts';
+import * as setup from './setup-operations.ts';
 import { type Choice, type Operation, type Site, votersOf } from './site.ts';
 
-/** In the automatic mode, `picket.repair` and `picket.voters` are on. */
-export const MODES = ['manual', 'automatic'] as const;
+/** `automatic` turns on `picket.repair` and `picket.voters`; `joined` uses `picket init` for it. */
+export const MODES = ['manual', 'automatic', 'joined'] as const;
 export type Mode = (typeof MODES)[number];
 
 /** `interruptions` is about the number of file operations of the step's command. */
@@ -44,17 +45,29 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   'damage-blackout': [automatic.damageInBlackout, 3],
   'damage-down': [automatic.damageDown, 8, 30],
   'damage-majority': [automatic.damageMajority, 2],
+  'found-joined': [setup.foundJoined, 1, 18],
+  join: [setup.join, 16, setup.JOIN_INTERRUPTIONS],
+  'join-again': [setup.joinAgain, 2, setup.JOIN_INTERRUPTIONS],
+  'join-replace': [setup.joinReplace, 6, setup.JOIN_INTERRUPTIONS],
+  'join-undo': [setup.joinUndo, 3, setup.JOIN_INTERRUPTIONS],
+  leave: [setup.leave, 10, 24],
+  'restore-init': [setup.restoreInit, 5, 24],
 };
+
+const ONLY_JOINED = /^(join|leave|restore-init)/;
+/** These need hand-written files. */
+const NEVER_JOINED = /^(add|replace|move|empty-file)/;
 
 /** Most operations need three voters, so a smaller ensemble should soon grow. */
 const GROWTH_WEIGHT = 16;
 
 export function drawStep(site: Site, prng: Prng, mode: Mode): string {
-  const otherStart = mode === 'manual' ? 'found-automatic' : 'found';
+  const start = mode === 'manual' ? 'found' : `found-${mode}`;
   const isSmall = votersOf(site.members).length < 3;
   const kind = prng.pick(
     Object.entries(KINDS).flatMap(([name, [, weight]]) => {
-      if (name === otherStart || choicesOf(site, name).length === 0) return [];
+      if ((name.startsWith('found') && name !== start) || choicesOf(site, name).length === 0)
+        return [];
       return Array<string>(name === 'add' && isSmall ? GROWTH_WEIGHT : weight).fill(name);
     }),
   );
@@ -78,5 +91,6 @@ export function kindOf(step: string): string {
 function choicesOf(site: Site, kind: string): Choice[] {
   if (kind.startsWith('found') !== (site.members.size === 0)) return [];
   if (kind.startsWith('damage') && site.votersMax === 0) return [];
+  if ((site.isJoined ? NEVER_JOINED : ONLY_JOINED).test(kind)) return [];
   return KINDS[kind]?.[0](site) ?? [];
 }
