@@ -55,7 +55,7 @@ export function addBackupCommands(program: Command, setExitCode: (exitCode: numb
       'the lowest epoch for new writes, if no former data is left',
       wholeNumber(1, MIN_EPOCH_MAX),
     )
-    .option('--new-ensemble', 'go ahead even if zoo.cfg omits the former members', false)
+    .option('--new-ensemble', 'go ahead even if zoo.cfg may omit former members', false)
     .option('--dry-run', 'only verify the backup and show what it contains', false)
     .option('--yes', 'do not ask for confirmation', false)
     .addHelpText('after', '\nExample:\n  picket restore /mnt/backup/tree.backup')

@@ -15,7 +15,7 @@ import {
 } from '../../apache/backup-file.ts';
 import { NotApacheDataError } from '../../apache/errors.ts';
 import { offersClientTls } from '../../config/keys/secure-port-keys.ts';
-import { loadConfigFile } from '../../config/load-config.ts';
+import { loadConfigFile, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
 import { printable, printableLines } from '../../core/printable.ts';
@@ -68,6 +68,7 @@ export function runRestore(source: string, options: RestoreOptions): Promise<num
     if (options.dryRun) return ExitCode.ok;
     const config = loadOwnConfig(options);
     for (const warning of await checkTarget(config)) warn(warning);
+    if (!options.newEnsemble) refuseJoinedBoard(config);
     predictStartAfter(config, 'restored', options.newEnsemble);
     if (!options.yes) await confirm(config);
     const restored = await restoreBackup(
@@ -94,6 +95,17 @@ export function runRestore(source: string, options: RestoreOptions): Promise<num
     print(['', ...next, ...describeReconfiguration(tree)].join('\n'));
     return ExitCode.ok;
   });
+}
+
+/** Each restored server takes its members from its own file, and joins leave the files unequal. */
+function refuseJoinedBoard({ file, servers }: PeerConfig): void {
+  if (servers.length < 2 || !/^# Added by picket (init|invite|join)\b/m.test(readConfigText(file)))
+    return;
+  throw invocationError(
+    "after picket join, the boards' server lines can differ, so a restore could split the ensemble",
+    'Nothing was changed. Run picket leave --local on every board, restore one, and run picket ' +
+      'init there: see docs/joining.md. Or give all boards the same lines, and pass --new-ensemble',
+  );
 }
 
 function listConfiguredSchemes(config: PeerConfig): string[] {

@@ -127,6 +127,13 @@ export async function restoreOn(
     const args = ['restore', file, '--config', board.files.config, '--yes'];
     // A single voter would serve if it started between two attempts.
     clients.avoided.add(board);
+    if (site.isJoined && board.serverLines.length > 1) {
+      const refusal = await board.picket(args);
+      if (!/same lines.*--new-ensemble/s.test(refusal.text))
+        throw new Violation('command', `the restore trusts a joined board's file: ${refusal.text}`);
+      board.setServerLines(linesOf(site.members));
+      args.push('--new-ensemble');
+    }
     const text = await runAsAdvised(site, board, args);
     if (isReplacedSinceBackup && text.includes('--min-epoch')) {
       site.count('remedy: --min-epoch');

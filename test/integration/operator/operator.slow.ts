@@ -13,6 +13,8 @@ const SEQUENCES = {
     'found:3:dynamic:tls add:4:observer move-all:stale add:5:participant promote:4 wipe:1',
   'stores the new address of a server that has missed the reconfigurations':
     'found:5:dynamic:tls remove:4:stale rotate-key:2:without2 move-all repair',
+  'restores boards that have joined, in both ways that the refusal names':
+    'found-joined:5of2:star backup:1 restore:wiped restore-init:2',
 };
 
 describe('a random operator', { concurrency: 2, skip: virtualUnavailableReason() ?? false }, () => {
