@@ -7,13 +7,11 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Cancel } from '../../core/clock.ts';
 import type { Input } from '../../core/zab/inputs.ts';
 import type { PeerRuntimeOptions } from '../peer-options.ts';
-import { explainWait, type WaitingPeer } from './wait-reason.ts';
+import { explainWait, type WaitingConfig, type WaitingPeer } from './wait-reason.ts';
 
 export interface WaitMonitorOptions extends Pick<PeerRuntimeOptions, 'clock' | 'log'> {
-  readonly config: Pick<
-    PeerConfig,
-    'sid' | 'servers' | 'file' | 'maxNotificationIntervalMs' | 'initLimitTicks' | 'tickTimeMs'
-  >;
+  readonly config: WaitingConfig &
+    Pick<PeerConfig, 'maxNotificationIntervalMs' | 'initLimitTicks' | 'tickTimeMs'>;
   readonly peer: WaitingPeer;
   /** What keeps the server out of elections, if anything: its address or its board's health. */
   readonly blockedBy: () => string | null;

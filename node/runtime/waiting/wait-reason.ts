@@ -3,6 +3,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { AMNESIAC_ZXID, type Notification } from '../../core/zab/election/vote.ts';
+import { isReconfiguration } from '../../core/zab/membership/configuration.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
 import { formatVoters, parseVoterList } from '../../core/zab/voter-list.ts';
 import { foreignDataReason } from '../data-advice.ts';
@@ -19,11 +20,17 @@ export type WaitingPeer = Pick<
   | 'foreignServers'
   | 'isOutvoted'
 >;
+export type WaitingConfig = Pick<PeerConfig, 'sid' | 'servers' | 'file' | 'configVersion'> & {
+  readonly voters: Pick<PeerConfig['voters'], 'max'>;
+};
 /** The last notification from each reachable peer. */
 type LastVotes = ReadonlyMap<number, Pick<Notification, 'zxid'>>;
 
+const OUTDATED_FILE =
+  'if zoo.cfg lacks the running members, stop this server, and add them or repeat picket join';
+
 export function explainWait(
-  config: Pick<PeerConfig, 'sid' | 'servers' | 'file'>,
+  config: WaitingConfig,
   zab: WaitingPeer,
   lastVotes: LastVotes,
   refusals: readonly string[] = [],
@@ -37,6 +44,9 @@ export function explainWait(
     .filter((server) => participants.has(server.sid) && !reachableVoters.includes(server.sid))
     .map((server) => `server ${server.sid} (${server.host})`);
   const foreignReason = foreignDataReason(config, zab);
+  // Boards join without this file being updated, and an empty server has no other member list.
+  const hasOnlyFile =
+    config.voters.max > 0 && !zab.mayVote && !isReconfiguration(config.configVersion);
   const kind = servers.length > participants.size ? 'voting servers' : 'servers';
   return [
     `${reachableVoters.length} of ${participants.size} ${kind} reachable`,
@@ -46,6 +56,7 @@ export function explainWait(
       : []),
     ...(missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`]),
     ...refusals,
+    ...(hasOnlyFile && missing.length > 0 ? [OUTDATED_FILE] : []),
     ...(foreignReason === null ? [] : [foreignReason]),
   ].join('; ');
 }

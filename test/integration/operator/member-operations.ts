@@ -266,7 +266,7 @@ export function outsiders(site: Site): Board[] {
   return site.boards.filter((board) => !site.members.has(board));
 }
 
-export function withRole(members: Members, board: Board, role: Role): Members {
+function withRole(members: Members, board: Board, role: Role): Members {
   return new Map(members).set(board, role);
 }
 

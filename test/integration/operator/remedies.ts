@@ -2,6 +2,7 @@
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { TOO_MANY_REPAIRS } from '../../../node/log/damaged-files.ts';
 import type { Board, CommandResult } from './board.ts';
+import { completeJoin, JOIN_OBSTACLE } from './setup-commands.ts';
 import { expectSuccess, linesOf, type Members, type Site } from './site.ts';
 
 /** A server logs its reason after 3 s. An earlier one may describe an election in progress. */
@@ -102,6 +103,15 @@ async function replaceCard(site: Site, board: Board): Promise<void> {
   await site.start(board);
 }
 
+async function repeatJoin(site: Site, board: Board, inviter: Board): Promise<void> {
+  site.count('remedy: join');
+  await board.stop();
+  const result = await completeJoin(site, board, inviter);
+  if (JOIN_OBSTACLE.test(result.text)) board.setServerLines(linesOf(site.members));
+  else expectSuccess(result);
+  await site.start(board);
+}
+
 async function runInterrupted(
   site: Site,
   board: Board,
@@ -129,6 +139,10 @@ async function followAdvice(
 ): Promise<boolean> {
   const other = site.healthy.find((it) => it !== board) ?? board;
   if (await storeAddress(site, other, message)) return true;
+  if (site.isJoined && waitedMs > OUTDATED_FILE_AFTER_MS && /repeat picket join/.test(message)) {
+    await repeatJoin(site, board, other);
+    return true;
+  }
   const args = splitWords(COMMAND.exec(message)?.[1] ?? '');
   const isOutdated = board.serverLines.sort().join() !== linesOf(members).join();
   // Once the ensemble has stored its members, roles that changed by themselves need no edit.

@@ -1,25 +1,21 @@
 /** Operations with `picket init`, `invite`, `join` and `leave`, which edit the files themselves. */
-import type { ChildProcess } from 'node:child_process';
+
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { SHORT_DELAYS } from './automatic-operations.ts';
-import type { Board, CommandResult } from './board.ts';
+import type { Board } from './board.ts';
 import { repairAll, takeKeyStep } from './board-operations.ts';
 import { restoreOn } from './data-operations.ts';
-import { outsiders, without, withRole } from './member-operations.ts';
+import { outsiders, without } from './member-operations.ts';
 import {
-  choice,
-  expectSuccess,
-  isQuorum,
-  type Operation,
-  type Site,
-  stopAll,
-  votersOf,
-} from './site.ts';
-
-/** From this number on, an interruption comes after the server's start, in steps of KILL_STEP_MS. */
-const AT_START = 20;
-const KILL_STEP_MS = 150;
-export const JOIN_INTERRUPTIONS = AT_START + 12;
+  AT_START,
+  complete,
+  completeJoin,
+  JOIN_OBSTACLE,
+  runJoin,
+  runLeave,
+  runSetup,
+} from './setup-commands.ts';
+import { choice, expectSuccess, isQuorum, type Operation, type Site, stopAll } from './site.ts';
 
 /** In a `star`, the founder invites all boards. In a `chain`, each board invites the next. */
 export const foundJoined: Operation = (site) =>
@@ -117,7 +113,7 @@ async function setUp(site: Site, [first, ...rest]: Board[], isChain: boolean): P
 async function joinAsAdvised(site: Site, board: Board, inviter: Board): Promise<void> {
   let result = await completeJoin(site, board, inviter);
   for (let count = 0; count < 2 && result.code !== 0; count += 1) {
-    if (/key rotation|in the firewall/.test(result.text)) await removeObstacles(site);
+    if (JOIN_OBSTACLE.test(result.text)) await removeObstacles(site);
     else if (/picket leave.*--local/.test(result.text) && !site.members.has(board)) {
       site.count('remedy: leave --local');
       expectSuccess(await runLeave(site, board, '--local'));
@@ -125,65 +121,6 @@ async function joinAsAdvised(site: Site, board: Board, inviter: Board): Promise<
     result = await completeJoin(site, board, inviter);
   }
   expectSuccess(result);
-}
-
-async function completeJoin(
-  site: Site,
-  board: Board,
-  inviter: Board,
-  ...flags: string[]
-): Promise<CommandResult> {
-  const result = await complete(() => runJoin(site, board, inviter, ...flags));
-  if (result.code !== 0) return result;
-  board.adoptSetup(site.keyStep);
-  const role = votersOf(site.members).length < 3 ? 'participant' : site.members.get(board);
-  site.members = withRole(site.members, board, role ?? 'observer');
-  return result;
-}
-
-/** Each attempt has its own invitation. Returns the result of `picket invite` if that refuses. */
-async function runJoin(
-  site: Site,
-  board: Board,
-  inviter: Board,
-  ...flags: string[]
-): Promise<CommandResult> {
-  let joining: Promise<CommandResult> | undefined;
-  const onOutput = (text: string, child: ChildProcess): void => {
-    const invitation = / join (\S+\/\w+)/.exec(text)?.[1];
-    if (invitation === undefined) return;
-    joining = runSetup(site, board, ['join', invitation, ...flags]).finally(() =>
-      child.kill('SIGINT'),
-    );
-  };
-  const result = await inviter.picket(
-    ['invite', '--config', inviter.files.config],
-    undefined,
-    onOutput,
-  );
-  return (await joining) ?? result;
-}
-
-/** Runs `init` or `join`, and starts the server when the command asks for it. */
-async function runSetup(site: Site, board: Board, command: string[]): Promise<CommandResult> {
-  const killAt = site.takeInterruption() ?? 0;
-  const args = [
-    ...command,
-    '--config',
-    board.files.config,
-    '--address',
-    board.host,
-    '--wait',
-    '30s',
-  ];
-  const result = await board.picket(args, killAt < AT_START ? killAt : undefined, (text, child) => {
-    if (!text.includes('Start the server')) return;
-    board.start();
-    if (killAt >= AT_START)
-      setTimeout(() => child.kill('SIGKILL'), (killAt - AT_START) * KILL_STEP_MS);
-  });
-  if (result.code === null) site.count(`interrupted: ${command[0]}`);
-  return result;
 }
 
 async function leaveAsAdvised(site: Site, board: Board): Promise<void> {
@@ -200,22 +137,6 @@ async function leaveAsAdvised(site: Site, board: Board): Promise<void> {
   );
   site.down.delete(board);
   site.members = without(site.members, board);
-}
-
-function runLeave(site: Site, board: Board, ...flags: string[]): Promise<CommandResult> {
-  board.isLeaving = true;
-  return complete(async () => {
-    const args = ['leave', '--config', board.files.config, ...flags];
-    const result = await board.picket(args, site.takeInterruption());
-    if (result.code === null) site.count('interrupted: leave');
-    return result;
-  });
-}
-
-/** Repeats an interrupted command. */
-async function complete(run: () => Promise<CommandResult>): Promise<CommandResult> {
-  const result = await run();
-  return result.code === null ? await run() : result;
 }
 
 async function removeObstacles(site: Site): Promise<void> {

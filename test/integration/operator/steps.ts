@@ -4,6 +4,7 @@ import * as automatic from './automatic-operations.ts';
 import * as boards from './board-operations.ts';
 import * as data from './data-operations.ts';
 import * as members from './member-operations.ts';
+import { JOIN_INTERRUPTIONS } from './setup-commands.ts';
 import * as setup from './setup-operations.ts';
 import { type Choice, type Operation, type Site, votersOf } from './site.ts';
 
@@ -46,10 +47,10 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   'damage-down': [automatic.damageDown, 8, 30],
   'damage-majority': [automatic.damageMajority, 2],
   'found-joined': [setup.foundJoined, 1, 18],
-  join: [setup.join, 16, setup.JOIN_INTERRUPTIONS],
-  'join-again': [setup.joinAgain, 2, setup.JOIN_INTERRUPTIONS],
-  'join-replace': [setup.joinReplace, 6, setup.JOIN_INTERRUPTIONS],
-  'join-undo': [setup.joinUndo, 3, setup.JOIN_INTERRUPTIONS],
+  join: [setup.join, 16, JOIN_INTERRUPTIONS],
+  'join-again': [setup.joinAgain, 2, JOIN_INTERRUPTIONS],
+  'join-replace': [setup.joinReplace, 6, JOIN_INTERRUPTIONS],
+  'join-undo': [setup.joinUndo, 3, JOIN_INTERRUPTIONS],
   leave: [setup.leave, 10, 24],
   'restore-init': [setup.restoreInit, 5, 24],
 };

@@ -8,7 +8,7 @@ import { MajorityVerifier } from '../../../node/core/zab/quorum-verifier.ts';
 import { createQuotaWarner } from '../../../node/proposals/quota-warnings.ts';
 import { SlowFlushMonitor } from '../../../node/runtime/waiting/slow-flushes.ts';
 import { WaitMonitor } from '../../../node/runtime/waiting/wait-monitor.ts';
-import type { WaitingPeer } from '../../../node/runtime/waiting/wait-reason.ts';
+import type { WaitingConfig, WaitingPeer } from '../../../node/runtime/waiting/wait-reason.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
@@ -24,17 +24,21 @@ function startWaiting(
   overrides: Partial<WaitingPeer> = {},
   remembered = '1:2:3',
   obstacle?: string,
+  config: Partial<WaitingConfig> = {},
 ) {
   const [clock, log, counts] = [new VirtualClock(), new RecordingLog(), { redials: 0 }];
   const members = new MembershipMemory(1, verifier, [remembered], () => 0);
   const monitor = new WaitMonitor({
     config: {
+      configVersion: 0,
+      voters: { max: 0 },
       sid: 1,
       file: 'zoo.cfg',
       servers,
       maxNotificationIntervalMs: 60_000,
       initLimitTicks: 10,
       tickTimeMs: 2000,
+      ...config,
     },
     clock,
     log,
@@ -76,6 +80,20 @@ test('an isolated server warns after three seconds, then every ten minutes, and 
   time.runFor(3_600_000);
   assert.deepEqual(log.lines.slice(1), [log.lines[0], 'info: serving after waiting 603 s']);
   assert.deepEqual([monitor.reason, counts.redials], [null, 601]);
+});
+
+test('with automatic voters, only an empty server suspects that its file is outdated', () => {
+  const suspects = (mayVote: boolean, max: 0 | 5, configVersion = 0) => {
+    const { watch } = startWaiting({ mayVote }, '1:2:3', undefined, {
+      voters: { max },
+      configVersion,
+    });
+    return watch.reason?.includes('repeat picket join');
+  };
+  assert.equal(suspects(false, 5), true);
+  assert.equal(suspects(true, 5), false);
+  assert.equal(suspects(false, 0), false);
+  assert.equal(suspects(false, 5, 0x100000004), false);
 });
 
 test('a server that is waiting for its address logs that as its reason for not serving', () => {
