@@ -324,8 +324,6 @@ function readBuildTime(): string {
 }
 
 function directoryBytes(directory: string): number {
-  // A repair moves the directory away.
-  if (!fs.existsSync(directory)) return 0;
   let bytes = 0;
   for (const name of fs.readdirSync(directory)) {
     // A file may be removed after the listing.
