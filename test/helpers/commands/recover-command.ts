@@ -23,7 +23,10 @@ export function recover(file: string, flags: readonly string[] = [], killAtStep 
 }
 
 export function killedAt(step: number): RunOptions {
-  return { program: [process.execPath, '--import', KILLER, MAIN], env: { KILL_AT_STEP: `${step}` } };
+  return {
+    program: [process.execPath, '--import', KILLER, MAIN],
+    env: { KILL_AT_STEP: `${step}` },
+  };
 }
 
 export function assertExit({ code, output }: ServerExit, expected: number, pattern: RegExp): void {

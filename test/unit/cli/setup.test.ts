@@ -90,8 +90,8 @@ test('a message over 128 KiB or silence ends the connection', { timeout: 30_000 
 });
 
 test("a joining board takes over the ensemble's keys, but not a board's", () => {
-  const local = `dataDir=/a dataLogDir=/b server.1=a:1:2 forceSync=no picket.domain.1=rack=a unknown=1
-    picket.power.1=x picket.ups=x picket.voters.eligible=false picket.cluster.keyFile=/c`;
+  const local = `dataDir=/a dataLogDir=/b server.1=a:1:2 forceSync=no picket.domain.1=rack=a
+    unknown=1 picket.power.1=x picket.ups=x picket.voters.eligible=false picket.cluster.keyFile=/c`;
   assert.deepEqual(listSharedKeys(read(`${local} zookeeper.skipACL=yes`).settings), {
     skipACL: 'yes',
   });
