@@ -142,7 +142,10 @@ function couldProduce({ request, session }: Operation, txn: Txn): boolean {
 /** Whether `txn` came from `request`. Data is unique per request, so it identifies the sender. */
 function matchesPathAndData(request: Request | MultiOp, txn: Txn | undefined): boolean {
   if (txn === undefined) return false;
-  if ('path' in txn && 'path' in request && !txn.path.startsWith(request.path)) return false;
+  if ('path' in txn && 'path' in request && txn.path !== request.path) {
+    const isSequential = 'flags' in request && txn.path.replace(/\d{10}$/, '') === request.path;
+    if (!isSequential) return false;
+  }
   return !('data' in txn && 'data' in request) || isSameData(txn.data, request.data);
 }
 
