@@ -214,7 +214,8 @@ describe('four-letter words on three servers', () => {
     assert.equal(await send(follower, 'crst'), 'Connection stats reset.\n');
     assert.match(
       await send(follower, 'cons'),
-      new RegExp(`recved=0,sent=0,sid=${sessionHex(client)},`),
+      // A ping may arrive in between.
+      new RegExp(`recved=[01],sent=[01],sid=${sessionHex(client)},`),
     );
     assert.notEqual((await mntr(follower)).get('zk_learner_commit_received_count'), '0');
     assert.equal(await send(follower, 'srst'), 'Server stats reset.\n');

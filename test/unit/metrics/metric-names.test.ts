@@ -177,7 +177,15 @@ describe('the metrics', () => {
     const mqtt = { state: 'publishing', reason: '', lag: 0, resyncs: 1, requests } as const;
     const certificates = [{ key: 'ssl.keyStore.location', subject: 'CN=pi2', expiresAtMs: 1000 }];
     const own = board(2, { certificates });
-    const boards = { ...boardsView(ensemble({ askedSid: 2 })), mqtt, boards: [own] };
+    const data = { state: 'intact', reason: '', repairs: 0, scrubs: 0 } as const;
+    const automaticVoters = { max: 3, standbys: [], waitsFor: '', lastChange: null };
+    const boards = {
+      ...boardsView(ensemble({ askedSid: 2 })),
+      mqtt,
+      data,
+      automaticVoters,
+      boards: [own],
+    };
     const optional = { ...(await boardGauges()), boards, lastBackupSeconds: 0 };
     const actualKinds = parseKinds(mntrText({ ...view(), ...optional }));
     // These values are not numeric.
