@@ -17,7 +17,6 @@ const COPIED_FILES: ReadonlyArray<readonly [string, string, number?]> = [
   [`${INSTALL_DIR}/bin/zkCli.sh`, 'bin/zkCli.sh', EXECUTABLE],
   [`${INSTALL_DIR}/bin/zkEnv.sh`, 'bin/zkEnv.sh'],
   // Keep this file unchanged between versions, or dpkg prompts every user who has edited it.
-  // After any change to this file, an upgrade stops and offers to replace the user's edited copy.
   ['etc/picket/zoo.cfg', 'debian/files/zoo.cfg'],
   ['usr/lib/systemd/system/picket.service', 'systemd/picket.service'],
   ['usr/lib/systemd/system/picket-host.service', 'systemd/picket-host.service'],

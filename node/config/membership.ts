@@ -4,7 +4,7 @@ import { isIPv4 } from 'node:net';
 import { APACHE_SID_MAX, SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { clientAddressOf } from '../core/zab/membership/client-address.ts';
 import { isHost, parseServerLine } from '../core/zab/membership/server-line.ts';
-import { readVoters } from './keys/self-care-keys.ts';
+import { votersMaxOf } from './keys/self-care-keys.ts';
 import type { Membership, ServerSpec } from './peer-config.ts';
 import type { Settings } from './settings.ts';
 import { parseSid, SID_RANGE } from './sid.ts';
@@ -223,8 +223,7 @@ function checkSize(
     return false;
   }
   // With automatic voters, the file may be outdated, so `picket check` counts the stored members.
-  if (readVoters(settings).max === 0)
-    warnOfVoterCount(settings, firstKey, participants, isHierarchical);
+  if (!votersMaxOf(settings)) warnOfVoterCount(settings, firstKey, participants, isHierarchical);
   return true;
 }
 

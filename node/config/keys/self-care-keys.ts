@@ -21,8 +21,13 @@ export function readRepair(settings: Settings): RepairConfig {
   return { isEnabled: settings.boolean('picket.repair', false), scrubIntervalMs };
 }
 
+/** Undefined for an invalid value, which `readVoters` reports. */
+export function votersMaxOf(settings: Settings): VotersConfig['max'] | undefined {
+  return VOTER_COUNTS.get(settings.text(VOTERS_KEY)?.toLowerCase() ?? 'off');
+}
+
 export function readVoters(settings: Settings): VotersConfig {
-  const max = VOTER_COUNTS.get(settings.text(VOTERS_KEY)?.toLowerCase() ?? 'off');
+  const max = votersMaxOf(settings);
   if (max === undefined) settings.problem(VOTERS_KEY, 'must be 3, 5 or off');
   const delay = { fallback: 60_000, min: 1000, max: DAY_MS };
   return {
