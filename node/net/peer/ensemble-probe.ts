@@ -93,7 +93,7 @@ export class EnsembleProbe {
     let result: EnsembleReport | null = null;
     socket.once('connect', () => socket.write(encodeProbe('ensemble')));
     socket.on('close', () => done(result));
-    this.readLines(socket, this.calls, (line) => {
+    this.readLines(socket, this.calls, own.needsRepair ? RESPONSE_CHARS_MAX : CHARS_MAX, (line) => {
       if (calleeBoot === undefined) {
         calleeBoot = line;
         socket.write(seal(own, calleeBoot, clusterKey));
@@ -114,7 +114,7 @@ export class EnsembleProbe {
       oldest.destroy();
     }
     let isAnswered = false;
-    this.readLines(socket, this.callers, (line) => {
+    this.readLines(socket, this.callers, CHARS_MAX, (line) => {
       if (isAnswered) return;
       isAnswered = true;
       const { report, isAuthentic, key } = this.open(line);
@@ -137,10 +137,14 @@ export class EnsembleProbe {
     for (const socket of [...this.callers, ...this.calls]) socket.destroy();
   }
 
-  private readLines(socket: Socket, open: Set<Socket>, onLine: (line: string) => void): void {
+  private readLines(
+    socket: Socket,
+    open: Set<Socket>,
+    charsMax: number,
+    onLine: (line: string) => void,
+  ): void {
     const { timers, timeoutMs } = this.options;
     const cancelDeadline = timers.after(timeoutMs, () => socket.destroy());
-    const charsMax = open === this.calls ? RESPONSE_CHARS_MAX : CHARS_MAX;
     let pending = '';
     let charCount = 0;
     open.add(socket);
