@@ -123,7 +123,7 @@ function describeNextSteps(config: PeerConfig, { sessions }: DataTree): string[]
     'Clients may still believe that they hold locks. Stop the clients, or wait until all servers',
     `have been down for ${Math.ceil(timeoutMs / 1000)} s, the longest session timeout.`,
     config.mode === 'standalone'
-      ? 'Then start the server.'
+      ? 'Then start the server, or make it an ensemble with picket init.'
       : 'Restore the same file on every other board before you start any server.',
   ];
 }

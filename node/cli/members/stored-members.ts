@@ -7,7 +7,11 @@ import { isReconfigurable } from '../../config/config-text.ts';
 import { describeOverride, memberLines } from '../../config/members-in-force.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { StoredMembership } from '../../core/zab/journal-record.ts';
-import { formatMembership, type Membership } from '../../core/zab/membership/configuration.ts';
+import {
+  formatMembership,
+  haveSameMembers,
+  type Membership,
+} from '../../core/zab/membership/configuration.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { parseConfigVersion } from '../../core/zab/voter-list.ts';
@@ -43,11 +47,14 @@ export function describeStoredMembers(config: PeerConfig, stored: StoredMembersh
   const pending = parseConfiguration(stored.pending ?? '');
   const start = predictStart(config);
   const note = 'reason' in start ? formatObstacle(start) : describeOverride(config, inForce);
+  const comparison = haveSameMembers(config, inForce)
+    ? 'has the same members'
+    : 'differs, but is recent enough for automatic voters';
   return [
     ...list('Current members', inForce),
     ...(pending === null ? [] : ['', ...list('Not known to be committed', pending)]),
     '',
-    note === null ? `${config.file} has the same members.` : `Note: ${note}.`,
+    note === null ? `${config.file} ${comparison}.` : `Note: ${note}.`,
   ];
 }
 

@@ -33,7 +33,10 @@ export async function stopServer(board: LocalBoard): Promise<void> {
     typeof pid === 'number' &&
     pid === board.server.process?.pid &&
     board.server.process.configFile !== undefined;
-  if (isServer) process.kill(pid, 'SIGTERM');
+  if (isServer) {
+    print(`Stopping the server, process ${pid}.`);
+    process.kill(pid, 'SIGTERM');
+  }
   if (await poll(isServer ? STOP_TIMEOUT_MS : 0, async () => !isRunning(board))) return;
   throw new CommandError(
     `${dataDir} is in use; stop the server, and repeat this command`,

@@ -162,7 +162,7 @@ export function describeReconfiguration(tree: RestoredTree['tree']): string[] {
   if (members === null || !isReconfiguration(members.configVersion)) return [];
   return [
     '',
-    'The source had been reconfigured to these members. Picket uses those in zoo.cfg instead:',
+    'Picket uses the members in zoo.cfg. The source had been reconfigured to these members:',
     ...memberLines(members),
   ];
 }

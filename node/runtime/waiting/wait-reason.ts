@@ -87,7 +87,7 @@ function explainElectionDelay(
     const voterNames = formatServers(reachableVoters.filter(cannotVote));
     return (
       `${voterNames} cannot vote with a new or damaged dataDir (docs/recovery.md, ` +
-      '"Replacing a disk")'
+      '"Data loss on a majority")'
     );
   }
   const reachable = new Set([sid, ...lastVotes.keys()]);
