@@ -48,6 +48,10 @@
   vars:
     peer_goal: site
   tasks:
+    - name: Take former brokers out of failover
+      picket.cluster.picket_broker_leave:
+      when: peer_found.board.floating_address is truthy and 'picket_broker' not in group_names
+
     - name: Deploy the server on every board
       ansible.builtin.import_role:
         name: picket.cluster.peer

@@ -7,10 +7,9 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 
-from ..module_utils.addresses import format_address
 from ..module_utils.ensemble_text import listed
 from ..module_utils.peer import places
-from ..plugin_utils import reconfig_settings, self_care
+from ..plugin_utils import brokers, reconfig_settings, self_care
 from ..plugin_utils.cluster import Cluster
 from ..plugin_utils.inventory import HOST_NAME, boards_of, one_line, switch_of
 from ..plugin_utils.mqtt_settings import DEFAULTS, DISCOVERY_PREFIX, TOPIC, settings_of
@@ -35,7 +34,7 @@ class ActionModule(ActionBase):
 
 
 def cluster_of(task_vars: Mapping, goal: str) -> Cluster:
-    hosts = {name: task_vars['hostvars'][name] for name in task_vars['groups'].get('picket', [])}
+    hosts = hosts_of(task_vars, 'picket')
     looks = {name: hosts[name].get('peer_found', {})
              for name in task_vars['ansible_play_hosts_all'] if name in hosts}
     if not looks:
@@ -86,7 +85,10 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
     if not re.fullmatch('[1-9][0-9]*', text('timeout')):
         raise Refusal(f'picket_timeout is {text("timeout")!r}: it must be a number of seconds.')
     dynamic = switch_of(text('dynamic_reconfig'), 'picket_dynamic_reconfig')
-    mqtt = {'url': text('mqtt_url') or broker_of(task_vars, cluster)}
+    broker_hosts = hosts_of(task_vars, 'picket_broker')
+    floating = brokers.floating_address_of(broker_hosts, hosts_of(task_vars, 'picket'))
+    brokers.refuse_missing_failover(broker_hosts, floating, cluster, args['goal'])
+    mqtt = {'url': text('mqtt_url') or brokers.url_of(broker_hosts, floating, cluster)}
     if boolean(args['has_mqtt_password']):
         mqtt.update(username=text('mqtt_username'), passwordFile=places.MQTT_PASSWORD)
     return Wish(
@@ -102,6 +104,7 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
         knows_mqtt_password=boolean(args['knows_mqtt_password']),
         knows_mqtt_login=boolean(args['knows_mqtt_login']),
         broker_prefixes={} if text('mqtt_url') else broker_prefixes_of(task_vars),
+        has_broker_failover=bool(floating),
         protection=wanted_of(text, path('certificates') or '.'),
         reconfig=reconfig_settings.Wanted(dynamic, boolean(args['has_super_login'])),
         care=self_care.wanted_of(text),
@@ -118,14 +121,5 @@ def broker_prefixes_of(task_vars: Mapping) -> dict:
     return {}
 
 
-def broker_of(task_vars: Mapping, cluster: Cluster) -> Optional[str]:
-    names = task_vars['groups'].get('picket_broker', [])
-    if len(names) > 1:
-        raise Refusal('Only one broker is supported: keep one board in the group picket_broker.')
-    for name in names:
-        variables = task_vars['hostvars'][name]
-        is_peer = any(board.name == name and board.role != 'gone' for board in cluster.boards)
-        host = variables.get('picket_address') or variables.get('ansible_host') or name
-        port = one_line(variables.get('picket_mqtt_port', 1883), 'picket_mqtt_port')
-        return f'mqtt://{format_address(name if is_peer else host, port)}'
-    return None
+def hosts_of(task_vars: Mapping, group: str) -> dict:
+    return {name: task_vars['hostvars'][name] for name in task_vars['groups'].get(group, [])}

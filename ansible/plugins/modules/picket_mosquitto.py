@@ -49,6 +49,25 @@ options:
     description: Whether the broker saves retained messages and sessions to disk.
     type: bool
     default: false
+  catch_up:
+    description: Whether subscribers may send catch-up requests. By default it is unchanged.
+    type: bool
+  catch_up_topic:
+    description: The topic prefix of catch-up requests, if it differs from I(topic).
+    type: str
+    default: ''
+  floating_address:
+    description: The IPv4 address that moves between the brokers, or empty for no failover.
+    type: str
+    default: ''
+  router_id:
+    description: The VRRP router ID, or empty for the last number of the floating address.
+    type: str
+    default: ''
+  rank:
+    description: The position of this host among the brokers. The lowest takes over first.
+    type: int
+    default: 0
 '''
 
 EXAMPLES = r'''
@@ -80,6 +99,11 @@ OPTIONS = {
     'discovery_prefix': {'type': 'str', 'default': ''},
     'anonymous': {'type': 'bool', 'default': False},
     'persistence': {'type': 'bool', 'default': False},
+    'catch_up': {'type': 'bool'},
+    'catch_up_topic': {'type': 'str', 'default': ''},
+    'floating_address': {'type': 'str', 'default': ''},
+    'router_id': {'type': 'str', 'default': ''},
+    'rank': {'type': 'int', 'default': 0},
 }
 
 

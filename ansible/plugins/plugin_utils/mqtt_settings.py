@@ -15,6 +15,7 @@ TOPIC = 'picket.mqtt.topic'
 DISCOVERY_PREFIX = 'picket.mqtt.homeAssistantPrefix'
 WRITABLE = 'picket.mqtt.writable'
 LOGIN_FILE = 'picket.mqtt.loginFile'
+CATCH_UP = 'picket.mqtt.catchUp'
 DEFAULTS = {TOPIC: mqtt_topic.DEFAULT_TOPIC, DISCOVERY_PREFIX: mqtt_topic.DEFAULT_DISCOVERY_PREFIX}
 
 
@@ -74,6 +75,7 @@ KEYS: Mapping[str, tuple[str, Callable[[str], str]]] = {
     'picket_mqtt_exclude': ('picket.mqtt.exclude', _subtrees),
     'picket_mqtt_values': ('picket.mqtt.values', _flag),
     'picket_mqtt_replay_bytes': ('picket.mqtt.replayBytesMax', _number(65536, 256 * 1024 * 1024)),
+    'picket_mqtt_catch_up': (CATCH_UP, _flag),
     'picket_mqtt_writable': (WRITABLE, _writable),
     'picket_mqtt_writes_per_minute': ('picket.mqtt.writesPerMinute', _number(1, 1_000_000)),
     'picket_mqtt_login': (LOGIN_FILE, _login),

@@ -10,6 +10,7 @@ from ..module_utils.peer import places, room
 from . import (
     archive,
     board_plan,
+    brokers,
     guards,
     mqtt_settings,
     protection_guards,
@@ -64,6 +65,7 @@ class Wish:
     knows_mqtt_login: bool = False
     # By key, the topic prefixes that the ACL of the inventory's broker depends on.
     broker_prefixes: dict = field(default_factory=dict)
+    has_broker_failover: bool = False
     protection: Wanted = Wanted()
     reconfig: reconfig_settings.Wanted = reconfig_settings.Wanted()
     care: self_care.Wanted = self_care.Wanted()
@@ -88,6 +90,7 @@ def plan_of(cluster: Cluster, wish: Wish) -> dict:
         wanted = replace(wanted, is_needed=care.turns_on_voters)
         reconfig_settings.add_to(plan, cluster, wanted, restarts_for_members)
         care.add_to(plan, wish.protection.stage)
+        brokers.add_to(plan, cluster, wish.has_broker_failover)
     return plan
 
 

@@ -10,6 +10,7 @@ from .. import zoo_cfg
 from ..addresses import DEFAULT_PORT, Deadline, Unreachable, resolve
 from ..ensemble import data_problem_in
 from ..four_letter import ask, fields_of
+from ..setup import failover_files
 from . import credentials, former, own_entries, package, places, processes, room, system
 from .data import Data
 
@@ -83,7 +84,8 @@ class Board:
             'architecture': system.run('dpkg', '--print-architecture').strip(),
             'version': self.version,
             'free_bytes': room.free_bytes(),
-            'addresses': list(addresses),
+            'floating_address': failover_files.configured_address(),
+        'addresses': list(addresses),
             'preferred_addresses': addresses,
             'ensemble': zoo_cfg.ensemble_of(self.text),
             'settings': _public(self.text),
@@ -171,11 +173,12 @@ def _own_addresses() -> dict:
     """
     routes = json.loads(system.run('ip', '-json', 'route', 'show', 'default') or '[]')
     main = routes[0].get('dev') if routes else None
+    floating = failover_files.configured_address()
     found = [
         (each['family'] != 'inet', link['ifname'] != main, each['local'], each['prefixlen'])
         for link in json.loads(system.run('ip', '-json', 'address'))
         for each in link.get('addr_info', [])
-        if each.get('scope') == 'global'
+        if each.get('scope') == 'global' and each['local'] != floating
     ]
     first = {}
     return {address: first.setdefault(ipaddress.ip_interface((address, bits)).network, address)

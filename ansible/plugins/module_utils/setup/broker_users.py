@@ -53,7 +53,7 @@ def password_file(users: dict[str, str], present: str) -> str:
 
 def rights_file(writer: str, users: dict[str, str], plugs: Collection[str] = (),
                 writers: Collection[str] = (), topic: str = mqtt_topic.DEFAULT_TOPIC,
-                discovery_prefix: str = '') -> str:
+                discovery_prefix: str = '', catch_up_topic: str = '') -> str:
     """Only the servers publish everywhere, so that nobody can forge what they report."""
     _check_prefix('picket_mqtt_topic', topic)
     # Requests can carry data that ACLs keep out of the published topics.
@@ -63,20 +63,31 @@ def rights_file(writer: str, users: dict[str, str], plugs: Collection[str] = (),
         _check_prefix('picket_mqtt_home_assistant_prefix', discovery_prefix)
         # Home Assistant announces its own start and end on the status topic.
         discovery = [f'topic read {discovery_prefix}/#', f'topic write {discovery_prefix}/status']
+    catch_up = []
+    if catch_up_topic:
+        _check_prefix('picket_mqtt_topic', catch_up_topic)
+        catch_up = [f'topic write {catch_up_topic}/catchup/request/+',
+                    f'topic read {catch_up_topic}/catchup/reply/+']
     # Lines before the first user are for anonymous clients, where those are let in.
-    lines = ['topic read #', *hidden]
+    lines = ['topic read #', *hidden, *catch_up]
     for name in sorted(users):
         if name in plugs:
             lines += ['', f'user {name}', *_rights_of_plug(name, plugs)]
             continue
         if name in writers:
-            lines += ['', f'user {name}', *_rights_of_writer(topic), *discovery]
+            lines += ['', f'user {name}', *_rights_of_writer(topic), *discovery, *catch_up]
             continue
         right = 'readwrite' if name == writer else 'read'
         lines += ['', f'user {name}', f'topic {right} #', 'topic read $SYS/#']
         if name != writer:
-            lines += [*hidden, *discovery]
+            lines += [*hidden, *discovery, *catch_up]
     return '\n'.join(lines) + '\n'
+
+
+def catch_up_topic_of(rights: str) -> str:
+    """Empty if the file admits no catch-up requests."""
+    found = re.search(r'(?m)^topic write (.+)/catchup/request/\+$', rights)
+    return found[1] if found else ''
 
 
 def _rights_of_writer(topic: str) -> list[str]:

@@ -13,3 +13,20 @@
          if picket_mqtt_home_assistant | default(false) | bool else '' }}
     anonymous: "{{ picket_mqtt_anonymous }}"
     persistence: "{{ picket_mqtt_persistence }}"
+    catch_up: >-
+      {{ mosquitto_planned_topics[0] != '' if mosquitto_planned_topics
+         else omit if picket_mqtt_catch_up | default('') in ['', none] else picket_mqtt_catch_up }}
+    catch_up_topic: "{{ mosquitto_planned_topics | first | default('') }}"
+    floating_address: "{{ picket_broker_floating_address | default('', true) }}"
+    router_id: "{{ picket_broker_router_id | default('', true) | string }}"
+    rank: "{{ (groups.picket_broker | default([]) + ansible_play_hosts_all).index(inventory_hostname) }}"
+  vars:
+    # Empty if this run includes no server.
+    mosquitto_planned_topics: >-
+      {{ groups.picket | default([]) | map('extract', hostvars)
+         | selectattr('peer_plan.catch_up_topic', 'defined')
+         | map(attribute='peer_plan.catch_up_topic') | list }}
+
+- name: Check the floating address
+  ansible.builtin.include_tasks: one_holder.yml
+  when: picket_broker_floating_address is truthy and not ansible_check_mode

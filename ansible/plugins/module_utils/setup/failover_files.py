@@ -1,0 +1,83 @@
+"""The files of broker failover. docs/mqtt-failover.md shows the same ones."""
+import re
+from typing import Optional
+
+from .. import durable
+
+CONFIG = '/etc/keepalived/keepalived.conf'
+CHECK = '/etc/keepalived/picket-check-broker'
+INSTANCE = 'vrrp_instance picket_broker'
+
+# A hung process still accepts connections, so the check needs a reply.
+CHECK_SCRIPT = r'''#!/bin/bash
+# Sends an MQTT CONNECT to port $1. Any CONNACK passes, even a refusal.
+exec 3<>"/dev/tcp/127.0.0.1/$1" || exit 1
+printf '\x10\x0c\x00\x04MQTT\x04\x02\x00\x05\x00\x00' >&3
+read -r -N 1 -t 0.9 -u 3 reply && [ "$reply" = $'\x20' ] || exit 1
+'''
+
+DROP_INS = {
+    '/etc/systemd/system/mosquitto.service.d/picket.conf': '''[Unit]
+StartLimitIntervalSec=0
+[Service]
+Restart=always
+# Long enough for the address to leave a broker that crashes.
+RestartSec=5
+TimeoutStopSec=1
+''',
+    '/etc/systemd/system/keepalived.service.d/picket.conf': '''[Unit]
+# A shutdown releases the address before it stops the broker.
+After=mosquitto.service
+[Service]
+Restart=always
+RestartSec=2
+''',
+}
+
+
+def config(address: str, interface: str, router_id: int, priority: int, port: int) -> str:
+    """Uses multicast: a host that is missing from a list of unicast peers takes the address too."""
+    restart = '"/bin/systemctl --no-block try-restart mosquitto.service"'
+    return f'''global_defs {{
+  vrrp_version 3
+  enable_script_security
+  script_user root
+}}
+vrrp_script picket_broker_replies {{
+  script "{CHECK} {port}"
+  user nobody
+  interval 1
+  timeout 2
+  # Outlasts a restart of Mosquitto, or a stall of 2 s.
+  fall 3
+  rise 3
+  init_fail
+}}
+{INSTANCE} {{
+  interface {interface}
+  virtual_router_id {router_id}
+  priority {priority}
+  state BACKUP
+  nopreempt
+  advert_int 0.5
+  # These two correct the clients' ARP caches after a partition.
+  higher_prio_send_advert true
+  garp_master_refresh 5
+  virtual_ipaddress {{
+    {address}/32
+  }}
+  track_script {{
+    picket_broker_replies
+  }}
+  notify_master {restart}
+  notify_backup {restart}
+  notify_fault {restart}
+  notify_stop {restart}
+}}
+'''
+
+
+def configured_address() -> Optional[str]:
+    """The floating address that this host can take."""
+    found = re.search(rf'(?s){INSTANCE} .*?([\d.]+)/32', durable.read_text(CONFIG) or '')
+    return found[1] if found else None

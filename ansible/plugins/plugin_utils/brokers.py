@@ -1,0 +1,98 @@
+"""Reads the group picket_broker, and adds the keys of broker failover and catch-up to a plan."""
+from typing import Any, Mapping, Optional
+
+from ..module_utils import floating_address, zoo_cfg
+from ..module_utils.addresses import format_address
+from ..module_utils.ensemble_text import listed
+from ..module_utils.floating_address import VARIABLE
+from . import board_plan
+from .cluster import Cluster
+from .inventory import one_line
+from .mqtt_settings import CATCH_UP, DEFAULTS, TOPIC
+from .packages import order_of
+from .protection import settings_of
+from .protection_guards import version_after
+from .refusal import Refusal
+
+FIRST_VERSION = '0.4.0'
+URL, FAST_FAILOVER = 'picket.mqtt.url', 'picket.mqtt.fastFailover'
+# A client must find the same broker wherever the address is.
+_SHARED = (VARIABLE, 'picket_broker_router_id', *(f'picket_mqtt_{it}' for it in (
+    'port', 'username', 'password', 'users', 'writers', 'plugs', 'anonymous', 'persistence',
+    'topic', 'home_assistant', 'home_assistant_prefix', 'catch_up')))
+
+# The variables of each host, by name.
+Hosts = Mapping[str, Mapping[str, Any]]
+
+
+def floating_address_of(brokers: Hosts, boards: Hosts) -> str:
+    """Empty without broker failover."""
+    hosts = {**boards, **brokers}
+    if not any(it.get(VARIABLE) for it in brokers.values()):
+        if any(it.get(VARIABLE) for it in boards.values()):
+            raise Refusal(f'{VARIABLE} is set, but not for any host in the group picket_broker: '
+                          'list the brokers there, and set the variable under [all:vars].')
+        return ''
+    (first, variables), *others = brokers.items()
+    for name, other in others:
+        for variable in _SHARED:
+            if other.get(variable) != variables.get(variable):
+                raise Refusal(f'{variable} differs between the brokers {first} and {name}: set it '
+                              'once, for all.')
+    address, router_id, persistence = (one_line(variables.get(it), it) for it in (
+        VARIABLE, 'picket_broker_router_id', 'picket_mqtt_persistence'))
+    persists = persistence.lower() in ('true', 'yes', 'on', '1')
+    if problem := floating_address.problem_of(address, router_id, persists):
+        raise Refusal(problem)
+    for name, host in hosts.items():
+        if address in (name, host.get('ansible_host'), host.get('picket_address')):
+            raise Refusal(f'{VARIABLE} is {address}, which is the address of {name}: choose an '
+                          'unused address.')
+    return address
+
+
+def url_of(brokers: Hosts, floating: str, cluster: Cluster) -> Optional[str]:
+    if len(brokers) > 1 and not floating:
+        raise Refusal(f'The group picket_broker has {listed(brokers)}: set {VARIABLE} to an unused '
+                      'address for them to share, or keep one host. See docs/mqtt-failover.md.')
+    for name, variables in brokers.items():
+        is_peer = any(board.name == name and board.role != 'gone' for board in cluster.boards)
+        host = variables.get('picket_address') or variables.get('ansible_host') or name
+        port: Any = one_line(variables.get('picket_mqtt_port', 1883), 'picket_mqtt_port')
+        return f'mqtt://{format_address(floating or (name if is_peer else host), port)}'
+    return None
+
+
+def refuse_missing_failover(brokers: Hosts, floating: str, cluster: Cluster, goal: str) -> None:
+    """These playbooks set up no broker, and would point the servers at an address nobody holds."""
+    reports = [it.found for it in cluster.seen if it.name in brokers]
+    if (floating and goal in ('upgrade', 'secure') and len(reports) == len(brokers)
+            and all(it['floating_address'] != floating for it in reports)):
+        raise Refusal(f'No broker is set up for {VARIABLE}={floating}: run picket.cluster.site '
+                      'first.')
+
+
+def add_to(plan: dict[str, Any], cluster: Cluster, has_failover: bool) -> None:
+    """Also sets `catch_up_topic` for the broker's ACL, which is empty if catch-up is off."""
+    witnesses = cluster.witnesses
+    catches_up = not witnesses or any(zoo_cfg.is_true(settings_of(it), CATCH_UP) for it in witnesses)
+    for board in (each for each in cluster.seen if each.name in plan['boards']):
+        part = plan['boards'][board.name]
+        settings, outside = dict(part['settings']), board_plan.outside_block(cluster, board)
+        version = version_after(board, part['package'])
+        if version and order_of(version) < order_of(f'{FIRST_VERSION}~'):
+            if settings.pop(CATCH_UP, None) == 'true':
+                raise Refusal(f'Picket {version} on {board} does not serve catch-up requests: '
+                              f'upgrade to {FIRST_VERSION} or later, or remove picket_mqtt_catch_up.')
+            if has_failover:
+                plan['warnings'].append(f'Picket {version} on {board} is slow to follow the '
+                                        f'floating address: upgrade to {FIRST_VERSION} or later.')
+        elif URL in settings or URL in outside:
+            for key, is_on in ((FAST_FAILOVER, has_failover), (CATCH_UP, catches_up)):
+                if is_on and key not in outside:
+                    settings.setdefault(key, 'true')
+        planned = {**DEFAULTS, **outside, **settings}
+        # Always last, so that setting a variable to the value in force restarts no server.
+        part['settings'] = sorted(map(list, settings.items()), key=lambda it: it[0] == CATCH_UP)
+        topic = planned[TOPIC] if zoo_cfg.is_true(planned, CATCH_UP) else ''
+        plan['catch_up_topic'] = plan.get('catch_up_topic') or topic
