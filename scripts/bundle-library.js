@@ -1,5 +1,5 @@
 /**
- * Builds what the package exports: `picket-zk` and `picket-zk/testing`, with their declarations.
+ * Builds what the package exports: `picket-zk`, its `testing` and `mqtt`, and their declarations.
  * The code is not minified, because it appears in the stack traces and debuggers of applications.
  *
  * Node.js and bundlers load the ES modules even for `require`, through the conditions `module-sync`
@@ -15,10 +15,12 @@ import { build } from 'esbuild';
 const LIBRARY = 'node/library/index.ts';
 const ERRORS = 'node/library/errors.ts';
 const TESTING = 'node/testing/testing.ts';
+const SUBSCRIBER = 'node/mqtt/subscriber/mqtt.ts';
 /** The public modules. Their declarations import only each other. */
 const DECLARED = [
   ...[LIBRARY, 'node/library/api.ts', 'node/library/codecs.ts', ERRORS],
   ...[TESTING, 'node/testing/testing-api.ts'],
+  ...[SUBSCRIBER, 'node/mqtt/subscriber/mqtt-api.ts'],
 ];
 
 /** A second copy of the error class would break `instanceof` and `isError`. */
@@ -60,6 +62,9 @@ export async function bundleLibrary(out) {
         js: '"use strict";\nconst moduleUrl = require("node:url").pathToFileURL(__filename);',
       },
     }),
+    ...[options, commonJs].map((format) =>
+      build({ ...format, platform: 'browser', target: 'es2020', entryPoints: [SUBSCRIBER] }),
+    ),
     writeDeclarations(out),
   ]);
 }

@@ -65,6 +65,8 @@ export function sharedSettings(config: PeerConfig): SharedSettings {
     ...(mqtt && {
       'picket.mqtt.publish': mqtt.publishesAll ? 'all' : 'not all',
       'picket.mqtt.values': mqtt.publishesValues === true,
+      'picket.mqtt.catchUp': mqtt.servesCatchUp === true,
+      'picket.mqtt.fastFailover': mqtt.hasFastFailover === true,
       'picket.mqtt.homeAssistant': mqtt.homeAssistantPrefix !== undefined,
       'picket.mqtt.loginFile': presence(mqtt.writes?.loginFile),
     }),

@@ -42,6 +42,10 @@ export interface MqttConfig {
   readonly exclude?: readonly string[];
   /** `picket.mqtt.values`: also publish each znode's raw data as a retained message. */
   readonly publishesValues?: true;
+  /** `picket.mqtt.catchUp`: subscribers may request missed events and the state of a subtree. */
+  readonly servesCatchUp?: true;
+  /** `picket.mqtt.fastFailover`: ping often, because the broker's address can move. */
+  readonly hasFastFailover?: true;
   /** Size of the buffer of recent changes that can be republished; undefined for the default. */
   readonly replayBytesMax?: number;
   /** Home Assistant's discovery prefix; undefined unless `picket.mqtt.homeAssistant` is true. */

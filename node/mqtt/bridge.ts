@@ -28,6 +28,8 @@ import {
   type LinkEvents,
   type RetainedMessage,
 } from './broker-link.ts';
+import type { CatchUpService } from './catch-up/catch-up-service.ts';
+import type { PublishedHistory } from './catch-up/pages.ts';
 import { ChangeRing } from './change-ring.ts';
 import { ClientId } from './client-id.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
@@ -92,6 +94,8 @@ export interface BridgeStatus {
 export class MqttBridge {
   /** Set before `start`, if writing is enabled. */
   requests: RequestService | undefined;
+  /** Set before `start`, if catch-up requests are enabled. */
+  startCatchUp: (() => CatchUpService) | undefined;
   /** Creates another connection to the broker, with the same login and no last will. */
   readonly newExtraLink: NewLink;
   private readonly base: string;
@@ -122,6 +126,7 @@ export class MqttBridge {
   private hasStopped = false;
   private leadership: Leadership | undefined;
   private publisher: Publisher | undefined;
+  private catchUp: CatchUpService | undefined;
   /**
    * The publisher from this server's last epoch as leader. It still receives messages, because its
    * late packets may overwrite the new leader's: see `Publisher.notifySuccessor`.
@@ -238,7 +243,7 @@ export class MqttBridge {
 
   stopLeading(): void {
     this.leadership = undefined;
-    void this.requests?.stopListening();
+    void this.stopListening();
     this.previousPublisher = this.publisher ?? this.previousPublisher;
     this.publisher?.end();
     this.publisher = undefined;
@@ -268,12 +273,20 @@ export class MqttBridge {
     };
   }
 
+  /** Undefined unless this server is publishing and has announced its stream. */
+  publishedHistory(): PublishedHistory | undefined {
+    const { leadership, ring, filter, appliesAcls, limits } = this;
+    const stream = this.cursorMemory.sent?.chain?.stream;
+    if (!this.publisher?.isPublishing || !leadership || stream === undefined) return undefined;
+    return { stream, leadership, ring, filter, appliesAcls, dataBytesMax: limits.dataBytesMax };
+  }
+
   /** For `picket status` and the metrics. */
   report(): BridgeReport {
     const report = this.health.report(this.status(), this.owner.cursor, this.publisher);
     const { requests } = this;
     const reasons = [this.link.problem, report.reason].filter((it) => it !== '');
-    const reason = reasons.join('; also, ') || (requests?.problem ?? '');
+    const reason = reasons.join('; also, ') || requests?.problem || (this.catchUp?.problem ?? '');
     return { ...report, reason, ...(requests && { requests: requests.report() }) };
   }
 
@@ -283,10 +296,11 @@ export class MqttBridge {
     const hasTopics = this.canPublish && this.statusTopics.isMember;
     const finalMessage = hasTopics ? this.offlineMessage(reason) : undefined;
     this.hasStopped = true;
+    const listenersStopped = this.stopListening();
     this.stopPublishing();
     this.outbox.clear();
     this.owner.onLinkDown();
-    await Promise.all([this.link.stop(finalMessage), this.requests?.stopListening()]);
+    await Promise.all([this.link.stop(finalMessage), listenersStopped]);
   }
 
   private get canPublish(): boolean {
@@ -356,7 +370,7 @@ export class MqttBridge {
   }
 
   private stopPublishing(): void {
-    void this.requests?.stopListening();
+    void this.stopListening();
     this.publisher?.end();
     this.publisher = undefined;
     this.previousPublisher = undefined;
@@ -411,6 +425,13 @@ export class MqttBridge {
     });
     this.publisher.start();
     this.requests?.listen();
+    this.catchUp ??= this.startCatchUp?.();
+  }
+
+  private async stopListening(): Promise<void> {
+    const { catchUp } = this;
+    this.catchUp = undefined;
+    await Promise.all([this.requests?.stopListening(), catchUp?.stop()]);
   }
 
   /** Prepares a change for the ring: drops oversized data and avoids pinning a larger buffer. */

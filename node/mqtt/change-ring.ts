@@ -4,7 +4,7 @@
  */
 import type { Zxid } from '../core/zxid.ts';
 import type { CommittedChange } from './committed-change.ts';
-import { type ChainPosition, endOf, isAfter } from './event-chain.ts';
+import { type ChainPosition, endOf, isAfter, isEventPosition } from './event-chain.ts';
 
 /** Approximate overhead per entry, excluding its data and path. */
 const ENTRY_BYTES = 256;
@@ -115,6 +115,21 @@ export class ChangeRing {
       else low = middle + 1;
     }
     return low;
+  }
+
+  /** Whether the ring has every event after `position`. */
+  hasEventsAfter(position: ChainPosition): boolean {
+    return !isAfter(this.lastDropped, position);
+  }
+
+  /** In the order of publication. The ring must not change during the iteration. */
+  *changesAfter(position: ChainPosition): IterableIterator<CommittedChange> {
+    const first = this.seqAfter(isEventPosition(position) ? position.zxid - 1 : position.zxid);
+    for (let seq = first; seq < this.endSeq; seq += 1) {
+      if (this.at(seq - 1)?.zxid !== this.at(seq)?.zxid) this.orderTransaction(seq);
+      const change = this.at(seq);
+      if (change !== undefined && isAfter(change, position)) yield change;
+    }
   }
 
   /**

@@ -9,10 +9,10 @@ import { isUtf8 } from 'node:buffer';
 import type { BoardView } from '../core/boards/board-report.ts';
 import { validatePath } from '../core/tree/path.ts';
 import { epochOf, formatZxid, type Zxid } from '../core/zxid.ts';
-import { fieldsOf, isInteger, type JsonObject, parseFields } from '../formats/json.ts';
+import { isInteger, type JsonObject, parseFields } from '../formats/json.ts';
 import { isBridgeId } from './bridge-id.ts';
 import type { CommittedChange, ZnodeState } from './committed-change.ts';
-import { type ChainLink, endOf, isEventPosition, isStreamId } from './event-chain.ts';
+import { type ChainLink, isEventPosition, parseLink, parseZxid } from './event-chain.ts';
 
 export interface Cursor {
   /** Every event up to this transaction has been published or is no longer available. */
@@ -192,7 +192,7 @@ export function decodeCursor(payload: Uint8Array): Cursor | undefined {
   const zxid = parseZxid(text);
   if (zxid === undefined || !isInteger(epoch) || !isInteger(sid)) return undefined;
   if (epochOf(zxid) > epoch || typeof resync !== 'boolean') return undefined;
-  const chain = parseLastEvent(value);
+  const chain = parseLink('lastEvent', value);
   return {
     zxid,
     epoch,
@@ -232,21 +232,6 @@ function linkFields(name: 'previous' | 'lastEvent', { stream, previous }: ChainL
   return name === 'previous'
     ? { stream, previous: value, since }
     : { stream, lastEvent: value, since };
-}
-
-function parseLastEvent(cursor: JsonObject): ChainLink | undefined {
-  const { stream, lastEvent, since } = cursor;
-  const { zxid: text = since, index } = fieldsOf(lastEvent);
-  const zxid = parseZxid(text);
-  if (!isStreamId(stream) || zxid === undefined) return undefined;
-  if (lastEvent === null) return { stream, previous: endOf(zxid) };
-  return isInteger(index) ? { stream, previous: { zxid, index } } : undefined;
-}
-
-function parseZxid(text: unknown): Zxid | undefined {
-  if (typeof text !== 'string' || !/^0x[0-9a-f]{1,14}$/.test(text)) return undefined;
-  const zxid = Number.parseInt(text.slice(2), 16);
-  return Number.isSafeInteger(zxid) ? zxid : undefined;
 }
 
 function isPath(value: unknown): value is string {

@@ -94,7 +94,7 @@ function lastChangeZxid(tree: DataTree, { included, hidden }: PathFilter): Zxid 
   return last;
 }
 
-function stateOf(node: Znode): ZnodeState {
+export function stateOf(node: Znode): ZnodeState {
   return { path: node.path, data: node.data, stat: statOf(node), isPrivate: isPrivate(node) };
 }
 

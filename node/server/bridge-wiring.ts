@@ -1,4 +1,5 @@
 /** Connects the MQTT bridge to the runtime. Loaded only if a broker is configured. */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import type { FlashMonitor } from '../../firmware-host/signals/flash-monitor.ts';
 import type { MqttConfig, PeerConfig } from '../config/peer-config.ts';
@@ -6,6 +7,7 @@ import { MQTT_PASSWORD, readSecret } from '../config/secret-file.ts';
 import type { Log } from '../core/log-sink.ts';
 import { MqttBridge } from '../mqtt/bridge.ts';
 import { assignBridgeId, ChangeNumbering, treeSource } from '../mqtt/peer-bridge.ts';
+import { systemClock } from '../net/system-clock.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import type { PeerHooks } from '../runtime/peer-options.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
@@ -65,6 +67,7 @@ export function wireBridge(
     report: () => bridge.report(),
     start: async () => {
       await addMqttRequests(bridge, runtime(), log);
+      await addCatchUp(bridge, runtime(), log);
       bridge.restart(runtime().replica.tree.lastZxid);
       bridge.start();
     },
@@ -80,6 +83,21 @@ async function addMqttRequests(bridge: MqttBridge, runtime: PeerRuntime, log: Lo
   const newLink = bridge.newExtraLink;
   const { writes } = mqtt;
   bridge.requests = new RequestService({ mqtt, writes, runtime, clients, newLink, log });
+}
+
+async function addCatchUp(bridge: MqttBridge, runtime: PeerRuntime, log: Log): Promise<void> {
+  const { mqtt } = runtime.config;
+  if (!mqtt?.servesCatchUp) return;
+  const { CatchUpService } = await import('../mqtt/catch-up/catch-up-service.ts');
+  bridge.startCatchUp = () =>
+    new CatchUpService({
+      base: mqtt.topic,
+      newLink: bridge.newExtraLink,
+      history: () => bridge.publishedHistory(),
+      tree: () => runtime.replica.tree,
+      timers: systemClock,
+      log,
+    });
 }
 
 async function stopBridge(bridge: MqttBridge, exitCode: number): Promise<void> {

@@ -149,9 +149,10 @@ function* bridge({ mqtt }: PeerConfig): Exposures {
   }
   // Even a broker on this board may listen to the network.
   const users = "the MQTT broker's users need no Picket login to";
+  const history = mqtt.servesCatchUp ? ', and their recent history' : '';
   yield [
     'mqtt-reads',
-    `${users} read the published paths and world-readable data`,
+    `${users} read the published paths and world-readable data${history}`,
     'restrict them at the broker, or narrow picket.mqtt.include',
   ];
   // A broker that accepts the bridge without a login also accepts any other client.

@@ -42,7 +42,8 @@ const SHOWN_KEY = anyOf(`tickTime (init|sync|globalOutstanding)Limit (min|max)Se
   (client.)?portUnification quorum.auth.[a-zA-Z]+Sasl quorumListenOnAllIPs jute.maxbuffer skipACL
   forceSync admin.enableServer readonlymode.enabled ssl.(quorum.)?(clientAuth|hostnameVerification)
   picket.(journal|tree|watches|heartbeat|leader|clients|flash|fault).[a-zA-Z.]+
-  picket.(cluster.tls|page|trial|host.port|isos.port|mqtt.values|mqtt.homeAssistant)`);
+  picket.(cluster.tls|page|trial|host.port|isos.port)
+  picket.mqtt.(values|homeAssistant|catchUp|fastFailover)`);
 const PLAIN_WORDS = anyOf(`[0-9]{1,12} true false yes no off accept prefer require local read write
   none want need observe observer participant degrade halt`);
 /** Other metrics are omitted, because their names may contain the name of a top-level znode. */

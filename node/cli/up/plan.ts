@@ -187,6 +187,7 @@ export function generateZooCfg(plan: UpPlan, server: ServerPlan, superDigest: st
 /** The zoo.cfg lines for the optional features of the MQTT bridge. */
 export function mqttFeatureLines(options: UpOptions): string[] {
   const values = Object.entries({
+    catchUp: true,
     values: options.mqttValues,
     writable: options.mqttWritable,
     homeAssistant: options.mqttHomeAssistant,

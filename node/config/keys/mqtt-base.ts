@@ -1,4 +1,4 @@
-/** MQTT defaults and validation of the base topic. Shared by the zoo.cfg reader and the bridge. */
+/** MQTT defaults and validation of the base topic. The subscriber also uses it, in browsers. */
 
 export const DEFAULT_BASE = 'picket';
 export const REPLAY_BYTES_DEFAULT = 8 * 1024 * 1024;
@@ -16,7 +16,7 @@ export const BASE_RULE =
 export function isValidBaseTopic(base: string): boolean {
   const levels = base.split('/');
   return (
-    Buffer.byteLength(base) <= BASE_BYTES_MAX &&
+    new TextEncoder().encode(base).length <= BASE_BYTES_MAX &&
     levels.length <= BASE_LEVELS_MAX &&
     !levels.includes('') &&
     !INVALID_BASE_PATTERN.test(base)

@@ -22,6 +22,8 @@ const BRIDGE_KEYS = [
   'exclude',
   'values',
   'replayBytesMax',
+  'catchUp',
+  'fastFailover',
 ];
 const REPLAY_BYTES = { fallback: REPLAY_BYTES_DEFAULT, min: 65_536, max: 256 * 1024 * 1024 };
 const ZNODE_TOPIC_LEVELS = ['state', 'event', 'value', 'set', 'request', 'response'];
@@ -54,6 +56,8 @@ export function readMqtt(settings: Settings): MqttConfig | undefined {
     ...readPublish(settings),
     ...readSelection(settings),
     ...(settings.boolean('picket.mqtt.values', false) && { publishesValues: true }),
+    ...(settings.boolean('picket.mqtt.catchUp', false) && { servesCatchUp: true }),
+    ...(settings.boolean('picket.mqtt.fastFailover', false) && { hasFastFailover: true }),
     ...readReplayBytes(settings),
     ...(tls && { tls }),
     ...readHomeAssistant(settings),

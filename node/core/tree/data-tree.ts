@@ -103,12 +103,12 @@ export class DataTree {
   }
 
   /**
-   * All znodes, in arbitrary order (`startWalk` yields parents first). The tree may change during
+   * All znodes, in order of row (`startWalk` yields parents first). The tree may change during
    * the iteration; znodes created in the meantime may be skipped.
    */
-  *all(): IterableIterator<Znode> {
+  *all(firstRow = 0): IterableIterator<Znode> {
     const { rows } = this.table;
-    for (let row = 0; row < rows.end; row += 1) if (rows.isUsed(row)) yield this.nodeAt(row);
+    for (let row = firstRow; row < rows.end; row += 1) if (rows.isUsed(row)) yield this.nodeAt(row);
   }
 
   /** Oldest first. */

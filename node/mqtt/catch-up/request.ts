@@ -1,0 +1,70 @@
+/** Parses and validates a catch-up request. */
+import { validatePath } from '../../core/tree/path.ts';
+import { isInteger, isObject, type JsonObject, tryParseJson } from '../../formats/json.ts';
+import {
+  type CatchUpErrorName,
+  decodePosition,
+  PAGE_BYTES_MAX,
+  PAGE_BYTES_MIN,
+  REQUEST_BYTES_MAX,
+  type StreamPosition,
+} from './protocol.ts';
+
+const ID_LENGTH_MAX = 64;
+
+export interface CatchUpError {
+  readonly error: CatchUpErrorName;
+  readonly message: string;
+}
+
+export type Query = { readonly path: string; readonly pageBytes: number } & (
+  | { readonly op: 'events'; readonly after: StreamPosition }
+  | { readonly op: 'state'; readonly next: string | undefined }
+);
+
+export interface CatchUpRequest {
+  readonly id?: string | number | undefined;
+  readonly query: Query | CatchUpError;
+}
+
+export function decodeCatchUpRequest(payload: Uint8Array): CatchUpRequest {
+  if (payload.length > REQUEST_BYTES_MAX) {
+    return { query: invalid(`a request must have at most ${REQUEST_BYTES_MAX} bytes`) };
+  }
+  const fields = tryParseJson(new TextDecoder().decode(payload));
+  if (!isObject(fields))
+    return { query: invalid('a request must be a JSON object, like {"op":"state"}') };
+  const { id } = fields;
+  if (id === undefined || isInteger(id) || (typeof id === 'string' && id.length <= ID_LENGTH_MAX)) {
+    return { id, query: decodeQuery(fields) };
+  }
+  return {
+    query: invalid(`id must be an integer from 0, or text of at most ${ID_LENGTH_MAX} characters`),
+  };
+}
+
+function decodeQuery(fields: JsonObject): Query | CatchUpError {
+  const { op, path = '/', pageBytes = PAGE_BYTES_MAX, next, after: position } = fields;
+  if (op !== 'state' && op !== 'events') return invalid('op must be "state" or "events"');
+  const known = ['id', 'op', 'path', 'pageBytes', op === 'state' ? 'next' : 'after'];
+  if (Object.keys(fields).some((name) => !known.includes(name))) {
+    return invalid(`a request for ${op} has only the fields ${known.join(', ')}`);
+  }
+  if (typeof path !== 'string') return invalid('path must be a znode path, like "/home"');
+  const problem = validatePath(path, false);
+  if (problem !== null) return invalid(problem);
+  if (!isInteger(pageBytes, PAGE_BYTES_MIN, PAGE_BYTES_MAX)) {
+    return invalid(`pageBytes must be an integer from ${PAGE_BYTES_MIN} to ${PAGE_BYTES_MAX}`);
+  }
+  if (op === 'state') {
+    if (next === undefined || typeof next === 'string') return { op, path, pageBytes, next };
+    return invalid('next must be copied from the previous page, or left out for the first page');
+  }
+  const after = decodePosition(position);
+  if (after !== undefined) return { op, path, pageBytes, after };
+  return invalid("after must be a page's position, or an event's stream, zxid and index");
+}
+
+export function invalid(message: string): CatchUpError {
+  return { error: 'invalid', message };
+}

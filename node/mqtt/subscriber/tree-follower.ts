@@ -1,0 +1,264 @@
+/**
+ * The subscriber's logic, without timers or I/O. It accepts a live event only if the event's link
+ * (see ../event-chain.ts) proves that it is the next one. In any doubt it asks the leader, so a lost,
+ * repeated or stale message costs a request, and only the leader's reply can cause a reload.
+ */
+import { isInSubtree } from '../../core/tree/path.ts';
+import { fieldsOf, itemsOf, type JsonObject, parseFields } from '../../formats/json.ts';
+import {
+  decodePosition,
+  encodePosition,
+  replyTopic,
+  requestTopic,
+  type StreamPosition,
+} from '../catch-up/protocol.ts';
+import { type ChainLink, endOf, isAfter, parseLink, parseZxid } from '../event-chain.ts';
+import type { Change, FollowOptions, Position, ReloadReason, Znode } from './mqtt-api.ts';
+import { applyChange, TreeLoad } from './tree-load.ts';
+
+export const TICK_MS = 500;
+/** The wait for a reply doubles between these bounds. */
+const RETRY_TICKS_MIN = 2;
+const RETRY_TICKS_MAX = 8;
+/** The last events can be lost together with their cursor, so a silence this long is checked. */
+const POLL_TICKS = 20;
+const PROBLEM_TICKS = 20;
+/** A deposed leader can reply `ahead` until it steps down. More such replies mean a rollback. */
+const AHEAD_REPLIES_MAX = 3;
+/** Limits the events that wait behind a gap. Those that are dropped are requested later. */
+const HELD_CHARS_MAX = 1024 * 1024;
+
+export interface FollowerOptions extends FollowOptions {
+  readonly path: string;
+  readonly topic: string;
+  /** The last level of the request and reply topics; unique to this instance. */
+  readonly name: string;
+  /** May lose the message. */
+  readonly publish: (topic: string, payload: string) => void;
+}
+
+interface LiveEvent {
+  readonly position: StreamPosition;
+  readonly link: ChainLink;
+  /** Undefined for a resync event. */
+  readonly change: Change | undefined;
+  readonly chars: number;
+}
+
+interface Request {
+  readonly id: number;
+  readonly op: 'state' | 'events';
+  readonly payload: string;
+  ticks: number;
+  retryAtTicks: number;
+  aheadReplies: number;
+}
+
+export class TreeFollower {
+  readonly znodes = new Map<string, Znode>();
+  /** Subscribe to these before each call of `onConnect`. */
+  readonly filters: readonly string[];
+  private readonly options: FollowerOptions;
+  private load: TreeLoad | undefined = new TreeLoad();
+  /** Undefined until a load has its first page. */
+  private reached: StreamPosition | undefined;
+  private held: LiveEvent[] = [];
+  private heldChars = 0;
+  /** The last cursor, unless a request for events has been sent since. */
+  private cursor: ChainLink | undefined;
+  private mayBeBehind = false;
+  private quietTicks = 0;
+  private request: Request | undefined;
+  private lastId = 0;
+  private problem: string | undefined;
+
+  constructor(options: FollowerOptions) {
+    const { topic, name } = options;
+    this.options = options;
+    this.filters = [`${topic}/event/#`, `${topic}/cursor`, replyTopic(topic, name)];
+  }
+
+  get position(): Position | undefined {
+    return this.load || !this.reached ? undefined : encodePosition(this.reached);
+  }
+
+  onConnect(): void {
+    this.mayBeBehind = this.reached !== undefined;
+    if (this.request === undefined) this.proceed();
+    else this.send(this.request, RETRY_TICKS_MIN);
+  }
+
+  onMessage(topic: string, text: string): void {
+    const { topic: base, name } = this.options;
+    if (topic === replyTopic(base, name)) this.onReply(parseFields(text));
+    else if (topic === `${base}/cursor`) this.onCursor(parseFields(text));
+    else if (`${topic}/`.startsWith(`${base}/event/`)) this.onEvent(parseFields(text), text.length);
+  }
+
+  /** Call every TICK_MS. */
+  tick(): void {
+    const { request, cursor, options } = this;
+    this.quietTicks += 1;
+    if (request === undefined) {
+      // A cursor can overtake events, so it counts only after a whole tick without any.
+      const isCursorAhead = cursor !== undefined && this.quietTicks > 1 && !this.isNext(cursor);
+      this.mayBeBehind ||= isCursorAhead || this.quietTicks >= POLL_TICKS;
+      return this.proceed();
+    }
+    request.ticks += 1;
+    if (request.ticks >= request.retryAtTicks) this.send(request, request.ticks);
+    if (request.ticks < PROBLEM_TICKS || this.problem !== undefined) return;
+    this.report(
+      'no reply from the leader; check that the ensemble is running with picket.mqtt.catchUp=true, ' +
+        `and that the broker is reachable and lets this client use ${options.topic}/catchup/#`,
+    );
+  }
+
+  private onEvent(fields: JsonObject, chars: number): void {
+    const position = decodePosition(fields);
+    const link = parseLink('previous', fields);
+    const change = isChange(fields) ? fields : undefined;
+    if (!position || !link || (!change && fields['event'] !== 'resync')) return;
+    const event = { position, link, change, chars };
+    if (this.accept(event)) return this.proceed();
+    this.held.push(event);
+    this.heldChars += chars;
+    while (this.heldChars > HELD_CHARS_MAX) this.heldChars -= this.held.shift()?.chars ?? 0;
+    // Otherwise the reply will show whether the gap remains.
+    this.mayBeBehind ||= this.request === undefined || this.held.length === 0;
+    this.proceed();
+  }
+
+  /** False if the event is neither the next one nor a repeat. */
+  private accept({ position, link, change }: LiveEvent): boolean {
+    const { reached } = this;
+    if (reached?.stream !== position.stream) return false;
+    if (isAfter(position, reached) && !this.isNext(link)) return false;
+    this.advance(position, change);
+    return true;
+  }
+
+  /** Whether the link shows that no event is missing, and that the last one was not rolled back. */
+  private isNext({ stream, previous }: ChainLink): boolean {
+    const { reached } = this;
+    if (reached?.stream !== stream) return false;
+    return !isAfter(previous, reached) && previous.zxid >= reached.eventZxid;
+  }
+
+  private advance(position: StreamPosition, change?: Change): void {
+    const { reached, load, options } = this;
+    if (reached === undefined || !isAfter(position, reached)) return;
+    this.reached = { ...position, eventZxid: Math.max(position.eventZxid, reached.eventZxid) };
+    this.quietTicks = 0;
+    if (change === undefined || !isInSubtree(change.path, options.path)) return;
+    if (load !== undefined) return load.addChange(change);
+    applyChange(this.znodes, change);
+    options.onChange?.(change);
+  }
+
+  private onCursor(fields: JsonObject): void {
+    const { reached } = this;
+    this.cursor = parseLink('lastEvent', fields);
+    if (!reached || !this.cursor || !this.isNext(this.cursor)) return;
+    // The transaction is complete. A leader that has restarted since could not confirm that.
+    if ((parseZxid(fields['zxid']) ?? 0) >= reached.zxid)
+      this.advance({ ...reached, ...endOf(reached.zxid) });
+  }
+
+  private onReply(reply: JsonObject): void {
+    const { request, load } = this;
+    const { id, error, events, znodes, next, end } = reply;
+    if (request === undefined || id !== request.id) return;
+    if (error !== undefined) return this.onError(reply, request);
+    const position = decodePosition(reply['position']);
+    if (position === undefined) return;
+    if (request.op === 'events') {
+      for (const change of itemsOf(events).filter(isChange)) {
+        const at = decodePosition(change);
+        if (at !== undefined) this.advance(at, change);
+      }
+      this.advance(position);
+      this.quietTicks = 0;
+      this.mayBeBehind ||= end !== true;
+    } else if (load !== undefined) {
+      this.reached ??= position;
+      for (const znode of itemsOf(znodes).filter(isZnode)) load.addZnode(znode);
+      load.next = next;
+      if (end === true) load.end = position;
+    }
+    for (const event of this.held.splice(0)) if (!this.accept(event)) this.mayBeBehind = true;
+    this.heldChars = 0;
+    this.request = undefined;
+    this.report(undefined);
+    this.proceed(request.op === 'events');
+  }
+
+  private onError({ error, message }: JsonObject, request: Request): void {
+    if (error === 'tooOld' || error === 'otherStream') this.reload(error);
+    else if (error === 'expired') this.reload(undefined);
+    else if (error !== 'ahead') this.report(`the leader refuses the request: ${message}`);
+    else if (++request.aheadReplies > AHEAD_REPLIES_MAX) this.reload('otherStream');
+  }
+
+  private reload(reason: ReloadReason | undefined): void {
+    this.load = new TreeLoad(this.load === undefined ? reason : this.load.reason);
+    this.reached = undefined;
+    this.request = undefined;
+    this.proceed();
+  }
+
+  /** Completes a load, and sends the next request. During a load, the two kinds take turns. */
+  private proceed(prefersState = false): void {
+    this.finishLoad();
+    if (this.request !== undefined) return;
+    const { load, reached, mayBeBehind } = this;
+    const needsPage = load !== undefined && load.end === undefined;
+    if (reached === undefined || (needsPage && (prefersState || !mayBeBehind))) {
+      this.ask('state', { next: load?.next });
+    } else if (mayBeBehind || load !== undefined) {
+      this.mayBeBehind = false;
+      this.cursor = undefined;
+      this.ask('events', { after: encodePosition(reached) });
+    }
+  }
+
+  private finishLoad(): void {
+    const { load, reached, znodes } = this;
+    if (load?.end === undefined || reached === undefined || isAfter(load.end, reached)) return;
+    this.load = undefined;
+    znodes.clear();
+    for (const znode of load.finish()) znodes.set(znode.path, znode);
+    this.options.onState?.(znodes, load.reason);
+  }
+
+  private ask(op: Request['op'], fields: JsonObject): void {
+    const { path, pageBytes } = this.options;
+    this.lastId += 1;
+    const id = this.lastId;
+    const payload = JSON.stringify({ id, op, path, pageBytes, ...fields });
+    this.request = { id, op, payload, ticks: 0, retryAtTicks: 0, aheadReplies: 0 };
+    this.send(this.request, RETRY_TICKS_MIN);
+  }
+
+  private send(request: Request, waitTicks: number): void {
+    const { topic, name, publish } = this.options;
+    request.retryAtTicks = request.ticks + Math.min(waitTicks, RETRY_TICKS_MAX);
+    publish(requestTopic(topic, name), request.payload);
+  }
+
+  private report(problem: string | undefined): void {
+    if (problem === this.problem) return;
+    this.problem = problem;
+    this.options.onStatus?.(problem);
+  }
+}
+
+function isZnode(value: unknown): value is Znode {
+  const { path, zxid } = fieldsOf(value);
+  return typeof path === 'string' && typeof zxid === 'string';
+}
+
+function isChange(value: unknown): value is Change {
+  const { event } = fieldsOf(value);
+  return isZnode(value) && (event === 'created' || event === 'changed' || event === 'deleted');
+}
