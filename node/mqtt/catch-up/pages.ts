@@ -15,7 +15,7 @@ import { encodePosition, type StreamPosition } from './protocol.ts';
 import { type CatchUpError, type CatchUpRequest, invalid } from './request.ts';
 import { scanSubtree } from './subtree-scan.ts';
 
-/** An upper bound for a page without its entries and its id. */
+/** An upper bound for a page without its entries and the repeated request. */
 const FRAME_BYTES = 192;
 /** Bounds the time of a page for which few changes or znodes qualify. */
 const VISITS_MAX = 4096;
@@ -50,13 +50,13 @@ interface PageEnd {
 }
 
 export function buildReply(
-  { id, query }: CatchUpRequest,
+  { query, ...echo }: CatchUpRequest,
   history: PublishedHistory,
   tree: DataTree,
   limits: ReplyLimits,
 ): Reply {
   const refuse = (error: CatchUpError): Reply => ({
-    payload: JSON.stringify({ id, ...error }),
+    payload: JSON.stringify({ ...echo, ...error }),
     entryCount: 0,
   });
   if ('error' in query) return refuse(query);
@@ -67,7 +67,7 @@ export function buildReply(
       invalid('path is not published; see picket.mqtt.include and picket.mqtt.exclude'),
     );
   }
-  const frameBytes = FRAME_BYTES + Buffer.byteLength(JSON.stringify({ id }));
+  const frameBytes = FRAME_BYTES + Buffer.byteLength(JSON.stringify(echo));
   const entries = new Entries(history.dataBytesMax, {
     pageBytes: Math.min(query.pageBytes, limits.pageBytes, limits.messageBytes) - frameBytes,
     messageBytes: limits.messageBytes - frameBytes,
@@ -77,7 +77,7 @@ export function buildReply(
       ? addEvents(entries, history, path, query.after)
       : addZnodes(entries, history, tree, path, query.next);
   if ('error' in result) return refuse(result);
-  const header = JSON.stringify({ id, ...result, position: encodePosition(result.position) });
+  const header = JSON.stringify({ ...echo, ...result, position: encodePosition(result.position) });
   const name = query.op === 'events' ? 'events' : 'znodes';
   const payload = `${header.slice(0, -1)},"${name}":[${entries.texts.join(',')}]}`;
   if (Buffer.byteLength(payload) <= limits.messageBytes)

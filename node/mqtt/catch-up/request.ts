@@ -24,6 +24,8 @@ export type Query = { readonly path: string; readonly pageBytes: number } & (
 
 export interface CatchUpRequest {
   readonly id?: string | number | undefined;
+  /** The fields as received, if they are valid. The reply repeats them. */
+  readonly request?: JsonObject;
   readonly query: Query | CatchUpError;
 }
 
@@ -36,7 +38,8 @@ export function decodeCatchUpRequest(payload: Uint8Array): CatchUpRequest {
     return { query: invalid('a request must be a JSON object, like {"op":"state"}') };
   const { id } = fields;
   if (id === undefined || isInteger(id) || (typeof id === 'string' && id.length <= ID_LENGTH_MAX)) {
-    return { id, query: decodeQuery(fields) };
+    const query = decodeQuery(fields);
+    return 'error' in query ? { id, query } : { id, request: fields, query };
   }
   return {
     query: invalid(`id must be an integer from 0, or text of at most ${ID_LENGTH_MAX} characters`),

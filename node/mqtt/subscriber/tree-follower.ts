@@ -4,7 +4,7 @@
  * repeated or stale message costs a request, and only the leader's reply can cause a reload.
  */
 import { isInSubtree } from '../../core/tree/path.ts';
-import { fieldsOf, itemsOf, type JsonObject, parseFields } from '../../formats/json.ts';
+import { fieldOf, fieldsOf, itemsOf, type JsonObject, parseFields } from '../../formats/json.ts';
 import {
   decodePosition,
   encodePosition,
@@ -118,7 +118,7 @@ export class TreeFollower {
     const position = decodePosition(fields);
     const link = parseLink('previous', fields);
     const change = isChange(fields) ? fields : undefined;
-    if (!position || !link || (!change && fields['event'] !== 'resync')) return;
+    if (!position || !link || (!change && fieldOf(fields, 'event') !== 'resync')) return;
     const event = { position, link, change, chars };
     if (this.accept(event)) return this.proceed();
     this.held.push(event);
@@ -161,7 +161,7 @@ export class TreeFollower {
     this.cursor = parseLink('lastEvent', fields);
     if (!reached || !this.cursor || !this.isNext(this.cursor)) return;
     // The transaction is complete. A leader that has restarted since could not confirm that.
-    if ((parseZxid(fields['zxid']) ?? 0) >= reached.zxid)
+    if ((parseZxid(fieldOf(fields, 'zxid')) ?? 0) >= reached.zxid)
       this.advance({ ...reached, ...endOf(reached.zxid) });
   }
 
@@ -169,8 +169,11 @@ export class TreeFollower {
     const { request, load } = this;
     const { id, error, events, znodes, next, end } = reply;
     if (request === undefined || id !== request.id) return;
+    // Another client can send a request under this name and id, which must not hide any change.
+    if (error !== 'invalid' && JSON.stringify(fieldOf(reply, 'request')) !== request.payload)
+      return;
     if (error !== undefined) return this.onError(reply, request);
-    const position = decodePosition(reply['position']);
+    const position = decodePosition(fieldOf(reply, 'position'));
     if (position === undefined) return;
     if (request.op === 'events') {
       for (const change of itemsOf(events).filter(isChange)) {
