@@ -1,5 +1,6 @@
 #!/usr/bin/python
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402
 """Takes a host out of broker failover."""
 
 DOCUMENTATION = r'''

@@ -74,8 +74,8 @@ def refuse_missing_failover(brokers: Hosts, floating: str, cluster: Cluster, goa
 
 def add_to(plan: dict[str, Any], cluster: Cluster, has_failover: bool) -> None:
     """Also sets `catch_up_topic` for the broker's ACL, which is empty if catch-up is off."""
-    witnesses = cluster.witnesses
-    catches_up = not witnesses or any(zoo_cfg.is_true(settings_of(it), CATCH_UP) for it in witnesses)
+    catches_up = not cluster.witnesses or any(
+        zoo_cfg.is_true(settings_of(it), CATCH_UP) for it in cluster.witnesses)
     for board in (each for each in cluster.seen if each.name in plan['boards']):
         part = plan['boards'][board.name]
         settings, outside = dict(part['settings']), board_plan.outside_block(cluster, board)
@@ -83,7 +83,8 @@ def add_to(plan: dict[str, Any], cluster: Cluster, has_failover: bool) -> None:
         if version and order_of(version) < order_of(f'{FIRST_VERSION}~'):
             if settings.pop(CATCH_UP, None) == 'true':
                 raise Refusal(f'Picket {version} on {board} does not serve catch-up requests: '
-                              f'upgrade to {FIRST_VERSION} or later, or remove picket_mqtt_catch_up.')
+                              f'upgrade to {FIRST_VERSION} or later, or remove '
+                              'picket_mqtt_catch_up.')
             if has_failover:
                 plan['warnings'].append(f'Picket {version} on {board} is slow to follow the '
                                         f'floating address: upgrade to {FIRST_VERSION} or later.')

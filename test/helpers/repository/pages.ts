@@ -24,6 +24,7 @@ export const SETTING_UP = [
 export const ON_SYSTEMD = [
   'docs/first-hour.md',
   'docs/highly-available-service.md',
+  'docs/mqtt-failover.md',
   'docs/package.md',
 ];
 

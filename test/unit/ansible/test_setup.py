@@ -219,15 +219,18 @@ class BrokerUsers(unittest.TestCase):
             'user picket\ntopic readwrite #\ntopic read $SYS/#\n')
 
     @unittest.skipUnless(shutil.which(MOSQUITTO) and shutil.which('mosquitto_pub'), 'no mosquitto')
-    def test_only_writers_send_requests_and_read_replies(self):
+    def test_only_writers_write_and_only_servers_reply(self):
         writers = {'flows': 'x'}
         users = broker_users.checked_users('picket', 'x', {'panel': 'x'}, {}, writers)
-        public = ['attic/value/a', 'attic/cursor', 'attic/ensemble', 'ha/device/a/config']
+        public = ['attic/value/a', 'attic/cursor', 'attic/ensemble', 'ha/device/a/config',
+                  'attic/catchup/reply/c']
+        catch_up = 'attic/catchup/request/c'
         requests = ['attic/set/a/b', 'attic/request/get']
-        topics = [*public, *requests, 'attic/response/1', 'ha/status']
+        topics = [*public, *requests, 'attic/response/1', 'ha/status', catch_up]
         with tempfile.TemporaryDirectory() as top:
             Path(top, 'passwords').write_text(broker_users.password_file(users, ''))
-            rights = broker_users.rights_file('picket', users, (), writers, 'attic', 'ha')
+            rights = broker_users.rights_file('picket', users, (), writers, 'attic', 'ha', 'attic')
+            self.assertEqual(broker_users.catch_up_topic_of(rights), 'attic')
             Path(top, 'acl').write_text(rights)
             Path(top, 'conf').write_text(
                 f'user root\nlistener 0 {top}/socket\nallow_anonymous true\n'
@@ -259,10 +262,11 @@ class BrokerUsers(unittest.TestCase):
                 try:
                     next(line for line in it.stderr if b'running' in line)
                     self.assertEqual([writable(user) for user in ('picket', 'flows', 'panel', '')],
-                                     [topics, [*requests, 'ha/status'], ['ha/status'], []])
+                                     [topics, [*requests, 'ha/status', catch_up],
+                                      ['ha/status', catch_up], [catch_up]])
                     self.assertEqual(readable('flows'), [*public, 'attic/response/1', 'ha/status'])
                     for user in ('panel', ''):
-                        self.assertEqual(readable(user), [*public, 'ha/status'])
+                        self.assertEqual(readable(user), [*public, 'ha/status', catch_up])
                 finally:
                     it.kill()
 

@@ -40,9 +40,9 @@ def set_up(changes: Changes, port: int, username: str, password: object, readers
         _refuse_foreign_persistence()
         floating = failover.Failover(floating_address, router_id, rank)
         if packages.is_installed('mosquitto') and not failover.is_managed():
-            changes.warn("already has a broker, which now restarts without other programs' retained "
-                         f'messages and sessions. If it saved them, they remain in {DATABASE}. '
-                         f'Point all MQTT clients at {floating_address}.')
+            changes.warn("already has a broker, which now restarts without other programs' "
+                         'retained messages and sessions. If it saved them, they remain in '
+                         f'{DATABASE}. Point all MQTT clients at {floating_address}.')
     else:
         failover.remove(changes)
     packages.install(changes, 'mosquitto', *(['keepalived'] if floating else []))

@@ -13,7 +13,7 @@ CHECK_SCRIPT = r'''#!/bin/bash
 # Sends an MQTT CONNECT to port $1. Any CONNACK passes, even a refusal.
 exec 3<>"/dev/tcp/127.0.0.1/$1" || exit 1
 printf '\x10\x0c\x00\x04MQTT\x04\x02\x00\x05\x00\x00' >&3
-read -r -N 1 -t 0.9 -u 3 reply && [ "$reply" = $'\x20' ] || exit 1
+read -r -N 1 -t 0.8 -u 3 reply && [ "$reply" = $'\x20' ] || exit 1
 '''
 
 DROP_INS = {

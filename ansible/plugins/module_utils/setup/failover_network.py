@@ -26,7 +26,7 @@ def interface_for(address: str) -> str:
     if not matches:
         networks = ', '.join(str(it.network) for _, it in subnets) or 'none'
         raise system.Failure(f"{VARIABLE} is {address}, which is outside this host's networks "
-                             f'({networks}): choose an address on a network that all brokers share.')
+                             f'({networks}): choose one on a network that all brokers share.')
     if any(wanted in (it.ip, it.network[0], it.network[-1]) for _, it in matches):
         raise system.Failure(f'{VARIABLE} is {address}, which belongs to this host or is reserved '
                              'on its network: choose an unused address.')
