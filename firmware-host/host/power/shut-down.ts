@@ -3,7 +3,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { errorMessage } from '../../../node/core/system-error.ts';
-import { ProcessTree } from '../../../node/net/local/process-tree.ts';
+import { fieldsOf } from '../../../node/formats/json.ts';
+import { ProcessTree, SHELL } from '../../../node/net/local/process-tree.ts';
 import type { HostContext } from '../component.ts';
 import { outcome, type PowerOutcome } from './protocol.ts';
 
@@ -13,8 +14,7 @@ const START_HINT = 'start it on that board, for example with `sudo systemctl sta
 
 export async function shutDown({ config, log, server }: HostContext): Promise<PowerOutcome> {
   const { sid, host } = config;
-  const [program, ...args] = host.poweroff;
-  if (program === undefined) {
+  if (host.poweroff.length === 0) {
     const remedy = 'set picket.host.poweroff to a shutdown command';
     const text = `With picket.trial=true, board ${sid} has no shutdown command: ${remedy}.`;
     return outcome('failed', text);
@@ -26,12 +26,12 @@ export async function shutDown({ config, log, server }: HostContext): Promise<Po
   const tree = new ProcessTree();
   const options = { env: tree.env, timeout: TIMEOUT_MS, killSignal: 'SIGKILL' } as const;
   try {
-    await promisify(execFile)(program, args, options);
+    await promisify(execFile)(SHELL, tree.shellArguments('picket', host.poweroff), options);
     return outcome('done', `Board ${sid} is shutting down.`);
   } catch (error) {
     // A leftover could shut the board down later, when the ensemble relies on it again.
     tree.kill();
-    const [reason = ''] = errorMessage(error).split('\n').slice(-2);
+    const reason = failureReason(error);
     const serverState = server.restart()
       ? 'Its server is restarting.'
       : `Its server has stopped: ${START_HINT}.`;
@@ -40,4 +40,13 @@ export async function shutDown({ config, log, server }: HostContext): Promise<Po
     const text = `Board ${sid} cannot shut down: ${command} failed (${reason}); ${remedy}.`;
     return outcome('failed', `${text} ${serverState}`);
   }
+}
+
+/** The message of an `execFile` error would show the shell that marks the process tree. */
+function failureReason(error: unknown): string {
+  const { stderr = '', code, signal } = fieldsOf(error);
+  const lastLine = String(stderr).trim().split('\n').at(-1);
+  if (lastLine) return lastLine;
+  if (typeof code === 'number') return `exit code ${code}`;
+  return signal ? `killed by ${signal}` : errorMessage(error);
 }

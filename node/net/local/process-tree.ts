@@ -3,7 +3,8 @@
  * orphans, and a cgroup needs privileges, so the members of a tree are found in /proc:
  *
  * - processes that have inherited the tree's mark, a random number. It is both in the environment
- *   and in RLIMIT_LOCKS, which Linux does not enforce and `env -i` does not clear;
+ *   and in RLIMIT_LOCKS, which Linux does not enforce. The limit survives `env -i`, and unlike the
+ *   environment it can be read during an exec;
  * - processes that were members before, recognized by pid and start time;
  * - the children of members, and the other processes of a session that a member has created.
  *

@@ -55,14 +55,20 @@ describe('shutting the board down', () => {
     const [end, text, stops] = await shutDownWith('ls /nowhere/at/all');
     assert.deepEqual([end, stops], ['failed', 1]);
     assert.match(text, /^Board 1 cannot shut down: ls \/nowhere\/at\/all failed \(.*No such file/);
-    assert.match((await shutDownWith('/nowhere/program'))[1], /failed \(.*ENOENT/);
+    assert.match(
+      (await shutDownWith('/nowhere/program'))[1],
+      /failed \(.*(not found|No such file)/,
+    );
+    assert.match((await shutDownWith('false'))[1], /false failed \(exit code 1\)/);
   });
 
   const skip = process.platform !== 'linux' && 'needs /proc';
   it('kills what a failed program leaves running', { skip }, async () => {
     const directory = tempDir();
     const script = path.join(directory, 'off');
-    fs.writeFileSync(script, 'exec 4<"$0"; flock 4; setsid sleep 60 >&- 2>&- & exit 1');
+    // The leftover has no environment, which is also how any process looks during an exec.
+    const leftover = "env -i setsid sh -c 'exec sleep 60 >&- 2>&-'";
+    fs.writeFileSync(script, `exec 4<"$0"; flock 4; ${leftover} & exit 1`);
     assert.equal((await shutDownWith(`sh ${script}`))[0], 'failed');
     await new Program('flock', ['-w', '20', script, 'true']).awaitSuccess();
   });
