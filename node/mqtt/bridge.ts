@@ -34,7 +34,7 @@ import { ChangeRing } from './change-ring.ts';
 import { ClientId } from './client-id.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
 import { DeletedPaths } from './deleted-paths.ts';
-import { encodePeerState, type PeerRole, STOPPED } from './envelope.ts';
+import { encodePeerState, isTakeOver, type PeerRole, STOPPED } from './envelope.ts';
 import { BRIDGE_LIMITS, type BridgeLimits, ringLimits } from './limits.ts';
 import { MqttLink } from './link.ts';
 import { Outbox } from './outbox.ts';
@@ -189,10 +189,10 @@ export class MqttBridge {
       ...{ base, sid, outbox: this.outbox, clock, limits, log },
       wearPercent: options.wearPercent ?? (() => null),
       homeAssistantPrefix: options.homeAssistantPrefix,
-      openLink: (linkEvents, linkLog) =>
+      openLink: (linkEvents, linkLog, suffix) =>
         new MqttLink({
           ...{ ...options, ...linkEvents, limits, log: linkLog },
-          clientId: () => `${this.clientId.text}-discovery`,
+          clientId: () => this.clientId.text + suffix,
           will: () => undefined,
         }),
     });
@@ -392,6 +392,8 @@ export class MqttBridge {
       this.cursorMemory.received = cursor;
       if (!isRetained) this.cursorMemory.liveStream = cursor.chain.stream;
     }
+    // `picket mqtt resync`. The server that publishes Home Assistant's devices may be a follower.
+    if (cursor !== undefined && isTakeOver(cursor)) this.statusTopics.republish();
     if (this.canPublish) this.health.onCursor(this.owner.cursor);
   }
 

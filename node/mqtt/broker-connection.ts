@@ -3,7 +3,7 @@
  * keepalive but none of the other limits in its CONNACK, so they are enforced here. An exception in
  * the library or a callback only ends the connection.
  */
-import { Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import mqtt, { type IClientOptions, type IConnackPacket, type MqttClient, type Packet } from 'mqtt';
 import { errorMessage } from '../core/system-error.ts';
 import { asBuffer } from '../jute/txns.ts';
@@ -17,7 +17,7 @@ import type {
   Refusal,
   SubscribeOptions,
 } from './broker-link.ts';
-import type { BridgeLimits } from './limits.ts';
+import type { BridgeLimits, FailoverLimits } from './limits.ts';
 import { isFinalRefusal, ReasonCode, remedyFor } from './reason-codes.ts';
 
 /** The ack timeout is counted in timer ticks, so that a process pause counts as only one tick. */
@@ -26,7 +26,10 @@ const WATCHDOG_TICKS = 15;
 const PUBLISH_HEADER_BYTES = 1 + 4 + 2 + 2 + 1;
 /** A property's id and length, plus one byte in case the properties length field grows. */
 const PROPERTY_HEADER_BYTES = 1 + 2 + 1;
+/** A ping waits behind the messages in flight, which are assumed to travel at least this fast. */
+const BYTES_PER_MS_MIN = 100;
 const UNUSED_FILTER = 'picket/unused';
+const NO_RESPONSE = 'no response from the broker';
 const CLOSED_EARLY =
   'connection closed during login; check the protocol and port in picket.mqtt.url';
 const INVALID_PUBACK =
@@ -74,6 +77,9 @@ export class BrokerConnection {
   /** Pending SUBSCRIBE and UNSUBSCRIBE packets, oldest first. */
   private readonly requests = new Set<{ ageTicks: number }>();
   private watchdogTimer: NodeJS.Timeout;
+  private dialTimer: NodeJS.Timeout | undefined;
+  private pingTimer: NodeJS.Timeout | undefined;
+  private socket: Socket | undefined;
 
   constructor(
     connect: Connect,
@@ -83,7 +89,7 @@ export class BrokerConnection {
   ) {
     this.limits = limits;
     this.events = events;
-    const client = connect({
+    const options = {
       ...login,
       clean: true,
       keepalive: limits.keepaliveS,
@@ -93,10 +99,9 @@ export class BrokerConnection {
       queueQoSZero: false,
       // Saves memory: the library's cache holds 65,536 buffers, one for each 16-bit number.
       writeCache: false,
-    });
+    };
+    const client = connect(options, (socket) => this.onSocket(socket));
     this.client = client;
-    // Writes are batched by `corkForTick`, so Nagle's algorithm could only delay them.
-    if (client.stream instanceof Socket) client.stream.setNoDelay(true);
     // Never remove this listener: a late unhandled `error` would crash the process.
     client.on('error', (error) => this.onError(error));
     client.on('close', () => this.drop(this.isUp ? 'connection closed' : CLOSED_EARLY));
@@ -118,9 +123,14 @@ export class BrokerConnection {
     });
     // Time out the attempt in case neither `error` nor `close` fires, as in a hung TLS handshake.
     this.watchdogTimer = setTimeout(
-      () => this.drop('no response from the broker'),
+      () => this.drop(NO_RESPONSE),
       limits.connectTimeoutMs + limits.closeTimeoutMs,
     );
+  }
+
+  /** The name lookup or the TCP handshake is still running. */
+  get isDialing(): boolean {
+    return this.socket?.connecting === true;
   }
 
   get hasCapacity(): boolean {
@@ -267,6 +277,22 @@ export class BrokerConnection {
     });
   }
 
+  private onSocket(socket: Socket): void {
+    this.socket = socket;
+    // Writes are batched by `corkForTick`, so Nagle's algorithm could only delay them.
+    socket.setNoDelay(true);
+    const giveUp = (): void => {
+      if (this.isDialing)
+        this.end({ reason: NO_RESPONSE, isTimeout: true, errorCode: 'ETIMEDOUT' });
+    };
+    // Fires for each address, after the name lookup, which may be slow.
+    socket.on('connectionAttempt', () => {
+      clearTimeout(this.dialTimer);
+      // `setImmediate` lets a handshake count that finished during a process pause.
+      this.dialTimer = setTimeout(() => setImmediate(giveUp), this.limits.dialTimeoutMs).unref();
+    });
+  }
+
   private onConnected({ properties = {} }: IConnackPacket): void {
     if (this.hasEnded) return;
     clearTimeout(this.watchdogTimer);
@@ -274,7 +300,21 @@ export class BrokerConnection {
     this.connackProperties = properties;
     const stepMs = this.limits.ackTimeoutMs / WATCHDOG_TICKS;
     this.watchdogTimer = setInterval(() => this.checkAckTimeouts(), stepMs);
+    if (this.limits.failover !== undefined) this.startPings(this.limits.failover);
     this.events.onUp();
+  }
+
+  /** Any byte counts as a response: a busy broker drops PINGRESPs, or sends a large message first. */
+  private startPings({ pingIntervalMs, missedPingsMax }: FailoverLimits): void {
+    let bytesRead: number | undefined;
+    let missed = 0;
+    this.pingTimer = setInterval(() => {
+      missed = this.socket?.bytesRead === bytesRead ? missed + 1 : 0;
+      bytesRead = this.socket?.bytesRead;
+      const delayed = Math.floor(this.inFlightBytes / BYTES_PER_MS_MIN / pingIntervalMs);
+      if (missed >= missedPingsMax + delayed) this.drop('no response to pings', true);
+      else this.runGuarded(() => this.client.sendPing());
+    }, pingIntervalMs);
   }
 
   /** The library's keepalive covers idle connections, but not a broker that answers only pings. */
@@ -313,7 +353,7 @@ export class BrokerConnection {
   private markEnded(): void {
     this.hasEnded = true;
     this.isUp = false;
-    clearTimeout(this.watchdogTimer);
+    for (const timer of [this.watchdogTimer, this.dialTimer, this.pingTimer]) clearTimeout(timer);
   }
 
   private runGuarded(action: () => void): void {

@@ -79,6 +79,8 @@ export interface ConnectionLoss {
   readonly isTimeout: boolean;
   /** From the CONNACK, PUBACK or DISCONNECT that ended the connection. */
   readonly reasonCode?: number;
+  /** A move of the broker's address explains the loss. */
+  readonly mayBeFailover?: boolean;
 }
 
 export interface LinkEvents {

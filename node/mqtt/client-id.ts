@@ -45,7 +45,7 @@ export class ClientId {
     const nowMs = this.timers.nowMs();
     // Reset the count after a long gap, because an id conflict causes disconnects in quick
     // succession.
-    if (nowMs - this.disconnectedAtMs > 2 * this.limits.backoffMaxMs) this.disconnects = 0;
+    if (nowMs - this.disconnectedAtMs > this.limits.reconnectGraceMs) this.disconnects = 0;
     this.disconnectedAtMs = nowMs;
     this.disconnects = hasKnownCause ? 0 : this.disconnects + 1;
     if (this.disconnects < DISCONNECTS_MAX || this.suffix !== '') return;

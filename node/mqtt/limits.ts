@@ -33,6 +33,8 @@ export interface BridgeLimits {
    */
   readonly sweepListingMax: number;
   readonly connectTimeoutMs: number;
+  /** Limits the TCP handshake, because the kernel repeats a lost SYN at growing intervals. */
+  readonly dialTimeoutMs: number;
   /** If an MQTT 5 login gets no response within this time, the bridge tries MQTT 3.1.1. */
   readonly versionWaitMs: number;
   /** The connection is dropped if a publish or subscribe gets no response within this time. */
@@ -42,6 +44,8 @@ export interface BridgeLimits {
   /** Bounds of the exponential reconnect backoff, which has jitter. */
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
+  /** How long another server or ensemble may take to reconnect. Version 0.3.0 can take 30 s. */
+  readonly reconnectGraceMs: number;
   /** A connection that lasts this long resets the backoff. */
   readonly stableAfterMs: number;
   /** Timeout for each step of a clean disconnect. */
@@ -52,6 +56,19 @@ export interface BridgeLimits {
   readonly statusRefreshMs: number;
   /** Delay before Home Assistant's devices are published again after a failure. */
   readonly discoveryRetryMs: number;
+  /** Set if the broker's address can move to another broker. */
+  readonly failover?: FailoverLimits;
+}
+
+export interface FailoverLimits {
+  /** A shorter keepalive cannot replace these pings: the broker would drop a stalled server. */
+  readonly pingIntervalMs: number;
+  /** The connection is dropped if nothing arrives during this many pings. */
+  readonly missedPingsMax: number;
+  /** Replaces `backoffMaxMs` while no broker responds. */
+  readonly redialMaxMs: number;
+  /** Replaces `cursorWaitMs` on a new connection, where an empty broker is the usual case. */
+  readonly cursorWaitMs: number;
 }
 
 /** The ring's limit on the number of changes is its byte limit divided by this. */
@@ -71,17 +88,27 @@ export const BRIDGE_LIMITS: BridgeLimits = {
   sweepOrphansMax: 10_000,
   sweepListingMax: 1000,
   connectTimeoutMs: 10_000,
+  dialTimeoutMs: 3500,
   versionWaitMs: 2000,
   ackTimeoutMs: 15_000,
   keepaliveS: 10,
   backoffMinMs: 500,
-  backoffMaxMs: 30_000,
+  backoffMaxMs: 3000,
+  reconnectGraceMs: 60_000,
   stableAfterMs: 5000,
   closeTimeoutMs: 1000,
   offlineGraceMs: 3000,
   statusRefreshMs: 20_000,
   discoveryRetryMs: 60_000,
 };
+
+/** picket.mqtt.fastFailover: outlasts a stall of 2 s, and publishes within 3 s of a move. */
+export const FAST_FAILOVER_LIMITS = {
+  dialTimeoutMs: 750,
+  backoffMinMs: 50,
+  stableAfterMs: 2000,
+  failover: { pingIntervalMs: 200, missedPingsMax: 12, redialMaxMs: 250, cursorWaitMs: 200 },
+} satisfies Partial<BridgeLimits>;
 
 /** `bytesMax` is picket.mqtt.replayBytesMax. */
 export function ringLimits(

@@ -36,6 +36,14 @@ import { RefusalLog } from './refusal-log.ts';
 const RECONNECT_MS = 20;
 /** Each failure reason is logged once per outage. This many reasons are remembered. */
 const REASONS_MAX = 16;
+/** Socket errors of a login that no broker has seen. Undefined stands for a plain close. */
+const NO_BROKER: readonly unknown[] = [
+  undefined,
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+];
 const NO_RETAIN =
   'the broker does not retain messages, so new subscribers get no state and every new ' +
   'connection or leader resyncs; enable them (mosquitto: retain_available)';
@@ -215,7 +223,9 @@ export class MqttLink implements BrokerLink {
     clearTimeout(this.retryTimer);
     if (protocolVersion === 4 || this.hasFoundMqtt5) return;
     const giveUp = (): void => {
-      if (!connection.isUp) connection.drop('no response to an MQTT 5 login', true);
+      // Without a TCP connection, the silence says nothing about the broker's version.
+      if (connection.isDialing) this.retryTimer?.refresh();
+      else if (!connection.isUp) connection.drop('no response to an MQTT 5 login', true);
     };
     // `setImmediate` lets the socket be read first, in case the CONNACK arrived during a pause.
     this.retryTimer = setTimeout(() => setImmediate(giveUp), limits.versionWaitMs);
@@ -270,6 +280,12 @@ export class MqttLink implements BrokerLink {
     if (hasOtherPassword && !end.wasUp && isLoginRefused(end.reasonCode)) {
       this.usesVerbatimPassword = !this.usesVerbatimPassword;
     }
+    const { failover } = this.options.limits;
+    const isAbsent =
+      !end.wasUp && end.reasonCode === undefined && NO_BROKER.includes(end.errorCode);
+    if (failover !== undefined && (isAbsent || end.isTimeout)) {
+      this.backoffMs = Math.min(this.backoffMs, failover.redialMaxMs);
+    }
     this.retry(end);
   }
 
@@ -286,9 +302,8 @@ export class MqttLink implements BrokerLink {
     const { reason, wasUp, detail } = end;
     const { limits, log, url } = this.options;
     this.hasFoundMqtt5 = false;
-    if (wasUp && performance.now() - this.upSinceMs > limits.stableAfterMs) {
-      this.backoffMs = limits.backoffMinMs;
-    }
+    const wasStable = wasUp && performance.now() - this.upSinceMs > limits.stableAfterMs;
+    if (wasStable) this.backoffMs = limits.backoffMinMs;
     if (!this.loggedReasons.has(reason)) {
       if (this.loggedReasons.size === REASONS_MAX) this.loggedReasons.clear();
       this.loggedReasons.add(reason);
@@ -297,7 +312,10 @@ export class MqttLink implements BrokerLink {
     }
     this.connectAfter(this.backoffMs * (0.5 + Math.random() / 2));
     this.backoffMs = Math.min(this.backoffMs * 2, limits.backoffMaxMs);
-    if (wasUp) this.options.onDown(end);
+    // A refused packet or a client id conflict also ends the next connection, and sooner.
+    const mayBeFailover =
+      limits.failover !== undefined && wasStable && end.reasonCode === undefined;
+    if (wasUp) this.options.onDown({ ...end, mayBeFailover });
     else this.options.onUnreachable(reason);
   }
 }

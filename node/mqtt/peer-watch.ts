@@ -38,7 +38,7 @@ interface Peer {
    */
   evidence: 'none' | 'retained' | 'probed' | 'live';
   stateAtMs?: number;
-  /** The `state` of the board topic. */
+  /** The `state` of the board topic; `lost` if only an earlier connection delivered it. */
   board?: string | undefined;
   pending?: Correction | undefined;
 }
@@ -88,7 +88,8 @@ export class PeerWatch {
 
   pause(): void {
     this.cancel?.();
-    for (const [sid, { state }] of this.peers) this.peers.set(sid, { state, evidence: 'none' });
+    for (const [sid, { state, board }] of this.peers)
+      this.peers.set(sid, { state, board: board && 'lost', evidence: 'none' });
   }
 
   /** Makes each correction that has been necessary for long enough, and schedules the others. */
@@ -126,7 +127,7 @@ export class PeerWatch {
   }
 
   private decide(sid: number, peer: Peer, view: EnsembleView): [Action, number] | undefined {
-    const { offlineGraceMs, backoffMaxMs } = this.options.limits;
+    const { offlineGraceMs, reconnectGraceMs } = this.options.limits;
     const { state, evidence } = peer;
     if (state === undefined && peer.board === undefined) return undefined;
     const member = view.boards.find((it) => it.sid === sid);
@@ -140,10 +141,10 @@ export class PeerWatch {
     if (isServingRole(member.role) || sid === view.leaderSid) {
       // The server reported its exit but is serving again. If it stays silent for longer than a
       // reconnect takes, it has no bridge now (it may run Apache ZooKeeper), so clear its topics.
-      return state.reason === undefined ? undefined : ['clear', 2 * backoffMaxMs];
+      return state.reason === undefined ? undefined : ['clear', reconnectGraceMs];
     }
     if (evidence === 'none') return ['markOffline', offlineGraceMs];
-    if (peer.board !== 'sound' && peer.board !== 'degraded') return undefined;
+    if (!['sound', 'degraded', 'lost'].includes(peer.board ?? '')) return undefined;
     // If the leader also sees the server as offline, the leader publishes first (board-topics.ts).
     return ['markBoardOffline', member.role === 'offline' ? 2 * offlineGraceMs : offlineGraceMs];
   }

@@ -58,7 +58,7 @@ export function mayBeCausedByPacket(loss: ConnectionLoss | undefined): boolean {
 /** Whether another client may have taken over the client id. Some brokers send no reason code. */
 export function mayBeClientIdConflict(loss: ConnectionLoss | undefined): boolean {
   const { reasonCode = ReasonCode.sessionTakenOver, isTimeout = false } = loss ?? {};
-  return reasonCode === ReasonCode.sessionTakenOver && !isTimeout;
+  return reasonCode === ReasonCode.sessionTakenOver && !isTimeout && !loss?.mayBeFailover;
 }
 
 export function remedyFor(code: number, isLoggedIn: boolean): string | undefined {

@@ -101,9 +101,10 @@ export class StatusTopics {
     this.suspend();
   }
 
-  /** Republishes the boards, in case the broker lost or refused them. */
+  /** Republishes the boards and the devices, in case the broker lost or refused them. */
   republish(): void {
     this.boards.republish();
+    this.discovery?.republish();
   }
 
   /** Call before a deliberate disconnect, which the broker does not report with the last will. */

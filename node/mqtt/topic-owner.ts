@@ -43,8 +43,9 @@ export class TopicOwner {
 
   onLinkUp(): void {
     const { link, base, limits } = this.options;
+    const { cursorWaitMs } = limits.failover ?? limits;
     link.subscribe(cursorTopic(base), 0, () => {
-      if (!this.hasReadCursor) this.wait(limits.cursorWaitMs, () => this.onCursor(undefined));
+      if (!this.hasReadCursor) this.wait(cursorWaitMs, () => this.onCursor(undefined));
     });
   }
 
@@ -75,7 +76,7 @@ export class TopicOwner {
       this.wait(limits.cursorWaitMs, () => this.reclaim());
     } else if (this.cursor === undefined) {
       // The broker lost its retained messages. Give the owner time to reconnect.
-      this.wait(2 * limits.backoffMaxMs, () => this.reclaim());
+      this.wait(limits.reconnectGraceMs, () => this.reclaim());
     }
     // Otherwise the cursor has no id because the owner's leader runs an older version. Do not
     // reclaim the topic.

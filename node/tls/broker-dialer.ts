@@ -1,6 +1,7 @@
 /**
  * Connects MQTT.js to a broker. For `mqtts:` and `wss:`, it uses the current key and trust stores.
  */
+import net from 'node:net';
 import tls, { type TLSSocket } from 'node:tls';
 import mqtt, { type IClientOptions, type MqttClient, type MqttProtocol } from 'mqtt';
 import { buildMqttTls, CA_FILE_KEY, isTlsBroker } from '../config/keys/mqtt-tls-keys.ts';
@@ -12,7 +13,11 @@ import { dialTls } from './dial.ts';
 
 const DEFAULT_PORTS = new Map(Object.entries({ mqtt: 1883, mqtts: 8883, ws: 80, wss: 443 }));
 
-export type Connect = (options: IClientOptions) => MqttClient;
+/** `onSocket` receives the socket before it connects, even if a WebSocket wraps it. */
+export type Connect = (
+  options: IClientOptions,
+  onSocket?: (socket: net.Socket) => void,
+) => MqttClient;
 
 export class BrokerDialer {
   private readonly url: string;
@@ -30,17 +35,14 @@ export class BrokerDialer {
    */
   async prepare(warn?: (reason: string) => void): Promise<Connect> {
     const { url } = this;
-    const connect: Connect = (options) =>
-      mqtt.connect({ ...addressOptions(url), ...options, transformWsUrl: withIpv6Brackets });
-    if (!isTlsBroker(url)) return connect;
+    const { host, port } = addressOptions(url);
+    if (!isTlsBroker(url)) return connectWith(url, () => net.connect({ host, port }));
     const result = await ((this.config && this.credentials?.reload()) ?? this.load());
     if (result instanceof TlsCredentials) this.credentials = result;
     const { credentials } = this;
     if (credentials === undefined) throw new Error(String(result));
     if (typeof result === 'string') warn?.(result);
-    const dial = (): TLSSocket => this.dial(credentials);
-    if (/^mqtts:/i.test(url)) return (options) => new mqtt.MqttClient(dial, options);
-    return (options) => connect({ ...options, wsOptions: { createConnection: dial } });
+    return connectWith(url, () => this.dial(credentials));
   }
 
   /** Reloads the stores periodically, so that renewing a certificate clears its expiry warning. */
@@ -74,6 +76,19 @@ export class BrokerDialer {
     });
     return socket;
   }
+}
+
+function connectWith(url: string, dial: () => net.Socket): Connect {
+  return (options, onSocket) => {
+    const createConnection = (): net.Socket => {
+      const socket = dial();
+      onSocket?.(socket);
+      return socket;
+    };
+    if (/^mqtts?:/i.test(url)) return new mqtt.MqttClient(createConnection, options);
+    const webSocket = { transformWsUrl: withIpv6Brackets, wsOptions: { createConnection } };
+    return mqtt.connect({ ...addressOptions(url), ...options, ...webSocket });
+  };
 }
 
 /** Given a URL, MQTT.js calls `url.parse`, for which Node.js 24 prints a deprecation warning. */

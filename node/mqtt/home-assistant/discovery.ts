@@ -15,6 +15,7 @@ import { type PeerState, STOPPED } from '../envelope.ts';
 import type { BridgeLimits } from '../limits.ts';
 import type { Outbox } from '../outbox.ts';
 import { discoveryTopic, ensembleTopic } from '../topics.ts';
+import { watchBirth } from './birth-watch.ts';
 import { deviceMessages, isDeviceTopic } from './devices.ts';
 import { type BatchResult, type OpenLink, publishBatch } from './publish-batch.ts';
 
@@ -59,6 +60,9 @@ export class Discovery {
   /** Set while a batch is scheduled or running. */
   private cancelBatch: Cancel | undefined;
   private cancelSummaryRepublish: Cancel | undefined;
+  private cancelBirthWatch: Cancel | undefined;
+  /** The scheduled batch repeats a failed one. */
+  private isRetryPending = false;
   private loggedProblem = '';
 
   constructor(options: DiscoveryOptions) {
@@ -66,7 +70,7 @@ export class Discovery {
   }
 
   update(input: DiscoveryInput): void {
-    const { clock, limits, homeAssistantPrefix: prefix } = this.options;
+    const { homeAssistantPrefix: prefix } = this.options;
     this.announced = input.announced;
     const wasReporter = prefix !== undefined && this.wanted !== undefined;
     this.wanted = this.wantedDevices(input);
@@ -77,9 +81,16 @@ export class Discovery {
     }
     this.summary = prefix === undefined ? '' : encodeSummary(input.view);
     if (this.summary !== this.publishedSummary) this.publishSummary();
-    if (this.cancelBatch !== undefined || !this.isOutdated) return;
-    // Wait briefly, so that the many changes of a startup or an election go out in one batch.
-    this.cancelBatch = clock.after(limits.cursorWaitMs, () => this.publishDevices());
+    if (prefix !== undefined)
+      this.cancelBirthWatch ??= watchBirth(this.options, prefix, () => this.republish());
+    this.scheduleBatch();
+  }
+
+  /** Publishes the devices again if this server is the reporter, without waiting for a retry. */
+  republish(): void {
+    this.invalidate();
+    if (this.isRetryPending) this.endBatch();
+    this.scheduleBatch();
   }
 
   /** Makes the next update republish the summary. */
@@ -94,10 +105,25 @@ export class Discovery {
   }
 
   pause(): void {
-    this.cancelBatch?.();
+    this.wanted = undefined;
+    this.endBatch();
     this.cancelSummaryRepublish?.();
-    this.cancelBatch = undefined;
+    this.cancelBirthWatch?.();
+    this.cancelBirthWatch = undefined;
     this.invalidate();
+  }
+
+  private scheduleBatch(): void {
+    const { clock, limits } = this.options;
+    if (this.cancelBatch !== undefined || !this.isOutdated) return;
+    // Wait briefly, so that the many changes of a startup or an election go out in one batch.
+    this.cancelBatch = clock.after(limits.cursorWaitMs, () => this.publishDevices());
+  }
+
+  private endBatch(): void {
+    this.cancelBatch?.();
+    this.cancelBatch = undefined;
+    this.isRetryPending = false;
   }
 
   private wantedDevices(input: DiscoveryInput): Devices | undefined {
@@ -134,7 +160,7 @@ export class Discovery {
 
   private publishDevices(): void {
     const { wanted, listed } = this;
-    this.cancelBatch = undefined;
+    this.endBatch();
     if (wanted === undefined || !this.isOutdated) return;
     this.publishedDevices = fingerprint(wanted);
     // List new devices first, so that the next reporter finds them if this one stops halfway.
@@ -156,6 +182,7 @@ export class Discovery {
     this.cancelBatch = undefined;
     if (problem !== '') {
       this.publishedDevices = '';
+      this.isRetryPending = true;
       this.cancelBatch = clock.after(limits.discoveryRetryMs, () => this.publishDevices());
     }
     // Republish the summary: after an entity's configuration changes, Home Assistant shows it as

@@ -7,7 +7,12 @@ import type { Cancel } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { BrokerLink, LinkEvents } from '../broker-link.ts';
 
-export type OpenLink = (events: LinkEvents, log: Log) => BrokerLink;
+export type OpenLink = (events: LinkEvents, log: Log, clientIdSuffix: string) => BrokerLink;
+
+export interface QuietLinkOptions {
+  readonly openLink: OpenLink;
+  readonly log: Log;
+}
 
 export interface BatchResult {
   /** The topics that the broker acknowledged without a refusal. */
@@ -17,11 +22,11 @@ export interface BatchResult {
 }
 
 /** Two, so that the link can also try the untrimmed password (`LinkOptions.verbatimPassword`). */
-const ATTEMPTS_MAX = 2;
+export const ATTEMPTS_MAX = 2;
 
 /** `messages` holds the payloads by topic. After a cancellation, `onDone` does not run. */
 export function publishBatch(
-  { openLink, log }: { readonly openLink: OpenLink; readonly log: Log },
+  options: QuietLinkOptions,
   messages: ReadonlyMap<string, string>,
   onDone: (result: BatchResult) => void,
 ): Cancel {
@@ -56,9 +61,17 @@ export function publishBatch(
     onUnreachable: (reason) => ++attempts === ATTEMPTS_MAX && finish(reason),
     onMessage: () => undefined,
   };
-  // Log at debug level, or every batch would repeat a problem that the caller reports once.
-  const debug: Log['debug'] = (message, fields) => log.debug(message, fields);
-  const link = openLink(events, { debug, info: debug, warn: debug, error: debug });
+  const link = openQuietLink(options, '-discovery', events);
   link.start();
   return end;
+}
+
+/** Logs at debug level, or every attempt would repeat the same problem. */
+export function openQuietLink(
+  { openLink, log }: QuietLinkOptions,
+  clientIdSuffix: string,
+  events: LinkEvents,
+): BrokerLink {
+  const debug: Log['debug'] = (message, fields) => log.debug(message, fields);
+  return openLink(events, { debug, info: debug, warn: debug, error: debug }, clientIdSuffix);
 }

@@ -102,11 +102,11 @@ export class Replies {
    * is too large, so the largest reply is suspected, and replies of that size are not sent for a
    * while. Returns whether a reply is suspected.
    */
-  onLinkDown(): boolean {
+  onLinkDown(mayBeFailover = false): boolean {
     const unacknowledged = [...this.inFlight];
     this.inFlight.clear();
     const bytes = Math.max(0, ...unacknowledged.map((reply) => reply.bytes));
-    const hasSuspect = bytes >= SUSPECT_BYTES_MIN;
+    const hasSuspect = bytes >= SUSPECT_BYTES_MIN && !mayBeFailover;
     if (hasSuspect) this.sizeLimit = { bytes, untilMs: this.timers.nowMs() + RETRY_SIZE_AFTER_MS };
     // Resend a reply only once, unless there is a suspect. That cannot loop forever, because each
     // suspect lowers the size limit.
@@ -117,6 +117,11 @@ export class Replies {
       reply.isResent = true;
     }
     return hasSuspect;
+  }
+
+  /** The broker is down, so the last disconnect was not caused by a reply. */
+  onUnreachable(): void {
+    this.sizeLimit.untilMs = Number.NEGATIVE_INFINITY;
   }
 
   private isTooLarge({ bytes }: Reply): boolean {

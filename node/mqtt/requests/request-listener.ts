@@ -58,10 +58,11 @@ export class RequestListener {
       onDown: (loss) => {
         this.subscriptions = 0;
         this.failure = loss?.reason ?? '';
-        if (this.replies.onLinkDown()) this.link.reconnect();
+        if (this.replies.onLinkDown(loss?.mayBeFailover)) this.link.reconnect();
       },
       onUnreachable: (reason) => {
         this.failure = reason;
+        this.replies.onUnreachable();
       },
       onMessage: (topic, payload, isRetained, properties) => {
         // Ignore retained messages, which are stale. The broker clears the flag on live messages.

@@ -28,7 +28,8 @@ export class RetainedRequests {
     this.link = options.newLink(newClientIdSuffix(), {
       onUp: () => this.listAfter(0),
       onDown: (loss) => {
-        if (loss !== undefined && this.unacknowledged.size > 0) this.onRefused(loss.reason);
+        if (loss !== undefined && !loss.mayBeFailover && this.unacknowledged.size > 0)
+          this.onRefused(loss.reason);
         this.unacknowledged.clear();
       },
       onUnreachable() {},

@@ -32,6 +32,7 @@ const FAST_LIMITS: Partial<BridgeLimits> = {
   reclaimWaitMs: 150,
   backoffMinMs: 20,
   backoffMaxMs: 100,
+  reconnectGraceMs: 200,
   closeTimeoutMs: 500,
 };
 

@@ -24,7 +24,12 @@ import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
 afterEach(cleanUp);
 
-const LIMITS = { cursorWaitMs: 20, offlineGraceMs: 50, discoveryRetryMs: 50, backoffMaxMs: 30_000 };
+const LIMITS = {
+  cursorWaitMs: 20,
+  offlineGraceMs: 50,
+  discoveryRetryMs: 50,
+  reconnectGraceMs: 60_000,
+};
 const OFF = { homeAssistantPrefix: undefined };
 
 /** The view of server `askedSid`. Only a leader knows the other boards. */

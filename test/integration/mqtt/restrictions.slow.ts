@@ -212,7 +212,7 @@ describe("the broker's reason codes", { skip }, () => {
     const reasons: string[] = [];
     const log = new RecordingLog();
     log.warn = (_message: string, fields?: object) => void reasons.push(JSON.stringify(fields));
-    const limits = { backoffMaxMs: 60_000, stableAfterMs: 0 };
+    const limits = { reconnectGraceMs: 120_000, stableAfterMs: 0 };
     const bridge = startBridge(proxy.url, new FakeTree(), 1, { log, limits });
     const disconnectThrice = async (code: number): Promise<void> => {
       for (let i = 0; i < 3; i += 1) {

@@ -174,7 +174,7 @@ describe('a shared broker', { skip: mosquittoSkipReason() }, () => {
   test('on a client id conflict, one bridge changes its id and both publish', async () => {
     const { url, clientIds } = await startTestMosquitto();
     const [one, two] = [createTree('/a'), createTree('/a')];
-    const limits = { backoffMaxMs: 2000 };
+    const limits = { backoffMaxMs: 2000, reconnectGraceMs: 60_000 };
     const first = await startLeadingBridge(url, one, { base: 'home/zk', limits });
     assert.deepEqual(clientIds(), ['home-zk-1']);
     const second = await startLeadingBridge(url, two, { base: 'home-zk', limits });

@@ -42,7 +42,7 @@ describe('the MQTT bridge reconnects if the broker does not respond to', () => {
         connectTimeoutMs: 500,
         ackTimeoutMs: 500,
         keepaliveS: 1,
-        backoffMaxMs: 2000,
+        reconnectGraceMs: 60_000,
       };
       const proxy = await startProxy(broker.port);
       proxy.rewrite = (packet, type, login) =>

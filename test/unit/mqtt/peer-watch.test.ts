@@ -7,7 +7,7 @@ import { PeerWatch } from '../../../node/mqtt/peer-watch.ts';
 import { board, ensemble, UNKNOWN_BOARD } from '../../helpers/boards/board-views.ts';
 import { ManualClock } from '../../helpers/sim/manual-clock.ts';
 
-const { offlineGraceMs, backoffMaxMs } = BRIDGE_LIMITS;
+const { offlineGraceMs, reconnectGraceMs } = BRIDGE_LIMITS;
 const FOLLOWING = { state: 'following', sid: 3, health: 'sound' };
 const WILL = { state: 'offline', sid: 3 };
 const STOPPED = { ...WILL, reason: 'stopped' };
@@ -42,7 +42,7 @@ class Fixture {
   }
 
   /** What is published within this time. */
-  run(view: EnsembleView, durationMs = 10 * backoffMaxMs): string[] {
+  run(view: EnsembleView, durationMs = 5 * reconnectGraceMs): string[] {
     this.watch.check(view);
     for (let ms = 0; ms < durationMs; ms += 500) this.clock.advance(500);
     return this.sent.splice(0);
@@ -96,6 +96,7 @@ describe("another server's topics", () => {
     fixture.watch.pause();
     assert.deepEqual(fixture.run(NO_QUORUM), [
       'picket/peer/3/state {"state":"offline","sid":3,"reason":"stopped","by":1}',
+      MARKED_BOARD,
     ]);
   });
 
@@ -125,7 +126,7 @@ describe("another server's topics", () => {
   it('are cleared if the server comes back without a bridge', () => {
     const fixture = new Fixture(STOPPED, 'offline');
     const view = viewWith(1, { ...UNKNOWN_BOARD, role: 'following' });
-    assert.deepEqual(fixture.run(view, backoffMaxMs), []);
+    assert.deepEqual(fixture.run(view, 59_000), []);
     assert.deepEqual(fixture.run(view), CLEARED);
   });
 });
