@@ -1,6 +1,5 @@
-/** Runs the subscriber's rule exactly as docs/mqtt-reference.md prints it. */
+/** Runs the subscriber's rule (`follow`) that users have copied from the manual of 0.3.0. */
 import { Script } from 'node:vm';
-import { blocksOf } from '../repository/pages.ts';
 import { readFile } from '../repository/source-files.ts';
 import type { ReceivedEvent } from './mqtt.ts';
 
@@ -59,8 +58,6 @@ export class RuleSubscriber {
 }
 
 function compileRule(): Script {
-  const rule = blocksOf(readFile('docs/mqtt-reference.md')).find(
-    ({ language }) => language === 'js',
-  );
-  return new Script(`(setInterval) => {\n${rule?.text}\nreturn follow;\n}`);
+  const rule = readFile('test/fixtures/mqtt/follow-0.3.0.js.txt');
+  return new Script(`(setInterval) => {\n${rule.text}\nreturn follow;\n}`);
 }

@@ -1,4 +1,4 @@
-/** Runs the deduplication rule exactly as docs/mqtt-reference.md prints it. */
+/** Runs the deduplication rule exactly as the manual of 0.3.0 prints it. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { createRequest } from '../../../node/client/create-request.ts';

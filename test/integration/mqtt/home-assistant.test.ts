@@ -7,6 +7,7 @@ import { afterEach, describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import type { EnsembleView } from '../../../node/core/boards/board-report.ts';
 import type { MqttBridge, MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
+import { encodeCursor, takeOverCursor } from '../../../node/mqtt/envelope.ts';
 import { deviceMessages } from '../../../node/mqtt/home-assistant/devices.ts';
 import { board, ensemble, UNKNOWN_BOARD } from '../../helpers/boards/board-views.ts';
 import { FakeTree, readRetained, retain } from '../../helpers/mqtt/mqtt.ts';
@@ -149,6 +150,26 @@ describe('Home Assistant discovery', () => {
       await awaitTopics(url, filter, []);
   });
 
+  for (const [cause, topic] of [
+    ['the birth message', 'ha/status'],
+    ['a resync request', 'picket/cursor'],
+  ] as const) {
+    it(`is repeated after ${cause}, also by a follower`, async () => {
+      const { url, aedes } = await startAedes();
+      const tree = new FakeTree();
+      const filters: string[] = [];
+      aedes.on('subscribe', (added) => filters.push(...added.map((each) => each.topic)));
+      startServer(url, viewOf(1, 2), { homeAssistantPrefix: 'ha' }, tree);
+      await awaitDevices(url, [1, 2, 3], 'ha');
+      await until('the subscription', WAIT_MS, () => filters.includes(topic));
+      const device = 'ha/device/picket_picket_1/config';
+      await retain(url, device, '');
+      const request = encodeCursor(takeOverCursor(`${tree.id}`));
+      await retain(url, topic, topic === 'ha/status' ? 'online' : request);
+      await awaitRetained(url, device, /"components"/);
+    });
+  }
+
   it('removes only its own devices, whatever the list says', async () => {
     const { url } = await startAedes();
     const others = ['ha/device/picket_attic_1/config', 'ha/switch/lamp/config'];
@@ -170,9 +191,15 @@ describe('Home Assistant discovery', () => {
       if (isRefused) refusals += 1;
       done(isRefused ? new Error('not authorized') : null);
     };
+    let subscriptions = 0;
+    aedes.authorizeSubscribe = (_client, subscription, done) => {
+      const isRefused = subscription.topic === 'homeassistant/status';
+      if (isRefused) subscriptions += 1;
+      done(isRefused ? new Error('not authorized') : null, subscription);
+    };
     const [log, tree] = [new RecordingLog(), new FakeTree()];
     startServer(url, viewOf(1, 1), { log }, tree).lead(tree.epoch, tree.zxid);
-    await until('a retry', WAIT_MS, () => refusals > 1);
+    await until('a retry', WAIT_MS, () => refusals > 1 && subscriptions > 1);
     tree.create('/a', 'x');
     await awaitCursor(url, tree.zxid);
     assert.equal(log.count(/^warn: MQTT broker not reachable/), 0);

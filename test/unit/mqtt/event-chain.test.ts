@@ -1,8 +1,9 @@
-/** The chain of events, as a subscriber sees it who follows the manual's rule. */
+/** The chain of events, as a subscriber sees it who follows the released rule. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
 import { decodeCursor } from '../../../node/mqtt/envelope.ts';
+import { FAST_FAILOVER_LIMITS } from '../../../node/mqtt/limits.ts';
 import { MemoryBroker } from '../../helpers/mqtt/memory-broker.ts';
 import { FakeTree, type ReceivedEvent } from '../../helpers/mqtt/mqtt.ts';
 import { RuleSubscriber } from '../../helpers/mqtt/subscriber-rule.ts';
@@ -199,6 +200,32 @@ describe('the chain of MQTT events', () => {
     assert.deepEqual(seen(), ['/a', '/b', '/c', '/d']);
   });
 
+  for (const paths of [[], ['/b']]) {
+    test(`a server that restarted ${paths.length} changes ago continues on an empty broker`, () => {
+      const { broker, tree, leader, create, seen } = start();
+      tree.tick();
+      const restarted = broker.startBridge(tree, 3);
+      create(...paths);
+      void leader.stop();
+      broker.restart(new Map(), () => tree.create('/c'));
+      broker.elect(restarted, tree);
+      create('/d');
+      assert.deepEqual(seen(), ['/a', ...paths, '/c', '/d']);
+    });
+  }
+
+  test("another ensemble leaves an empty broker to the topic's owner for a minute", () => {
+    const { broker, leader } = start();
+    const other = broker.startBridge(new FakeTree(), 1, { limits: FAST_FAILOVER_LIMITS });
+    void leader.stop();
+    const emptiedAtMs = broker.clock.nowMs();
+    broker.restart(new Map());
+    broker.clock.time.runFor(emptiedAtMs + 59_000 - broker.clock.nowMs());
+    assert.equal(other.status().ownership, 'unread');
+    broker.clock.time.runFor(3000);
+    assert.equal(other.status().ownership, 'own');
+  });
+
   test('a cursor from 0.2.0 starts a stream, and loses no event', () => {
     const { broker, tree, leader, follower, seen } = start({ publishesAll: true });
     void leader.stop();
@@ -260,7 +287,7 @@ describe('the chain of MQTT events', () => {
   });
 });
 
-describe("the manual's rule", () => {
+describe('the released rule', () => {
   const { broker, create } = start();
   for (const path of ['/b', '/c']) create(path);
   /** Delivers the event of a znode, or the cursor that followed it; `.` is a tick. */

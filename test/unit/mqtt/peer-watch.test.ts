@@ -90,6 +90,12 @@ describe("another server's topics", () => {
     assert.deepEqual(new Fixture(FOLLOWING).run(viewWith(2, { role: 'following' })), []);
   });
 
+  it('become offline on the next broker if the server died with the last one', () => {
+    const fixture = new Fixture(FOLLOWING);
+    fixture.watch.pause();
+    assert.deepEqual(fixture.run(NO_QUORUM), ['probe', MARKED_STATE, MARKED_BOARD]);
+  });
+
   it('are restored with their reason if the broker loses them', () => {
     const fixture = new Fixture(STOPPED, 'offline');
     assert.deepEqual(fixture.run(NO_QUORUM), []);

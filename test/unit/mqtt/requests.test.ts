@@ -464,6 +464,22 @@ describe('a reply that is too large for the broker', () => {
     assert.equal((await bench.request('get', { path: '/w' }))?.error, 'MarshallingError');
   });
 
+  it('is not suspected after a broker failover or outage', async () => {
+    for (const mayBeFailover of [true, false]) {
+      const bench = new RequestBench();
+      bench.driver.write(setData('/w', 'x'.repeat(5000)));
+      bench.broker.isAcking = false;
+      await bench.request('get', { path: '/w' });
+      bench.events?.onDown({ reason: 'connection closed', isTimeout: false, mayBeFailover });
+      if (!mayBeFailover) bench.events?.onUnreachable('connection refused');
+      bench.events?.onUp();
+      assert.deepEqual(
+        bench.replies.map(({ ok }) => ok),
+        [true, true],
+      );
+    }
+  });
+
   it('becomes an error after a disconnect, and the other replies are sent again', async () => {
     const bench = new RequestBench();
     bench.driver.write(setData('/w', 'x'.repeat(5000)));
