@@ -6,6 +6,7 @@ import type { MqttConfig, PeerConfig } from '../config/peer-config.ts';
 import { MQTT_PASSWORD, readSecret } from '../config/secret-file.ts';
 import type { Log } from '../core/log-sink.ts';
 import { MqttBridge } from '../mqtt/bridge.ts';
+import { FAST_FAILOVER_LIMITS } from '../mqtt/limits.ts';
 import { assignBridgeId, ChangeNumbering, treeSource } from '../mqtt/peer-bridge.ts';
 import { systemClock } from '../net/system-clock.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
@@ -43,6 +44,7 @@ export function wireBridge(
     publishesValues: mqtt.publishesValues,
     replayBytesMax: mqtt.replayBytesMax,
     homeAssistantPrefix: mqtt.homeAssistantPrefix,
+    limits: mqtt.hasFastFailover ? FAST_FAILOVER_LIMITS : undefined,
     wearPercent: () => flash.wearPercent,
     sid: config.sid,
     log,
