@@ -23,8 +23,8 @@ const RETRY_TICKS_MAX = 8;
 /** The last events can be lost together with their cursor, so a silence this long is checked. */
 const POLL_TICKS = 20;
 const PROBLEM_TICKS = 20;
-/** A deposed leader can reply `ahead` until it steps down. More such replies mean a rollback. */
-const AHEAD_REPLIES_MAX = 3;
+/** A deposed leader can reply `ahead` until it steps down. After this long, it is a rollback. */
+const AHEAD_TICKS_MAX = 24;
 /** Limits the events that wait behind a gap. Those that are dropped are requested later. */
 const HELD_CHARS_MAX = 1024 * 1024;
 
@@ -49,9 +49,11 @@ interface Request {
   readonly id: number;
   readonly op: 'state' | 'events';
   readonly payload: string;
+  /** `reached` when the request was made. */
+  readonly from: StreamPosition | undefined;
   ticks: number;
   retryAtTicks: number;
-  aheadReplies: number;
+  firstAheadTicks?: number;
 }
 
 export class TreeFollower {
@@ -120,13 +122,20 @@ export class TreeFollower {
     const change = isChange(fields) ? fields : undefined;
     if (!position || !link || (!change && fieldOf(fields, 'event') !== 'resync')) return;
     const event = { position, link, change, chars };
-    if (this.accept(event)) return this.proceed();
+    if (this.accept(event)) {
+      while (this.held[0] && this.accept(this.held[0])) this.dropFirstHeld();
+      return this.proceed();
+    }
     this.held.push(event);
     this.heldChars += chars;
-    while (this.heldChars > HELD_CHARS_MAX) this.heldChars -= this.held.shift()?.chars ?? 0;
+    while (this.heldChars > HELD_CHARS_MAX) this.dropFirstHeld();
     // Otherwise the reply will show whether the gap remains.
     this.mayBeBehind ||= this.request === undefined || this.held.length === 0;
     this.proceed();
+  }
+
+  private dropFirstHeld(): void {
+    this.heldChars -= this.held.shift()?.chars ?? 0;
   }
 
   /** False if the event is neither the next one nor a repeat. */
@@ -197,10 +206,16 @@ export class TreeFollower {
   }
 
   private onError({ error, message }: JsonObject, request: Request): void {
-    if (error === 'tooOld' || error === 'otherStream') this.reload(error);
+    if (error === 'tooOld' && request.from !== this.reached) {
+      // Live events have advanced the position since, possibly into the buffer.
+      this.askForEvents();
+    } else if (error === 'tooOld' || error === 'otherStream') this.reload(error);
     else if (error === 'expired') this.reload(undefined);
     else if (error !== 'ahead') this.report(`the leader refuses the request: ${message}`);
-    else if (++request.aheadReplies > AHEAD_REPLIES_MAX) this.reload('otherStream');
+    else {
+      request.firstAheadTicks ??= request.ticks;
+      if (request.ticks - request.firstAheadTicks >= AHEAD_TICKS_MAX) this.reload('otherStream');
+    }
   }
 
   private reload(reason: ReloadReason | undefined): void {
@@ -218,11 +233,13 @@ export class TreeFollower {
     const needsPage = load !== undefined && load.end === undefined;
     if (reached === undefined || (needsPage && (prefersState || !mayBeBehind))) {
       this.ask('state', { next: load?.next });
-    } else if (mayBeBehind || load !== undefined) {
-      this.mayBeBehind = false;
-      this.cursor = undefined;
-      this.ask('events', { after: encodePosition(reached) });
-    }
+    } else if (mayBeBehind || load !== undefined) this.askForEvents();
+  }
+
+  private askForEvents(): void {
+    this.mayBeBehind = false;
+    this.cursor = undefined;
+    this.ask('events', { after: this.reached && encodePosition(this.reached) });
   }
 
   private finishLoad(): void {
@@ -239,7 +256,7 @@ export class TreeFollower {
     this.lastId += 1;
     const id = this.lastId;
     const payload = JSON.stringify({ id, op, path, pageBytes, ...fields });
-    this.request = { id, op, payload, ticks: 0, retryAtTicks: 0, aheadReplies: 0 };
+    this.request = { id, op, payload, from: this.reached, ticks: 0, retryAtTicks: 0 };
     this.send(this.request, RETRY_TICKS_MIN);
   }
 

@@ -1,6 +1,6 @@
 /**
  * Assembles a subtree from pages that were read at different times. With all changes from the first
- * page's position to the last one's, the result is the tree as it was at one moment.
+ * page's position to the last one's, the result is the tree as it was after the last change.
  */
 import type { ChainPosition } from '../event-chain.ts';
 import type { Change, ReloadReason, Znode } from './mqtt-api.ts';
