@@ -9,7 +9,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { MOSQUITTO_PROGRAM, mosquittoSkipReason } from '../../helpers/mqtt/mqtt.ts';
 import { LateBoard, namespacesSkipReason } from '../../helpers/net/late-boards.ts';
-import type { Program } from '../../helpers/system/processes.ts';
+import { type Program, until } from '../../helpers/system/processes.ts';
 
 const skip = namespacesSkipReason() ?? mosquittoSkipReason();
 const FLOATING = '10.99.0.50';
@@ -87,7 +87,7 @@ async function start(t: TestContext, keys: readonly string[]) {
   const requests = ['picket.mqtt.writable=/home', 'picket.mqtt.catchUp=true'];
   own.configure(1, [`picket.mqtt.url=mqtt://${FLOATING}`, ...requests, ...keys]);
   const server = own.picket(['server', own.home.configFile]);
-  for (const pattern of WORKING) await broker.waitFor(pattern);
+  await awaitWorking(broker);
   return { own, other, server, broker };
 }
 
@@ -100,8 +100,12 @@ async function startBroker(board: LateBoard): Promise<Program> {
 }
 
 async function assertWorking(t: TestContext, broker: Program, sinceMs: number, limitMs: number) {
-  for (const pattern of WORKING) await broker.waitFor(pattern);
+  await awaitWorking(broker);
   const elapsedMs = Math.round(performance.now() - sinceMs);
   t.diagnostic(`${elapsedMs} ms`);
   assert.ok(elapsedMs < limitMs, `took ${elapsedMs} ms`);
+}
+
+function awaitWorking(broker: Program): Promise<unknown> {
+  return until('all connections', 60_000, () => WORKING.every((it) => it.test(broker.output)));
 }
