@@ -198,8 +198,11 @@ export class TreeFollower {
       load.next = next;
       if (end === true) load.end = position;
     }
-    for (const event of this.held.splice(0)) if (!this.accept(event)) this.mayBeBehind = true;
-    this.heldChars = 0;
+    const waiting = this.held.filter((event) => !this.accept(event));
+    this.mayBeBehind ||= waiting.length > 0;
+    // Keep them while the gap is being filled, or pages would have to outrun the live events.
+    this.held = request.op === 'events' && end === true ? [] : waiting;
+    this.heldChars = this.held.reduce((sum, { chars }) => sum + chars, 0);
     this.request = undefined;
     this.report(undefined);
     this.proceed(request.op === 'events');
