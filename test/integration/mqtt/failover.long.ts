@@ -55,20 +55,26 @@ describe('the time until the bridge publishes again', { skip, concurrency: true 
 
   for (const keys of [[], [FAST]]) {
     for (const verdict of ['drop', 'reject with tcp reset']) {
-      test(`is below 5 s after long outages (${[verdict, ...keys].join(', ')})`, async (t) => {
-        let { own, other, broker } = await start(t, keys);
+      test(`is below 5 s after a long outage (${[verdict, ...keys].join(', ')})`, async (t) => {
+        const { own, other, broker } = await start(t, keys);
+        const limitMs = keys.length === 0 ? 5000 : 3000;
         // Before Linux 6.5, the intervals between SYNs double from the start.
         await own.sh('echo 0 >/proc/sys/net/ipv4/tcp_syn_linear_timeouts || true');
-        for (const outageMs of [30_000, 33_000]) {
-          await other.sh(`nft 'add table inet t
-            add chain inet t c { type filter hook input priority 0; }
-            add rule inet t c tcp dport 1883 ${verdict}'`);
-          await pause(outageMs);
-          await broker.stop();
-          broker = await startBroker(other);
-          await other.sh('nft delete table inet t');
-          await assertWorking(t, broker, performance.now(), keys.length === 0 ? 5000 : 3000);
+        await other.sh(`nft 'add table inet t
+          add chain inet t c { type filter hook input priority 0; }
+          add rule inet t c tcp flags syn counter
+          add rule inet t c tcp dport 1883 ${verdict}'`);
+        await pause(20_000);
+        // The outage could end at any time, so no pause between attempts may come near the limit.
+        for (let i = 0; i < 8; i += 1) {
+          const counted = await other.sh('nft list ruleset');
+          await pause(limitMs - 1200);
+          assert.notEqual(await other.sh('nft list ruleset'), counted, 'no SYN arrived');
         }
+        await broker.stop();
+        const restarted = await startBroker(other);
+        await other.sh('nft delete table inet t');
+        await assertWorking(t, restarted, performance.now(), limitMs);
       });
     }
   }
