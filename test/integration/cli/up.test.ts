@@ -11,6 +11,7 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import { MAIN, picketOutput, startPicket } from '../../helpers/commands/run-picket.ts';
 import { freeBasePort } from '../../helpers/commands/up.ts';
+import { Mirror } from '../../helpers/mqtt/mirror.ts';
 import { Listener } from '../../helpers/mqtt/mqtt.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
@@ -67,6 +68,9 @@ describe('picket up', () => {
     context.after(() => subscriber.stop());
     await cli(plan, 'create', '/osgi', 'hello');
     await subscriber.until('the event', () => subscriber.events().some((e) => e.path === '/osgi'));
+    const mirror = new Mirror(plan.mqtt.url, '/osgi');
+    context.after(() => mirror.stop());
+    await mirror.until('the state', () => mirror.tree.znodes.get('/osgi')?.data === 'hello');
 
     process.kill(Number(pidText), 'SIGKILL');
     const killMatch = await first.waitFor(
@@ -79,6 +83,8 @@ describe('picket up', () => {
     await first.waitFor(/server \d is now the leader/, WAIT_MS);
     await cli(plan, 'set', '/osgi', 'again');
     await subscriber.until('the event', () => subscriber.events().some((e) => e.data === 'again'));
+    await mirror.until('the change', () => mirror.tree.znodes.get('/osgi')?.data === 'again');
+    await mirror.stop();
 
     const manual = startPicket(['server', dead.configFile]);
     context.after(() => manual.stop());

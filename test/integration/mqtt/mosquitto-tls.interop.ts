@@ -10,6 +10,7 @@ import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { picketOutput, startPicket } from '../../helpers/commands/run-picket.ts';
 import { freeBasePort } from '../../helpers/commands/up.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
+import { Mirror } from '../../helpers/mqtt/mirror.ts';
 import { Listener, startMosquitto } from '../../helpers/mqtt/mqtt.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { Tasmota } from '../../helpers/relays/network-devices.ts';
@@ -46,7 +47,8 @@ interopTest('MQTT over TLS with client certificates', ['mosquitto'], async (t) =
   await t.test('the bridge explains a rejection, and uses a renewed certificate', async (t) => {
     const keyStore = path.join(directory, 'renewed.pem');
     fs.copyFileSync(expired.file, keyStore);
-    const ensemble = await PicketEnsemble.start(1, { config: settings(boardCa.file, keyStore) });
+    const config = [...settings(boardCa.file, keyStore), 'picket.mqtt.catchUp=true'];
+    const ensemble = await PicketEnsemble.start(1, { config });
     t.after(() => ensemble.stop());
     const awaitLog = (pattern: RegExp) =>
       until(String(pattern), 60_000, () => pattern.test(ensemble.log(1)));
@@ -59,6 +61,10 @@ interopTest('MQTT over TLS with client certificates', ['mosquitto'], async (t) =
     await listener.until('the znode', () =>
       listener.received.some((it) => /secured/.test(it.topic)),
     );
+    const [ca, pem] = [fs.readFileSync(boardCa.file), fs.readFileSync(client.file)];
+    const mirror = new Mirror(url, '/', { ca, cert: pem, key: pem });
+    t.after(() => mirror.stop());
+    await mirror.until('a reply to a catch-up request', () => mirror.tree.znodes.has('/secured'));
   });
 
   await t.test('picket mqtt connects, or explains why it cannot', async () => {

@@ -384,6 +384,21 @@ describe("Picket's own keys", () => {
     assert.match(warnings(`${STANDALONE}picket.mqtt.topic=x`).join(), /without picket\.mqtt\.url/);
   });
 
+  for (const [name, field] of [
+    ['catchUp', 'servesCatchUp'],
+    ['fastFailover', 'hasFastFailover'],
+  ] as const) {
+    it(`leave ${name} off by default, and enable nothing else with it`, () => {
+      const key = `picket.mqtt.${name}`;
+      const read = (line: string) => load(`${STANDALONE}${broker}${line}`).config.mqtt;
+      assert.ok(!read('')?.[field]);
+      assert.deepEqual(read(`${key}=false`), read(''));
+      assert.deepEqual(read(`${key}=true`), { ...read(''), [field]: true });
+      assert.match(problems(`${STANDALONE}${broker}${key}=maybe`).join(), /true or false/);
+      assert.match(warnings(`${STANDALONE}${key}=true`).join(), /without picket\.mqtt\.url/);
+    });
+  }
+
   it('has a Home Assistant prefix only with discovery on', () => {
     const bridge = `${STANDALONE}picket.mqtt.url=mqtt://broker\n`;
     const on = `${bridge}picket.mqtt.homeAssistant=true\n`;

@@ -7,13 +7,9 @@ import assert from 'node:assert/strict';
 import type { WatchEvent } from '../../../../node/client/watch-registry.ts';
 import { ZooKeeperClient } from '../../../../node/client/zookeeper-client.ts';
 import type { ClientTree } from '../../../helpers/clients/client-tree.ts';
+import { describeChange } from '../../../helpers/mqtt/mirror.ts';
 
 export const SESSION_TIMEOUT_MS = 120_000;
-
-/** Such as `changed /lamp 3`. */
-export function describeChange(kind: string, path: string, version?: number): string {
-  return kind === 'changed' ? `changed ${path} ${version}` : `${kind} ${path}`;
-}
 
 export class History {
   readonly changes: { readonly path: string; readonly text: string }[] = [];

@@ -19,6 +19,8 @@ import { PicketEnsemble } from '../../../helpers/servers/picket.ts';
 import { until } from '../../../helpers/system/processes.ts';
 import { RESTARTS, RestartingBroker } from './broker.ts';
 import { History, SESSION_TIMEOUT_MS } from './history.ts';
+import { Mirror } from '../../../helpers/mqtt/mirror.ts';
+import { checkMirror, interrupt } from './mirrors.ts';
 import { Requester } from './requester.ts';
 import { retainedDifferences } from './retained.ts';
 import { type Habits, Subscriber, TICK_MS } from './subscriber.ts';
@@ -47,6 +49,7 @@ const CONFIG = [
   `picket.mqtt.include=${ROOT}`,
   `picket.mqtt.writable=${REQUESTER_ROOTS.join(',')}`,
   'picket.mqtt.values=true',
+  'picket.mqtt.catchUp=true',
   'picket.mqtt.replayBytesMax=524288',
   'picket.mqtt.writesPerMinute=1000000',
   `maxSessionTimeout=${SESSION_TIMEOUT_MS}`,
@@ -82,6 +85,11 @@ async function run(
     await client.create(path, '');
   }
   await awaitSubscribers();
+  const mirrors = await Promise.all([
+    Mirror.start(url, ROOT),
+    Mirror.start(url, ROOT, { clientId: 'mirror', clean: false }),
+    Mirror.start(url, EPHEMERALS, { protocolVersion: 5 }),
+  ]);
   const servers = connectStringOf(ensemble, VOTERS);
   const writers = [...WRITER_ROOTS, UNPUBLISHED].map(
     (root) => new Writer(servers, root, EPHEMERALS, prng()),
@@ -101,6 +109,7 @@ async function run(
     ...writers.map((it) => it.run(stop)),
     ...requesters.map((it) => it.run(stop, () => killer.kills)),
     ...subscribers.map((it) => it.run(stop)),
+    ...mirrors.map((it) => interrupt(it, prng(), stop)),
   ]);
 
   log('the faults have ended');
@@ -113,6 +122,7 @@ async function run(
   await client.setData(ROOT, 'end');
   await awaitRetained(url, await readTree(client, ROOT));
   await awaitSubscribers();
+  for (const it of mirrors) await it.awaitEqual(client);
   // Gives the rule time for a false report, and late requests time for a second effect.
   await pause(3 * TICK_MS);
   const tree = await readTree(client, ROOT);
@@ -126,6 +136,8 @@ async function run(
   for (const [name, counts] of gaps) log(`subscriber ${name}: ${JSON.stringify(counts)}`);
   const streams = new Set(subscribers.flatMap((it) => [...it.streams])).size;
   assert.ok(streams <= 1 + broker.counts.restarts, `${streams} streams`);
+  const mirrorCounts = mirrors.map((it) => checkMirror(it, history));
+  log(`mirrors: ${JSON.stringify(mirrorCounts)}`);
 
   const happened = {
     changes: history.changes.length,
@@ -138,6 +150,7 @@ async function run(
     restartsWithoutStore: broker.counts.withoutStore,
     resyncs: resyncs.length,
     repeatedEvents: sumOf([...gaps.values()]).repeats,
+    replayedToMirrors: sumOf(mirrorCounts).replayed,
     gapsOfAbsent: gaps.get('absent')?.gaps,
     gapsOfClean: gaps.get('clean')?.gaps,
     gapsOfLossy: gaps.get('lossy')?.gaps,

@@ -7,7 +7,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { connectAsync, type MqttClient } from 'mqtt';
 import type { Prng } from '../../../../node/core/prng.ts';
 import { until } from '../../../helpers/system/processes.ts';
-import { describeChange, type History } from './history.ts';
+import { describeChange } from '../../../helpers/mqtt/mirror.ts';
+import type { History } from './history.ts';
 
 const ZNODES = 20;
 /** Slow enough that two requesters stay below the limit of 10,000 receipts for ten minutes. */

@@ -5,7 +5,8 @@ import { connectAsync, type MqttClient } from 'mqtt';
 import type { Prng } from '../../../../node/core/prng.ts';
 import type { ReceivedEvent } from '../../../helpers/mqtt/mqtt.ts';
 import { RuleSubscriber } from '../../../helpers/mqtt/subscriber-rule.ts';
-import { describeChange, type History } from './history.ts';
+import { describeChange } from '../../../helpers/mqtt/mirror.ts';
+import type { History } from './history.ts';
 
 /** The period of the rule's timer. */
 export const TICK_MS = 5000;
