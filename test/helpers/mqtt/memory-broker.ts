@@ -86,7 +86,7 @@ export class MemoryBroker {
     this.settle();
   }
 
-  private createLink(events: LinkEvents): BrokerLink {
+  createLink(events: LinkEvents): BrokerLink {
     const filters = new Set<string>();
     const later = (action?: () => void): void => void this.clock.after(1, () => action?.());
     return {
