@@ -41,7 +41,7 @@ export class CatchUpService {
   private readonly pageSize: PageSize;
   /** By client, in order of arrival. */
   private readonly waiting = new Map<string, CatchUpRequest>();
-  private inFlight: Reply | undefined;
+  private inFlight: { client: string; request: CatchUpRequest; reply: Reply } | undefined;
   private cancelPause: Cancel | undefined;
   private failure = '';
   private isStopped = false;
@@ -53,7 +53,7 @@ export class CatchUpService {
     this.link = options.newLink(`-catchup-${randomBytes(3).toString('hex')}`, {
       onUp: () => {
         this.failure = '';
-        this.link.subscribe(requestTopic(options.base, '+'), 0, undefined, { rh: 2 });
+        this.link.subscribe(requestTopic(options.base, '+'), 0, () => this.serveNext(), { rh: 2 });
       },
       onDown: (loss) => this.onLinkDown(loss),
       onUnreachable: (reason) => {
@@ -84,7 +84,11 @@ export class CatchUpService {
     this.waiting.clear();
     this.failure = loss?.reason ?? '';
     if (inFlight === undefined || this.isStopped || !mayBeCausedByPacket(loss)) return;
-    if (this.pageSize.onDisconnect(inFlight)) this.link.reconnect();
+    const { client, request, reply } = inFlight;
+    if (!this.pageSize.onDisconnect(reply)) return;
+    // Otherwise each attempt to find the limit would wait for the client's backoff.
+    if (reply.entryCount > 0) this.waiting.set(client, request);
+    this.link.reconnect();
   }
 
   private onRequest(topic: string, payload: Uint8Array): void {
@@ -96,7 +100,7 @@ export class CatchUpService {
   }
 
   private serveNext(): void {
-    if (this.isStopped || this.inFlight !== undefined || this.cancelPause !== undefined) return;
+    if (this.isStopped || !this.link.isUp || this.inFlight || this.cancelPause) return;
     const { timers, log } = this.options;
     const [first] = this.waiting;
     const history = this.options.history();
@@ -123,7 +127,7 @@ export class CatchUpService {
     const topic = replyTopic(this.options.base, client);
     const limits = this.pageSize.limits(this.link.messageBytesMax - Buffer.byteLength(topic));
     const reply = buildReply(request, history, this.options.tree(), limits);
-    this.inFlight = reply;
+    this.inFlight = { client, request, reply };
     this.link.publish(topic, reply.payload, false, () => {
       this.pageSize.onAccepted(reply);
       this.inFlight = undefined;

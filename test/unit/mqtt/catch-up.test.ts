@@ -52,7 +52,10 @@ describe('the pages of a catch-up request', () => {
   test('repeat the request, and are empty for a missing znode or the newest position', () => {
     const { bench, events } = start();
     const page = { position: events.after, end: true };
-    const [first, second] = [{ id: 0, op: 'state', path: '/none' }, { id: 'x', ...events }];
+    const [first, second] = [
+      { id: 0, op: 'state', path: '/none' },
+      { id: 'x', ...events },
+    ];
     assert.deepEqual(bench.ask(first), { id: 0, request: first, ...page, znodes: [] });
     assert.deepEqual(bench.ask(second), { id: 'x', request: second, ...page, events: [] });
   });
@@ -145,14 +148,15 @@ describe('the pages of a catch-up request', () => {
     bench.driver.write(setData('/a', large));
     const { link, events } = bench.connection;
     const { publish } = link;
-    link.reconnect = () => {};
+    link.reconnect = events.onUp;
     link.publish = (topic, payload) => publish(topic, payload, false, () => {});
+    bench.send(state);
     for (let i = 0; i < 3; i += 1) {
-      assert.deepEqual(dataOf(bench.pages(state)), [large]);
+      assert.deepEqual(dataOf(bench.replies()), [large]);
       events.onDown({ reason: 'closed', isTimeout: false });
     }
     link.publish = publish;
-    assert.deepEqual(dataOf(bench.pages(state)), ['omitted: size']);
+    assert.deepEqual(dataOf(bench.replies()), ['omitted: size']);
     bench.run(600_000);
     assert.deepEqual(dataOf(bench.pages(state)), [large]);
   });
@@ -181,7 +185,8 @@ describe('the error of a catch-up request', () => {
     const { bench, events } = start();
     bench.driver.write({ type: OpCode.createSession, timeoutMs: 4000 });
     bench.create('/a/b');
-    const errorAt = (it: object) => bench.ask({ ...events, after: { ...events.after, ...it } }).error;
+    const errorAt = (it: object) =>
+      bench.ask({ ...events, after: { ...events.after, ...it } }).error;
     assert.equal(errorAt({ stream: '00000000' }), 'otherStream');
     assert.equal(errorAt({ zxid: '0x2' }), undefined);
     assert.equal(errorAt({ zxid: '0x2', index: 0 }), 'otherStream');
@@ -206,7 +211,13 @@ describe('the error of a catch-up request', () => {
       [/4096 bytes/, [JSON.stringify(state).padEnd(4097)]],
       [/^id /, [-1, 1.5, null, 'x'.repeat(65)].map((id) => ({ ...state, id }))],
       [/^op /, [{}, { op: 'delete', path: '/a' }]],
-      [/only the fields/, [{ ...events, op: 'state' }, { ...events, next: '' }]],
+      [
+        /only the fields/,
+        [
+          { ...events, op: 'state' },
+          { ...events, next: '' },
+        ],
+      ],
       [/path/i, [7, '', 'a', '/a/', '/a/..'].map((path) => ({ ...state, path }))],
       [/^pageBytes /, [511, 65_537, '512'].map((pageBytes) => ({ ...state, pageBytes }))],
       [/^next /, [{ ...state, next: 3 }]],
@@ -274,7 +285,8 @@ describe('the catch-up service', () => {
   test('is silent once the server stops leading, or sees a later leader', () => {
     for (const depose of [
       ({ bridge }: CatchUpBench) => bridge.stopLeading(),
-      ({ broker }: CatchUpBench) => broker.publish('picket/cursor', '{"zxid":"0x1","epoch":2,"sid":2}'),
+      ({ broker }: CatchUpBench) =>
+        broker.publish('picket/cursor', '{"zxid":"0x1","epoch":2,"sid":2}'),
     ]) {
       const { bench } = start();
       for (const client of ['first', 'waiting']) bench.send(state, client);
