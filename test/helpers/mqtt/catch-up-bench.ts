@@ -1,6 +1,6 @@
 /** A leader's bridge that serves catch-up requests from a real tree, in virtual time. */
 import assert from 'node:assert/strict';
-import { OPEN_ACL_UNSAFE, Perms, ANYONE } from '../../../node/core/tree/acl/acl.ts';
+import { ANYONE, OPEN_ACL_UNSAFE, Perms } from '../../../node/core/tree/acl/acl.ts';
 import { MqttBridge, type MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
 import type { BrokerLink, LinkEvents } from '../../../node/mqtt/broker-link.ts';
 import { CatchUpService } from '../../../node/mqtt/catch-up/catch-up-service.ts';

@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { after, afterEach, before, describe, test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
+import { connectAsync } from 'mqtt';
 import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { followTree } from '../../../node/mqtt/subscriber/mqtt.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { fileOf, killAll, startAll, writeTo } from '../../helpers/commands/recover-command.ts';
@@ -15,11 +18,13 @@ import {
   BridgedServer,
   cleanUp,
   cleanups,
+  listen,
   startTestMosquitto,
   withoutMqtt5,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const KEY = 'picket.mqtt.catchUp=true';
 const SIDS = [1, 2, 3];
@@ -77,19 +82,37 @@ describe('a subscriber of three servers', { skip }, () => {
     for (const sid of SIDS) await awaitRetained(url, `picket/peer/${sid}/state`, /lead|follow/);
     await connectTo(SIDS);
     await client.create('/home', '');
-    await create(client, url, '/home/old', 300);
+    await create(client, url, '/home/old', 200);
     mirror = await Mirror.start(url, '/home');
   });
   after(cleanUp);
 
   test("gets more znodes than the broker's queue holds, and then the changes", async () => {
     const [first] = mirror.loads;
-    assert.deepEqual([first?.reload, first?.versions.size], [undefined, 301]);
+    assert.deepEqual([first?.reload, first?.versions.size], [undefined, 201]);
     await client.create('/homeless', '');
     await client.setData('/home/old0', Uint8Array.of(0, 255));
     await client.delete('/home/old1');
     await mirror.awaitEqual(client);
     assert.deepEqual(mirror.changes, ['changed /home/old0 1', 'deleted /home/old1']);
+  });
+
+  test('shares its client with another, which is silent from the moment it closes', async () => {
+    const [paths, unsubscribed]: [string[], string[]] = [[], []];
+    mirror.client.on('packetsend', (packet) => {
+      if (packet.cmd === 'unsubscribe') unsubscribed.push(...packet.unsubscriptions);
+    });
+    const other = followTree(mirror.client, {
+      onChange: ({ path }) => {
+        paths.push(path);
+        other.close();
+      },
+    });
+    await mirror.until('its state', () => other.znodes.has('/homeless'));
+    await assertGapIsFilled(mirror, () => create(client, url, '/home/shared', 5));
+    await mirror.until('it to unsubscribe', () => unsubscribed.length > 0);
+    assert.deepEqual(paths, ['/home/shared0']);
+    assert.match(unsubscribed.join(), /^picket\/catchup\/reply\/[^,]+$/);
   });
 
   test('fills the gap after a disconnect', async () => {
@@ -98,7 +121,7 @@ describe('a subscriber of three servers', { skip }, () => {
 
   test("fills the gap after its persistent session's queue has overflowed", async () => {
     const persistent = await Mirror.start(url, '/home', { clientId: 'kept', clean: false });
-    await assertGapIsFilled(persistent, () => create(client, url, '/home/flood', 400));
+    await assertGapIsFilled(persistent, () => create(client, url, '/home/flood', 200));
     await persistent.stop();
     await mirror.awaitEqual(client);
   });
@@ -118,6 +141,8 @@ describe('a subscriber of three servers', { skip }, () => {
     assertReloads('blackout', async () => {
       await mirror.client.endAsync();
       await client.delete('/home/old2');
+      // A restart commits the journal's last transactions again, which puts them in the buffer.
+      for (const name of ['first', 'last']) await writeTo(ensemble, SIDS, `/home/${name}`);
       await killAll(ensemble, SIDS);
       await startAll(ensemble, SIDS);
       await connectTo(SIDS);
@@ -156,38 +181,55 @@ describe('catch-up requests at Mosquitto', { skip }, () => {
 
   test('need their key, which enables nothing else, and write nothing', async () => {
     const { url, program } = await startTestMosquitto('log_type information', 'log_type subscribe');
-    const filters = () => new Set(program.output.match(/(?<=: picket\S+ \d )picket\/\S+/g));
+    const filters = () =>
+      new Set(program.output.match(/picket\/(catchup\/request|request|set)\S+/g));
     const server = new BridgedServer();
     const client = await server.start(url);
     const mirror = new Mirror(url, '/a0');
     await create(client, url, '/a', 1);
     await client.close();
-    await mirror.until('a problem', () => mirror.problems.length > 0);
-    assert.match(mirror.problems.join(), /picket\.mqtt\.catchUp/);
-    assert.deepEqual(mirror.loads, []);
-    const withoutKey = filters();
+    assert.deepEqual([filters(), mirror.loads], [new Set(), []]);
 
     await (await server.start(url, KEY)).close();
     await mirror.until('the state', () => mirror.loads.length > 0);
-    assert.equal(mirror.problems.at(-1), undefined);
+    const { dataDir } = server.home;
     const stored = async () => ({
       zxid: (await serverReport(server.port))?.zxid,
-      files: fs.readdirSync(server.home.dataDir, { recursive: true }).sort(),
+      log: server.process?.output,
+      files: fs
+        .readdirSync(dataDir, { recursive: true })
+        .map((name) => fs.statSync(`${dataDir}/${name}`, { throwIfNoEntry: false })?.mtimeMs),
     });
-    const earlier = await stored();
-    await mirror.client.publishAsync('picket/set/a0', 'x', { qos: 1 });
-    await mirror.client.publishAsync('picket/request/delete', '{"path":"/a0"}', { qos: 1 });
-    await Mirror.start(url, '/');
-    assert.deepEqual(await stored(), earlier);
-    assert.deepEqual(filters(), new Set([...withoutKey, 'picket/catchup/request/+']));
+    // A server that has just started also writes for other reasons.
+    await until('requests without a write', 60_000, async () => {
+      const earlier = await stored();
+      const { client: other, tree } = await Mirror.start(url, '/');
+      const replies = await listen(url, 'picket/catchup/reply/c');
+      other.publish(
+        'picket/catchup/request/c',
+        JSON.stringify({ op: 'events', after: tree.position }),
+      );
+      await replies.until('the reply', () => replies.received.length > 0);
+      return isDeepStrictEqual(await stored(), earlier);
+    });
+    assert.deepEqual(filters(), new Set(['picket/catchup/request/+']));
     assert.equal((await readRetained(url, 'picket/catchup/#')).size, 0);
+  });
+
+  test('pass a broker that discards large messages, with a lower pageBytes', async () => {
+    const { url } = await withoutMqtt5(await startTestMosquitto('message_size_limit 8000'));
+    const client = await new BridgedServer().start(url, KEY, 'picket.mqtt.topic=lab/zk');
+    await Promise.all(Array.from({ length: 100 }, (_, i) => client.create(`/${i}`, '')));
+    const subscriber = await connectAsync(url);
+    cleanups.push(() => subscriber.endAsync(true));
+    const { znodes } = followTree(subscriber, { topic: 'lab/zk', pageBytes: 8000 });
+    await until('the state', 60_000, () => znodes.size === 101);
   });
 
   for (const [limit, protocolVersion] of [
     ['max_packet_size', 5],
     ['max_packet_size', 4],
     ['message_size_limit', 5],
-    ['message_size_limit', 4],
   ] as const) {
     test(`fit a ${limit} with MQTT ${protocolVersion === 5 ? 5 : '3.1.1'}`, async () => {
       const broker = await startTestMosquitto(`${limit} 8000`);

@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect } from '../../../node/library/index.ts';
+import { TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import { type Block, patternOf, programsOf } from '../../helpers/repository/pages.ts';
 import { filesIn, readFile } from '../../helpers/repository/source-files.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
@@ -32,6 +33,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
   const project = tempDir();
   const installed = path.join(project, 'node_modules/picket-zk');
   let ensemble: PicketEnsemble;
+  let broker: TestBroker;
 
   function write(name: string, text: string): string {
     fs.writeFileSync(path.join(project, name), text);
@@ -49,6 +51,13 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     return write(`${place.replace(/\W/g, '-')}.${extension}`, program);
   }
 
+  function subscriberBlock(language: string): string {
+    const [block] = programsOf(readFile('docs/mqtt-subscribers.md'), language)[0] ?? assert.fail();
+    const text = block.text.replace('mqtt://127.0.0.1:1883', broker.url);
+    assert.doesNotMatch(text, /:1883\b/);
+    return text;
+  }
+
   async function compile(files: readonly string[], options: object): Promise<void> {
     write('tsconfig.json', JSON.stringify({ files, compilerOptions: { ...STRICT, ...options } }));
     await node(TSC, '--outDir', 'compiled').awaitSuccess();
@@ -60,10 +69,17 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     const [tarball] = fs.readdirSync(project);
     write('package.json', '{}');
     await run('npm', [...INSTALL, `./${tarball}`], { cwd: project });
-    ensemble = await PicketEnsemble.start(1, { tickTimeMs: 2000 });
+    // Only the programs in this folder find MQTT.js.
+    const mqtt = path.join(project, 'subscriber/node_modules/mqtt');
+    fs.mkdirSync(path.dirname(mqtt), { recursive: true });
+    fs.symlinkSync(path.join(REPO_DIR, 'node_modules/mqtt'), mqtt, 'junction');
+    broker = await TestBroker.start();
+    const config = [`picket.mqtt.url=${broker.url}`, subscriberBlock('properties')];
+    ensemble = await PicketEnsemble.start(1, { tickTimeMs: 2000, config });
   });
   after(async () => {
     await ensemble?.stop();
+    await broker?.stop();
   });
 
   test('is one copy for import and require, and exports nothing else', async () => {
@@ -74,6 +90,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
       const names = ['PicketError', 'bytes', 'connect', 'isError', 'json', 'text'];
       assert.deepEqual(Object.keys(library), names);
       assert.deepEqual(Object.keys(testing), ['startEnsemble']);
+      assert.deepEqual(Object.keys(require('picket-zk/mqtt')), ['followTree']);
       assert.equal(require('picket-zk/package.json').name, 'picket-zk');
       assert.throws(() => require('picket-zk/dist/node/cli/main.js'), /not defined by "exports"/);
       (async () => {
@@ -113,6 +130,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     const program = `
       import { connect, isError, json } from 'picket-zk';
       import { startEnsemble, type TestEnsemble } from 'picket-zk/testing';
+      import { type Change, followTree } from 'picket-zk/mqtt';
       // @ts-expect-error Internal helpers are not exported.
       import { withOutcome } from 'picket-zk';
       export async function use(error: unknown): Promise<number | undefined> {
@@ -134,7 +152,8 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     );
     assert.equal(examples.length, 3);
     assert.ok(PROGRAMS.length > 5);
-    await compile([...PROGRAMS.map(([block]) => save(block, 'mts')), ...examples], {
+    const subscriber = write('subscriber/manual.mts', subscriberBlock('js'));
+    await compile([...PROGRAMS.map(([block]) => save(block, 'mts')), ...examples, subscriber], {
       lib: ['es2023'],
       types: ['node'],
       typeRoots: [path.join(REPO_DIR, 'node_modules/@types')],
@@ -151,6 +170,26 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
       else assert.match(output, /^Locked, with fencing token \d+$|\bpass 1$/m);
     });
   }
+
+  test("runs the manual's MQTT subscriber, and one in CommonJS whose callback throws", async (t) => {
+    const zk = await connect(ensemble.connectString);
+    t.after(() => zk.close());
+    await zk.node('/home').set('');
+    const program = `
+      const client = require('mqtt').connect('${broker.url}');
+      process.on('uncaughtException', (error) => console.log(error.message));
+      require('picket-zk/mqtt').followTree(client, {
+        onState() { throw new Error('thrown'); },
+        onChange: () => client.end(),
+      });`;
+    const manual = node(write('subscriber/manual.mjs', subscriberBlock('js')));
+    const plain = node('--no-experimental-require-module', write('subscriber/plain.cjs', program));
+    t.after(() => Promise.all([manual.stop(), plain.stop()]));
+    await Promise.all([manual.waitFor(/^loaded \[ '\/home' \]$/m), plain.waitFor(/^thrown$/m)]);
+    await zk.node('/home/lamp').set('on');
+    await manual.waitFor(/^created \/home\/lamp on$/m);
+    await plain.awaitSuccess();
+  });
 
   const example = (name: string, ...args: string[]): Program =>
     node(path.join(installed, EXAMPLES, `${name}.mjs`), ...args);

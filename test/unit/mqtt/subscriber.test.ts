@@ -56,7 +56,10 @@ class Subscriber {
   }
 
   get summary(): string[] {
-    return Array.from(this.follower.znodes.values(), (it) => `${it.path} ${it.version} ${it.data ?? ''}`).sort();
+    return Array.from(
+      this.follower.znodes.values(),
+      (it) => `${it.path} ${it.version} ${it.data ?? ''}`,
+    ).sort();
   }
 
   lose(topics?: RegExp): void {

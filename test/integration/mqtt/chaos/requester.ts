@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connectAsync, type MqttClient } from 'mqtt';
 import type { Prng } from '../../../../node/core/prng.ts';
-import { until } from '../../../helpers/system/processes.ts';
 import { describeChange } from '../../../helpers/mqtt/mirror.ts';
+import { until } from '../../../helpers/system/processes.ts';
 import type { History } from './history.ts';
 
 const ZNODES = 20;

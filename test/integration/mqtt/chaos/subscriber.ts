@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connectAsync, type MqttClient } from 'mqtt';
 import type { Prng } from '../../../../node/core/prng.ts';
+import { describeChange } from '../../../helpers/mqtt/mirror.ts';
 import type { ReceivedEvent } from '../../../helpers/mqtt/mqtt.ts';
 import { RuleSubscriber } from '../../../helpers/mqtt/subscriber-rule.ts';
-import { describeChange } from '../../../helpers/mqtt/mirror.ts';
 import type { History } from './history.ts';
 
 /** The period of the rule's timer. */
