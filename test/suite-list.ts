@@ -157,8 +157,14 @@ export const SUITES: Suites = {
     steps: ['integration/boards/supervised/faults'],
   },
   mqtt: {
-    about: "long MQTT tests, Node-RED, conda-forge's Mosquitto and MQTT 3.1.1; needs micromamba",
-    steps: ['suites node-red', `${INSTALL} mosquitto condaMosquitto`, 'integration/mqtt/brokers'],
+    about: "long MQTT tests, Node-RED, conda-forge's Mosquitto and MQTT 3.1.1; root, micromamba",
+    steps: [
+      'suites node-red',
+      `${INSTALL} mosquitto condaMosquitto`,
+      'integration/mqtt/brokers',
+      '--long mqtt/failover.long',
+      '--long mqtt/large-mirror',
+    ],
   },
   'mqtt-chaos': {
     about: 'MQTT while leaders are killed and the broker restarts [--minutes 10 --seed S]',

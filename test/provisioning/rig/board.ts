@@ -7,7 +7,12 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { cutCardPower } from '../../../node/lab/boards/virtual/card.ts';
-import { addressOf, namespaceFile, setCable } from '../../../node/lab/boards/virtual/network.ts';
+import {
+  addressOf,
+  namespaceFile,
+  setCable,
+  wrapInBoardNamespace,
+} from '../../../node/lab/boards/virtual/network.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';
 import { runCommand } from '../../helpers/system/system-commands.ts';
@@ -51,6 +56,13 @@ export class Board extends BoardShell {
     runCommand('ip', 'link', 'set', `w${this.number}`, isConnected ? 'up' : 'down');
   }
 
+  /** Cuts the board off from the other boards. The clients still reach all of them. */
+  setPartitioned(isPartitioned: boolean): void {
+    const [table, links] = [`table bridge ${this.name}`, `{ v${this.number}, w${this.number} }`];
+    const rules = `type filter hook forward priority 0; iif ${links} drop; oif ${links} drop;`;
+    runCommand('nft', isPartitioned ? `${table} { chain cuts { ${rules} }; }` : `delete ${table}`);
+  }
+
   /** The board stops sending packets, and its unflushed data is lost. */
   async cutPower(): Promise<void> {
     const { container } = this;
@@ -64,6 +76,7 @@ export class Board extends BoardShell {
       const [program, ...args] = removeCgroupCommand(this.cgroup);
       await run(program, args);
     }
+    this.removeAddedAddresses();
     await until(`the kernel to release the card of ${this.name}`, TIMEOUT_MS, async () => {
       return (await run('losetup', ['--associated', this.card])) === '';
     });
@@ -99,6 +112,17 @@ export class Board extends BoardShell {
       nsenter --net=${namespace} ip address add ${this.wifiAddress}/24 dev wlan0 metric 600
       nsenter --net=${namespace} ip link set wlan0 up`;
     runCommand('sh', '-ec', script);
+  }
+
+  /** The network namespace outlives a power cut, but a floating address must not. */
+  private removeAddedAddresses(): void {
+    const ip = (...args: string[]): string =>
+      runCommand(
+        ...wrapInBoardNamespace(this.number, ['ip', '-4', 'address', ...args, 'dev', 'eth0']),
+      );
+    for (const [prefix, address] of ip('show').matchAll(/([\d.]+)\/\d+/g)) {
+      if (address !== this.address) ip('delete', prefix);
+    }
   }
 
   private async cutDiskPower(container: Program): Promise<void> {

@@ -32,10 +32,11 @@ while [ $code = $REBOOT ]; do
   code=0
   # nspawn withholds the clock and swap, and mounts /proc/sys read-only. Without CAP_MKNOD a board
   # cannot make itself a node for this machine's watchdog or disks either.
+  # keepalived needs CAP_NET_ADMIN to add an address in the board's network namespace.
   # nspawn also fakes the boot id, but a sandboxed unit mounts its own /proc and reads the real one.
   # So, unlike on a Pi, a command in a shell finds the peer's lock but cannot name its process.
   systemd-nspawn --quiet --boot --keep-unit --register=no --directory="$TREE" --machine="$NAME" \
     --resolv-conf=off --timezone=off --link-journal=no --console=pipe \
-    --drop-capability=CAP_MKNOD,CAP_SYS_TIME "$@" || code=$?
+    --capability=CAP_NET_ADMIN --drop-capability=CAP_MKNOD,CAP_SYS_TIME "$@" || code=$?
 done
 exit $code

@@ -9,7 +9,8 @@ INSTALLED=systemd,systemd-sysv,systemd-timesyncd,udev,dbus,libpam-systemd,openss
 INSTALLED=$INSTALLED,python3,python3-apt,libstdc++6,iproute2,procps,e2fsprogs,netbase,xz-utils
 INSTALLED=$INSTALLED,avahi-daemon,libnss-mdns
 ZOOKEEPER='zookeeper zookeeperd default-jre-headless'
-OFFERED="chrony mosquitto mosquitto-clients polkitd gpiod dphys-swapfile acl libatomic1 iw $ZOOKEEPER"
+BROKER='mosquitto mosquitto-clients keepalived'
+OFFERED="chrony $BROKER polkitd gpiod dphys-swapfile acl libatomic1 iw $ZOOKEEPER"
 
 base() {
   suite=$1
