@@ -28,6 +28,8 @@ export const STREAM = {
   falseGasps: 5,
   hosts: 6,
   subscribers: 7,
+  catchUp: 8,
+  treeSubscribers: 50,
   boards: 100,
 } as const;
 
@@ -69,8 +71,9 @@ export class SimEnsemble {
     this.log = new SimLog(this.time, linesMax, echo);
     this.network = new SimNetwork(this.time, this.prng(STREAM.network), plan);
     this.network.resetsHandshakes = plan.voters === undefined;
+    const catchUpPrng = plan.subscribers > 0 ? this.prng(STREAM.catchUp) : null;
     this.broker = plan.publishes
-      ? new SimBroker(this.time, this.prng(STREAM.broker), this.log, plan.broker)
+      ? new SimBroker(this.time, this.prng(STREAM.broker), this.log, plan.broker, catchUpPrng)
       : null;
     const clocks = this.prng(STREAM.clocks);
     const count = plan.participants + plan.observers;

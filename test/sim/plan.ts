@@ -164,8 +164,13 @@ export interface Plan extends SelfCareSetup {
   readonly vanishes: boolean;
   /** The boards publish every change to an MQTT broker. */
   readonly publishes: boolean;
-  /** `lossy`: it restarts and refuses events. `reconfigured`: each process has its own settings. */
-  readonly broker: (typeof BROKERS)[number];
+  /**
+   * `lossy`: it restarts and refuses events. `reconfigured`: each process has its own settings.
+   * `floating`: it fails over to an empty broker.
+   */
+  readonly broker: (typeof BROKERS)[number] | 'floating';
+  /** How many `picket-zk/mqtt` subscribers the broker has. */
+  readonly subscribers: number;
   /** A server that halted for a board fault applies the rejoin backoff at its next start. */
   readonly remembersFaults: boolean;
   /** Each board has a host agent, and two of them are connected to a supervisor. */
@@ -266,7 +271,8 @@ export function generatePlan(seed: number, durationMs = 30_000): Plan {
     workload: prng.oneIn(20) ? 'registers' : isLarge ? 'mixed' : 'wide',
     vanishes: prng.oneIn(3),
     publishes: !isLarge && prng.oneIn(4),
-    broker: BROKERS[seed % BROKERS.length] ?? 'reliable',
+    broker: brokerOf(seed),
+    subscribers: 3,
     snapshotLogBytesMin: prng.pick([131_072, 262_144, 1_048_576]),
     historyEntriesMax: prng.pick([10, 100, 1000]),
     remembersFaults: false,
@@ -304,7 +310,8 @@ export function generateLeaderPlan(seed: number, durationMs = 40_000): Plan {
     workload: 'wide',
     vanishes: false,
     publishes: prng.oneIn(4),
-    broker: BROKERS[seed % BROKERS.length] ?? 'reliable',
+    broker: brokerOf(seed),
+    subscribers: 3,
     snapshotLogBytesMin: 524_288,
     historyEntriesMax: 500,
     remembersFaults: false,
@@ -434,6 +441,11 @@ export function faultName(fault: Fault): string {
     default:
       return fault.kind;
   }
+}
+
+/** The divisors are odd, because `generateSoakPlan` selects by the seed's low bits. */
+function brokerOf(seed: number): Plan['broker'] {
+  return seed % 5 === 2 ? 'floating' : (BROKERS[seed % BROKERS.length] ?? 'reliable');
 }
 
 /** The fault kinds that `generateFault` can produce. The others occur only in dedicated plans. */

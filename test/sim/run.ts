@@ -24,6 +24,7 @@ import { HostAgentChecker } from './checkers/host-agent.ts';
 import { Identity } from './checkers/identity.ts';
 import { Linearizable } from './checkers/linearizable.ts';
 import { MqttChecker } from './checkers/mqtt.ts';
+import { MqttSubscribers } from './checkers/mqtt-subscribers.ts';
 import { PrimaryOrder } from './checkers/primary-order.ts';
 import { Quorums } from './checkers/quorums.ts';
 import { QuotaCounts } from './checkers/quotas.ts';
@@ -68,6 +69,8 @@ export interface RunResult {
 
 /** Time allowed after healing, for elections, snapshots and sessions. */
 const SETTLE_TICKS = 60;
+/** Enough for an MQTT subscriber to read a full replay buffer at one event per page. */
+const CATCH_UP_MS = 600_000;
 
 export async function run(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   return await new Run(plan, options).execute();
@@ -85,6 +88,7 @@ class Run {
   private readonly identity: Identity;
   private readonly repairs: Repairs | null;
   private readonly voterChanges: VoterChanges | null;
+  private readonly subscribers: MqttSubscribers | null;
   private readonly clients: readonly SimClient[];
   private readonly workload: Workload;
   private readonly nemesis: Nemesis;
@@ -127,8 +131,11 @@ class Run {
         reconfigurer?.owns(session) === true || voterChanges?.zxids.has(zxid) === true,
     );
     const published = new MqttChecker(scene, results);
+    const subscribers =
+      ensemble.broker && new MqttSubscribers(scene, this.agreement, ensemble.broker);
+    this.subscribers = subscribers;
     this.coverage = new Coverage(scene, this.agreement, published);
-    for (const source of [reconfigurer, reconfigurations, voterChanges, this.repairs])
+    for (const source of [reconfigurer, reconfigurations, voterChanges, this.repairs, subscribers])
       if (source !== null) source.onEvent = (name) => this.coverage.count(name);
     this.checkers = [
       this.agreement,
@@ -154,6 +161,7 @@ class Run {
       results,
       { finish: () => checkWatches(history, results) },
       published,
+      ...(subscribers ? [subscribers] : []),
       new QuotaCounts(scene),
       new Transients(scene),
       new Linearizable(scene),
@@ -200,6 +208,7 @@ class Run {
       await this.runIdlePhase();
       for (const client of this.clients) this.workload.readFinalState(client);
       await this.settle();
+      await this.awaitSubscribers();
       this.notify((checker) => checker.finish?.());
     } catch (error) {
       violation = asViolation(error);
@@ -266,6 +275,14 @@ class Run {
       await this.runUntil(ensemble.time.nowMs + voterChanges.quietMs, () => false);
     }
     await this.settle();
+  }
+
+  private async awaitSubscribers(): Promise<void> {
+    const { subscribers, ensemble } = this;
+    if (subscribers === null) return;
+    const isDone = (): boolean => subscribers.lagging.length === 0 && this.isQuiescent();
+    await this.runUntil(ensemble.time.nowMs + CATCH_UP_MS, isDone);
+    if (!isDone()) throw new Violation('progress', `not caught up: ${subscribers.lagging}`);
   }
 
   /** Idles, with only pings, until the abandoned session has expired. */

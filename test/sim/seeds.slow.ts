@@ -1,6 +1,7 @@
 /** Runs the first few seeds and checks determinism. `npm run suite -- long` runs more. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { brokerFailoverPlan } from './bugs/narrow.ts';
 import { generateLeaderPlan, generatePlan } from './plan.ts';
 import { run } from './run.ts';
 
@@ -28,6 +29,14 @@ test('clients of the surviving servers stay connected through a failover', async
     leaderFailures += faults.get('fell') ?? 0;
   }
   assert.ok(leaderFailures > LEADER_SEEDS, `only ${leaderFailures} leaders failed`);
+});
+
+test('MQTT subscribers follow the tree through broker failovers', async () => {
+  const plan = brokerFailoverPlan(generatePlan(1));
+  const { violation, trace, sightings, hash } = await run(plan, { linesMax: 60 });
+  assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
+  assert.ok(sightings.get('MQTT events replayed'), 'no gap was filled');
+  assert.equal((await run(plan)).hash, hash, 'random stream ids must not affect the run');
 });
 
 test('a plan is deterministic', async () => {

@@ -5,6 +5,7 @@ import { AMNESIA_BUGS } from './amnesia-bugs.ts';
 import { BRIDGE_BUGS } from './bridge-bugs.ts';
 import { BROADCAST_BUGS } from './broadcast-bugs.ts';
 import type { Bug } from './bug.ts';
+import { CATCH_UP_BUGS } from './catch-up-bugs.ts';
 import { DISK_BUGS } from './disk-bugs.ts';
 import { DIVERGENCE_BUGS } from './divergence-bugs.ts';
 import { DYING_GASP_BUGS } from './dying-gasp-bugs.ts';
@@ -49,4 +50,5 @@ export const BUGS: readonly Bug[] = [
   ...ACCESS_BUGS,
   ...RECONNECT_BUGS,
   ...BRIDGE_BUGS,
+  ...CATCH_UP_BUGS,
 ];

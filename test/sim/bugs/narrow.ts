@@ -2,6 +2,7 @@
 
 import { generatePlan, type Plan, type Target, type TimedFault } from '../plan.ts';
 import { generateScenarioPlan, SCENARIOS } from '../self-care/scenarios.ts';
+import { generateSyncPlan } from '../sync-plans.ts';
 import type { Bug } from './bug.ts';
 
 /** Resizes the ensemble and drops faults for boards that no longer exist. */
@@ -61,11 +62,25 @@ export function reconnectPlan(plan: Plan): Plan {
 }
 
 export function publishingPlan(plan: Plan): Plan {
-  return { ...failoverPlan(plan), publishes: true, broker: 'reliable' };
+  return { ...failoverPlan(plan), publishes: true, broker: 'reliable', subscribers: 0 };
 }
 
 export function lossyBrokerPlan(plan: Plan): Plan {
   return { ...publishingPlan(plan), broker: 'lossy' };
+}
+
+/** Slower than `publishingPlan`, so that subscribers can catch up between the faults. */
+export function brokerFailoverPlan(plan: Plan): Plan {
+  const base = publishingPlan(plan);
+  const faults = base.faults.slice(0, 4).map((fault) => ({ ...fault, atMs: 2 * fault.atMs }));
+  const timing = { durationMs: 1.5 * SHORT_MS, thinkMaxMs: 200 };
+  return { ...base, ...timing, faults, broker: 'floating', subscribers: 8 };
+}
+
+/** Deposed leaders keep serving catch-up requests. */
+export function deposedPublisherPlan(plan: Plan): Plan {
+  const { faults, durationMs } = generateSyncPlan(plan.seed, 2 * SHORT_MS);
+  return { ...brokerFailoverPlan(plan), faults, durationMs };
 }
 
 export function reconfiguredBridgePlan(plan: Plan): Plan {

@@ -19,6 +19,10 @@ const RARE_EVENTS: ReadonlySet<CoverageEvent> = new Set([
   'write of a session that has moved',
   'write of a closed session',
   'MQTT resync without a gap',
+  'MQTT broker failover',
+  'MQTT broker failover with the leader',
+  'MQTT load interrupted by a new leader',
+  'MQTT reply of a deposed leader',
 ]);
 const SEEDS_FOR_FREQUENT = 100;
 const SEEDS_FOR_HOSTS = 20;

@@ -119,6 +119,13 @@ export const COVERAGE_EVENTS = [
   'MQTT gap noticed',
   'MQTT lost tail noticed',
   'MQTT resync without a gap',
+  'MQTT broker failover',
+  'MQTT broker failover with the leader',
+  'MQTT events replayed',
+  'MQTT reload: tooOld',
+  'MQTT reload: otherStream',
+  'MQTT load interrupted by a new leader',
+  'MQTT reply of a deposed leader',
   'error -101',
   'error -102',
   'error -103',
@@ -146,6 +153,8 @@ const LOG_PREFIXES: readonly (readonly [string, CoverageEvent])[] = [
   ['is restored from a backup', 'backup restored'],
   ['gets an empty card', 'observer starts empty'],
   ['MQTT bridge: resuming from the cursor', 'MQTT cursor resumed'],
+  ['the broker fails alone', 'MQTT broker failover'],
+  ['the broker fails with the leader', 'MQTT broker failover with the leader'],
 ];
 
 const FROM_SNAPSHOT = /^recovered snapshot=0x[1-9a-f]/;

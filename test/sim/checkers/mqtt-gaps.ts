@@ -1,5 +1,5 @@
 /**
- * A subscriber that follows the manual's rule gets each change at most once and in order, and is
+ * A subscriber that follows the rule of 0.3.0 gets each change at most once and in order, and is
  * told of every gap and no other. The broker's messages are replayed to several subscribers: some
  * join late, lose bursts of messages, or get the cursor before the events that it names.
  */
@@ -61,7 +61,9 @@ export class GapChecker {
     this.filters.set(stream, new PathFilter(this.broker.settingsOf(sid).selection));
     const retained = JSON.parse(this.broker.retained.get(CURSOR) ?? '{}');
     const skipsEvents = Number(zxid) > Number(retained.zxid);
-    const hasReason = this.broker.hasLostTrack || epoch < this.newestEpoch || skipsEvents;
+    const { hasLostTrack, liveStreams } = this.broker;
+    const isInDoubt = (hasLostTrack || skipsEvents) && !liveStreams.has(sid);
+    const hasReason = isInDoubt || epoch < this.newestEpoch;
     if (this.hasFinishedResync && !hasReason) this.needlessStream ??= `board ${sid}`;
   }
 

@@ -9,14 +9,13 @@
  */
 import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { AclBit, isAllowed } from '../../../node/lab/checkers/access-model.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { ANONYMOUS } from '../../../node/lab/clients/identity.ts';
 import { PathFilter } from '../../../node/mqtt/path-filter.ts';
 import { STREAM } from '../ensemble.ts';
 import type { SimBroker } from '../world/sim-broker.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 import { GapChecker } from './mqtt-gaps.ts';
+import { isPublic } from './mqtt-history.ts';
 import type { Results } from './results.ts';
 
 const RULE = 'published';
@@ -195,10 +194,6 @@ export class MqttChecker implements Checker {
     for (const topic of topics)
       throw new Violation(RULE, `the broker retains ${topic}, which is deleted or not selected`);
   }
-}
-
-function isPublic(acl: AclList | undefined): boolean {
-  return acl === undefined || isAllowed(acl, AclBit.read, ANONYMOUS);
 }
 
 function groupByTransaction(changes: Results['changes']): PendingTransaction[] {

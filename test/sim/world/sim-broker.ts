@@ -2,11 +2,14 @@
  * A simulated MQTT broker, with the real bridge on each board. Messages arrive in order after a
  * delay. When a process exits or a connection breaks, some in-flight messages still arrive,
  * unacknowledged. Depending on the plan, the broker also refuses events and restarts, with all, old
- * or none of its retained messages, and servers start with different settings.
+ * or none of its retained messages, and servers start with different settings. A floating
+ * address moves to an empty broker, at random or when the leader dies.
  */
 import type { Prng } from '../../../node/core/prng.ts';
 import { MqttBridge, type MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
 import type { BrokerLink, LinkEvents, Payload } from '../../../node/mqtt/broker-link.ts';
+import { CatchUpService } from '../../../node/mqtt/catch-up/catch-up-service.ts';
+import type { PublishedHistory } from '../../../node/mqtt/catch-up/pages.ts';
 import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
 import { ChangeNumbering, treeSource } from '../../../node/mqtt/peer-bridge.ts';
 import type { PeerHooks } from '../../../node/runtime/peer-options.ts';
@@ -14,6 +17,8 @@ import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import type { Plan } from '../plan.ts';
 import type { SimBoard } from './sim-board.ts';
 import type { SimLog } from './sim-log.ts';
+
+export const CATCH_UP = 'picket/catchup/';
 
 const DELAY_MAX_MS = 20;
 const RECONNECT_MS = 50;
@@ -27,6 +32,11 @@ const RESTARTS_ONE_IN = 1500;
 const OUTAGE_MAX_MS = 1500;
 const REFUSES_ONE_IN = 300;
 
+const FAILOVER_CHECK_MS = 20;
+const FAILS_OVER_ONE_IN_CHECKS = 300;
+/** Bounds the move of the address, and the time until a server notices its dead connection. */
+const FAILOVER_MAX_MS = 500;
+
 export type BridgeSettings = Pick<
   MqttBridgeOptions,
   'selection' | 'publishesValues' | 'replayBytesMax'
@@ -37,6 +47,13 @@ const SELECTIONS = [{}, { exclude: ['/a', '/g0/c'] }, { include: ['/b', '/m', '/
 /** Receives a message, with the sid of the server that published it. */
 export type BrokerListener = (topic: string, payload: string, senderSid: number) => void;
 
+export interface BrokerClient {
+  /** Delivers a live message if the client has subscribed to it. */
+  offer(topic: string, payload: string): void;
+  /** The broker is gone, so nothing more arrives. If `isSilent`, the connection is not reset. */
+  cut(isSilent: boolean): void;
+}
+
 export class SimBroker {
   readonly retained = new Map<string, string>();
   onPublished: BrokerListener | null = null;
@@ -44,10 +61,14 @@ export class SimBroker {
   onRefused: BrokerListener | null = null;
   /** Called when a bridge sends a message, whether or not it arrives. */
   onSent: BrokerListener | null = null;
+  /** Called instead of all these for the reply to a catch-up request. */
+  onReplySent: BrokerListener | null = null;
   /** Whether connections break at random; false once faults are healed. */
   breaksConnections = true;
   /** A leader may have found no cursor of its own stream: it was lost, or had another filter. */
   hasLostTrack: boolean;
+  /** With a floating address: the stream of each server's last cursor, if it was seen live. */
+  readonly liveStreams = new Map<number, string>();
   /** No connection succeeds before this time. */
   downUntilMs = 0;
   private readonly kind: Plan['broker'];
@@ -55,25 +76,41 @@ export class SimBroker {
   private readonly commonSettings: BridgeSettings;
   /** The retained messages that a restart with persistence finds on disk. */
   private saved = new Map<string, string>();
-  private readonly links = new Set<SimLink>();
+  private readonly clients = new Set<BrokerClient>();
   private readonly bridges = new Map<number, MqttBridge>();
   private readonly time: VirtualTime;
   private readonly prng: Prng;
+  /** Null if the servers do not serve catch-up requests. */
+  private readonly catchUpPrng: Prng | null;
   private readonly log: SimLog;
+  private leader: SimBoard | undefined;
   private lastActiveMs = 0;
 
-  constructor(time: VirtualTime, prng: Prng, log: SimLog, kind: Plan['broker']) {
+  constructor(
+    time: VirtualTime,
+    prng: Prng,
+    log: SimLog,
+    kind: Plan['broker'],
+    catchUpPrng: Prng | null,
+  ) {
     this.kind = kind;
     this.time = time;
     this.prng = prng;
+    this.catchUpPrng = catchUpPrng;
     this.log = log;
     this.hasLostTrack = kind === 'reconfigured';
-    this.commonSettings = kind === 'lossy' ? this.pickSettings() : { publishesValues: false };
+    this.commonSettings =
+      kind === 'lossy' || kind === 'floating' ? this.pickSettings() : { publishesValues: false };
+    if (kind === 'floating') this.considerFailover();
   }
 
   /** The settings of the board's current process. */
   settingsOf(sid: number): BridgeSettings {
     return this.settings.get(sid) ?? this.commonSettings;
+  }
+
+  historyOf(sid: number): PublishedHistory | undefined {
+    return this.bridges.get(sid)?.publishedHistory();
   }
 
   /** Hooks that connect the board's next process to its bridge. */
@@ -83,6 +120,7 @@ export class SimBroker {
     const lastZxid = (): number => board.peer?.replica.tree.lastZxid ?? 0;
     return {
       onRole: (role, _leader, epoch) => {
+        if (role === 'leading') this.leader = board;
         bridge()?.setRole(role, epoch);
         if (role === 'leading') bridge()?.lead(epoch, lastZxid());
         else bridge()?.stopLeading();
@@ -109,8 +147,21 @@ export class SimBroker {
       source: { ...treeSource(() => peer.replica.tree), bridgeId: () => '0123456789abcdef' },
       limits: LIMITS,
       clock,
-      newLink: (events) => this.connect(board, events),
+      newLink: (events) => this.connect(board, events, this.prng),
     });
+    const { catchUpPrng } = this;
+    if (catchUpPrng !== null) {
+      bridge.startCatchUp = () =>
+        new CatchUpService({
+          base: 'picket',
+          newLink: (_suffix, events) => this.connect(board, events, catchUpPrng),
+          history: () => bridge.publishedHistory(),
+          tree: () => peer.replica.tree,
+          timers: clock,
+          log: this.log.of(sid),
+        });
+    }
+    this.liveStreams.delete(sid);
     this.bridges.set(sid, bridge);
     bridge.restart(peer.replica.tree.lastZxid);
     bridge.start();
@@ -140,18 +191,33 @@ export class SimBroker {
     for (const [topic, payload] of kept) retained.set(topic, payload);
     this.saved = kept;
     this.downUntilMs = this.time.nowMs + prng.below(OUTAGE_MAX_MS);
-    for (const link of this.links) link.cut();
+    for (const client of this.clients) client.cut(false);
   }
 
-  private connect(board: SimBoard, events: LinkEvents): SimLink {
-    const link = new SimLink(this, board, events, this.time, this.prng);
-    this.links.add(link);
+  private considerFailover(): void {
+    if (!this.breaksConnections) return;
+    const { prng, time } = this;
+    time.at(time.nowMs + FAILOVER_CHECK_MS, () => this.considerFailover());
+    const hasLeaderDied = this.leader?.host.isRunning === false;
+    if (hasLeaderDied) this.leader = undefined;
+    if (!prng.oneIn(hasLeaderDied ? 2 : FAILS_OVER_ONE_IN_CHECKS)) return;
+    this.log.note(0, `the broker fails ${hasLeaderDied ? 'with the leader' : 'alone'}`);
+    this.hasLostTrack = true;
+    this.retained.clear();
+    this.downUntilMs = time.nowMs + prng.below(FAILOVER_MAX_MS);
+    for (const client of this.clients) client.cut(true);
+  }
+
+  private connect(board: SimBoard, events: LinkEvents, prng: Prng): SimLink {
+    const link = new SimLink(this, board, events, this.time, prng);
+    this.addClient(link);
     return link;
   }
 
-  // Called by SimLink
+  // Called by clients
 
   receive(topic: string, payload: string, isRetained: boolean, senderSid: number): void {
+    if (topic.startsWith(CATCH_UP)) return this.forward(topic, payload);
     this.lastActiveMs = this.time.nowMs;
     const isFaulty = this.kind === 'lossy' && this.breaksConnections;
     if (isFaulty && topic.startsWith('picket/event') && this.prng.oneIn(REFUSES_ONE_IN)) {
@@ -161,21 +227,37 @@ export class SimBroker {
     this.onPublished?.(topic, payload, senderSid);
     if (isRetained && payload === '') this.retained.delete(topic);
     else if (isRetained) this.retained.set(topic, payload);
-    for (const link of this.links) link.offer(topic, payload, false);
+    this.forward(topic, payload);
     if (isFaulty && this.prng.oneIn(RESTARTS_ONE_IN)) this.saved = new Map(this.retained);
     if (isFaulty && this.prng.oneIn(RESTARTS_ONE_IN)) this.restart();
   }
 
-  removeLink(link: SimLink): void {
-    this.links.delete(link);
+  forward(topic: string, payload: string): void {
+    for (const client of this.clients) client.offer(topic, payload);
+  }
+
+  onCursorRead(sid: number, payload: string, isRetained: boolean): void {
+    if (this.kind !== 'floating') return;
+    const { stream } = JSON.parse(payload);
+    if (!isRetained) this.liveStreams.set(sid, stream);
+    else if (stream !== this.liveStreams.get(sid)) this.liveStreams.delete(sid);
+  }
+
+  addClient(client: BrokerClient): void {
+    this.clients.add(client);
+  }
+
+  removeClient(client: BrokerClient): void {
+    this.clients.delete(client);
   }
 }
 
-class SimLink implements BrokerLink {
+class SimLink implements BrokerLink, BrokerClient {
   isUp = false;
   readonly protocolVersion = 4;
   readonly messageBytesMax = Number.POSITIVE_INFINITY;
   readonly problem = '';
+  private isStopped = false;
   private packets = 0;
   /** Numbers the connections, so that responses to an earlier one are dropped. */
   private connection = 0;
@@ -226,7 +308,8 @@ class SimLink implements BrokerLink {
   publish(topic: string, data: Payload, isRetained: boolean, onAck: () => void): void {
     if (!this.isUp) return;
     const payload = typeof data === 'string' ? data : Buffer.from(data).toString('latin1');
-    this.broker.onSent?.(topic, payload, this.sid);
+    if (topic.startsWith(CATCH_UP)) this.broker.onReplySent?.(topic, payload, this.sid);
+    else this.broker.onSent?.(topic, payload, this.sid);
     this.packets += 1;
     const { connection } = this;
     this.runAtBroker(connection, () => {
@@ -276,31 +359,37 @@ class SimLink implements BrokerLink {
 
   stop(): Promise<void> {
     this.isUp = false;
+    this.isStopped = true;
     return Promise.resolve();
   }
 
-  /** The broker has restarted, so nothing more arrives on this connection. */
-  cut(): void {
+  cut(isSilent: boolean): void {
     this.cutConnection = this.isUp ? this.connection : this.connection - 1;
     this.filters.clear();
-    if (this.isUp) this.runAtBoard(this.connection, () => this.drop('the broker restarted'));
+    if (!this.isUp) return;
+    const { connection, time, prng } = this;
+    const notice = (): void => this.runAtBoard(connection, () => this.drop('the broker is gone'));
+    if (isSilent) time.at(time.nowMs + prng.below(FAILOVER_MAX_MS), notice);
+    else notice();
   }
 
-  /** Delivers a message if this link has subscribed to it. */
-  offer(topic: string, payload: string, isRetained: boolean): void {
-    if (!this.isAlive) this.broker.removeLink(this);
+  offer(topic: string, payload: string): void {
+    if (!this.isAlive) this.broker.removeClient(this);
     else if ([...this.filters].some((filter) => matches(filter, topic))) {
-      this.deliver(topic, payload, isRetained);
+      this.deliver(topic, payload, false);
     }
   }
 
   private get isAlive(): boolean {
-    return this.host.isRunning && this.host.processNumber === this.process;
+    return !this.isStopped && this.host.isRunning && this.host.processNumber === this.process;
   }
 
   private deliver(topic: string, payload: string, isRetained: boolean): void {
     const bytes = Buffer.from(payload);
-    this.runAtBoard(this.connection, () => this.events.onMessage(topic, bytes, isRetained));
+    this.runAtBoard(this.connection, () => {
+      if (topic === 'picket/cursor') this.broker.onCursorRead(this.sid, payload, isRetained);
+      this.events.onMessage(topic, bytes, isRetained);
+    });
   }
 
   /** Runs `action` at the broker, in order. It may still run after the connection has closed. */
@@ -319,7 +408,7 @@ class SimLink implements BrokerLink {
     this.lastResponseMs = Math.max(this.lastResponseMs, this.time.nowMs + this.delayMs());
     this.time.at(this.lastResponseMs, () => {
       this.host.run(this.process, () => {
-        if (connection === this.connection) action();
+        if (connection === this.connection && !this.isStopped) action();
       });
     });
   }
@@ -329,8 +418,9 @@ class SimLink implements BrokerLink {
   }
 }
 
-/** Supports only the filters that the bridge uses: an exact topic, or a trailing `/#`. */
-function matches(filter: string, topic: string): boolean {
+/** Supports only the filters that Picket uses: an exact topic, or a trailing `/#` or `/+`. */
+export function matches(filter: string, topic: string): boolean {
+  if (filter.endsWith('/+')) return filter === `${topic.slice(0, topic.lastIndexOf('/'))}/+`;
   if (!filter.endsWith('/#')) return filter === topic;
   const prefix = filter.slice(0, -2);
   return topic === prefix || topic.startsWith(`${prefix}/`);

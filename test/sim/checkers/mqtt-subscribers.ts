@@ -1,0 +1,246 @@
+/**
+ * Each state that a `picket-zk/mqtt` subscriber reports is the committed subtree at its position.
+ * Every later change follows once and in order, up to a reload or the end of the run. A subscriber
+ * reloads only if a leader has another stream, or a buffer that does not cover its position.
+ *
+ * No page has an excluded path or the data of a private znode. An event also lacks its data if the
+ * znode was private at any time between the commit and the sender's last transaction.
+ */
+import { isInSubtree } from '../../../node/core/tree/path.ts';
+import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { type ChainPosition, endOf, isAfter } from '../../../node/mqtt/event-chain.ts';
+import { PathFilter } from '../../../node/mqtt/path-filter.ts';
+import type { Change, Position, Znode } from '../../../node/mqtt/subscriber/mqtt-api.ts';
+import { STREAM } from '../ensemble.ts';
+import type { SimBroker } from '../world/sim-broker.ts';
+import { SCALED_TICK_MS, SimSubscriber } from '../world/sim-subscriber.ts';
+import type { Agreement } from './agreement.ts';
+import type { Checker, CheckerContext } from './checker.ts';
+import type { CoverageEvent } from './coverage.ts';
+import { MqttHistory, type Revision } from './mqtt-history.ts';
+
+const RULE = 'subscribed';
+/** Every selection of sim-broker.ts publishes at least a part of these. */
+const PATHS = ['/', '/b', '/g1', '/m', '/q'];
+/** A leader that stays behind the subscriber for this long cannot be told from a rollback. */
+const ROLLBACK_MS = 20 * SCALED_TICK_MS;
+
+/** A state that a subscriber has reported, and the changes after it. */
+interface Report {
+  readonly position: Position;
+  readonly znodes: ReadonlyMap<string, Znode>;
+  readonly changes: Change[];
+}
+
+interface Subscription {
+  readonly name: string;
+  readonly path: string;
+  readonly subscriber: SimSubscriber;
+  readonly reports: Report[];
+}
+
+/** A leader at the time of a reply. */
+interface Sender {
+  readonly sid: number;
+  readonly stream: string;
+  readonly coveredAfter: Zxid;
+  readonly lastZxid: Zxid;
+  readonly atMs: number;
+}
+
+export class MqttSubscribers implements Checker {
+  onEvent: (name: CoverageEvent) => void = () => undefined;
+  private readonly scene: CheckerContext;
+  private readonly agreement: Agreement;
+  private readonly broker: SimBroker;
+  private readonly subscriptions: readonly Subscription[];
+  private readonly filtersByStream = new Map<string, PathFilter>();
+  private readonly pages: { sender: Sender; entries: readonly (Change | Znode)[] }[] = [];
+  /** By subscriber and payload. */
+  private readonly errorSenders = new Map<string, Sender[]>();
+
+  constructor(scene: CheckerContext, agreement: Agreement, broker: SimBroker) {
+    this.scene = scene;
+    this.agreement = agreement;
+    this.broker = broker;
+    broker.onReplySent = (topic, payload, sid) => this.onReplySent(topic, payload, sid);
+    this.subscriptions = Array.from({ length: scene.plan.subscribers }, (_, i) =>
+      this.subscribe(i),
+    );
+  }
+
+  /** The names of the subscribers that have not reached the leader's last event. */
+  get lagging(): string[] {
+    const { stream, ring } = this.broker.historyOf(this.scene.ensemble.leader?.sid ?? 0) ?? {};
+    const last = ring?.lastEventUpTo(ring.lastZxid ?? 0) ?? endOf(0);
+    return this.subscriptions.flatMap(({ name, subscriber }) => {
+      const { position } = subscriber.follower;
+      return position && position.stream === stream && !isAfter(last, parse(position)) ? [] : name;
+    });
+  }
+
+  finish(): void {
+    const history = new MqttHistory(this.agreement.committed);
+    this.checkPages(history);
+    for (const { name, path, reports, subscriber } of this.subscriptions) {
+      if (reports.length === 0) fail(`${name} reports no state`);
+      for (const report of reports) {
+        const { position, znodes, changes } = report;
+        const published = history.events(this.filterOf(position.stream));
+        const events = published.filter((it) => isInSubtree(it.path, path));
+        const start = parse(position);
+        const count = events.findLastIndex((it) => !isAfter(it, start)) + 1;
+        checkState(`${name} at ${describe(start)}`, znodes, events.slice(0, count), history);
+        for (const [i, it] of changes.entries()) checkChange(name, it, events[count + i], history);
+        if (report !== reports.at(-1)) continue;
+        const missed = events[count + changes.length];
+        if (missed !== undefined) fail(`${name} never reports ${describe(missed)}`);
+        checkState(`${name} at the end`, subscriber.follower.znodes, events, history);
+      }
+    }
+  }
+
+  /** The first subscriber follows the whole tree from the start. The others join later. */
+  private subscribe(index: number): Subscription {
+    const { ensemble, plan } = this.scene;
+    const prng = ensemble.prng(STREAM.treeSubscribers + index);
+    const name = `subscriber-${index + 1}`;
+    const path = index < 2 ? '/' : prng.pick(PATHS);
+    const reports: Report[] = [];
+    let needlessReload: string | undefined;
+    const subscriber: SimSubscriber = new SimSubscriber({
+      ...{ name, path, prng, broker: this.broker, time: ensemble.time },
+      startMs: index === 0 ? 0 : prng.below(plan.durationMs),
+      onReply: (payload) => {
+        const { position } = subscriber.follower;
+        if (position === undefined) return;
+        const isJustified = this.errorSenders
+          .get(name + payload)
+          ?.some((it) => justifiesReload(it, position, ensemble.time.nowMs));
+        needlessReload = isJustified ? undefined : `at ${position.zxid}, after ${payload}`;
+      },
+      onState: (znodes, reload) => {
+        const position = subscriber.follower.position ?? fail(`${name} has no position`);
+        ensemble.log.note(
+          0,
+          `${name} has ${path} at ${position.zxid} (${reload ?? 'first state'})`,
+        );
+        if (needlessReload !== undefined) fail(`${name} reloads needlessly ${needlessReload}`);
+        if ((reload === undefined) !== (reports.length === 0))
+          fail(`${name} reports state ${reports.length + 1} with the reason ${reload}`);
+        if (reload !== undefined) this.onEvent(`MQTT reload: ${reload}`);
+        reports.push({ position, znodes: new Map(znodes), changes: [] });
+        needlessReload = 'without a reply';
+      },
+      onChange: (change) => (reports.at(-1) ?? fail(`${name} has no state`)).changes.push(change),
+    });
+    return { name, path, subscriber, reports };
+  }
+
+  private onReplySent(topic: string, payload: string, sid: number): void {
+    const { ensemble } = this.scene;
+    const { stream, ring } = this.broker.historyOf(sid) ?? fail(`board ${sid} must not reply`);
+    const lastZxid = ensemble.board(sid).peer?.replica.tree.lastZxid ?? 0;
+    const sender = {
+      sid,
+      stream,
+      lastZxid,
+      coveredAfter: ring.coveredAfter ?? 0,
+      atMs: ensemble.time.nowMs,
+    };
+    if (!this.filtersByStream.has(stream))
+      this.filtersByStream.set(stream, new PathFilter(this.broker.settingsOf(sid).selection));
+    const { error, events, znodes } = JSON.parse(payload);
+    if (error === undefined) this.pages.push({ sender, entries: events ?? znodes });
+    else {
+      const name = topic.slice(topic.lastIndexOf('/') + 1);
+      ensemble.log.note(sid, `replies ${error} to ${name}`);
+      const key = name + payload;
+      this.errorSenders.set(key, [...(this.errorSenders.get(key) ?? []), sender]);
+    }
+    if (events?.length > 0) this.onEvent('MQTT events replayed');
+    if (error === 'expired') this.onEvent('MQTT load interrupted by a new leader');
+    if (sid !== ensemble.leader?.sid) this.onEvent('MQTT reply of a deposed leader');
+  }
+
+  private checkPages(history: MqttHistory): void {
+    for (const { sender, entries } of this.pages) {
+      const { sid, stream, lastZxid } = sender;
+      for (const entry of entries) {
+        const { path, zxid, data } = entry;
+        if (!this.filterOf(stream).isSelected(path))
+          fail(`board ${sid} sends the excluded ${path}`);
+        if (data === undefined) continue;
+        const first = 'event' in entry ? Number(zxid) : lastZxid;
+        const isPrivate = history.wasPrivate(path, first, lastZxid);
+        if (isPrivate ? data === null : entry.reason !== 'acl') continue;
+        const action = isPrivate ? 'sends the private' : 'omits the public';
+        fail(`board ${sid} at ${formatZxid(lastZxid)} ${action} data of ${path} from ${zxid}`);
+      }
+    }
+  }
+
+  private filterOf(stream: string): PathFilter {
+    return this.filtersByStream.get(stream) ?? fail('a state is from an unknown stream');
+  }
+}
+
+function justifiesReload(sender: Sender, position: Position, nowMs: number): boolean {
+  if (sender.stream !== position.stream) return true;
+  if (sender.lastZxid < Number(position.zxid)) return nowMs - sender.atMs >= ROLLBACK_MS;
+  return isAfter(endOf(sender.coveredAfter), parse(position));
+}
+
+function checkState(
+  who: string,
+  znodes: ReadonlyMap<string, Znode>,
+  events: readonly Revision[],
+  history: MqttHistory,
+): void {
+  const expected = new Map<string, Revision>();
+  for (const event of events) {
+    if (event.kind === 'deleted') expected.delete(event.path);
+    else expected.set(event.path, event);
+  }
+  for (const path of znodes.keys()) if (!expected.has(path)) fail(`${who} has the extra ${path}`);
+  for (const [path, revision] of expected)
+    checkZnode(who, znodes.get(path) ?? fail(`${who} lacks ${path}`), revision, history);
+}
+
+function checkChange(
+  who: string,
+  change: Change,
+  next: Revision | undefined,
+  history: MqttHistory,
+): void {
+  const { event, path, zxid, index } = change;
+  if (next?.zxid !== Number(zxid) || next.index !== index)
+    fail(`${who} reports ${zxid}/${index} instead of ${next ? describe(next) : 'nothing'}`);
+  if (next.kind !== event || next.path !== path)
+    fail(`${who} reports ${event} ${path} as ${describe(next)}`);
+  if (event !== 'deleted') checkZnode(who, change, next, history);
+}
+
+/** An ACL change has no event, so data may stay omitted after its znode has become public. */
+function checkZnode(who: string, znode: Znode, revision: Revision, history: MqttHistory): void {
+  const { path, zxid, version, data } = revision;
+  const isDataCorrect =
+    znode.reason === 'acl'
+      ? history.wasPrivate(path, zxid, Number.POSITIVE_INFINITY)
+      : znode.data === data;
+  if (isDataCorrect && Number(znode.zxid) === zxid && znode.version === version) return;
+  fail(`${who} has ${JSON.stringify(znode)} instead of the result of ${describe(revision)}`);
+}
+
+function parse({ zxid, index }: Position): ChainPosition {
+  return index === undefined ? endOf(Number(zxid)) : { zxid: Number(zxid), index };
+}
+
+function describe({ zxid, index }: ChainPosition): string {
+  return Number.isFinite(index) ? `${formatZxid(zxid)}/${index}` : formatZxid(zxid);
+}
+
+function fail(text: string): never {
+  throw new Violation(RULE, text);
+}
