@@ -1,7 +1,7 @@
 /**
  * The subscriber's logic, without timers or I/O. It accepts a live event only if the event's link
- * (see ../event-chain.ts) proves that it is the next one. In any doubt it asks the leader, so a lost,
- * repeated or stale message costs a request, and only the leader's reply can cause a reload.
+ * (see ../event-chain.ts) proves that it is the next one. In any doubt it asks the leader, so a
+ * lost, repeated or stale message costs a request, and only the leader's reply can cause a reload.
  */
 import { isInSubtree } from '../../core/tree/path.ts';
 import { fieldOf, fieldsOf, itemsOf, type JsonObject, parseFields } from '../../formats/json.ts';
@@ -111,7 +111,7 @@ export class TreeFollower {
     if (request.ticks >= request.retryAtTicks) this.send(request, request.ticks);
     if (request.ticks < PROBLEM_TICKS || this.problem !== undefined) return;
     this.report(
-      'no reply from the leader; check that the ensemble is running with picket.mqtt.catchUp=true, ' +
+      'no reply from the leader; check that the ensemble runs with picket.mqtt.catchUp=true, ' +
         `and that the broker is reachable and lets this client use ${options.topic}/catchup/#`,
     );
   }
