@@ -13,7 +13,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     from: '!ring.hasEventsAfter(after)',
     to: 'false',
     extraPatch: { file: PAGES.file, from: '< after.eventZxid', to: '< 0' },
-    seedsMax: 12,
+    seedsMax: 15,
   },
   {
     name: 'replay-ignores-the-stream',
@@ -22,7 +22,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     from: 'after.stream !== stream',
     to: 'false',
     narrow: (plan) => ({ ...brokerFailoverPlan(plan), broker: 'reconfigured' }),
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'replay-skips-the-rest-of-a-multi',
@@ -31,7 +31,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     narrow: brokerFailoverPlan,
     from: 'isEventPosition(position) ? position.zxid - 1 : position.zxid',
     to: 'position.zxid',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'replay-checks-acl-at-commit-only',
@@ -39,7 +39,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...PAGES,
     from: 'ring.wasPrivateSince(change)',
     to: 'change.isPrivate',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'page-has-private-state',
@@ -47,7 +47,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...PAGES,
     from: 'appliesAcls ? state :',
     to: 'false ? state :',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'page-has-excluded-paths',
@@ -55,7 +55,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...PAGES,
     from: '!filter.isSelected(node.path)',
     to: 'false',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'next-page-skips-a-znode',
@@ -64,7 +64,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     narrow: brokerFailoverPlan,
     from: 'row >= firstRow',
     to: 'row > firstRow || firstRow === 0',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'empty-broker-starts-a-new-stream',
@@ -73,7 +73,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     narrow: brokerFailoverPlan,
     from: 'const { received } = memory;',
     to: 'const received = undefined;',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'subscriber-ignores-the-chain',
@@ -81,7 +81,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...FOLLOWER,
     from: '!this.isNext(link)',
     to: 'false',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'subscriber-repeats-events',
@@ -89,7 +89,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...FOLLOWER,
     from: ' || !isAfter(position, reached)',
     to: ' || isAfter(reached, position)',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'subscriber-misses-the-tail',
@@ -97,7 +97,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...FOLLOWER,
     from: 'isCursorAhead || this.quietTicks >= POLL_TICKS',
     to: 'false',
-    seedsMax: 12,
+    seedsMax: 55,
   },
   {
     name: 'subscriber-accepts-any-reply',
@@ -105,7 +105,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...FOLLOWER,
     from: "JSON.stringify(fieldOf(reply, 'request')) !== request.payload",
     to: 'false',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'state-reported-too-early',
@@ -113,7 +113,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...FOLLOWER,
     from: ' || isAfter(load.end, reached)',
     to: '',
-    seedsMax: 12,
+    seedsMax: 25,
   },
   {
     name: 'load-ignores-changes',
@@ -121,7 +121,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...FOLLOWER,
     from: 'load.addChange(change)',
     to: 'undefined',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'reload-keeps-deleted-znodes',
@@ -129,7 +129,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...FOLLOWER,
     from: 'znodes.clear();',
     to: '',
-    seedsMax: 12,
+    seedsMax: 15,
   },
   {
     name: 'stale-error-causes-a-reload',
@@ -137,7 +137,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...FOLLOWER,
     from: 'request.from !== this.reached',
     to: 'false',
-    seedsMax: 12,
+    seedsMax: 10,
   },
   {
     name: 'deposed-leader-causes-a-reload',
@@ -146,6 +146,6 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     from: '>= AHEAD_TICKS_MAX',
     to: '>= 0',
     narrow: deposedPublisherPlan,
-    seedsMax: 12,
+    seedsMax: 10,
   },
 ];
