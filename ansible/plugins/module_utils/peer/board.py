@@ -85,7 +85,7 @@ class Board:
             'version': self.version,
             'free_bytes': room.free_bytes(),
             'floating_address': failover_files.configured_address(),
-        'addresses': list(addresses),
+            'addresses': list(addresses),
             'preferred_addresses': addresses,
             'ensemble': zoo_cfg.ensemble_of(self.text),
             'settings': _public(self.text),
