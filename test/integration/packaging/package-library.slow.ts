@@ -171,7 +171,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     });
   }
 
-  test("runs the manual's MQTT subscriber, and one in CommonJS whose callback throws", async (t) => {
+  test("runs the manual's MQTT subscriber, and one in CommonJS that throws", async (t) => {
     const zk = await connect(ensemble.connectString);
     t.after(() => zk.close());
     await zk.node('/home').set('');

@@ -5,7 +5,7 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import type { MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
 import { CatchUpBench, type Page } from '../../helpers/mqtt/catch-up-bench.ts';
-import { CLOSE, multi, remove, setData } from '../../helpers/tree/tree-driver.ts';
+import { multi, remove, setData } from '../../helpers/tree/tree-driver.ts';
 
 const state = { op: 'state', path: '/a' };
 
@@ -64,11 +64,14 @@ describe('the pages of a catch-up request', () => {
     const { bench, events } = start();
     bench.driver.write({ type: OpCode.createSession, timeoutMs: 4000 });
     // The bridge sorts the deletions of this many ephemerals.
-    for (let i = 0; i < 50; i += 1)
-      bench.create(`/a/${(i * 7) % 50}${'e'.repeat(100)}`, '', CreateMode.ephemeral);
+    const deletions = Array.from({ length: 50 }, (_, i) =>
+      remove(bench.create(`/a/${50 - i}${'e'.repeat(100)}`, '', CreateMode.ephemeral)),
+    );
     bench.driver.write(multi(setData('/a', '1'), setData('/a', '2')));
-    bench.driver.write(CLOSE);
-    const whole = bench.pages(events);
+    // The page is built before the transaction is published.
+    bench.onBuild = () => bench.driver.write(multi(...deletions));
+    const whole = [bench.ask(events)];
+    bench.onBuild = () => {};
     bench.broker.settle();
     const live = bench.broker.events.slice(-101);
     assert.deepEqual(entriesOf(whole).slice(1), live);
