@@ -24,12 +24,15 @@ export class FakeSupervisor {
   /** The executed commands as [board, isOff]. A retransmitted command appears once. */
   readonly switched: [number, number][] = [];
   private readonly cable: SerialCable;
-  private startedMs = performance.now();
+  private readonly nowMs: () => number;
+  private startedMs: number;
   private lastSeq = -1;
   private readonly timers: NodeJS.Timeout[] = [];
 
-  constructor(cable: SerialCable) {
+  constructor(cable: SerialCable, nowMs = () => performance.now()) {
     this.cable = cable;
+    this.nowMs = nowMs;
+    this.startedMs = nowMs();
     const reader = new FrameReader((bytes) => {
       const items = decodeItems(bytes);
       if (items !== null && !this.isUnresponsive) this.handleMessage(items);
@@ -39,13 +42,13 @@ export class FakeSupervisor {
   }
 
   get now(): number {
-    return Math.floor(performance.now() - this.startedMs);
+    return Math.floor(this.nowMs() - this.startedMs);
   }
 
   /** A restart switches all boards on. */
   restart(): void {
     this.boot += 1;
-    this.startedMs = performance.now();
+    this.startedMs = this.nowMs();
     this.states.fill(POWERED, 0, 5);
   }
 
@@ -69,7 +72,7 @@ export class FakeSupervisor {
 
   private handleMessage([, kind, from = 0, seq = 0, ...rest]: readonly number[]): void {
     if (kind === 1) {
-      this.helloTimesMs.push(performance.now());
+      this.helloTimesMs.push(this.nowMs());
       this.sendStatus(from, seq);
     }
     if (kind !== 2) return;

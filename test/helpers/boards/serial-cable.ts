@@ -7,6 +7,8 @@ import { type ChildProcessByStdio, spawn, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Readable, Writable } from 'node:stream';
+import { openPort, type PortEvents } from '../../../firmware-host/serial/open-port.ts';
+import type { Port } from '../../../firmware-host/serial/serial-line.ts';
 import { killOnExit, until } from '../system/processes.ts';
 import { tempDir } from '../system/temp-dir.ts';
 
@@ -19,6 +21,8 @@ export class SerialCable {
   readonly path: string;
   /** Set by the device at this end. */
   onData: (bytes: Buffer) => void = () => undefined;
+  /** Sent by either end and not read yet. Valid only if the port was opened with `open`. */
+  bytesInTransit = 0;
   private readonly directory = tempDir();
   private readonly otherEnd: string;
   private socat: ChildProcessByStdio<Writable, Readable, null> | undefined;
@@ -33,12 +37,35 @@ export class SerialCable {
     const socat = spawn('socat', [this.otherEnd, pty], { stdio: ['pipe', 'pipe', 'inherit'] });
     killOnExit(socat);
     socat.stdin.on('error', () => undefined);
-    socat.stdout.on('data', (bytes: Buffer) => this.onData(bytes));
+    socat.stdout.on('data', (bytes: Buffer) => {
+      this.bytesInTransit -= bytes.length;
+      this.onData(bytes);
+    });
     this.socat = socat;
     await until('the serial port to exist', 10_000, () => fs.existsSync(this.path));
   }
 
+  /** Opens the device, and counts its bytes. */
+  async open(baudRate: number, events: PortEvents): Promise<Port> {
+    const port = await openPort(this.path, baudRate, {
+      ...events,
+      onData: (bytes) => {
+        this.bytesInTransit -= bytes.length;
+        events.onData(bytes);
+      },
+    });
+    this.bytesInTransit = 0;
+    const { socat } = this;
+    const send = (bytes: Uint8Array): boolean => {
+      const isSent = port.send(bytes);
+      if (isSent && this.socat === socat) this.bytesInTransit += bytes.length;
+      return isSent;
+    };
+    return { send, close: () => port.close() };
+  }
+
   send(bytes: Uint8Array): void {
+    this.bytesInTransit += bytes.length;
     this.socat?.stdin.write(bytes);
   }
 
@@ -50,6 +77,7 @@ export class SerialCable {
     const closed = new Promise((resolve) => socat.once('close', resolve));
     socat.kill('SIGKILL');
     await closed;
+    this.bytesInTransit = 0;
     fs.rmSync(this.path, { force: true });
   }
 

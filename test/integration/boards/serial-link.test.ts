@@ -11,10 +11,11 @@ import {
   SupervisorLink,
   type SupervisorState,
 } from '../../../firmware-host/serial/supervisor-link.ts';
-import { systemTimers } from '../../../node/net/system-clock.ts';
+import { Prng } from '../../../node/core/prng.ts';
 import { FakeSupervisor } from '../../helpers/boards/fake-supervisor.ts';
 import { NO_SOCAT, SerialCable } from '../../helpers/boards/serial-cable.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
+import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
@@ -24,6 +25,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   let cable: SerialCable;
   let supervisor: FakeSupervisor;
   let link: SupervisorLink;
+  let ticker: NodeJS.Timeout;
   let lostBoards: number[];
   let states: (SupervisorState | null)[];
 
@@ -35,13 +37,20 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   beforeEach(async () => {
     cable = new SerialCable();
     await cable.plug();
-    supervisor = new FakeSupervisor(cable);
+    const [timers, prng] = [new ManualTimers(), new Prng(1)];
+    // Time stands still while bytes are in transit, so a busy machine makes no message late.
+    ticker = setInterval(() => timers.advance(cable.bytesInTransit > 0 ? 0 : 10), 5);
+    supervisor = new FakeSupervisor(cable, () => timers.nowMs());
     lostBoards = [];
     states = [];
     link = new SupervisorLink({
       path: cable.path,
       sid: 3,
-      timers: systemTimers,
+      timers,
+      ports: {
+        open: (_path, ...rest) => cable.open(...rest),
+        random: () => prng.below(1000) / 1000,
+      },
       log: quietLog,
       onPowerLoss: (board) => lostBoards.push(board),
       onState: (state) => states.push(state),
@@ -51,6 +60,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   });
 
   afterEach(async () => {
+    clearInterval(ticker);
     await link.close();
     await cable.dispose();
   });
