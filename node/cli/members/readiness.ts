@@ -107,7 +107,10 @@ async function explainUndialable(
   server: ServerSpec,
   leader: Report,
 ): Promise<string | null> {
-  const { boards, mode } = await ensemble.query(server);
+  const report = await ensemble.query(server);
+  const { boards, mode } = report;
+  // Keys are compared only while the server is connected to a leader.
+  if (mode === undefined || leader.mode !== 'leader') return explainLag(server, report, leader);
   // A ZooKeeper server opens its quorum port only while it leads.
   if (boards === undefined || mode === 'leader') return null;
   if (boards.otherKeySids?.length || leader.boards?.otherKeySids?.includes(server.sid))

@@ -4,10 +4,11 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
-import { picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
+import { awaitBoards } from '../../helpers/commands/recover-command.ts';
+import { picketOutput, runPicket, startPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, type EnsembleServer, hostPort } from '../../helpers/servers/ensemble.ts';
-import { claimMembers, PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { claimMembers, PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import {
   connectSuperUser,
   linesOf,
@@ -16,6 +17,7 @@ import {
   SUPER_LOGIN,
   startNewcomer,
 } from '../../helpers/servers/reconfigurable.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 describe('picket members', { timeout: 300_000 }, () => {
   let first: PicketEnsemble;
@@ -48,7 +50,10 @@ describe('picket members', { timeout: 300_000 }, () => {
   }
 
   before(async () => {
-    first = await PicketEnsemble.start(3, { config: RECONFIG_LINES, clientAddresses: true });
+    first = await PicketEnsemble.start(3, {
+      config: [...RECONFIG_LINES, ...STABLE_LEADER],
+      clientAddresses: true,
+    });
     [fourth, fifth] = await Promise.all([
       startNewcomer(4, first.servers),
       startNewcomer(5, first.servers),
@@ -100,7 +105,12 @@ describe('picket members', { timeout: 300_000 }, () => {
       fs.writeFileSync(file, letter.repeat(64), { mode: 0o600 });
       return file;
     });
-    const common = [...RECONFIG_LINES, 'standaloneEnabled=false', 'picket.cluster.tls=require'];
+    const common = [
+      ...RECONFIG_LINES,
+      ...STABLE_LEADER,
+      'standaloneEnabled=false',
+      'picket.cluster.tls=require',
+    ];
     const config = [
       ...common,
       `picket.cluster.keyFile=${newKey}`,
@@ -112,11 +122,25 @@ describe('picket members', { timeout: 300_000 }, () => {
       config: [...common, `picket.cluster.keyFile=${oldKey}`],
     });
     t.after(() => newcomer.stop());
+    await until('the leader to dial server 3', 60_000, async () => {
+      const views = await Promise.all([1, 2].map((sid) => awaitBoards(members, sid)));
+      return views.some(({ otherKeySids }) => otherKeySids?.includes(3));
+    });
     await assertMembers(
       ['add', linesOf(newcomer.servers), '--wait', '2s'],
       [ExitCode.unreachable, /3 does not have the leader's cluster keys/],
       { servers: [members.server(1)] },
     );
+
+    // The leader forgets the key of a server that disconnects, which must not end the wait.
+    const login = path.join(members.server(1).dir, 'login');
+    fs.writeFileSync(login, SUPER_LOGIN, { mode: 0o600 });
+    const options = ['--wait', '120s', '--server', members.connectString, '--login-file', login];
+    const command = startPicket(['members', 'add', linesOf(newcomer.servers), ...options]);
+    t.after(() => command.stop());
+    await command.waitFor(/waiting: server 3 does not have/);
+    await newcomer.kill(3);
+    await command.waitFor(/waiting: server 3 does not serve/);
   });
 
   it('adds an observer, promotes it and removes it', async () => {
