@@ -6,7 +6,11 @@ import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from './picket.ts';
 import { RECONFIG_LINES } from './reconfigurable.ts';
 import { stageLines } from './secured-ensemble.ts';
 
-export function startWithVoters(count: number, options: PicketOptions): Promise<PicketEnsemble> {
+/** The observers start last, or one would replace a voter that is slow to start. */
+export async function startWithVoters(
+  count: number,
+  options: PicketOptions,
+): Promise<PicketEnsemble> {
   const config = [
     ...RECONFIG_LINES,
     ...STABLE_LEADER,
@@ -14,7 +18,19 @@ export function startWithVoters(count: number, options: PicketOptions): Promise<
     ...['db.autocreate=false', 'picket.voters=3', 'picket.voters.delayMs=1000'],
     ...(options.config ?? []),
   ];
-  return PicketEnsemble.start(count, { ...options, config, hasBootstrapMarker: true });
+  const overrides = { config, hasBootstrapMarker: true, wait: false };
+  const ensemble = await PicketEnsemble.start(count, { ...options, ...overrides });
+  const sidsOf = (observer: boolean): number[] =>
+    ensemble.servers.filter((it) => it.observer === observer).map(({ sid }) => sid);
+  try {
+    await Promise.all(sidsOf(true).map((sid) => ensemble.kill(sid)));
+    await ensemble.awaitServing(sidsOf(false));
+    await Promise.all(sidsOf(true).map((sid) => ensemble.restart(sid)));
+  } catch (error) {
+    await ensemble.stop();
+    throw error;
+  }
+  return ensemble;
 }
 
 /** Waits until the voters include `sids`, and returns them. It causes no write. */
