@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
+import { Prng } from '../../node/core/prng.ts';
 import { buildProgram, supervisorSkipReason } from '../helpers/boards/supervisor-programs.ts';
 import { vectors } from '../helpers/boards/supervisor-vectors.ts';
 
@@ -43,7 +44,7 @@ describe("the firmware's codec", { skip: supervisorSkipReason('codec') }, () => 
   it('survives random garbage', () => {
     const frame = vectors.messages[0]?.frame;
     const streams = Array.from({ length: 300 }, (_, length) => {
-      const noise = Buffer.from(Array.from({ length }, () => Math.random() * 256));
+      const noise = Buffer.from(new Prng(length).bytes(length));
       return `stream ${noise.toString('hex')}00${frame}`;
     });
     const matches = runCodec(streams).match(/^1 1 2 7\ndropped \d+$/gm);

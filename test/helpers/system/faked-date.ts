@@ -30,7 +30,10 @@ export function withDate(directory: string): readonly string[] {
 
 /** `offset` is relative to the real date, for example `+2h`. */
 export function setDate(directory: string, offset: string): void {
-  fs.writeFileSync(dateFile(directory), `${offset}\n`);
+  // Processes read the file on every clock access, and must never find it empty.
+  const file = dateFile(directory);
+  fs.writeFileSync(`${file}.new`, `${offset}\n`);
+  fs.renameSync(`${file}.new`, file);
 }
 
 function dateFile(directory: string): string {

@@ -9,8 +9,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { BrdsResponse } from '../../../node/admin/words/boards.ts';
+import { hasCode } from '../../../node/client/client-error.ts';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
+import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { type BoardFiles, boardFiles } from '../../../node/lab/boards/local/board-files.ts';
 import { makeCard } from '../../../node/lab/boards/virtual/card.ts';
 import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
@@ -73,7 +75,10 @@ async function whileWriting(sid: number, action: () => Promise<void>): Promise<v
   let isDone = false;
   const writes = (async () => {
     for (let i = 0; !isDone; i += 1) {
-      await client.create(`/write-${sid}-${i}`, 'x');
+      // The fault replaces the leader, which can interrupt a write.
+      await client.create(`/write-${sid}-${i}`, 'x').catch((error) => {
+        if (!hasCode(error, ErrorCode.connectionLoss)) throw error;
+      });
       await pause(10);
     }
   })();

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
+import { Prng } from '../../../node/core/prng.ts';
 import { SupervisorBoard, type SupervisorOutput } from '../../helpers/boards/supervisor-board.ts';
 import { buildProgram, supervisorSkipReason } from '../../helpers/boards/supervisor-programs.ts';
 
@@ -376,7 +377,7 @@ describe('the supervisor firmware', { skip: supervisorSkipReason('board') }, () 
   });
 
   it('keeps measuring and responding while it receives garbage', async () => {
-    const garbage = Buffer.from(Array.from({ length: 11_000 }, () => Math.random() * 256));
+    const garbage = Buffer.from(new Prng(1).bytes(11_000));
     supervisor.send(2, garbage);
     await supervisor.run(500);
     supervisor.setVoltage(4, 0);

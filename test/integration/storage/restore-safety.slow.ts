@@ -12,6 +12,7 @@ import { SessionId } from '../../../node/core/session-id.ts';
 import { Perms } from '../../../node/core/tree/acl/acl.ts';
 import { epochOf } from '../../../node/core/zxid.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
+import { writeTo } from '../../helpers/commands/recover-command.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitEqualZxids, hostPort } from '../../helpers/servers/ensemble.ts';
@@ -117,7 +118,8 @@ describe('restoring three voters and an observer', () => {
     ['so does one on new disks', [1, 2]],
   ] as const) {
     it(title, async () => {
-      await withClient(3, (client) => client.create('/later', ''));
+      // A server can answer a write that only the other two have stored.
+      await writeTo(ensemble, [3], '/later');
       await kill(1, 2, 3);
       for (const sid of newDisks) wipe(sid);
       await Promise.all([restore(1), restore(2)]);

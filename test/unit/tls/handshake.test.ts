@@ -57,7 +57,9 @@ for (const version of ['TLSv1.2', 'TLSv1.3']) {
   describe(`a ${version} listener`, () => {
     it('refuses missing, foreign and outdated certificates, and says why', async (t) => {
       const port = await openEchoPort(t, { credentials });
-      const today = `this machine's date is ${new Date().getUTCFullYear()}-`;
+      // The year may end during the test.
+      const years = [0, 3_600_000].map((ms) => new Date(Date.now() + ms).getUTCFullYear());
+      const today = `this machine's date is (${years.join('|')})-`;
       const cases: Array<[TestCertificate | undefined, string]> = [
         [undefined, 'it sent no certificate'],
         [
