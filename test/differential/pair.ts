@@ -3,7 +3,7 @@
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { type Ensemble, logsOf } from '../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../helpers/servers/picket.ts';
 import { Target } from './target.ts';
 import { SUPER_DIGEST } from './vocabulary.ts';
 
@@ -68,7 +68,10 @@ export class Pair {
 /** Starts Picket with the configuration used for comparisons. */
 export async function startPicket(servers: number): Promise<PicketEnsemble> {
   const env = { PICKET_LOG_LEVEL: 'warn' };
-  return await PicketEnsemble.start(servers, { config: [...CONFIG, NO_REAPER], env });
+  return await PicketEnsemble.start(servers, {
+    config: [...STABLE_LEADER, ...CONFIG, NO_REAPER],
+    env,
+  });
 }
 
 function clientPortsOf(ensemble: Ensemble): number[] {

@@ -27,7 +27,7 @@ export class ScriptFixture {
   private readonly options: { cwd: string; env: Record<string, string> };
 
   static async start(): Promise<ScriptFixture> {
-    const ensemble = await PicketEnsemble.start(1);
+    const ensemble = await PicketEnsemble.start(1, { config: ['maxSessionTimeout=60000'] });
     return new ScriptFixture(ensemble, await connect(ensemble.connectString));
   }
 

@@ -9,7 +9,7 @@ import test, { type TestContext } from 'node:test';
 import { ApacheEnsemble, type ApacheOptions } from '../apache/apache.ts';
 import { KAZOO_ENV } from '../apache/versions.ts';
 import { type Ensemble, logsOf } from '../servers/ensemble.ts';
-import { PicketEnsemble, picketSkipReason, REPO_DIR } from '../servers/picket.ts';
+import { PicketEnsemble, picketSkipReason, REPO_DIR, STABLE_LEADER } from '../servers/picket.ts';
 import { killAll, Program } from '../system/processes.ts';
 import { PYTHON, type SoftwareName, softwareMissing } from './software.ts';
 
@@ -58,7 +58,11 @@ export type EnsembleOptions = Pick<
 /** The targets of a client test, smallest first; CONTROL runs last. */
 const TARGETS: readonly [name: string, start: (options: EnsembleOptions) => Promise<Ensemble>][] = [
   ['one server', (options) => PicketEnsemble.start(1, options)],
-  ['three servers', (options) => PicketEnsemble.start(3, options)],
+  [
+    'three servers',
+    ({ config = [], ...options }) =>
+      PicketEnsemble.start(3, { ...options, config: [...STABLE_LEADER, ...config] }),
+  ],
 ];
 const CONTROL = [
   'one ZooKeeper server',

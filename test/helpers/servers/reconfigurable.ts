@@ -26,7 +26,7 @@ export function startNewcomer(
   members: readonly EnsembleServer[],
   options: PicketOptions = {},
 ): Promise<PicketEnsemble> {
-  const defaults = { config: RECONFIG_LINES, clientAddresses: true };
+  const defaults = { config: [...RECONFIG_LINES, ...STABLE_LEADER], clientAddresses: true };
   return PicketEnsemble.start(1, { ...defaults, ...options, firstSid: sid, foreign: members });
 }
 

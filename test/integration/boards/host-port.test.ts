@@ -14,7 +14,7 @@ import {
   type ServerStateMessage,
 } from '../../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
@@ -56,7 +56,7 @@ describe('the socket for the host agent', () => {
 
   before(async () => {
     for (const directory of dataDirs) fs.mkdirSync(directory);
-    ensemble = await PicketEnsemble.start(3, { dataDirs });
+    ensemble = await PicketEnsemble.start(3, { dataDirs, config: STABLE_LEADER });
   });
   after(() => ensemble.stop());
 

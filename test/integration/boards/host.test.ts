@@ -13,7 +13,7 @@ import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
 import { startHost, startHosts } from '../../helpers/boards/board-host.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { NotifySocket, notifySkipReason } from '../../helpers/system/notify-socket.ts';
 import { type Program, until } from '../../helpers/system/processes.ts';
@@ -137,7 +137,7 @@ describe('the host agents of an ensemble', () => {
     keyFile = path.join(home.dir, 'key');
     fs.writeFileSync(keyFile, 'a secret that only this test knows\n', { mode: 0o600 });
     ensemble = await PicketEnsemble.start(3, {
-      config: [`picket.cluster.keyFile=${keyFile}`, 'picket.trial=true'],
+      config: [...STABLE_LEADER, `picket.cluster.keyFile=${keyFile}`, 'picket.trial=true'],
     });
     hosts = await startHosts(ensemble);
   });

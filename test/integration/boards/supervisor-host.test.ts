@@ -11,7 +11,7 @@ import { SupervisorBoard } from '../../helpers/boards/supervisor-board.ts';
 import { supervisorSkipReason } from '../../helpers/boards/supervisor-programs.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { type Program, until } from '../../helpers/system/processes.ts';
 
@@ -33,6 +33,7 @@ before(async () => {
   supervisor = await SupervisorBoard.start();
   ensemble = await PicketEnsemble.start(3, {
     config: [
+      ...STABLE_LEADER,
       `picket.cluster.keyFile=${keyFile}`,
       `picket.host.port=${port}`,
       'picket.trial=true',

@@ -8,6 +8,8 @@ import { claimPorts } from '../../helpers/net/ports.ts';
 import { type Program, until, withTimeout } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
+/** For holders that must keep the lock: with the default, a stall of 3 s can end their lease. */
+const LONG = '--session-timeout 60';
 const GUARDED_PROCESS = new URL('../../../node/cli/script/guarded-process.js', import.meta.url);
 
 describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
@@ -40,7 +42,7 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
 
   it('passes on streams, arguments, the token and the exit code', async () => {
     const { code, stdout, stderr } = await fixture.sh(`
-      echo in | picket lock /basic -- sh -c '
+      echo in | picket lock /basic ${LONG} -- sh -c '
         cat; echo "$0 $1" >&2; echo $PICKET_LOCK_TOKEN
         "$NODE" "$MAIN" get --json "$PICKET_LOCK_PATH"; exit 7' '$HOME;' -n`);
     const [input, token, znode = ''] = stdout.split('\n');
@@ -71,8 +73,8 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
   });
 
   it('creates persistent ancestors, or containers with --container-ancestors', async () => {
-    const { code, stderr } = await fixture.sh(`picket lock /kept/lock -- true
-      picket lock --container-ancestors /transient/lock -- true`);
+    const { code, stderr } = await fixture.sh(`picket lock /kept/lock ${LONG} -- true
+      picket lock --container-ancestors /transient/lock ${LONG} -- true`);
     assert.equal(code, 0, stderr);
     const { client } = fixture;
     await until('the container to go', WAIT_MS, async () => !(await client.get('/transient')));
@@ -88,16 +90,16 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
       "sh -c 'exit 127'": /^$/,
     };
     for (const [command, hint] of Object.entries(hints)) {
-      const { code, stderr } = await fixture.sh(`picket lock /hints -- ${command}`);
+      const { code, stderr } = await fixture.sh(`picket lock /hints ${LONG} -- ${command}`);
       assert.equal(code, 127, stderr);
       assert.match(stderr, hint);
     }
   });
 
   it('waits for its turn, and holds the lock for background processes', async (t) => {
-    const first = fixture.start(t, 'lock /turn', 'exec 4<&0; read -r _ <&4 &');
+    const first = fixture.start(t, `lock /turn ${LONG}`, 'exec 4<&0; read -r _ <&4 &');
     await first.waitFor(/waiting for the command's background processes/);
-    const second = fixture.start(t, 'lock /turn', 'echo second');
+    const second = fixture.start(t, `lock /turn ${LONG}`, 'echo second');
     await awaitContenders('/turn', 2);
     assert.equal(second.output, '');
     first.closeInput();
@@ -120,7 +122,7 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
       const names = ['HUP', 'QUIT', 'USR1', 'USR2'];
       const script = `for s in ${names.join(' ')}; do trap "echo got $s" $s; done
         trap 'exit 5' TERM; echo running; while kill -0 $PPID; do sleep 0.2 & wait $!; done`;
-      const wrapper = fixture.start(t, `lock -s /signals${option}`, script);
+      const wrapper = fixture.start(t, `lock -s /signals ${LONG}${option}`, script);
       await wrapper.waitFor(/running/);
       process.kill(wrapper.pid, 'SIGTSTP');
       await wrapper.waitFor(/cannot be suspended/);
@@ -145,7 +147,7 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
   });
 
   it('kills the command at once when its znode is deleted', async (t) => {
-    const { wrapper } = await hold(t, 'deleted');
+    const { wrapper } = await hold(t, 'deleted', ` ${LONG}`);
     await fixture.client.delete('/deleted', { recursive: true });
     assert.equal((await wrapper.exited).code, 123);
     assert.doesNotMatch(wrapper.output, /got TERM/);
@@ -185,10 +187,10 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
     await listener.waitFor(/^\n/);
     assert.equal((await fixture.sh('picket elect /chief --leader')).code, 39);
     const script = 'echo running; read -r _';
-    const a = fixture.start(t, 'elect /chief --id a', script);
+    const a = fixture.start(t, `elect /chief --id a ${LONG}`, script);
     await a.waitFor(/running/);
     await listener.waitFor(/^a$/m);
-    const b = fixture.start(t, 'elect /chief --id b', script);
+    const b = fixture.start(t, `elect /chief --id b ${LONG}`, script);
     await awaitContenders('/chief', 2);
     assert.equal(b.output, '');
 
@@ -205,7 +207,7 @@ describe('commands under a lock', { concurrency: 6, timeout: 600_000 }, () => {
     await b.waitFor(/running/);
   });
 
-  for (const words of ['lock', 'elect --foreground', 'watch']) {
+  for (const words of [`lock ${LONG}`, `elect --foreground ${LONG}`, 'watch']) {
     it(`${words} and its command survive a hangup with --ignore-hangup`, async (t) => {
       const script = `trap 'echo survived' USR1; kill -HUP $$; echo running
         while kill -0 $PPID; do sleep 0.2 & wait $!; done`;

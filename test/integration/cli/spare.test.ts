@@ -8,7 +8,7 @@ import type { BoardView, EnsembleView } from '../../../node/core/boards/board-re
 import { APACHE_VERSION } from '../../helpers/admin/server-view.ts';
 import { board, boardsView, ensemble, FourLetterStub } from '../../helpers/boards/board-views.ts';
 import { picketSpare, spareJson } from '../../helpers/commands/status-command.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
@@ -168,7 +168,7 @@ describe('three servers', () => {
   it('allow any one to be taken down, but not a second', async () => {
     const cluster = await PicketEnsemble.start(3, {
       clientAddresses: true,
-      config: ['picket.trial=true'],
+      config: [...STABLE_LEADER, 'picket.trial=true'],
     });
     cleanups.push(() => cluster.stop());
     const [first = 0, second = 0, third = 0] = cluster.clientPorts;

@@ -12,7 +12,7 @@ import { board, boardsView, ensemble, FourLetterStub } from '../../helpers/board
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { RawServer } from '../../helpers/net/raw-sockets.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
@@ -206,7 +206,7 @@ describe('picket status', () => {
 
 describe('three real servers', () => {
   it('report the loss of one server and then of the quorum', async () => {
-    const config = ['picket.trial=true'];
+    const config = [...STABLE_LEADER, 'picket.trial=true'];
     const cluster = await PicketEnsemble.start(3, { clientAddresses: true, config });
     cleanups.push(() => cluster.stop());
     const leader = (await cluster.leader()) ?? 0;

@@ -10,7 +10,7 @@ import { epochOf } from '../../../node/core/zxid.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
@@ -60,7 +60,10 @@ function awaitSuggestedCommand(
 }
 
 test('a disk from another ensemble is refused, and the server joins after set-aside', async (context) => {
-  const [other, own] = await Promise.all([PicketEnsemble.start(3), PicketEnsemble.start(3)]);
+  const [other, own] = await Promise.all([
+    PicketEnsemble.start(3, { config: STABLE_LEADER }),
+    PicketEnsemble.start(3, { config: STABLE_LEADER }),
+  ]);
   context.after(() => Promise.all([other.stop(), own.stop()]));
   for (let round = 0; round < 2; round += 1) {
     for (const sid of [1, 2, 3]) await other.kill(sid);
@@ -104,7 +107,7 @@ test('a disk from another ensemble is refused, and the server joins after set-as
 });
 
 test('a server with writes that the others lost exits with 29 and lists them', async (context) => {
-  const ensemble = await PicketEnsemble.start(3);
+  const ensemble = await PicketEnsemble.start(3, { config: STABLE_LEADER });
   context.after(() => ensemble.stop());
   await create(ensemble, 3, '/kept');
   await ensemble.kill(3);

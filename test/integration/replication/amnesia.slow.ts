@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { LOAD, STEADY_MS, Writer } from '../../helpers/clients/writer.ts';
 import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
@@ -26,7 +26,7 @@ async function replaceDisk(ensemble: PicketEnsemble, sid: number): Promise<void>
 }
 
 test('no write is lost when a disk is replaced under load and then another server dies', async (context) => {
-  const ensemble = await PicketEnsemble.start(3);
+  const ensemble = await PicketEnsemble.start(3, { config: STABLE_LEADER });
   context.after(() => ensemble.stop());
   const first = await connectClient(ensemble, [1, 2, 3]);
   await first.create(LOAD, '');
@@ -64,7 +64,7 @@ test('no write is lost when a disk is replaced under load and then another serve
 });
 
 test('with two of three disks replaced, the ensemble waits for an initialize file', async (context) => {
-  const ensemble = await PicketEnsemble.start(3);
+  const ensemble = await PicketEnsemble.start(3, { config: STABLE_LEADER });
   context.after(() => ensemble.stop());
   const client = await connectClient(ensemble, [1, 2, 3]);
   await client.create('/kept', 'data');

@@ -9,7 +9,7 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { logsOf } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until, withTimeout } from '../../helpers/system/processes.ts';
 
 const WRITERS = 4;
@@ -56,7 +56,7 @@ for (const [serverCount, rounds] of [
   [5, 1],
 ] as const) {
   test(`no acknowledged write is lost when all ${serverCount} servers are killed at once, ${rounds} times`, async (context) => {
-    const ensemble = await PicketEnsemble.start(serverCount);
+    const ensemble = await PicketEnsemble.start(serverCount, { config: STABLE_LEADER });
     context.after(() => ensemble.stop());
     const sids = ensemble.servers.map((server) => server.sid);
     const first = await connectClient(ensemble, sids);
@@ -81,7 +81,7 @@ for (const [serverCount, rounds] of [
 }
 
 test('a write survives when the leader is killed right after acknowledging it', async (context) => {
-  const ensemble = await PicketEnsemble.start(3);
+  const ensemble = await PicketEnsemble.start(3, { config: STABLE_LEADER });
   context.after(() => ensemble.stop());
   const first = await connectClient(ensemble, [1, 2, 3]);
   context.after(() => first.close());
@@ -106,7 +106,7 @@ test('a write survives when the leader is killed right after acknowledging it', 
 });
 
 test('a leader whose followers are frozen acknowledges nothing', async (context) => {
-  const ensemble = await PicketEnsemble.start(3, { syncLimit: 4 });
+  const ensemble = await PicketEnsemble.start(3, { syncLimit: 4, config: STABLE_LEADER });
   context.after(() => ensemble.stop());
   const leader = await until('a leader', WAIT_MS, () => ensemble.leader());
   const client = await connectClient(ensemble, [leader]);
@@ -134,7 +134,7 @@ test('a leader whose followers are frozen acknowledges nothing', async (context)
 });
 
 test('a frozen leader that was replaced becomes a follower when it resumes', async (context) => {
-  const ensemble = await PicketEnsemble.start(3, { syncLimit: 4 });
+  const ensemble = await PicketEnsemble.start(3, { syncLimit: 4, config: STABLE_LEADER });
   context.after(() => ensemble.stop());
   const leader = await until('a leader', WAIT_MS, () => ensemble.leader());
   const others = [1, 2, 3].filter((sid) => sid !== leader);

@@ -32,7 +32,12 @@ before(async () => {
   fs.writeFileSync(keyFile, 'a key that all peers of this test share\n');
   ensemble = await PicketEnsemble.start(3, {
     syncLimit: 120,
-    config: [`picket.cluster.keyFile=${keyFile}`],
+    // Only the hung leader may time out, not one that a busy machine delays.
+    config: [
+      'picket.heartbeat.limitMs=4000',
+      'picket.leader.stallLimitMs=0',
+      `picket.cluster.keyFile=${keyFile}`,
+    ],
   });
   const first = new Writer('first', ensemble.connectString);
   await first.client.connect();

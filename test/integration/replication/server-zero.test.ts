@@ -8,7 +8,7 @@ import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { statusJson } from '../../helpers/commands/status-command.ts';
 import { readRetained, TestBroker } from '../../helpers/mqtt/mqtt.ts';
 import { awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { until } from '../../helpers/system/processes.ts';
 
@@ -23,7 +23,11 @@ test('server 0 votes, leads, publishes, sends a dying gasp and can be exported',
   // With two voters, both are needed, and each is the other's only successor.
   const ensemble = await PicketEnsemble.start(2, {
     firstSid: 0,
-    config: [`picket.cluster.keyFile=${keyFile}`, `picket.mqtt.url=${broker.url}`],
+    config: [
+      ...STABLE_LEADER,
+      `picket.cluster.keyFile=${keyFile}`,
+      `picket.mqtt.url=${broker.url}`,
+    ],
   });
   const { client } = new Writer('zero', connectStringOf(ensemble, [0]));
   try {

@@ -12,8 +12,8 @@ import { decodeWatcherEvent } from '../../../node/jute/reply-decoder.ts';
 import { Xid } from '../../../node/jute/xids.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { type Credentials, WireClient, type WireReply } from '../../helpers/clients/wire-client.ts';
-import { awaitLeader } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { awaitEqualZxids, awaitLeader } from '../../helpers/servers/ensemble.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
@@ -29,7 +29,7 @@ let ensemble: PicketEnsemble;
 let client: ZooKeeperClient;
 
 before(async () => {
-  const config = ['maxSessionTimeout=20000'];
+  const config = [...STABLE_LEADER, 'maxSessionTimeout=20000'];
   ensemble = await PicketEnsemble.start(4, {
     observers: 1,
     tickTimeMs: TICK_MS,
@@ -128,6 +128,8 @@ test('a session resumes on another server with its ephemerals, and setWatches mi
   first.drop();
   await client.setData('/resume/changed', 'while nobody was connected');
 
+  // A server that lags behind the client would refuse it.
+  await awaitEqualZxids(ensemble);
   const second = await WireClient.open(portOf(2));
   const response = await second.handshake({ ...credentials, lastZxidSeen: lastReply.zxid });
   assert.ok(response !== null);

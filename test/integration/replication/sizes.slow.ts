@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { hasCode } from '../../../node/client/client-error.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
@@ -23,7 +23,10 @@ for (const [voters, observers] of [
   const name =
     observers === 0 ? `${voters} servers` : `${voters} servers and ${observers} observers`;
   test(`${name}: a write through any server can be read through all others`, async (context) => {
-    const ensemble = await PicketEnsemble.start(voters + observers, { observers });
+    const ensemble = await PicketEnsemble.start(voters + observers, {
+      observers,
+      config: STABLE_LEADER,
+    });
     context.after(() => ensemble.stop());
     const sids = listSids(ensemble);
     const modes = await Promise.all(sids.map((sid) => ensemble.mode(sid)));
@@ -48,7 +51,11 @@ for (const [voters, observers] of [
 }
 
 test('observers do not count toward a quorum: one voter and two observers do not serve', async (context) => {
-  const ensemble = await PicketEnsemble.start(5, { observers: 2, syncLimit: 4 });
+  const ensemble = await PicketEnsemble.start(5, {
+    observers: 2,
+    syncLimit: 4,
+    config: STABLE_LEADER,
+  });
   context.after(() => ensemble.stop());
   const leader = await ensemble.leader();
   const observers = [4, 5];

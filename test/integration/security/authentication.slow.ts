@@ -28,7 +28,7 @@ import {
   writeJaasFile,
 } from '../../helpers/clients/login-client.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { createCertificates, type TestCertificate } from '../../helpers/tls/certificates.ts';
@@ -68,6 +68,7 @@ before(async () => {
   ];
   ensemble = await PicketEnsemble.start(3, {
     observers: 1,
+    config: STABLE_LEADER,
     configOf: (sid) => configs[sid - 1] ?? [],
   });
   [strict = 0, leader = 0, lenient = 0] = ensemble.clientPorts;

@@ -9,7 +9,7 @@ import { loadConfigFile } from '../../../node/config/load-config.ts';
 import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, hostPort } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, REPO_DIR, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import { NOT_YET_VALID } from '../../helpers/tls/certificates.ts';
 import { BOB, createSecureSetup, type SecureSetup } from '../../helpers/tls/secure-clients.ts';
@@ -46,7 +46,7 @@ describe('an ensemble without a plain port', () => {
     const { certificates, jaasFile, lines, dial } = setup;
     const [brokerPort = 0] = await claimPorts(1);
     broker = await EmbeddedBroker.start(brokerPort);
-    const config = [...lines, `picket.sasl.jaasFile=${jaasFile}`];
+    const config = [...STABLE_LEADER, ...lines, `picket.sasl.jaasFile=${jaasFile}`];
     config.push(`picket.mqtt.url=mqtt://127.0.0.1:${brokerPort}`, 'maxSessionTimeout=60000');
     ensemble = await PicketEnsemble.start(3, { config, secureDial: dial });
     server = `--server ${ensemble.connectString}`;

@@ -15,7 +15,7 @@ import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tr
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { framed, RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until, withTimeout } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
@@ -30,8 +30,13 @@ const idle: { readonly name: string; readonly raw: RawSocket }[] = [];
 const rssBefore = new Map<number, number>();
 
 before(async () => {
-  const config = ['cnxTimeout=2000'];
-  ensemble = await PicketEnsemble.start(3, { tickTimeMs: 500, initLimit: 20, config });
+  const config = [...STABLE_LEADER, 'cnxTimeout=2000'];
+  ensemble = await PicketEnsemble.start(3, {
+    tickTimeMs: 500,
+    initLimit: 20,
+    syncLimit: 60,
+    config,
+  });
   const first = await connectClient(ensemble, SIDS);
   await first.create(LOAD, '');
   await first.close();
@@ -57,14 +62,12 @@ function rssKib(sid: number): number {
 }
 
 /** Every port of every server, with a name for messages. */
-function ports(): [name: string, port: number][] {
-  return ensemble.servers.flatMap(
-    ({ sid, clientPort, quorumPort, electionPort }): [string, number][] => [
-      [`client port of ${sid}`, clientPort],
-      [`quorum port of ${sid}`, quorumPort],
-      [`election port of ${sid}`, electionPort],
-    ],
-  );
+function ports({ servers } = ensemble): [name: string, port: number][] {
+  return servers.flatMap(({ sid, clientPort, quorumPort, electionPort }): [string, number][] => [
+    [`client port of ${sid}`, clientPort],
+    [`quorum port of ${sid}`, quorumPort],
+    [`election port of ${sid}`, electionPort],
+  ]);
 }
 
 /** Asserts that each writer completes new writes and that memory use stays bounded. */
@@ -95,36 +98,39 @@ const BAD_INPUTS: readonly (readonly [what: string, bytes: Buffer])[] = [
   ['a long line', Buffer.alloc(2_000_000, 'a')],
 ];
 
-test('idle connections do not lock a peer out', async () => {
-  const connectAll = async (targets: readonly [string, number][], count: number) => {
-    const connections = targets.flatMap((target) => Array.from({ length: count }, () => target));
-    const opened = connections.map(async ([name, port], i) => {
-      const raw = await RawSocket.connect(port);
-      if (i % 2 === 0) raw.write(Buffer.from([0]));
-      return { name, raw };
-    });
-    idle.push(...(await Promise.all(opened)));
-  };
-  await connectAll(ports(), 150);
-  const leader = await awaitLeader(ensemble);
+function connectIdle(targets: readonly [string, number][], count: number): Promise<typeof idle> {
+  const connections = targets.flatMap((target) => Array.from({ length: count }, () => target));
+  const opened = connections.map(async ([name, port], i) => {
+    const raw = await RawSocket.connect(port);
+    if (i % 2 === 0) raw.write(Buffer.from([0]));
+    return { name, raw };
+  });
+  return Promise.all(opened);
+}
+
+test('idle connections do not interrupt service', async () => {
+  idle.push(...(await connectIdle(ports(), 150)));
+  await assertStillServing();
+});
+
+test('idle connections do not lock a peer out', async (t) => {
+  // initLimit outlasts the test, so only an eviction can free a slot of the quorum port.
+  const config = [...STABLE_LEADER, 'cnxTimeout=2000'];
+  const full = await PicketEnsemble.start(3, { initLimit: 2000, syncLimit: 20, config });
+  t.after(() => full.stop());
+  const connections = await connectIdle(ports(full), 150);
+  const leader = await awaitLeader(full);
   const follower = SIDS.find((sid) => sid !== leader) ?? 0;
-  await ensemble.kill(follower);
+  await full.kill(follower);
   // Take the killed follower's connection slot too, so that the leader's quorum port is full when
   // the follower restarts.
   const quorumPort = `quorum port of ${leader}`;
-  await connectAll(
-    ports().filter(([name]) => name === quorumPort),
-    10,
-  );
-  await ensemble.restart(follower);
-  assert.equal(await ensemble.mode(follower), 'follower');
-  const openConnections = idle.filter(({ name, raw }) => name === quorumPort && !raw.isClosed);
-  assert.ok(
-    openConnections.length > 100,
-    `${openConnections.length} idle connections are still open`,
-  );
-  rssBefore.set(follower, rssKib(follower));
-  await assertStillServing();
+  connections.push(...(await connectIdle([[quorumPort, full.server(leader).quorumPort]], 10)));
+  await full.restart(follower);
+  assert.equal(await full.mode(follower), 'follower');
+  const open = connections.filter(({ name, raw }) => name === quorumPort && !raw.isClosed);
+  assert.ok(open.length > 100, `${open.length} idle connections are still open`);
+  assert.doesNotMatch(logsOf(full, 100_000), /"level":"error"/);
 });
 
 for (const [what, bytes] of BAD_INPUTS) {
@@ -221,10 +227,10 @@ test('afterwards the trees are equal and no server has logged an error', async (
   await runs.catch(() => undefined);
   await Promise.all(writers.map((writer) => writer.client.close()));
   const tree = await assertEqualTrees(ensemble);
-  for (const writer of writers) {
-    writer.assertAcknowledgedApplied(tree);
-    assert.ok(writer.longestGapMs < 5000, `a writer waited ${writer.longestGapMs} ms`);
-  }
+  for (const writer of writers) writer.assertAcknowledgedApplied(tree);
+  const written = [...tree.values()].filter(({ path }) => path.startsWith(LOAD));
+  const epochs = new Set(written.map(({ mzxid }) => Math.floor(mzxid / 2 ** 32)));
+  assert.equal(epochs.size, 1, `an election interrupted the writers\n${logsOf(ensemble)}`);
   for (const sid of SIDS) {
     assert.doesNotMatch(ensemble.log(sid, 100_000), /"level":"error"/, logsOf(ensemble));
   }

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Shell } from '../../../node/cli/shell/shell.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 
 const LINES = [
   '4lw.commands.whitelist=srvr',
@@ -27,7 +27,7 @@ async function run(...words: string[]): Promise<number> {
 }
 
 before(async () => {
-  ensemble = await PicketEnsemble.start(3, { config: LINES });
+  ensemble = await PicketEnsemble.start(3, { config: [...STABLE_LEADER, ...LINES] });
   const leader = await ensemble.leader();
   const follower = ensemble.servers.find(({ sid }) => sid !== leader);
   const server = `127.0.0.1:${follower?.clientPort}`;

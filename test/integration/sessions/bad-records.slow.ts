@@ -16,7 +16,7 @@ import {
 } from '../../helpers/clients/bad-records.ts';
 import { assertEqualTrees, connectClient, readTree } from '../../helpers/clients/client-tree.ts';
 import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 
 const SIDS = [1, 2, 3];
 
@@ -24,7 +24,7 @@ let ensemble: PicketEnsemble;
 let bystander: ZooKeeperClient;
 
 before(async () => {
-  ensemble = await PicketEnsemble.start(3);
+  ensemble = await PicketEnsemble.start(3, { config: STABLE_LEADER });
   bystander = await connectClient(ensemble, SIDS, 60_000);
   for (const path of [...TREE, '/mine']) await bystander.create(path, '');
 });

@@ -22,7 +22,7 @@ import {
   linesWithUpgrading,
 } from '../../helpers/clients/session-scenario-lines.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
@@ -39,7 +39,7 @@ async function withEnsemble(
     observers: 1,
     tickTimeMs: TICK_MS,
     syncLimit: 20,
-    config: ['maxSessionTimeout=20000', ...config],
+    config: [...STABLE_LEADER, 'maxSessionTimeout=20000', ...config],
   });
   try {
     const leader = await awaitLeader(ensemble);

@@ -18,7 +18,7 @@ import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
 import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
@@ -30,6 +30,7 @@ before(async () => {
   ensemble = await PicketEnsemble.start(3, {
     tickTimeMs: 200,
     config: [
+      ...STABLE_LEADER,
       'readonlymode.enabled=true',
       '4lw.commands.whitelist=mntr, dump',
       'maxSessionTimeout=30000',

@@ -33,7 +33,7 @@ import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { SERVLET_API } from '../../helpers/interop/software.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import type { Ensemble } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { run, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { computeShape, isKnownDifference } from './admin-server-shapes.ts';
@@ -104,7 +104,7 @@ async function withBoth(count: number, body: (apache: Target, picket: Target) =>
   await withEnsemble(apacheResult, async (apache) => {
     const ensemble = await PicketEnsemble.start(count, {
       ...options,
-      config: [...ADMIN_CONFIG, NO_RATE_LIMIT],
+      config: [...STABLE_LEADER, ...ADMIN_CONFIG, NO_RATE_LIMIT],
     });
     await withEnsemble(Promise.resolve(ensemble), async () => {
       const ports = await Promise.all(

@@ -16,7 +16,7 @@ import { type ClientTree, connectClient, readTree } from '../../helpers/clients/
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 
 const CREATOR_ACL_ENTRY = { perms: 31, id: { scheme: 'auth', id: '' } };
 /** Allows sessions of up to 40 s, which outlast the migration. */
@@ -128,32 +128,37 @@ for (const count of [1, 3]) {
 
   interopTest(`import: ${label}`, ['zookeeper'], () =>
     withEnsemble(startApache(count), (from) =>
-      withEnsemble(PicketEnsemble.start(count, { tickTimeMs: TICK_MS }), async (to) => {
-        const copy = async (source: string, target: string): Promise<void> => {
-          const sid = fs.readFileSync(path.join(target, 'myid'), 'utf8').trim();
-          const output = await picketOutput(['import', source, '--to', target, '--sid', sid]);
-          assert.match(output, /^digest {4}\w{16}, equal to ZooKeeper's$/m);
-        };
-        await migrate({ from, to, copy });
-      }),
+      withEnsemble(
+        PicketEnsemble.start(count, { tickTimeMs: TICK_MS, config: STABLE_LEADER }),
+        async (to) => {
+          const copy = async (source: string, target: string): Promise<void> => {
+            const sid = fs.readFileSync(path.join(target, 'myid'), 'utf8').trim();
+            const output = await picketOutput(['import', source, '--to', target, '--sid', sid]);
+            assert.match(output, /^digest {4}\w{16}, equal to ZooKeeper's$/m);
+          };
+          await migrate({ from, to, copy });
+        },
+      ),
     ),
   );
 
   interopTest(`export: ${label}`, ['zookeeper'], () =>
-    withEnsemble(PicketEnsemble.start(count, { tickTimeMs: TICK_MS }), (from) =>
-      withEnsemble(startApache(count), async (to) => {
-        await migrate({
-          from,
-          to,
-          copy: (source, target) => picketOutput(['export', source, '--to', target]),
-        });
-        // ZooKeeper checks the snapshot's digest when loading it, and the digest of each write.
-        for (const { sid, clientPort } of to.servers) {
-          const metrics = parseMntr(await fourLetter(clientPort, 'mntr'));
-          assert.equal(metrics.get('zk_digest_mismatches_count'), '0');
-          assert.doesNotMatch(to.log(sid, 10_000), /digest.*mismatch|mismatch.*digest/i);
-        }
-      }),
+    withEnsemble(
+      PicketEnsemble.start(count, { tickTimeMs: TICK_MS, config: STABLE_LEADER }),
+      (from) =>
+        withEnsemble(startApache(count), async (to) => {
+          await migrate({
+            from,
+            to,
+            copy: (source, target) => picketOutput(['export', source, '--to', target]),
+          });
+          // ZooKeeper checks the snapshot's digest when loading it, and the digest of each write.
+          for (const { sid, clientPort } of to.servers) {
+            const metrics = parseMntr(await fourLetter(clientPort, 'mntr'));
+            assert.equal(metrics.get('zk_digest_mismatches_count'), '0');
+            assert.doesNotMatch(to.log(sid, 10_000), /digest.*mismatch|mismatch.*digest/i);
+          }
+        }),
     ),
   );
 }

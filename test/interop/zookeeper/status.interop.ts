@@ -9,7 +9,7 @@ import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
 import { interopTest, onApache, withEnsemble } from '../../helpers/interop/harness.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
@@ -61,7 +61,7 @@ for (const release of RELEASES) {
     const ensemble = await PicketEnsemble.start(3, {
       main: new Map([[3, released.main]]),
       clientAddresses: true,
-      config: ['picket.trial=true'],
+      config: [...STABLE_LEADER, 'picket.trial=true'],
     });
     try {
       for (const isOldLeading of [true, false]) {
