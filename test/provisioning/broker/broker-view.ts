@@ -19,6 +19,7 @@ export class BrokerView {
   readonly messages = new Map<string, string>();
   /** When the first message of the leader's bridge arrived. */
   firstPublicationMs: number | undefined;
+  lastMessageMs = 0;
 
   constructor(username = 'picket', filter = '#') {
     this.client = connectAs(username, 50);
@@ -29,6 +30,7 @@ export class BrokerView {
     });
     this.client.on('message', (topic, payload) => {
       this.messages.set(topic, payload.toString());
+      this.lastMessageMs = Date.now();
       if (LEADER_TOPIC.test(topic)) this.firstPublicationMs ??= Date.now();
     });
   }

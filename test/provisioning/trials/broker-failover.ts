@@ -86,6 +86,12 @@ test('an idle bridge follows the address', async (t) => {
   const delaysMs: number[] = [];
   while (delaysMs.length < 5) {
     const board = await moveAddressTo(othersThan(await site.leader()));
+    // Losing a server together with the broker would give the leader something to publish.
+    await board.sh('systemctl stop picket');
+    await BrokerView.with(async (view) => {
+      await view.expect(expectedTopics(board));
+      await until('silence', WAIT_MS, () => Date.now() - view.lastMessageMs > 2000);
+    });
     delaysMs.push(await unplug(board));
     await plugIn(board);
   }
