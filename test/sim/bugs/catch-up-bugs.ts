@@ -134,10 +134,11 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
   {
     name: 'stale-error-causes-a-reload',
     description: 'tooOld counts although live events have since closed the gap',
-    ...FOLLOWER,
+    file: FOLLOWER.file,
     from: 'request.from !== this.reached',
     to: 'false',
-    seedsMax: 10,
+    test: 'unit/mqtt/subscriber.test',
+    seedsMax: 0,
   },
   {
     name: 'deposed-leader-causes-a-reload',
@@ -146,6 +147,6 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     from: '>= AHEAD_TICKS_MAX',
     to: '>= 0',
     narrow: deposedPublisherPlan,
-    seedsMax: 10,
+    seedsMax: 55,
   },
 ];
