@@ -5,10 +5,12 @@
  * stayed at 1 MB, copying the live objects at each collection would cost a busy server a tenth of
  * its CPU time.
  */
+
 import process from 'node:process';
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { Cancel } from '../../core/clock.ts';
 import { systemTimers } from '../../net/system-clock.ts';
+import { HeapGrowth } from './heap-growth.ts';
 
 /** Target size of both semi-spaces together. V8 shrinks them when the server is idle. */
 const YOUNG_BYTES = 8 * 1024 * 1024;
@@ -23,12 +25,16 @@ const POLL_MS = 500;
 export function keepHeapSmall(): Cancel {
   // Preload node:cluster, which the first `listen` would otherwise load after the flags change.
   process.getBuiltinModule('node:cluster');
-  // Collect the old generation when it has doubled since the last collection.
-  setFlagsFromString('--heap-growing-percent=100');
+  const growth = new HeapGrowth((percent) =>
+    setFlagsFromString(`--heap-growing-percent=${percent}`),
+  );
+  // Otherwise dead buffers still count after a scavenge, and start a full collection.
+  setFlagsFromString('--no-concurrent-array-buffer-sweeping');
   // Waking other threads for a young generation of a few megabytes costs more than it saves.
   setFlagsFromString('--no-parallel-scavenge');
   let factor = setGrowthFactor(1);
   const poll = (): void => {
+    growth.update(getHeapStatistics());
     const targetFactor = readYoungGenerationBytes() < YOUNG_BYTES ? 2 : 1;
     if (targetFactor !== factor) factor = setGrowthFactor(targetFactor);
     cancel = systemTimers.after(POLL_MS, poll, 'coarse');

@@ -1,0 +1,34 @@
+/**
+ * Decides how far the old generation may grow before a full collection. V8 counts new buffers
+ * against that allowance, but frees dead ones only when they reach 32 MiB. With less allowance, a
+ * stream of large values causes several full collections per second, which take half of the CPU time.
+ */
+import type { HeapInfo } from 'node:v8';
+
+const PERCENT_MIN = 100;
+const PERCENT_MAX = 400;
+const CHURN_ALLOWANCE_BYTES = 48 * 1024 * 1024;
+/** If buffers shrink by this much between two samples, large values are passing through. */
+const CHURN_BYTES = 8 * 1024 * 1024;
+const CHURN_SAMPLES = 20;
+
+export class HeapGrowth {
+  private readonly setPercent: (percent: number) => void;
+  private externalBytes = 0;
+  private samplesLeft = 0;
+
+  constructor(setPercent: (percent: number) => void) {
+    this.setPercent = setPercent;
+    setPercent(PERCENT_MIN);
+  }
+
+  update(heap: Pick<HeapInfo, 'external_memory' | 'used_heap_size'>): void {
+    const freedBytes = this.externalBytes - heap.external_memory;
+    this.externalBytes = heap.external_memory;
+    if (freedBytes > CHURN_BYTES) {
+      this.samplesLeft = CHURN_SAMPLES;
+      const percent = Math.round((100 * CHURN_ALLOWANCE_BYTES) / heap.used_heap_size);
+      this.setPercent(Math.min(Math.max(percent, PERCENT_MIN), PERCENT_MAX));
+    } else if (this.samplesLeft > 0 && --this.samplesLeft === 0) this.setPercent(PERCENT_MIN);
+  }
+}
