@@ -6,10 +6,12 @@
 
 import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
+import { crc32 } from 'node:zlib';
 import type { JournalConfig } from '../config/peer-config.ts';
 import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
+import { useNativeCrc32 } from '../core/tree/digest/crc32.ts';
 import type { TreeWalk } from '../core/tree/tree-walk.ts';
 import type { HistoryState } from '../core/zab/history.ts';
 import type { JournalRecord, StoredMembership } from '../core/zab/journal-record.ts';
@@ -92,6 +94,7 @@ export class Store {
 
   /** Runs recovery synchronously. Throws the same errors as `recoverJournal`. */
   static open(options: StoreOptions): OpenedStore {
+    useNativeCrc32(crc32);
     const { summaries } = options.metrics;
     const startMs = performance.now();
     const recoveredTree = new RecoveredTree(options.disk, snapshotDirectoryOf(options));

@@ -1,7 +1,19 @@
 /** CRC-32 (IEEE 802.3, reflected), using slicing-by-8 for speed. The core cannot import zlib. */
 
+type NativeCrc32 = (bytes: Uint8Array, value: number) => number;
+
+/** Below this size, the native call costs more than it saves. */
+const NATIVE_BYTES_MIN = 256;
+let native: NativeCrc32 | null = null;
+
+/** Supplies zlib's `crc32` for large inputs. It changes no result. */
+export function useNativeCrc32(implementation: NativeCrc32 | null): void {
+  native = implementation;
+}
+
 /** Updates the CRC state with `bytes`. Start with -1 and complement the final state with `~`. */
 export function crc32(start: number, bytes: Uint8Array): number {
+  if (bytes.length >= NATIVE_BYTES_MIN && native !== null) return ~native(bytes, ~start >>> 0);
   let crc = start;
   let at = 0;
   for (const end = bytes.length - 7; at < end; at += 8) {
