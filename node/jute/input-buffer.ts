@@ -16,8 +16,11 @@ export class InputBuffer {
     return this.end - this.start;
   }
 
-  /** Takes ownership of the chunk: the caller must not modify it. */
-  push(chunk: Buffer): void {
+  /**
+   * Takes ownership of the chunk: the caller must not modify it. `expectedBytes` is the length that
+   * the unparsed bytes are likely to reach.
+   */
+  push(chunk: Buffer, expectedBytes = 0): void {
     const unreadBytes = this.length;
     if (unreadBytes === 0) {
       this.bytes = chunk;
@@ -27,7 +30,11 @@ export class InputBuffer {
     }
     // Only a buffer that we allocated can have spare capacity; a caller's chunk has none.
     if (this.bytes.length - this.end < chunk.length) {
-      const capacity = Math.max(unreadBytes + chunk.length, unreadBytes * 2, CAPACITY_MIN);
+      const capacity = Math.max(
+        unreadBytes + chunk.length,
+        expectedBytes || unreadBytes * 2,
+        CAPACITY_MIN,
+      );
       const grown = Buffer.allocUnsafe(capacity);
       this.bytes.copy(grown, 0, this.start, this.end);
       this.bytes = grown;

@@ -89,7 +89,7 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
       return writeNullIds(writer.session(message.session).boolean(message.isValid));
     case 'request':
       writeHeader(writer, PacketType.request, NO_ZXID).int(16 + message.body.length);
-      writer.session(message.session).int(message.cxid).int(message.opCode).raw(message.body);
+      writer.session(message.session).int(message.cxid).int(message.opCode).sharedRaw(message.body);
       writeIds(writer, message.ids);
       return writer;
     case 'sync':
@@ -137,7 +137,7 @@ function writePacket(
   zxid: Zxid,
   data: Uint8Array | null,
 ): JuteWriter {
-  return writeNullIds(writeHeader(writer, type, zxid).buffer(data));
+  return writeNullIds(writeHeader(writer, type, zxid).sharedBuffer(data));
 }
 
 function writeHeader(writer: JuteWriter, type: number, zxid: Zxid): JuteWriter {

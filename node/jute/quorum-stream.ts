@@ -26,11 +26,16 @@ const PACKET: RecordLayout = {
   items: ['bytes', 'bytes'],
 };
 
+/** Usually enough for the auth ids that follow a packet's data. */
+const TAIL_BYTES = 256;
+
 export class QuorumStream {
   private readonly options: QuorumStreamOptions;
   private readonly scanner: RecordScanner;
   private readonly input = new InputBuffer();
   private snap: { message: SnapMessage; sink: SnapStreamSink; body: SnapshotBody } | null = null;
+  /** The last chunk, if `input` has only copied its first `copiedBytes` to complete a packet. */
+  private split: { readonly chunk: Buffer; readonly copiedBytes: number } | null = null;
   private hasFailed = false;
 
   constructor(options: QuorumStreamOptions) {
@@ -50,7 +55,14 @@ export class QuorumStream {
 
   /** Takes ownership of the chunk. Call `next` until it returns null before pushing another. */
   push(chunk: Buffer): void {
-    this.input.push(chunk);
+    this.pushRestOfChunk();
+    const { input } = this;
+    const missingBytes = this.scanner.knownBytes - input.length;
+    // Past the data, there may be any number of ids, so the buffer must grow by doubling.
+    if (missingBytes <= 0 || this.scanner.isInItems) return input.push(chunk);
+    const copiedBytes = missingBytes + TAIL_BYTES;
+    input.push(chunk.subarray(0, copiedBytes), input.length + copiedBytes);
+    if (copiedBytes < chunk.length) this.split = { chunk, copiedBytes };
   }
 
   /**
@@ -74,8 +86,9 @@ export class QuorumStream {
     const { input } = this;
     const { bytes, start } = input;
     const length = this.scanner.scan(bytes, start, input.end);
-    if (length === null) return null;
+    if (length === null) return this.pushRestOfChunk() ? this.parse() : null;
     input.skip(length);
+    this.pushRestOfChunk();
     if (this.options.from === 'learner') return decodeFromLearner(bytes, start, start + length);
     const message = decodeFromLeader(bytes, start, start + length);
     if (message.type !== 'snap') return message;
@@ -84,6 +97,17 @@ export class QuorumStream {
     const body = new SnapshotBody(sink, this.options.packetBytesMax);
     this.snap = { message, sink, body };
     return this.continueSnapshot();
+  }
+
+  private pushRestOfChunk(): boolean {
+    const { input, split } = this;
+    if (split === null) return false;
+    this.split = null;
+    // If the chunk has all unparsed bytes, parsing can continue in it without another copy.
+    const rewoundBytes = input.length <= split.copiedBytes ? input.length : 0;
+    input.skip(rewoundBytes);
+    input.push(split.chunk.subarray(split.copiedBytes - rewoundBytes));
+    return true;
   }
 
   private continueSnapshot(): ZabMessage | null {

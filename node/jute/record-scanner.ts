@@ -32,6 +32,15 @@ export class RecordScanner {
     this.fields = layout.head;
   }
 
+  /** A lower bound for the length of the record that is being scanned. */
+  get knownBytes(): number {
+    return this.scanned;
+  }
+
+  get isInItems(): boolean {
+    return this.itemsLeft !== null;
+  }
+
   /**
    * Returns the length of the record at `start`, or null if it extends beyond `end`. After null,
    * the next call must have the same record at `start`.

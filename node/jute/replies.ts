@@ -54,6 +54,7 @@ export function writeStatReply(writer: JuteWriter, xid: number, zxid: Zxid, stat
   finishFrame(writer, start);
 }
 
+/** Large `data` must never change: see `JuteWriter.sharedRaw`. */
 export function writeGetDataReply(
   writer: JuteWriter,
   xid: number,
@@ -62,7 +63,7 @@ export function writeGetDataReply(
   stat: Stat,
 ): void {
   const start = beginFrame(writer, xid, zxid, 0);
-  writer.buffer(data);
+  writer.sharedBuffer(data);
   writeStat(writer, stat);
   finishFrame(writer, start);
 }
@@ -177,7 +178,7 @@ export function writeReadResult(writer: JuteWriter, result: ReadResult<ChildName
   if (result.type === OpCode.error) writer.int(err);
   else if (result.type === OpCode.getChildren) writeNames(writer, result.children);
   else {
-    writer.buffer(result.data);
+    writer.sharedBuffer(result.data);
     writeStat(writer, result.stat);
   }
 }

@@ -1,9 +1,12 @@
 /**
  * Writes jute records into a growing buffer. A writer is reused: `reset`, write, `take`. Taken
  * bytes are never overwritten: the next record is written after them, or into a new buffer if it
- * does not fit.
+ * does not fit. A gathering writer refers to large immutable values instead of copying them, and is
+ * emptied with `takeParts`.
  */
+
 import { putInt32 } from '../core/int32.ts';
+import { invariant } from '../core/invariant.ts';
 import type { SessionId } from '../core/session-id.ts';
 import { WriterFullError } from './errors.ts';
 
@@ -11,6 +14,16 @@ const WORD = 2 ** 32;
 const LONG_MAX = 2 ** 63;
 /** ASCII strings up to this length are written character by character. */
 const SHORT_TEXT_MAX = 64;
+/** Below this size, a copy costs less than another part in a gathered write. */
+export const SHARED_BYTES_MIN = 4096;
+/** Space for the fields after a large value, which would otherwise cause a second copy of it. */
+const TAIL_BYTES = 128;
+
+interface SharedValue {
+  /** The writer's `length` before the value. */
+  readonly position: number;
+  readonly bytes: Uint8Array;
+}
 
 export class JuteWriter {
   private bytes: Buffer;
@@ -19,13 +32,16 @@ export class JuteWriter {
   private at = 0;
   /** Maximum number of bytes between calls to `take`. Exceeding it throws WriterFullError. */
   limit = Number.POSITIVE_INFINITY;
+  private readonly shared: SharedValue[] | null;
+  private sharedBytes = 0;
 
-  constructor(capacity = 256) {
+  constructor(capacity = 256, isGathering = false) {
+    this.shared = isGathering ? [] : null;
     this.bytes = Buffer.allocUnsafe(capacity);
   }
 
   get length(): number {
-    return this.at - this.start;
+    return this.at - this.start + this.sharedBytes;
   }
 
   get capacity(): number {
@@ -33,13 +49,15 @@ export class JuteWriter {
   }
 
   reset(): this {
-    this.at = this.start;
-    return this;
+    return this.truncate(0);
   }
 
   /** Discards the bytes written after `length`. */
   truncate(length: number): this {
-    this.at = Math.min(this.at, this.start + length);
+    while (this.sharedBytes > 0 && (this.shared?.at(-1)?.position ?? -1) >= length) {
+      this.sharedBytes -= this.shared?.pop()?.bytes.length ?? 0;
+    }
+    this.at = Math.min(this.at, this.start + length - this.sharedBytes);
     return this;
   }
 
@@ -122,18 +140,39 @@ export class JuteWriter {
     return this;
   }
 
+  /** Like `raw`. From SHARED_BYTES_MIN on, the bytes must never change afterwards. */
+  sharedRaw(bytes: Uint8Array): this {
+    if (bytes.length < SHARED_BYTES_MIN || this.shared === null) return this.raw(bytes);
+    if (this.length + bytes.length > this.limit) throw new WriterFullError(this.limit);
+    this.shared.push({ position: this.length, bytes });
+    this.sharedBytes += bytes.length;
+    return this;
+  }
+
+  /** Like `buffer`, with the condition of `sharedRaw`. */
+  sharedBuffer(value: Uint8Array | null): this {
+    return value === null ? this.int(-1) : this.int(value.length).sharedRaw(value);
+  }
+
   /** Reserves four bytes for `patchInt` and returns their position. */
   reserveInt(): number {
-    return this.reserve(4) - this.start;
+    return this.reserve(4) - this.start + this.sharedBytes;
   }
 
   patchInt(position: number, value: number): this {
-    putInt32(this.bytes, this.start + position, value);
+    let sharedBefore = this.sharedBytes;
+    for (let i = -1; sharedBefore > 0; i -= 1) {
+      const later = this.shared?.at(i);
+      if (later === undefined || later.position < position) break;
+      sharedBefore -= later.bytes.length;
+    }
+    putInt32(this.bytes, this.start + position - sharedBefore, value);
     return this;
   }
 
   /** The bytes written since `take`, as a view that the next write may change. */
   view(): Buffer {
+    invariant(this.sharedBytes === 0, 'shared values are taken as parts');
     return this.bytes.subarray(this.start, this.at);
   }
 
@@ -142,6 +181,22 @@ export class JuteWriter {
     const bytes = this.view();
     this.start = this.at;
     return bytes;
+  }
+
+  /** Like `take`, with each shared value as a part of its own. */
+  takeParts(): Uint8Array[] {
+    if (this.sharedBytes === 0) return [this.take()];
+    const parts: Uint8Array[] = [];
+    let taken = 0;
+    for (const { position, bytes } of this.shared?.splice(0) ?? []) {
+      const end = this.start + position - taken;
+      parts.push(this.bytes.subarray(this.start, end), bytes);
+      this.start = end;
+      taken = position + bytes.length;
+    }
+    this.sharedBytes = 0;
+    if (this.length > 0) parts.push(this.take());
+    return parts;
   }
 
   /** Returns false for a long or non-ASCII string; the bytes written are then invalid. */
@@ -165,12 +220,13 @@ export class JuteWriter {
   }
 
   private grow(count: number): void {
-    const { length } = this;
+    const length = this.at - this.start;
     const needed = length + count;
-    if (needed > this.limit) throw new WriterFullError(this.limit);
+    if (needed + this.sharedBytes > this.limit) throw new WriterFullError(this.limit);
     // Double the buffer only if the current record needs it, not if earlier ones filled it.
     const capacity = length * 2 > this.bytes.length ? this.bytes.length * 2 : this.bytes.length;
-    const grown = Buffer.allocUnsafe(Math.max(needed, Math.min(capacity, this.limit)));
+    const tailBytes = count >= SHARED_BYTES_MIN ? TAIL_BYTES : 0;
+    const grown = Buffer.allocUnsafe(Math.min(Math.max(needed + tailBytes, capacity), this.limit));
     this.bytes.copy(grown, 0, this.start, this.at);
     this.bytes = grown;
     this.start = 0;

@@ -32,6 +32,9 @@ export interface Socket {
   off(event: 'error', listener: (error: Error) => void): unknown;
   /** Returns false if the bytes were buffered; `drain` follows. */
   write(bytes: Uint8Array, done?: () => void): boolean;
+  /** The writes between these two calls use one system call. */
+  cork?(): void;
+  uncork?(): void;
   end(): unknown;
   /** With an error, `error` is emitted before `close`. */
   destroy(error?: Error): unknown;

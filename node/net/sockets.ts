@@ -24,6 +24,14 @@ export function configureSocket(socket: Socket): void {
   socket.setKeepAlive(true, KEEPALIVE_MS);
 }
 
+/** A gathered write. The parts must not change afterwards. */
+export function writeParts(socket: Socket, parts: readonly Uint8Array[], done?: () => void): void {
+  let remaining = parts.length;
+  if (parts.length > 1) socket.cork?.();
+  for (const part of parts) socket.write(part, --remaining === 0 ? done : undefined);
+  if (parts.length > 1) socket.uncork?.();
+}
+
 /** `host:port`, with an IPv6 address in brackets. */
 export function formatAddress(host: string, port: number): string {
   return net.isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;

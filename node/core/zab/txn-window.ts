@@ -6,7 +6,10 @@
 import type { Zxid } from '../zxid.ts';
 
 const BLOCK_BYTES = 64 * 1024;
+const BLOCK_STEP_BYTES = 16 * 1024;
 const BLOCK_TXNS = 512;
+/** One commit can fill and free many blocks. */
+const SPARE_BYTES_MAX = 2 * 1024 * 1024;
 
 interface Block {
   readonly bytes: Uint8Array;
@@ -20,7 +23,8 @@ interface Block {
 
 export class TxnWindow {
   private blocks: Block[] = [];
-  private spare: Block | null = null;
+  private readonly spares: Block[] = [];
+  private spareBytes = 0;
   length = 0;
   bytes = 0;
 
@@ -59,7 +63,10 @@ export class TxnWindow {
     block.first += 1;
     if (block.first === block.count) {
       this.blocks.shift();
-      if (block.bytes.length === BLOCK_BYTES) this.spare = block;
+      if (this.spareBytes < SPARE_BYTES_MAX) {
+        this.spares.push(block);
+        this.spareBytes += block.bytes.length;
+      }
     }
     return zxid;
   }
@@ -94,14 +101,16 @@ export class TxnWindow {
   }
 
   private newBlock(bytesMin: number): Block {
-    const { spare } = this;
-    if (spare !== null && bytesMin <= BLOCK_BYTES) {
-      this.spare = null;
+    const spare = this.spares.pop();
+    this.spareBytes -= spare?.bytes.length ?? 0;
+    // Rounded, so that large transactions of similar sizes can reuse each other's blocks.
+    const size = Math.max(BLOCK_BYTES, Math.ceil(bytesMin / BLOCK_STEP_BYTES) * BLOCK_STEP_BYTES);
+    if (spare?.bytes.length === size) {
       spare.first = 0;
       spare.count = 0;
       return spare;
     }
-    const bytes = new Uint8Array(Math.max(BLOCK_BYTES, bytesMin));
+    const bytes = new Uint8Array(size);
     const zxids = new Float64Array(BLOCK_TXNS);
     return { bytes, zxids, ends: new Int32Array(BLOCK_TXNS), first: 0, count: 0 };
   }

@@ -17,8 +17,9 @@ import { beginBody, buildSealedBlock, buildSegment, sealedBlockOffset } from './
 import { SegmentPool } from './segment-pool.ts';
 import type { Seal } from './segment-reader.ts';
 
-/** Size of the reusable batch buffer. Larger batches are allocated separately. */
-const SCRATCH_BYTES = 128 * 1024;
+/** The reusable batch buffer grows in these steps. Above its limit, batches are allocated singly. */
+const SCRATCH_STEP_BYTES = 128 * 1024;
+const SCRATCH_BYTES_MAX = 9 * SCRATCH_STEP_BYTES;
 /**
  * Above this average batch size, new files are not preallocated. Preallocating writes a file twice,
  * whereas growing it costs about five blocks of file system journal per flush.
@@ -379,8 +380,9 @@ export class SegmentWriter {
   }
 
   private allocate(bytes: number): Buffer {
-    if (bytes > SCRATCH_BYTES) return Buffer.allocUnsafe(bytes);
-    if (bytes > this.scratch.length) this.scratch = Buffer.alloc(SCRATCH_BYTES);
+    if (bytes > SCRATCH_BYTES_MAX) return Buffer.allocUnsafe(bytes);
+    if (bytes > this.scratch.length)
+      this.scratch = Buffer.alloc(alignUp(bytes, SCRATCH_STEP_BYTES));
     return this.scratch.subarray(0, bytes);
   }
 }

@@ -7,11 +7,13 @@
  * frames already received stay buffered. The connection is closed when its outbound backlog exceeds
  * the limit.
  */
+
 import type { Cancel, Timers } from '../../core/clock.ts';
 import { JuteError, WriterFullError } from '../../jute/errors.ts';
 import { FrameParser } from '../../jute/frame-parser.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import type { Socket } from '../network.ts';
+import { writeParts } from '../sockets.ts';
 import type { CloseCause, ConnectionStats, PortStats } from './connection-stats.ts';
 import type { OutboundBacklog } from './outbound-backlog.ts';
 import type { ReadScheduler } from './read-scheduler.ts';
@@ -78,7 +80,7 @@ export class ClientConnection {
   private readonly options: ClientConnectionOptions;
   private readonly socket: Socket;
   private readonly parser: FrameParser;
-  private writer = new JuteWriter(64);
+  private writer: JuteWriter;
   private mode: 'opening' | 'frames' | 'word' = 'opening';
   private initialBytes: Buffer = Buffer.alloc(0);
   private isOpen = true;
@@ -102,6 +104,7 @@ export class ClientConnection {
     this.stats = options.stats;
     this.options = options;
     this.socket = socket;
+    this.writer = this.newWriter();
     this.parser = new FrameParser(options.frameBytesMax);
     this.cancelDeadline = timers.after(handshakeTimeoutMs, () => {
       this.close(`no session within ${handshakeTimeoutMs} ms`, 'noSession');
@@ -219,10 +222,10 @@ export class ClientConnection {
   flush(): void {
     this.isDirty = false;
     if (this.writer.length === 0 || this.socket.destroyed) return;
-    const bytes = this.writer.take();
-    if (this.writer.capacity > REUSED_WRITER_BYTES_MAX) this.writer = new JuteWriter(64);
-    if (this.options.isTls === true && this.mode === 'frames') this.writeEachFrame(bytes);
-    else this.socket.write(bytes, this.onWritten);
+    const { writer } = this;
+    if (writer.capacity > REUSED_WRITER_BYTES_MAX) this.writer = this.newWriter();
+    if (this.options.isTls === true && this.mode === 'frames') this.writeEachFrame(writer.take());
+    else writeParts(this.socket, writer.takeParts(), this.onWritten);
   }
 
   /** No frame is delivered until `resume`. */
@@ -261,6 +264,10 @@ export class ClientConnection {
     this.isOpen = false;
     this.options.portBacklog.update(this, 0);
     this.socket.destroy();
+  }
+
+  private newWriter(): JuteWriter {
+    return new JuteWriter(64, this.options.isTls !== true);
   }
 
   /**

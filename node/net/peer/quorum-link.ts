@@ -3,6 +3,7 @@
  * are written together. A snapshot is streamed in chunks, and later messages queue behind it. The
  * queue is bounded: a peer that stops reading is disconnected.
  */
+
 import { InvariantError, invariant } from '../../core/invariant.ts';
 import { type TxnRecord, toTxnRecord } from '../../core/zab/journal-record.ts';
 import type { ZabMessage } from '../../core/zab/messages.ts';
@@ -13,6 +14,7 @@ import { type SnapStreamSource, snapshotChunks } from '../../jute/snapshot-strea
 import { JuteWriter } from '../../jute/writer.ts';
 import { formatJavaAddress } from '../java-address.ts';
 import type { Socket } from '../network.ts';
+import { writeParts } from '../sockets.ts';
 import { LinkCounts, type LinkStats } from './link-stats.ts';
 
 export interface QuorumLinkHandlers {
@@ -53,7 +55,7 @@ export class QuorumLink {
   private readonly stream: QuorumStream;
   private readonly counts = new LinkCounts();
   private readonly connectedAtMs: number;
-  private writer = new JuteWriter();
+  private writer = newWriter();
   private snapshot: Generator<Buffer, void> | null = null;
   private isDirty = false;
   /** Until this is set, partial packets are not activity, so a trickle cannot hold a link open. */
@@ -142,9 +144,9 @@ export class QuorumLink {
   flush(): void {
     this.isDirty = false;
     if (!this.isUsable || this.snapshot !== null || this.writer.length === 0) return;
-    const bytes = this.writer.take();
-    if (this.writer.capacity > REUSED_WRITER_BYTES_MAX) this.writer = new JuteWriter();
-    this.socket.write(bytes);
+    const parts = this.writer.takeParts();
+    if (this.writer.capacity > REUSED_WRITER_BYTES_MAX) this.writer = newWriter();
+    writeParts(this.socket, parts);
   }
 
   /** After this, nothing is sent or delivered and no handler is called. */
@@ -239,4 +241,8 @@ export class QuorumLink {
     this.close();
     this.handlers.onDown(this, reason);
   }
+}
+
+function newWriter(): JuteWriter {
+  return new JuteWriter(256, true);
 }

@@ -40,7 +40,7 @@ import {
   writeStatReply,
   writeWhoAmIReply,
 } from '../../jute/replies.ts';
-import type { JuteWriter } from '../../jute/writer.ts';
+import { type JuteWriter, SHARED_BYTES_MIN } from '../../jute/writer.ts';
 import type { Replica } from '../../replica/replica.ts';
 
 export interface Reader {
@@ -150,7 +150,8 @@ function serveNode(
       return refuseWatch(reader, xid, writer);
     }
     replica.metrics.recordRead(request.path, node.dataLength);
-    return writeGetDataReply(writer, xid, zxid, node.dataView, statOf(node));
+    const data = node.dataLength < SHARED_BYTES_MIN ? node.dataView : node.data;
+    return writeGetDataReply(writer, xid, zxid, data, statOf(node));
   }
   if (request.watch && !replica.watches.addChild(request.path, watcher)) {
     return refuseWatch(reader, xid, writer);
@@ -186,7 +187,7 @@ export function readOne(reader: Reader, op: MultiReadOp): ReadResult<ChildNames>
   const err = checkReadable(reader, node);
   if (node === undefined || err !== ErrorCode.ok) return { type: OpCode.error, err };
   if (op.type === OpCode.getData) {
-    metrics.recordRead(op.path, node.data?.length ?? 0);
+    metrics.recordRead(op.path, node.dataLength);
     return { type: op.type, data: node.data, stat: statOf(node) };
   }
   metrics.recordRead(op.path, node.childNamesLength);

@@ -92,12 +92,12 @@ export class ByteStore {
 
   /**
    * Resizes an entry in place, keeping its contents. Returns false if the allocation size would
-   * change, or if the entry has a dedicated chunk, whose bytes a caller may hold (`stableTail`).
+   * change, or if a caller may hold the entry's bytes (`stableTail`).
    */
   resize(at: number, length: number): boolean {
-    const { isShared, words } = this.chunkAt(at);
+    const { stableTail, words } = this.chunkAt(at);
     const index = ((at & POSITION_MASK) << 1) + 1;
-    if (!isShared || sizeOf(words[index] ?? 0) !== sizeOf(length)) return false;
+    if (stableTail !== null || sizeOf(words[index] ?? 0) !== sizeOf(length)) return false;
     words[index] = length;
     return true;
   }

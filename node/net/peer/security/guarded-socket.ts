@@ -59,6 +59,14 @@ export class GuardedSocket extends EventEmitter implements Socket {
     return true;
   }
 
+  cork(): void {
+    this.inner.cork();
+  }
+
+  uncork(): void {
+    this.inner.uncork();
+  }
+
   end(): void {
     if (this.state === 'open') this.inner.end();
     else this.isEndQueued = true;
