@@ -1,4 +1,5 @@
 /** Creates and removes the benchmark's znodes, all of which live under one dedicated root. */
+import { randomBytes } from 'node:crypto';
 import { parseConnectString } from '../../client/connect-string.ts';
 import type { Dial } from '../../client/transport.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
@@ -43,11 +44,10 @@ export class BenchTree {
   /** Creates the directory `name` with `count` znodes; returns their full paths. */
   async populate(name: string, count: number, dataBytes: number): Promise<readonly string[]> {
     const parent = `${this.root}/${name}`;
-    const data = new Uint8Array(dataBytes);
     await this.client.create(parent, '');
     const names = Array.from({ length: count }, (_, index) => `${index}`);
     await runInBatches(names, CREATES_IN_FLIGHT, (child) =>
-      this.client.create(`${parent}/${child}`, data),
+      this.client.create(`${parent}/${child}`, randomBytes(dataBytes)),
     );
     return names.map((child) => `${this.fullPath(name)}/${child}`);
   }

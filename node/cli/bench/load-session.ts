@@ -53,8 +53,10 @@ const SYNC = requestFrame({ type: OpCode.sync, path: '/' });
 export class LoadSession {
   private readonly socket: LoadSocket;
   private readonly events: LoadSessionEvents;
-  /** Reassembles frames that span chunks. */
+  /** Reassembles frames that span chunks, except replies with a complete header. */
   private readonly parser = new FrameParser(REPLY_BYTES_MAX);
+  /** The header of a reply that spans chunks, and the number of its bytes still to come. */
+  private readonly partialReply = { xid: 0, err: 0, missingBytes: 0 };
   private readonly tags = new TagRing();
   private state: 'handshake' | 'syncing' | 'ready' = 'handshake';
   private sentXid = 0;
@@ -122,7 +124,7 @@ export class LoadSession {
   }
 
   private onData(chunk: Buffer): void {
-    const offset = this.parser.buffered === 0 ? this.handleCompleteFrames(chunk) : 0;
+    const offset = this.parser.buffered === 0 ? this.handleInPlace(chunk) : 0;
     if (offset < chunk.length) {
       this.parser.push(chunk.subarray(offset));
       // The chunk's buffer is reused. The last call to `next` copies any partial frame out of it.
@@ -134,14 +136,26 @@ export class LoadSession {
     this.events.batchDone();
   }
 
-  /** Handles the complete frames in the chunk. Returns the offset of the first incomplete one. */
-  private handleCompleteFrames(chunk: Buffer): number {
-    let offset = 0;
+  /** Returns the offset of the first frame that needs the parser. */
+  private handleInPlace(chunk: Buffer): number {
+    const { partialReply } = this;
+    let offset = Math.min(partialReply.missingBytes, chunk.length);
+    partialReply.missingBytes -= offset;
+    if (offset > 0 && partialReply.missingBytes === 0)
+      this.onReply(partialReply.xid, partialReply.err);
     while (chunk.length - offset >= LENGTH_BYTES + HEADER_BYTES) {
       const start = offset + LENGTH_BYTES;
       const end = start + chunk.readInt32BE(offset);
       // Leave frames with an invalid length to the parser, which rejects them.
-      if (end < start + HEADER_BYTES || end > chunk.length) break;
+      if (end < start + HEADER_BYTES || end > start + REPLY_BYTES_MAX) break;
+      if (end > chunk.length) {
+        const xid = chunk.readInt32BE(start);
+        if (this.state === 'handshake' || xid < 0) break;
+        partialReply.xid = xid;
+        partialReply.err = chunk.readInt32BE(start + ERR_OFFSET);
+        partialReply.missingBytes = end - chunk.length;
+        return chunk.length;
+      }
       this.onFrame(chunk, start, end);
       offset = end;
     }

@@ -9,7 +9,7 @@ import type { Endpoint, Transport } from '../../client/transport.ts';
 import { fillMessage } from '../../core/system-error.ts';
 import { toError } from '../../log/errors.ts';
 
-const READ_BYTES = 64 * 1024;
+const READ_BYTES = 512 * 1024;
 const WRITE_BYTES = 16 * 1024;
 /** How long to wait for the server's first byte, and for the server to close after `end`. */
 const TIMEOUT_MS = 5_000;
@@ -32,6 +32,8 @@ export class LoadSocket {
   private readonly timer: NodeJS.Timeout;
   private readonly events: LoadSocketEvents;
   private writeBuffer = Buffer.allocUnsafe(WRITE_BYTES);
+  /** The bytes of `writeBuffer` before this offset may belong to an unfinished write. */
+  private flushed = 0;
   private length = 0;
   private hasReceived = false;
   private isClosed = false;
@@ -60,25 +62,25 @@ export class LoadSocket {
 
   /** Queues a copy of `bytes[from..to)` for the next flush. Returns its offset in `pending`. */
   write(bytes: Buffer, from = 0, to = bytes.length): number {
+    if (this.flushed === this.length && this.rawSocket?.writableLength === 0) {
+      this.flushed = 0;
+      this.length = 0;
+    }
+    if (this.length + to - from > this.writeBuffer.length) this.makeRoom(to - from);
     const offset = this.length;
-    const end = offset + to - from;
-    if (end > this.writeBuffer.length) this.grow(end);
-    bytes.copy(this.writeBuffer, offset, from, to);
-    this.length = end;
+    this.length += bytes.copy(this.writeBuffer, offset, from, to);
     return offset;
   }
 
-  /** The bytes for the next flush. The caller may patch the bytes that `write` queued. */
+  /** The bytes for the next flush. The caller may patch the bytes of the last `write`. */
   get pending(): Buffer {
     return this.writeBuffer;
   }
 
   flush(): void {
-    if (this.length === 0 || this.isClosed) return;
-    this.socket.write(this.writeBuffer.subarray(0, this.length));
-    this.length = 0;
-    // Allocate a new buffer if an unfinished write still references the old one.
-    if (this.rawSocket?.writableLength !== 0) this.writeBuffer = Buffer.allocUnsafe(WRITE_BYTES);
+    if (this.length === this.flushed || this.isClosed) return;
+    this.socket.write(this.writeBuffer.subarray(this.flushed, this.length));
+    this.flushed = this.length;
   }
 
   /** Flushes and closes. Resolves when the remote side has closed too. */
@@ -114,9 +116,11 @@ export class LoadSocket {
     this.events.lost(reason);
   }
 
-  private grow(minBytes: number): void {
-    const grown = Buffer.allocUnsafe(Math.max(minBytes, 2 * this.writeBuffer.length));
-    this.writeBuffer.copy(grown, 0, 0, this.length);
-    this.writeBuffer = grown;
+  private makeRoom(bytes: number): void {
+    const needed = this.length - this.flushed + bytes;
+    const next = Buffer.allocUnsafe(Math.max(2 * needed, this.writeBuffer.length));
+    this.length = this.writeBuffer.copy(next, 0, this.flushed, this.length);
+    this.flushed = 0;
+    this.writeBuffer = next;
   }
 }

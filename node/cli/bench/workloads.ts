@@ -29,7 +29,6 @@ export const WORKLOADS = {
 } as const satisfies Record<string, string>;
 export type Workload = keyof typeof WORKLOADS;
 
-/** Number of znodes to read and write. */
 const ZNODES = 1000;
 const READ_SHARE = 0.9;
 
@@ -38,6 +37,8 @@ export interface WorkloadSettings extends LoadSettings {
   /** The connections are spread over these servers. */
   readonly servers: readonly Endpoint[];
   readonly dataBytes: number;
+  /** Number of znodes to read and write. */
+  readonly znodes?: number;
 }
 
 /** Creates the workload's znodes in `tree` and returns its driver. */
@@ -51,7 +52,7 @@ export async function prepareWorkload(
 }
 
 async function clientFactory(settings: WorkloadSettings, tree: BenchTree): Promise<OpenLoadClient> {
-  const { workload, servers, connections, outstanding, dataBytes } = settings;
+  const { workload, servers, connections, outstanding, dataBytes, znodes = ZNODES } = settings;
   const distribute = (...requests: readonly Requests[]): OpenLoadClient => {
     return (index, attempt, events) =>
       new RequestLoad(roundRobin(servers, index + attempt), roundRobin(requests, index), events);
@@ -60,11 +61,11 @@ async function clientFactory(settings: WorkloadSettings, tree: BenchTree): Promi
     tree.populate(workload, count, dataBytes);
   switch (workload) {
     case 'write':
-      return distribute(new EncodedRequests(createWriteFactory(await populate(ZNODES), dataBytes)));
+      return distribute(new EncodedRequests(createWriteFactory(await populate(znodes), dataBytes)));
     case 'read':
-      return distribute(new EncodedRequests(createReadFactory(await populate(ZNODES))));
+      return distribute(new EncodedRequests(createReadFactory(await populate(znodes))));
     case 'mixed': {
-      const paths = await populate(ZNODES);
+      const paths = await populate(znodes);
       const createFrame = createMixedFactory(
         READ_SHARE,
         createReadFactory(paths),

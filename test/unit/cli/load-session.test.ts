@@ -104,6 +104,29 @@ describe('a session under load', () => {
     }
   });
 
+  it('counts a reply only when its last byte has arrived', async () => {
+    session.send(READ, 7);
+    session.flush();
+    const reply = buildNestedReply((await connection.next()).xid);
+    await deliver(reply.subarray(0, 25));
+    await deliver(reply.subarray(25, -1));
+    assert.deepEqual(events, []);
+    await deliver(reply.subarray(-1));
+    assert.deepEqual(events, [[1, 7, null]]);
+  });
+
+  it('does not overwrite requests that the socket has yet to send', async () => {
+    const data = new Uint8Array(100_000);
+    const frame = requestFrame({ type: OpCode.setData, path: '/a', data, version: -1 });
+    const count = 200;
+    for (let i = 1; i <= count; i += 1) {
+      session.send(frame, 7);
+      if (i % 5 === 0) session.flush();
+    }
+    const { xid } = await connection.next();
+    for (let i = 1; i < count; i += 1) assert.equal((await connection.next()).xid, xid + i);
+  });
+
   it('closes the connection on an unexpected reply', async () => {
     session.send(READ, 7);
     session.flush();
