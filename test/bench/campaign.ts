@@ -10,6 +10,7 @@ import { DataDisks, disksMissing } from './data-disks.ts';
 import { FIGURES, type FigureId } from './figures.ts';
 import { measureIdle, SETTLE_SECONDS } from './idle.ts';
 import { residentMb } from './process-usage.ts';
+import { fillTree, measureRestart } from './restart.ts';
 import { BASELINE, describeMachine, PICKET_KIND, type Results } from './results.ts';
 import {
   awaitServing,
@@ -25,15 +26,26 @@ import {
   type BenchTest,
   BOARD_TESTS,
   measureDevice,
+  measureShortSilence,
   measureZnodes,
+  SIZE_TESTS,
   TESTS,
   warmUp,
 } from './tests.ts';
 
-const START = 'start';
+const [START, SILENT_SHORT, RESTART] = ['start', 'silent-short', 'restart'];
 /** These start their own servers. They vary little, and run only in the first round. */
 const [IDLE, ZNODES, DEVICE] = ['idle', 'znodes', 'device'];
-export const TEST_NAMES: readonly string[] = [START, ...Object.keys(TESTS), IDLE, ZNODES, DEVICE];
+export const TEST_NAMES: readonly string[] = [
+  START,
+  ...Object.keys(TESTS),
+  ...Object.keys(SIZE_TESTS),
+  SILENT_SHORT,
+  RESTART,
+  IDLE,
+  ZNODES,
+  DEVICE,
+];
 export const BOARD_TEST_NAMES: readonly string[] = Object.keys(BOARD_TESTS);
 
 const IDLE_TIMES = { settleSeconds: SETTLE_SECONDS, seconds: 20 };
@@ -96,6 +108,8 @@ export class Campaign {
     this.skipIfMissing(DEVICE, disksMissing);
     this.skipIfMissing('quarter', cgroupsMissing);
     if (this.tests.has(IDLE)) await this.attempt('all servers', IDLE, () => this.runIdleTest());
+    if (this.tests.has(RESTART))
+      await this.attempt('all servers', RESTART, () => this.runRestartTest());
     // The baseline runs first in round 1, because it sets the rate for the latency test.
     const order = [...kinds].sort(
       (a, b) => Number(b.name === BASELINE) - Number(a.name === BASELINE),
@@ -123,16 +137,26 @@ export class Campaign {
     this.recordProblem(`skipping the test '${test}': ${reason}`);
   }
 
-  /** Runs the tests that share servers. After a failure, the remaining tests get new ones. */
   private async runTests(kind: ServerKind): Promise<void> {
+    if (this.options.board !== undefined) return await this.runGroup(kind, BOARD_TESTS);
+    await this.runGroup(kind, TESTS, this.tests.has(START));
+    await this.runGroup(kind, SIZE_TESTS);
+    if (!this.tests.has(SILENT_SHORT) || !kind.hasEnsemble) return;
+    // No warm-up: under full load, a cold JVM could miss these timeouts.
+    await this.attempt(kind.name, SILENT_SHORT, () =>
+      this.runAlone(kind, { hasShortTimeouts: true }, measureShortSilence),
+    );
+  }
+
+  /** Runs tests that share servers. After a failure, the remaining tests get new ones. */
+  private async runGroup(
+    kind: ServerKind,
+    all: Record<string, BenchTest>,
+    isStartMeasured = false,
+  ): Promise<void> {
     const { board } = this.options;
-    const all: Record<string, BenchTest> = board === undefined ? TESTS : BOARD_TESTS;
     const pending = Object.entries(all).filter(([name]) => this.tests.has(name));
-    for (
-      let isMeasured = this.tests.has(START);
-      isMeasured || pending.length > 0;
-      isMeasured = false
-    ) {
+    for (let isMeasured = isStartMeasured; isMeasured || pending.length > 0; isMeasured = false) {
       const boards = board === undefined ? undefined : new ModelBoards(board);
       try {
         await this.runAlone(kind, { ...boards?.launchOptions, isMeasured }, async (context) => {
@@ -172,6 +196,26 @@ export class Campaign {
         }),
       ),
     );
+  }
+
+  /** Fills each ensemble once. Then the kinds take turns, with one restart for each round. */
+  private async runRestartTest(): Promise<void> {
+    const { rounds, log } = this.options;
+    const filled = new Map<ServerKind, RunningServers>();
+    try {
+      for (const kind of this.options.kinds.filter(({ hasEnsemble }) => hasEnsemble)) {
+        log(`creating a million znodes: ${kind.name}`);
+        const servers = await this.start(kind, { hasLargeHeap: true });
+        filled.set(kind, servers);
+        await fillTree(servers);
+      }
+      for (let round = 0; round < rounds; round += 1) {
+        for (const [kind, servers] of filled)
+          this.record(kind, 'restart', await measureRestart(servers, round));
+      }
+    } finally {
+      await Promise.all([...filled.values()].map((servers) => servers.stop()));
+    }
   }
 
   /** Runs the device test, with a separate disk for each server. */

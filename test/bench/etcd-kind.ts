@@ -24,6 +24,8 @@ import {
 } from './server-kind.ts';
 
 const KEYS = 1000;
+/** Larger values need HTTP/2 flow control, which `EtcdLoad` lacks. */
+const DATA_BYTES_MAX = 1000;
 const READ_SHARE = 0.9;
 /** etcd 3.4 refuses to start on ARM without this. */
 const ARM_ENV = { ETCD_UNSUPPORTED_ARCH: process.arch };
@@ -88,7 +90,11 @@ function roundRobinClients(hosts: readonly HostPort[], next: () => EtcdRequest):
 }
 
 function prepare(hosts: readonly HostPort[], work: BenchWork): Promise<PreparedWork> | undefined {
-  const keys = Array.from({ length: KEYS }, (_, index) => `picket-bench/${work.workload}/${index}`);
+  if (work.dataBytes > DATA_BYTES_MAX) return undefined;
+  const keys = Array.from(
+    { length: work.znodes ?? KEYS },
+    (_, index) => `picket-bench/${work.workload}/${index}`,
+  );
   const puts = keys.map((key) => putRequest(key, randomBytes(work.dataBytes)));
   const ranges = keys.map((key) => rangeRequest(key));
   const pickRandom = (requests: readonly EtcdRequest[]) => (): EtcdRequest =>

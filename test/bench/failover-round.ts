@@ -24,6 +24,13 @@ export interface RoundOptions {
   readonly dataBytes: number;
   /** Does not bring the leader back, because the ensemble is not used again. */
   readonly isLast?: boolean;
+  /** Adds a writer on the leader, with this session timeout. */
+  readonly leaderSessionMs?: number;
+}
+
+export interface RoundResult extends Gap {
+  /** The longest wait of the writer on the leader, which the other fields leave out. */
+  readonly leaderClientMs?: number;
 }
 
 const WAIT_MS = 60_000;
@@ -34,13 +41,21 @@ export const WRITES_AFTER = 20;
 const ROOT = '/failover';
 
 /** All servers are serving before the round and, unless it is the last, after it. */
-export async function runRound(ensemble: Ensemble, options: RoundOptions): Promise<Gap> {
-  const { end } = options;
+export async function runRound(ensemble: Ensemble, options: RoundOptions): Promise<RoundResult> {
+  const { end, dataBytes, leaderSessionMs } = options;
   const leader = await awaitSingleLeader(ensemble);
   const survivors = ensemble.servers.filter(({ sid }) => sid !== leader);
   const servers = survivors.map(({ clientPort: port }) => ({ host: '127.0.0.1', port }));
   const writers = await startWriters(connectStringOf(ensemble, [leader]), servers, options);
+  let leaderClient: FailoverWriter | undefined;
   try {
+    if (leaderSessionMs !== undefined) {
+      const all = [{ host: '127.0.0.1', port: ensemble.server(leader).clientPort }, ...servers];
+      leaderClient = new FailoverWriter(all, ROOT, new Uint8Array(dataBytes), leaderSessionMs);
+      leaderClient.start();
+      await awaitWrites([leaderClient], WRITES_AFTER);
+      if (leaderClient.errors > 0) throw new Error('the leader lost its client before it failed');
+    }
     const fromMs = performance.now();
     const leaderExit = ensemble.kill(leader, FAILURE_SIGNALS[end]);
     await until('another leader', WAIT_MS, async () => {
@@ -49,8 +64,14 @@ export async function runRound(ensemble: Ensemble, options: RoundOptions): Promi
     });
     await leaderExit;
     await awaitWrites(writers, WRITES_AFTER);
-    return computeGap(writers, fromMs);
+    const gap = computeGap(writers, fromMs);
+    if (leaderClient === undefined) return gap;
+    // The fewer writes the old leader misses, the sooner it is back.
+    for (const writer of writers) writer.stop();
+    await awaitWrites([leaderClient], WRITES_AFTER);
+    return { ...gap, leaderClientMs: computeGap([leaderClient], fromMs).anyMs };
   } finally {
+    leaderClient?.stop();
     for (const writer of writers) writer.stop();
     if (options.isLast !== true) await bringBack(ensemble, leader);
   }

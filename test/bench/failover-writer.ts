@@ -1,5 +1,5 @@
 /**
- * A client of a surviving server. It repeatedly sets one znode, one request at a time, and records
+ * A client during a failover. It repeatedly sets one znode, one request at a time, and records
  * the time of each acknowledgment. A lost connection counts as an error, and the writer resumes its
  * session on the next server.
  */
@@ -31,6 +31,7 @@ export class FailoverWriter {
   readonly ackedAtMs: number[] = [];
   private readonly servers: readonly HostPort[];
   private readonly request: Request;
+  private readonly sessionTimeoutMs: number;
   private readonly writer = new JuteWriter();
   private credentials: Pick<ConnectRequest, 'session' | 'password'> = {
     session: NO_SESSION,
@@ -42,7 +43,13 @@ export class FailoverWriter {
   private isStopped = false;
 
   /** Connects to the first server first. The znode must exist. */
-  constructor(servers: readonly HostPort[], path: string, data: Uint8Array) {
+  constructor(
+    servers: readonly HostPort[],
+    path: string,
+    data: Uint8Array,
+    sessionTimeoutMs = SESSION_TIMEOUT_MS,
+  ) {
+    this.sessionTimeoutMs = sessionTimeoutMs;
     this.servers = servers;
     this.request = { type: OpCode.setData, path, data, version: -1 };
   }
@@ -55,12 +62,15 @@ export class FailoverWriter {
     const parser = new FrameParser(FRAME_BYTES_MAX);
     let hasSession = false;
     this.socket = socket;
+    // The connect timeout here and the read timeout below are those of ZooKeeper's Java client.
+    socket.setTimeout(this.sessionTimeoutMs / this.servers.length);
+    socket.on('timeout', () => socket.destroy());
     socket.on('connect', () => {
       socket.write(
         encodeConnectRequest({
           protocolVersion: 0,
           lastZxidSeen: 0,
-          timeoutMs: SESSION_TIMEOUT_MS,
+          timeoutMs: this.sessionTimeoutMs,
           ...this.credentials,
           readOnly: false,
           hasReadOnly: true,
@@ -91,6 +101,7 @@ export class FailoverWriter {
     this.credentials = isValid
       ? { session, password: Uint8Array.from(password) }
       : { session: NO_SESSION, password: new Uint8Array(PASSWORD_BYTES) };
+    this.socket?.setTimeout((this.sessionTimeoutMs * 2) / 3);
     if (isValid) this.write();
     else this.socket?.destroy();
   }

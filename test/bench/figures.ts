@@ -19,6 +19,14 @@ export const FIGURES = {
   read: charted(higherIsBetter('read throughput, 64 × 16', '/s')),
   mixed: charted(higherIsBetter('90 % reads, 10 % writes, 64 × 16', '/s')),
   watch: charted(higherIsBetter('watch notifications, 50 watchers', '/s')),
+  'clients-write': higherIsBetter('write throughput, 200 clients, 1 outstanding each', '/s'),
+  'clients-read': higherIsBetter('read throughput, 200 clients, 1 outstanding each', '/s'),
+  'size-read-1kb': higherIsBetter('read throughput, 1 KB values, 8 × 4', '/s'),
+  'size-read-10kb': higherIsBetter('read throughput, 10 KB values, 8 × 4', '/s'),
+  'size-read-100kb': charted(higherIsBetter('read throughput, 100 KB values, 8 × 4', '/s')),
+  'size-write-1kb': higherIsBetter('write throughput, 1 KB values, 8 × 4', '/s'),
+  'size-write-10kb': higherIsBetter('write throughput, 10 KB values, 8 × 4', '/s'),
+  'size-write-100kb': charted(higherIsBetter('write throughput, 100 KB values, 8 × 4', '/s')),
   'quarter-write': higherIsBetter('write throughput, a quarter of a core each, 16 × 16', '/s'),
   'quarter-read': higherIsBetter('read throughput, a quarter of a core each, 16 × 16', '/s'),
   'latency-p50': lowerIsBetter(
@@ -32,6 +40,7 @@ export const FIGURES = {
   'read-cpu': lowerIsBetter('CPU time of all servers per 100,000 reads', 's'),
   'write-1x1-cpu': lowerIsBetter('CPU time of all servers per 100,000 single writes', 's'),
   start: charted(lowerIsBetter('startup time until all three serve', 'ms')),
+  restart: charted(lowerIsBetter('restart of a killed follower with a million znodes', 'ms')),
   'memory-idle': lowerIsBetter('memory per server after startup', 'MB'),
   memory: charted(lowerIsBetter('memory per server after load', 'MB')),
   'memory-znodes': lowerIsBetter('memory per server after 50,000 creates and a mixed load', 'MB'),
@@ -41,6 +50,18 @@ export const FIGURES = {
   'idle-agent-pss': lowerIsBetter('memory (PSS) per idle server with its host agent', 'MB'),
   'failover-kill': charted(lowerIsBetter('write outage when the leader is killed', 'ms')),
   'failover-stop': lowerIsBetter('write outage when the leader is stopped gracefully', 'ms'),
+  'silent-default': charted(lowerIsBetter('write outage when the leader falls silent', 'ms')),
+  'silent-default-client': lowerIsBetter(
+    "write outage for the silent leader's own client, 6 s session",
+    'ms',
+  ),
+  'silent-short': charted(
+    lowerIsBetter('write outage when the leader falls silent, both with a 600 ms timeout', 'ms'),
+  ),
+  'silent-short-client': lowerIsBetter(
+    "write outage for the silent leader's own client, both with a 600 ms timeout",
+    'ms',
+  ),
   'device-bytes': lowerIsBetter(
     'disk traffic per server for one 100-byte write, steady state',
     'bytes',

@@ -47,6 +47,14 @@ export function computeSpeedup(results: Results, figure: FigureId): number | und
   return FIGURES[figure].isMoreBetter ? ours / theirs : theirs / ours;
 }
 
+/** The same for each pair of measurements. Empty if a failure has left them unpaired. */
+export function pairedSpeedups({ values }: Results, figure: FigureId): number[] {
+  const [ours = [], theirs = []] = [PICKET_KIND, BASELINE].map((kind) => values[figure]?.[kind]);
+  if (ours.length !== theirs.length) return [];
+  const ratios = ours.map((value, index) => value / (theirs[index] ?? Number.NaN));
+  return FIGURES[figure].isMoreBetter ? ratios : ratios.map((ratio) => 1 / ratio);
+}
+
 /** The figures that have values, in display order. */
 export function measuredFigures({ values }: Results): FigureId[] {
   return Object.keys(FIGURES)

@@ -18,12 +18,18 @@ export interface LaunchOptions {
   readonly observers?: number;
   /** Also starts a host agent for each server, if this kind has one. */
   readonly hasAgents?: boolean;
+  /** Gives ZooKeeper a heap for a million znodes. */
+  readonly hasLargeHeap?: boolean;
+  /** Makes ZooKeeper detect a silent server as early as Picket does by default. */
+  readonly hasShortTimeouts?: boolean;
 }
 
 export interface ServerKind {
   readonly name: string;
   /** How long it needs under full load to reach its full speed. */
   readonly warmupSeconds: number;
+  /** Whether its running servers have an `ensemble`. */
+  readonly hasEnsemble?: boolean;
   /** Why it cannot be run here, or undefined when it can. */
   skipReason(): string | undefined;
   /** Starts three servers at default settings and returns before they serve. */
@@ -71,10 +77,13 @@ export async function withServers(
   }
 }
 
-/** Resolves when each server has answered a request that needs a leader. */
-export async function awaitServing({ pids, probe }: RunningServers): Promise<void> {
+/** Resolves when each server, or each of `indexes`, has answered a request that needs a leader. */
+export async function awaitServing(
+  { pids, probe }: RunningServers,
+  indexes: Iterable<number> = pids.keys(),
+): Promise<void> {
   const deadlineMs = performance.now() + SERVING_TIMEOUT_MS;
-  for (let index = 0; index < pids.length; index += 1) {
+  for (const index of indexes) {
     for (;;) {
       const problem = await tryProbe(probe, index);
       if (problem === null) break;

@@ -6,6 +6,7 @@ import {
   computeSpeedup,
   measuredFigures,
   PICKET_KIND,
+  pairedSpeedups,
   type Results,
   valueFor,
 } from './results.ts';
@@ -62,6 +63,7 @@ export function formatSummary({ machine, rounds, seconds, kinds, board }: Result
   return [
     ...(board === undefined ? [] : [describeModel(board)]),
     `${describeRounds(rounds)}, ${seconds} s per workload.`,
+    ...(rounds === 1 ? [] : ['Parentheses give the lowest and the highest value.']),
     ...(warmups.length === 0 ? [] : [`Warm-up: ${warmups.join(', ')}.`]),
     `Three servers of each kind and the load generator ran on one machine: ${machine}.`,
   ].join(' ');
@@ -79,15 +81,25 @@ function buildRows(results: Results): string[][] {
   const rows = measuredFigures(results).map((id) => {
     const values = kinds.map(({ name }) => {
       const value = valueFor(results, id, name);
-      return value === undefined ? '–' : withUnit(value, id);
+      const range = formatRange(results.values[id]?.[name] ?? []);
+      return value === undefined ? '–' : `${withUnit(value, id)}${range}`;
     });
-    const advantage = isCompared ? [formatRatio(computeSpeedup(results, id))] : [];
+    const advantage = isCompared ? [formatRatio(results, id)] : [];
     return [FIGURES[id].title, ...values, ...advantage];
   });
   return [heading, ...rows];
 }
 
-function formatRatio(ratio: number | undefined): string {
+function formatRatio(results: Results, figure: FigureId): string {
+  const ratio = computeSpeedup(results, figure);
   if (ratio === undefined) return '–';
-  return ratio >= 1 ? `${formatNumber(ratio)} × better` : `${formatNumber(1 / ratio)} × worse`;
+  const ratios = pairedSpeedups(results, figure);
+  return ratio >= 1
+    ? `${formatNumber(ratio)} × better${formatRange(ratios)}`
+    : `${formatNumber(1 / ratio)} × worse${formatRange(ratios.map((it) => 1 / it))}`;
+}
+
+function formatRange(values: readonly number[]): string {
+  if (values.length < 2) return '';
+  return ` (${formatNumber(Math.min(...values))}–${formatNumber(Math.max(...values))})`;
 }

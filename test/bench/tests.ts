@@ -17,13 +17,16 @@ export interface BenchContext {
   readonly record: (figure: FigureId, value: number) => void;
 }
 
-const DATA_BYTES = 100;
+export const DATA_BYTES = 100;
 const REQUESTS = 100_000;
 /** Bytes written to each disk before measuring: more log than any of the servers retains. */
 const LOG_BYTES_BEFORE = 96_000_000;
 /** Repetitions per failure type and round, because election times vary. */
 const FAILOVERS = 2;
 const FAILOVER_LOAD = { writersPerServer: 4, dataBytes: DATA_BYTES };
+/** A client leaves a silent server after two thirds of its session timeout. */
+const LEADER_SESSION_MS = 6000;
+const SIZE_LOAD = { connections: 8, outstanding: 4, znodes: 20, rate: null };
 const WARMUP_SHARES = [
   ['read', 0.2],
   ['write', 0.8],
@@ -43,6 +46,8 @@ export const TESTS = {
   read: createLoadTest('read', 'read', 64, 16, 'read-cpu'),
   mixed: createLoadTest('mixed', 'mixed', 64, 16),
   watch: createLoadTest('watch', 'watch', 50, 16),
+  'clients-write': createLoadTest('clients-write', 'write', 200, 1),
+  'clients-read': createLoadTest('clients-read', 'read', 200, 1),
   latency: async (context: BenchContext): Promise<void> => {
     const work = { workload: 'write', connections: 64, outstanding: 16 } as const;
     await withDriver(context, { ...work, rate: context.rate() }, async (driver) => {
@@ -67,6 +72,7 @@ export const TESTS = {
       );
     }
   },
+  'silent-default': createSilenceTest('silent-default', 1),
   // Runs last, because restarted servers lose their warm-up.
   failover: async ({ servers, record }: BenchContext): Promise<void> => {
     if (servers.ensemble === undefined) return;
@@ -79,12 +85,26 @@ export const TESTS = {
   },
 } as const satisfies Record<string, BenchTest>;
 
-/** The same for servers on model boards, which fewer clients saturate. */
+/** These share another set, because their gigabytes of log would slow down a failover. */
+export const SIZE_TESTS = {
+  'size-read-1kb': createSizeTest('read', 1),
+  'size-read-10kb': createSizeTest('read', 10),
+  'size-read-100kb': createSizeTest('read', 100),
+  'size-write-1kb': createSizeTest('write', 1),
+  'size-write-10kb': createSizeTest('write', 10),
+  'size-write-100kb': createSizeTest('write', 100),
+} as const satisfies Record<string, BenchTest>;
+
+/** For servers with `hasShortTimeouts`. */
+export const measureShortSilence = createSilenceTest('silent-short', FAILOVERS);
+
+/** The tests for servers on model boards, which fewer clients saturate. */
 export const BOARD_TESTS = {
   'write-1x1': createLoadTest('write-1x1', 'write', 1, 1),
   'write-16x16': createLoadTest('write-16x16', 'write', 16, 16),
   'read-16x16': createLoadTest('read-16x16', 'read', 16, 16),
   memory: TESTS.memory,
+  'silent-default': TESTS['silent-default'],
   // Once per round: a JVM that restarts at a board's speed would be cold for minutes.
   failover: async ({ servers, record }: BenchContext): Promise<void> => {
     if (servers.ensemble === undefined) return;
@@ -107,14 +127,19 @@ export async function measureZnodes(context: BenchContext): Promise<void> {
   const load = { connections: 16, outstanding: 16, rate: null };
   const untimed = { ...context, durationMs: CREATE_TIMEOUT_MS, warmupMs: 0 };
   await withDriver(untimed, { ...load, workload: 'create' }, async (driver) => {
-    const poll = setInterval(() => driver.operations >= ZNODES && driver.stop(), POLL_MS);
-    const { answered } = await runChecked(driver).finally(() => clearInterval(poll));
-    if (answered < ZNODES) throw new Error(`only ${answered} of ${ZNODES} znodes were created`);
+    await runOperations(driver, ZNODES);
     await withDriver(context, { ...load, workload: 'mixed' }, async (mixed) => {
       await runChecked(mixed);
       context.record('memory-znodes', residentMb(context.servers.pids));
     });
   });
+}
+
+/** Stops the driver after at least `count` operations. */
+export async function runOperations(driver: LoadDriver, count: number): Promise<void> {
+  const poll = setInterval(() => driver.operations >= count && driver.stop(), POLL_MS);
+  const { answered } = await runChecked(driver).finally(() => clearInterval(poll));
+  if (answered < count) throw new Error(`only ${answered} of ${count} operations were answered`);
 }
 
 /**
@@ -173,6 +198,30 @@ function createLoadTest(
       if (cpuFigure === undefined) return;
       context.record(cpuFigure, ((cpuSeconds(pids) - before) * REQUESTS) / answered);
     });
+  };
+}
+
+function createSizeTest(workload: 'read' | 'write', kilobytes: 1 | 10 | 100): BenchTest {
+  return async (context) => {
+    const work = { ...SIZE_LOAD, workload, dataBytes: 1000 * kilobytes };
+    const result = await withDriver(context, work, runChecked);
+    if (result !== undefined) context.record(`size-${workload}-${kilobytes}kb`, result.perSecond);
+  };
+}
+
+/** Freezes the leader. Like an unplugged board, it neither answers nor closes its connections. */
+function createSilenceTest(
+  figure: 'silent-default' | 'silent-short',
+  repetitions: number,
+): BenchTest {
+  return async ({ servers: { ensemble }, record }) => {
+    if (ensemble === undefined) return;
+    const options = { end: 'hang', ...FAILOVER_LOAD, leaderSessionMs: LEADER_SESSION_MS } as const;
+    for (let repetition = 0; repetition < repetitions; repetition += 1) {
+      const { anyMs, leaderClientMs } = await runRound(ensemble, options);
+      record(figure, anyMs);
+      if (leaderClientMs !== undefined) record(`${figure}-client`, leaderClientMs);
+    }
   };
 }
 

@@ -24,6 +24,14 @@ import {
 export const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5, wait: false };
 /** A realistic heap for a board with 1 GB. */
 const HEAP = '-Xmx256m';
+const LARGE_HEAP = '-Xmx2g';
+/** Picket's heartbeat timeout of 600 ms. The other limits in ticks keep their default times. */
+const SHORT_TIMEOUTS = {
+  tickTimeMs: 200,
+  syncLimit: 3,
+  initLimit: 100,
+  config: ['minSessionTimeout=4000', 'maxSessionTimeout=40000'],
+};
 /** Both V8 and the JVM still compile after 10 s of full load. */
 const WARMUP_SECONDS = 20;
 const NO_REQUESTS: Requests = { send: () => undefined };
@@ -37,6 +45,7 @@ export function picketKind(
   return {
     name,
     warmupSeconds: WARMUP_SECONDS,
+    hasEnsemble: true,
     skipReason: picketSkipReason,
     launch: async ({ hasAgents = false, ...options }) => {
       const commandOf = (sid: number) => build.command(hasAgents ? sid : undefined);
@@ -66,9 +75,15 @@ export function picketKind(
 export const zookeeper: ServerKind = {
   name: 'ZooKeeper',
   warmupSeconds: WARMUP_SECONDS,
+  hasEnsemble: true,
   skipReason: apacheUnavailableReason,
   launch: async (options) => {
-    const ensembleOptions = { ...DEFAULTS, ...options, jvmSize: [HEAP] };
+    const ensembleOptions = {
+      ...DEFAULTS,
+      ...options,
+      ...(options.hasShortTimeouts ? SHORT_TIMEOUTS : {}),
+      jvmSize: [options.hasLargeHeap ? LARGE_HEAP : HEAP],
+    };
     // `3.9.6-<commit>, built on ...`
     return toRunningServers(
       await ApacheEnsemble.start(countServers(options), ensembleOptions),

@@ -126,8 +126,10 @@ describe('the manual', () => {
   it('takes the figures in the README from the benchmarks', () => {
     const benchmarks = readFile('docs/benchmarks.md').text;
     const figures = rowsOf(readFile('README.md').text, '').flatMap((cells) => cells.slice(1));
-    assert.equal(figures.length, 6);
-    for (const figure of figures) assert.ok(benchmarks.includes(`| ${figure} |`), figure);
+    assert.ok(figures.length >= 6);
+    // The README may leave out a figure's range.
+    const cells = benchmarks + benchmarks.replaceAll(/ \([\d.,–]+\)/g, '');
+    for (const figure of figures) assert.ok(cells.includes(`| ${figure} |`), figure);
   });
 });
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { LoadClient, LoadEvents } from '../../../node/cli/bench/load-client.ts';
 import { LoadDriver } from '../../../node/cli/bench/load-driver.ts';
-import { Campaign } from '../../bench/campaign.ts';
+import { Campaign, TEST_NAMES } from '../../bench/campaign.ts';
 import { type Results, valueFor } from '../../bench/results.ts';
 import type { BenchWork, ServerKind } from '../../bench/server-kind.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
@@ -77,6 +77,24 @@ function createFakeKind(
   };
   return fakeKind;
 }
+
+it('the size tests run alone, each with the size that its figure names', async () => {
+  const { kind, workloads } = createFakeKind('Picket');
+  const names = TEST_NAMES.filter((name) => name.startsWith('size'));
+  const { values } = await new Campaign({
+    kinds: [kind],
+    tests: new Set(names),
+    rounds: 1,
+    seconds: 0.004,
+    log: () => undefined,
+    onRound: () => undefined,
+  }).run();
+  const measured = workloads
+    .filter(({ znodes }) => znodes === 20)
+    .map(({ workload, dataBytes }) => `size-${workload}-${dataBytes / 1000}kb`);
+  assert.equal(names.length, 6);
+  assert.deepEqual([measured, Object.keys(values)], [names, names]);
+});
 
 it('a failure of one server product does not affect the results of the others', async () => {
   const kinds = [

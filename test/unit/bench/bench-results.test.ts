@@ -90,16 +90,23 @@ describe('the benchmark table', () => {
       [
         '|  | Picket 0.1.0 | ZooKeeper 3.8.0 | etcd 3.4.23 | Picket vs. ZooKeeper |',
         '|---|--:|--:|--:|--:|',
-        '| read throughput, 64 × 16 | 200/s | 45/s | 10/s | 4.44 × better |',
+        '| read throughput, 64 × 16 | 200/s (90–300) | 45/s (40–50) | 10/s | 4.44 × better |',
         '| watch notifications, 50 watchers | – | 20,000/s | – | – |',
-        '| startup time until all three serve | 1,000 ms | 500 ms | – | 2 × worse |',
+        '| startup time until all three serve | 1,000 ms | 500 ms (500–9,000) | – | 2 × worse |',
       ].join('\n'),
     );
     assert.match(
       formatText(RESULTS),
-      /^read throughput, 64 × 16 +200\/s +45\/s +10\/s +4\.44 × better$/m,
+      /^read throughput, 64 × 16 +200\/s \(90–300\) +45\/s \(40–50\) +10\/s +4\.44 × better$/m,
     );
     assert.match(formatText(RESULTS), /^etcd, watch, round 1: ended$/m);
+  });
+
+  it('gives the range of the ratio round by round, also where Picket loses', () => {
+    const rounds = { Picket: [100, 600, 400], ZooKeeper: [200, 200, 100] };
+    const table = formatMarkdown({ ...RESULTS, values: { read: rounds, restart: rounds } });
+    assert.match(table, /^\| read .* 2 × better \(0\.5–4\) \|$/m);
+    assert.match(table, /^\| restart .* 2 × worse \(0\.5–4\) \|$/m);
   });
 
   it('omits the comparison without a baseline', () => {
