@@ -48,6 +48,8 @@ export class DataTree {
   private readonly owned = new OwnedZnodes();
   private readonly walks: TreeWalk[] = [];
   private readonly nameWalks = new Set<NameWalk>();
+  /** Creates come in runs under one parent. The view stays valid until a znode is removed. */
+  private lastParent: Znode | null = null;
   private dataSize = 0;
   private zxid: Zxid = 0;
   private isApplying = false;
@@ -306,7 +308,9 @@ export class DataTree {
     txn: { path: string; data: Data; acl: AclList; parentCversion: number },
     owner: SessionId,
   ): Znode {
-    const parent = this.mustGet(parentOf(txn.path));
+    const parentPath = parentOf(txn.path);
+    if (this.lastParent?.path !== parentPath) this.lastParent = this.mustGet(parentPath);
+    const parent = this.lastParent;
     // ZooKeeper 3.3 logs do not record the parent's cversion.
     const cversion = txn.parentCversion === -1 ? (parent.cversion + 1) | 0 : txn.parentCversion;
     // Like ZooKeeper, skip the update if the 32-bit cversion has wrapped, so that digests match.
@@ -350,6 +354,7 @@ export class DataTree {
   /** Unlinks a znode from the tree. Its values stay readable until its row is released. */
   private remove(node: Znode, updateOwnerIndex = true): void {
     for (const walk of this.nameWalks) walk.removing(node.row);
+    this.lastParent = null;
     this.table.remove(node.row);
     this.dataSize -= node.path.length + node.dataLength;
     this.digest.removed(node);

@@ -32,7 +32,7 @@ export const PATH_LENGTH_MAX = HASHED_LENGTH_MAX;
 
 /** The root is its own parent. */
 export function parentOf(path: string): string {
-  const slash = path.lastIndexOf('/');
+  const slash = lastSlash(path);
   return slash <= 0 ? '/' : path.slice(0, slash);
 }
 
@@ -52,7 +52,14 @@ export function normalizeReadPath(path: string): string {
 }
 
 export function nameOf(path: string): string {
-  return path.slice(path.lastIndexOf('/') + 1);
+  return path.slice(lastSlash(path) + 1);
+}
+
+/** -1 if there is none. `lastIndexOf` is a call into V8's runtime, and several times slower. */
+export function lastSlash(path: string): number {
+  let at = path.length - 1;
+  while (at >= 0 && path.charCodeAt(at) !== SLASH) at -= 1;
+  return at;
 }
 
 const SLASH = 0x2f;

@@ -117,7 +117,7 @@ export function readJournal(
   for (const seq of seqs) {
     const segment = seq === lastSeq ? last : readSegment(disk, directory, seq);
     const { previous, state } = beginOf(segment);
-    if (current !== null) replay?.replaySegment(current, scanSegment(current, previous));
+    if (current !== null) replay?.replaySealed(current, previous);
     replay ??= new Replay(base, state, sink);
     replay.expectState(segment.path, state);
     segments.push({ seq, precedingZxid: replay.fold.last, previous });

@@ -14,7 +14,7 @@ import { verifySnapshot } from '../snapshots/snapshot-reader.ts';
 import { Fold, type FoldState } from './fold.ts';
 import { type PlacedRecord, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
-import { decodePayload, type OpenedSegment } from './segment-reader.ts';
+import { decodePayload, type OpenedSegment, type ScannedRecords, type Seal, scanSegment } from './segment-reader.ts';
 
 /** Receives the committed part of the history while the journal is being read. */
 export interface CommittedSink {
@@ -78,16 +78,16 @@ export class Replay {
     return this.size;
   }
 
-  /** Replays a segment or its next part. `end` is the offset after the records. */
-  replaySegment(
-    segment: OpenedSegment,
-    scan: { readonly records: readonly PlacedRecord[]; readonly end: number },
-  ): void {
-    for (const record of scan.records) this.replayRecord(segment.path, record);
-    this.fold.commit(this.markCommitted);
-    this.drainToSink();
+  /** Goes batch by batch: the records of a whole segment would outlive the young generation. */
+  replaySealed(segment: OpenedSegment, seal: Seal | null): void {
+    const rest = scanSegment(segment, seal, (batch) => this.replayRecords(segment, batch));
+    this.replaySegment(segment, rest);
+  }
+
+  /** Replays a segment or its next part. */
+  replaySegment(segment: OpenedSegment, scan: ScannedRecords): void {
+    this.replayRecords(segment, scan);
     this.detach(segment.bytes.buffer);
-    this.updateLogSize(segment, scan);
   }
 
   /** Throws unless `state`, a segment's initial state, is the state after the previous segments. */
@@ -106,6 +106,13 @@ export class Replay {
 
   private get isContiguous(): boolean {
     return this.base.zxid >= this.contiguousAfter;
+  }
+
+  private replayRecords(segment: OpenedSegment, scan: ScannedRecords): void {
+    for (const record of scan.records) this.replayRecord(segment.path, record);
+    this.fold.commit(this.markCommitted);
+    this.drainToSink();
+    this.updateLogSize(segment, scan);
   }
 
   /** Passes committed transactions to the sink. No valid record can undo them later. */
@@ -134,7 +141,7 @@ export class Replay {
 
   private updateLogSize(
     { header, bytes }: OpenedSegment,
-    { records, end }: { readonly records: readonly PlacedRecord[]; readonly end: number },
+    { records, end }: ScannedRecords,
   ): void {
     const isNew = this.position.seq !== header.seq;
     const start = isNew ? header.start : this.position.end;

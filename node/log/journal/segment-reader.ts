@@ -55,6 +55,8 @@ export interface ScannedSegment {
   readonly isSealed: boolean;
 }
 
+export type ScannedRecords = Pick<ScannedSegment, 'records' | 'end'>;
+
 /** The end of a segment, as recorded by its successor. */
 export interface Seal {
   readonly end: number;
@@ -94,11 +96,12 @@ function findBegin(
   return decodePayload(path, record, decodeSegmentBegin);
 }
 
-export function scanSegment(segment: OpenedSegment, seal: Seal | null): ScannedSegment {
+/** `onBatch` takes the records of each complete batch, which the result then omits. */
+export function scanSegment(segment: OpenedSegment, seal: Seal | null, onBatch?: (batch: ScannedRecords) => void): ScannedSegment {
   const scanner = new SegmentScanner(segment);
   const limit = seal === null ? segment.bytes.length : seal.end;
   while (scanner.position < limit && scanner.step()) {
-    // Each step consumes one record.
+    if (scanner.isBetweenBatches) onBatch?.(scanner.takeRecords());
   }
   if (seal === null) return scanner.classifyTail();
   if (scanner.position !== seal.end || scanner.lastCrc !== seal.crc) {
@@ -129,9 +132,9 @@ class SegmentScanner {
   /** Where the next record is expected. */
   position: number;
   lastCrc: number;
+  isBetweenBatches = true;
   private readonly segment: OpenedSegment;
   private readonly records: PlacedRecord[] = [];
-  private isBetweenBatches = true;
   private batch = 0;
   private batchEnd = 0;
   private provenEnd: number;
@@ -163,6 +166,10 @@ class SegmentScanner {
     this.position = this.isBetweenBatches ? alignUp(record.end, header.alignment) : record.end;
     if (record.end === header.written) this.markDurable();
     return true;
+  }
+
+  takeRecords(): ScannedRecords {
+    return { records: this.records.splice(0), end: this.position };
   }
 
   /** Classifies the bytes after the last record of the last segment. */

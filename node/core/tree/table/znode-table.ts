@@ -4,6 +4,7 @@
  * belong to `DataTree`.
  */
 
+import { lastSlash } from '../path.ts';
 import type { SessionId } from '../../session-id.ts';
 import type { Zxid } from '../../zxid.ts';
 import type { AclList } from '../acl/acl.ts';
@@ -89,7 +90,7 @@ export class ZnodeTable {
     const { rows } = this;
     const { path, ephemeralOwner } = record;
     const isRoot = path.length === 1;
-    const start = isRoot ? 1 : path.lastIndexOf('/') + 1;
+    const start = isRoot ? 1 : lastSlash(path) + 1;
     const parentHash = parent === 0 ? 0 : rows.get(parent, Field.hash);
     const hash = hashName(this.key, parentHash, path, start, path.length);
     if (isRoot ? this.size > 0 : this.hasChild(parent, hash, path, start)) return NO_ROW;
