@@ -9,7 +9,6 @@ import { JuteError } from './errors.ts';
 const LENGTH_BYTES = 4;
 const EMPTY = Buffer.alloc(0);
 const GATHER_BYTES_MIN = 1024;
-const WAITING_CHUNKS_MAX = 20;
 
 export class FrameParser {
   private readonly frameBytesMax: number;
@@ -39,8 +38,6 @@ export class FrameParser {
   /** Takes ownership of the chunk: the caller must not modify it. */
   push(chunk: Buffer): void {
     if (chunk.length === 0) return;
-    if (this.head > 0) this.chunks.splice(0, this.head);
-    this.head = 0;
     this.chunks.push(chunk);
     this.chunkBytes += chunk.length;
   }
@@ -58,20 +55,9 @@ export class FrameParser {
       const chunk = this.chunks[this.head];
       if (chunk === undefined) return null;
       if (!isInBody) this.readLength(chunk);
-      else if (this.isWorthWaiting) return null;
       else if (this.partialBytes > 0 || chunk.length - this.at < this.length) this.gather(chunk);
       else return this.takeView(chunk);
     }
-  }
-
-  /** A few chunks are kept until their frame is complete, so that it is allocated only once. */
-  private get isWorthWaiting(): boolean {
-    const isIncomplete = this.partialBytes === 0 && this.chunkBytes < this.length;
-    return (
-      isIncomplete &&
-      this.length > GATHER_BYTES_MIN &&
-      this.chunks.length - this.head < WAITING_CHUNKS_MAX
-    );
   }
 
   private readLength(chunk: Buffer): void {
@@ -117,11 +103,7 @@ export class FrameParser {
     const end = Math.min(at + this.length - partialBytes, chunk.length);
     const needed = partialBytes + end - at;
     if (needed > this.partialFrame.length) {
-      const doubled = Math.max(
-        partialBytes + this.chunkBytes,
-        this.partialFrame.length * 2,
-        GATHER_BYTES_MIN,
-      );
+      const doubled = Math.max(needed * 2, GATHER_BYTES_MIN);
       const grown = Buffer.allocUnsafe(Math.min(doubled, this.length));
       this.partialFrame.copy(grown, 0, 0, partialBytes);
       this.partialFrame = grown;
