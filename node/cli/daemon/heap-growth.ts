@@ -1,7 +1,7 @@
 /**
  * Decides how far the old generation may grow before a full collection. V8 counts new buffers
  * against that allowance, but frees dead ones only when they reach 32 MiB. With less allowance, a
- * stream of large values causes several full collections per second, which take half of the CPU time.
+ * stream of large values causes several full collections per second, which halve the throughput.
  */
 import type { HeapInfo } from 'node:v8';
 
@@ -11,6 +11,8 @@ const CHURN_ALLOWANCE_BYTES = 48 * 1024 * 1024;
 /** If buffers shrink by this much between two samples, large values are passing through. */
 const CHURN_BYTES = 8 * 1024 * 1024;
 const CHURN_SAMPLES = 20;
+/** The allowance is not part of the memory budget, so it may only use what is plentiful. */
+const FREE_BYTES_MIN = 256 * 1024 * 1024;
 
 export class HeapGrowth {
   private readonly setPercent: (percent: number) => void;
@@ -22,10 +24,13 @@ export class HeapGrowth {
     setPercent(PERCENT_MIN);
   }
 
-  update(heap: Pick<HeapInfo, 'external_memory' | 'used_heap_size'>): void {
+  update(
+    heap: Pick<HeapInfo, 'external_memory' | 'used_heap_size'>,
+    freeBytes: () => number,
+  ): void {
     const freedBytes = this.externalBytes - heap.external_memory;
     this.externalBytes = heap.external_memory;
-    if (freedBytes > CHURN_BYTES) {
+    if (freedBytes > CHURN_BYTES && freeBytes() >= FREE_BYTES_MIN) {
       this.samplesLeft = CHURN_SAMPLES;
       const percent = Math.round((100 * CHURN_ALLOWANCE_BYTES) / heap.used_heap_size);
       this.setPercent(Math.min(Math.max(percent, PERCENT_MIN), PERCENT_MAX));

@@ -34,7 +34,7 @@ export function keepHeapSmall(): Cancel {
   setFlagsFromString('--no-parallel-scavenge');
   let factor = setGrowthFactor(1);
   const poll = (): void => {
-    growth.update(getHeapStatistics());
+    growth.update(getHeapStatistics(), process.availableMemory);
     const targetFactor = readYoungGenerationBytes() < YOUNG_BYTES ? 2 : 1;
     if (targetFactor !== factor) factor = setGrowthFactor(targetFactor);
     cancel = systemTimers.after(POLL_MS, poll, 'coarse');
