@@ -14,7 +14,13 @@ import { verifySnapshot } from '../snapshots/snapshot-reader.ts';
 import { Fold, type FoldState } from './fold.ts';
 import { type PlacedRecord, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
-import { decodePayload, type OpenedSegment, type ScannedRecords, type Seal, scanSegment } from './segment-reader.ts';
+import {
+  decodePayload,
+  type OpenedSegment,
+  type ScannedRecords,
+  type Seal,
+  scanSegment,
+} from './segment-reader.ts';
 
 /** Receives the committed part of the history while the journal is being read. */
 export interface CommittedSink {
@@ -139,10 +145,7 @@ export class Replay {
     }
   }
 
-  private updateLogSize(
-    { header, bytes }: OpenedSegment,
-    { records, end }: ScannedRecords,
-  ): void {
+  private updateLogSize({ header, bytes }: OpenedSegment, { records, end }: ScannedRecords): void {
     const isNew = this.position.seq !== header.seq;
     const start = isNew ? header.start : this.position.end;
     this.position = { seq: header.seq, end };

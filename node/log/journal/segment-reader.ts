@@ -97,7 +97,11 @@ function findBegin(
 }
 
 /** `onBatch` takes the records of each complete batch, which the result then omits. */
-export function scanSegment(segment: OpenedSegment, seal: Seal | null, onBatch?: (batch: ScannedRecords) => void): ScannedSegment {
+export function scanSegment(
+  segment: OpenedSegment,
+  seal: Seal | null,
+  onBatch?: (batch: ScannedRecords) => void,
+): ScannedSegment {
   const scanner = new SegmentScanner(segment);
   const limit = seal === null ? segment.bytes.length : seal.end;
   while (scanner.position < limit && scanner.step()) {

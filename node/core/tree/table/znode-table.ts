@@ -4,11 +4,11 @@
  * belong to `DataTree`.
  */
 
-import { lastSlash } from '../path.ts';
 import type { SessionId } from '../../session-id.ts';
 import type { Zxid } from '../../zxid.ts';
 import type { AclList } from '../acl/acl.ts';
 import { AclTable } from '../acl/acl-table.ts';
+import { lastSlash } from '../path.ts';
 import type { Data } from '../txn.ts';
 import { ByteStore } from './byte-store.ts';
 import { type HashKey, hashName } from './path-hash.ts';
