@@ -204,7 +204,9 @@ function createLoadTest(
 function createSizeTest(workload: 'read' | 'write', kilobytes: 1 | 10 | 100): BenchTest {
   return async (context) => {
     const work = { ...SIZE_LOAD, workload, dataBytes: 1000 * kilobytes };
-    const result = await withDriver(context, work, runChecked);
+    // The JVM recompiles for several seconds after the workload changes.
+    const warmupMs = 2 * context.durationMs;
+    const result = await withDriver({ ...context, warmupMs }, work, runChecked);
     if (result !== undefined) context.record(`size-${workload}-${kilobytes}kb`, result.perSecond);
   };
 }
