@@ -113,6 +113,8 @@ test('after damage on a majority, set-aside and recover restore service', async 
   await picketOutput(['set-aside', fileOf(ensemble, 2)]);
   await startAll(ensemble, [1, 2]);
   for (const sid of [3, 1, 2]) {
+    // The first two are a quorum, and `recover` refuses while they elect a leader.
+    if (sid === 2) await ensemble.awaitServing([1, 3]);
     await ensemble.kill(sid);
     await picketOutput(['recover', fileOf(ensemble, sid), '--yes']);
     await startAll(ensemble, [sid]);
