@@ -6,6 +6,9 @@ import { crc32 } from 'node:zlib';
 import type { Log } from '../../../node/core/log-sink.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 
+/** The MQTT bridge draws this suffix from the system, and it does not affect the run. */
+const RANDOM_CLIENT_ID = /picket-\d+-[0-9a-f]{6}/g;
+
 export class SimLog {
   /** Hash of all lines so far. */
   hash = 0;
@@ -27,7 +30,7 @@ export class SimLog {
   note(sid: number, text: string): void {
     const source = sid === 0 ? '-' : `${sid}`;
     const line = `${this.time.nowMs.toFixed(1).padStart(10)} ${source} ${text}`;
-    this.hash = crc32(line, this.hash);
+    this.hash = crc32(line.replace(RANDOM_CLIENT_ID, ''), this.hash);
     this.onLine?.(text);
     if (this.linesMax > 0) {
       this.lines.push(line);
