@@ -38,6 +38,7 @@ export class SimSocket extends EventEmitter implements Socket {
   private state: 'connecting' | 'open' | 'destroyed' = 'connecting';
   /** Writes that wait for the window or for the connection. */
   private pending: { readonly bytes: Buffer; readonly done: (() => void) | undefined }[] = [];
+  private corked: { bytes: Uint8Array; done: (() => void) | undefined }[] | null = null;
   private pendingBytes = 0;
   /** Bytes sent but not yet read by the other end. */
   private inFlightBytes = 0;
@@ -87,6 +88,10 @@ export class SimSocket extends EventEmitter implements Socket {
 
   write(bytes: Uint8Array, done?: () => void): boolean {
     if (this.destroyed || this.hasEnded) return false;
+    if (this.corked !== null) {
+      this.corked.push({ bytes, done });
+      return true;
+    }
     this.wire.sent(this.host, this.process);
     // The writer may reuse its buffer.
     this.pending.push({ bytes: Buffer.from(bytes), done });
@@ -94,6 +99,23 @@ export class SimSocket extends EventEmitter implements Socket {
     this.pump();
     if (this.pendingBytes > 0) this.needsDrain = true;
     return this.pendingBytes === 0;
+  }
+
+  cork(): void {
+    this.corked = [];
+  }
+
+  uncork(): void {
+    const writes = this.corked ?? [];
+    this.corked = null;
+    const callbacks = writes.flatMap(({ done }) => done ?? []);
+    const done = (): void => {
+      for (const callback of callbacks) callback();
+    };
+    this.write(
+      Buffer.concat(writes.map(({ bytes }) => bytes)),
+      callbacks.length > 0 ? done : undefined,
+    );
   }
 
   end(): void {
