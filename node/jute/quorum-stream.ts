@@ -61,7 +61,9 @@ export class QuorumStream {
     // Past the data, there may be any number of ids, so the buffer must grow by doubling.
     if (missingBytes <= 0 || this.scanner.isInItems) return input.push(chunk);
     const copiedBytes = missingBytes + TAIL_BYTES;
-    input.push(chunk.subarray(0, copiedBytes), input.length + copiedBytes);
+    // A bogus length must not cause an allocation far beyond the bytes that have arrived.
+    const expectedBytes = Math.min(input.length + copiedBytes, 2 * (input.length + chunk.length));
+    input.push(chunk.subarray(0, copiedBytes), expectedBytes);
     if (copiedBytes < chunk.length) this.split = { chunk, copiedBytes };
   }
 

@@ -97,6 +97,22 @@ test('packets with large data and long ids are parsed wherever the chunks end', 
   assert.deepEqual(received, sent);
 });
 
+test('the announced length of a packet allocates nothing', (t) => {
+  const stream = new QuorumStream({
+    from: 'leader',
+    packetBytesMax: 2e6,
+    newImage: () => assert.fail(),
+  });
+  stream.push(new JuteWriter().int(2).long(1).int(1e6).take());
+  assert.equal(stream.next(), null);
+  const allocate = t.mock.method(Buffer, 'allocUnsafe');
+  stream.push(Buffer.alloc(10));
+  assert.deepEqual(
+    allocate.mock.calls.map((call) => call.arguments[0]),
+    [1024],
+  );
+});
+
 test('the history window keeps its transactions while it reuses blocks', () => {
   const random = new Prng(3);
   const window = new TxnWindow();
