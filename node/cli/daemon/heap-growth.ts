@@ -2,6 +2,7 @@
  * Decides how far the old generation may grow before a full collection. V8 counts new buffers
  * against that allowance, but frees dead ones only when they reach 32 MiB. With less allowance, a
  * stream of large values causes several full collections per second, which halve the throughput.
+ * Loading a large tree does the same, so a server starts with the allowance.
  */
 import type { HeapInfo } from 'node:v8';
 
@@ -11,17 +12,19 @@ const CHURN_ALLOWANCE_BYTES = 48 * 1024 * 1024;
 /** If buffers shrink by this much between two samples, large values are passing through. */
 const CHURN_BYTES = 8 * 1024 * 1024;
 const CHURN_SAMPLES = 20;
+/** Recovery blocks the event loop, so it takes only one of these, however long it lasts. */
+const STARTUP_SAMPLES = 3;
 /** The allowance is not part of the memory budget, so it may only use what is plentiful. */
 const FREE_BYTES_MIN = 256 * 1024 * 1024;
 
 export class HeapGrowth {
   private readonly setPercent: (percent: number) => void;
   private externalBytes = 0;
-  private samplesLeft = 0;
+  private samplesLeft = STARTUP_SAMPLES;
 
-  constructor(setPercent: (percent: number) => void) {
+  constructor(setPercent: (percent: number) => void, freeBytes: number) {
     this.setPercent = setPercent;
-    setPercent(PERCENT_MIN);
+    setPercent(freeBytes >= FREE_BYTES_MIN ? PERCENT_MAX : PERCENT_MIN);
   }
 
   update(

@@ -25,8 +25,9 @@ const POLL_MS = 500;
 export function keepHeapSmall(): Cancel {
   // Preload node:cluster, which the first `listen` would otherwise load after the flags change.
   process.getBuiltinModule('node:cluster');
-  const growth = new HeapGrowth((percent) =>
-    setFlagsFromString(`--heap-growing-percent=${percent}`),
+  const growth = new HeapGrowth(
+    (percent) => setFlagsFromString(`--heap-growing-percent=${percent}`),
+    process.availableMemory(),
   );
   // Otherwise dead buffers still count after a scavenge, and start a full collection.
   setFlagsFromString('--no-concurrent-array-buffer-sweeping');

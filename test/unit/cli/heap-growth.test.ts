@@ -8,7 +8,7 @@ function percentAfter(buffersMib: readonly number[], heapMib = 16, freeMib = 500
   let percent = 0;
   const growth = new HeapGrowth((value) => {
     percent = value;
-  });
+  }, freeMib * MIB);
   for (const mib of buffersMib) {
     growth.update(
       { external_memory: mib * MIB, used_heap_size: heapMib * MIB },
@@ -27,4 +27,10 @@ test('the heap may grow further only while large buffers come and go', () => {
 test('a large heap, or a board with little free memory, gets no allowance', () => {
   assert.equal(percentAfter([10, 40, 15], 100), 100);
   assert.equal(percentAfter([10, 40, 15], 16, 200), 100);
+});
+
+test('a server starts with the allowance if memory is plentiful, and soon loses it', () => {
+  assert.equal(percentAfter([]), 400);
+  assert.equal(percentAfter([], 16, 200), 100);
+  assert.equal(percentAfter([1, 1, 1]), 100);
 });
