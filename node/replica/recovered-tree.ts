@@ -9,7 +9,7 @@ import { TreeImage } from '../core/tree/tree-image.ts';
 import { DEFAULT_WINDOW_LIMITS, type HistoryEntry } from '../core/zab/history.ts';
 import { TxnWindow } from '../core/zab/txn-window.ts';
 import type { Zxid } from '../core/zxid.ts';
-import { decodeTxn } from '../jute/txns.ts';
+import { TxnReplay } from '../jute/txn-replay.ts';
 import type { Disk } from '../log/disk.ts';
 import type { CommittedSink } from '../log/journal/replay.ts';
 import { loadSnapshot } from '../log/snapshots/snapshot-reader.ts';
@@ -17,9 +17,9 @@ import type { MetricsRegistry } from '../metrics/metrics.ts';
 import { HASH_KEY } from './hash-key.ts';
 
 export class RecoveredTree implements CommittedSink {
-  tree = new DataTree(HASH_KEY);
   /** The zxid just before the first transaction of the window. */
   base: Zxid = 0;
+  private replay = new TxnReplay(new DataTree(HASH_KEY));
   private readonly window = new TxnWindow();
   private readonly disk: Disk;
   private readonly snapshotDirectory: string;
@@ -38,18 +38,21 @@ export class RecoveredTree implements CommittedSink {
     if (snapshotZxid !== 0) {
       const image = new TreeImage(HASH_KEY);
       loadSnapshot(this.disk, this.snapshotDirectory, snapshotZxid, image);
-      this.tree = image.finish(snapshotZxid);
+      this.replay = new TxnReplay(image.finish(snapshotZxid));
     }
     this.loadedAtMs = performance.now();
     this.loadMs = this.loadedAtMs - startMs;
   }
 
   apply({ zxid, txn }: HistoryEntry): void {
-    const decoded = decodeTxn(txn);
-    this.tree.apply(decoded.header, decoded.txn);
+    this.replay.apply(txn);
     this.appliedCount += 1;
     this.window.push(zxid, txn);
     this.base = this.window.trim(DEFAULT_WINDOW_LIMITS) ?? this.base;
+  }
+
+  get tree(): DataTree {
+    return this.replay.finish();
   }
 
   /** Oldest first. */

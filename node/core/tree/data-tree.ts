@@ -1,17 +1,19 @@
 /**
  * The replicated tree: znodes, sessions and ephemeral ownership. Recovery, synchronization and
- * broadcast all modify it only through `apply`.
+ * broadcast all modify it through `apply`; before the tree is in use, `BulkLoader` adds znodes too.
  *
  * Callers must pass only committed transactions, each once and in zxid order. The leader has
  * already validated each one and computed its results. If one does not apply cleanly, this server
  * has diverged from the ensemble, which is an invariant violation and is never repaired.
  */
+
 import { assertNever, failInvariant, invariant } from '../invariant.ts';
 import { ErrorCode } from '../request/error-code.ts';
 import { OpCode } from '../request/op-code.ts';
 import { NO_SESSION, type SessionId, SessionMap } from '../session-id.ts';
 import type { Zxid } from '../zxid.ts';
 import type { AclList } from './acl/acl.ts';
+import { BulkLoader } from './bulk-loader.ts';
 import { RunningDigest } from './digest/running-digest.ts';
 import { ChildRows, EphemeralRows, NameWalk, type RowSource } from './name-walk.ts';
 import { OwnedZnodes } from './owned-znodes.ts';
@@ -200,6 +202,15 @@ export class DataTree {
     return node;
   }
 
+  startBulkLoad(onDuplicate: (path: string) => never): BulkLoader {
+    const { table, digest, quotas } = this;
+    const added = (row: number, size: number, owner: SessionId): void => {
+      this.dataSize += size;
+      this.owned.add(row, owner);
+    };
+    return new BulkLoader({ table, digest, quotas, added, onDuplicate });
+  }
+
   aclLists(): Iterable<AclList> {
     return this.table.acls.lists();
   }
@@ -239,7 +250,7 @@ export class DataTree {
     if (parent !== undefined) this.childrenChanged(parent, zxid);
   }
 
-  /** For `FuzzyReplay`: sets the last applied zxid. */
+  /** For replays that bypass `apply`: sets the last applied zxid. */
   advanceTo(zxid: Zxid): void {
     this.zxid = zxid;
   }

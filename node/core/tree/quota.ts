@@ -49,6 +49,10 @@ export class Quotas {
     this.tree = tree;
   }
 
+  get isEmpty(): boolean {
+    return this.quotaPaths.size === 0;
+  }
+
   created(node: Znode): void {
     const { path } = node;
     if (path.startsWith(QUOTA_ROOT)) {

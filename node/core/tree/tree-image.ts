@@ -3,8 +3,10 @@
  * the disk or the network, so an invalid one is an error to handle, not an invariant violation:
  * `BadTreeImageError` describes it, and the partial tree is discarded.
  */
+
 import type { SessionId } from '../session-id.ts';
 import type { Zxid } from '../zxid.ts';
+import type { BulkLoader } from './bulk-loader.ts';
 import { DataTree } from './data-tree.ts';
 import { parentOf, validatePath } from './path.ts';
 import { initialRecord, SPECIAL_PATHS } from './special-znodes.ts';
@@ -21,12 +23,15 @@ export class BadTreeImageError extends Error {
 }
 
 export class TreeImage {
+  /** A faster way than `addNode`, for the znodes that it accepts. */
+  readonly loader: BulkLoader;
   private readonly tree: DataTree;
   private lastParent: Znode | null = null;
   private isFinished = false;
 
   constructor(key: HashKey = DEFAULT_HASH_KEY) {
     this.tree = new DataTree(key, true);
+    this.loader = this.tree.startBulkLoad(throwDuplicate);
   }
 
   addSession(id: SessionId, timeoutMs: number): void {
@@ -42,13 +47,12 @@ export class TreeImage {
   /** Adds a znode. Its parent must already exist, and the path must not. */
   addNode(record: ZnodeRecord): void {
     this.assertOpen();
+    this.loader.flush();
     const { path } = record;
     const problem = validatePath(path, false);
     if (problem !== null) throw new BadTreeImageError(`${problem}: ${JSON.stringify(path)}`);
     const parent = path === '/' ? null : this.findParent(path);
-    if (this.tree.insert(record, parent) === null) {
-      throw new BadTreeImageError(`${path} appears twice`);
-    }
+    if (this.tree.insert(record, parent) === null) throwDuplicate(path);
   }
 
   /**
@@ -57,6 +61,7 @@ export class TreeImage {
    */
   finish(zxid: Zxid): DataTree {
     this.assertOpen();
+    this.loader.flush();
     if (!Number.isSafeInteger(zxid) || zxid < 0) {
       throw new BadTreeImageError(`invalid zxid ${zxid}`);
     }
@@ -83,6 +88,10 @@ export class TreeImage {
   private assertOpen(): void {
     if (this.isFinished) throw new BadTreeImageError('the image is already finished');
   }
+}
+
+function throwDuplicate(path: string): never {
+  throw new BadTreeImageError(`${path} appears twice`);
 }
 
 /** Requires a valid path. Cheaper than computing its parent. */

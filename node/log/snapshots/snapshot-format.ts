@@ -6,10 +6,12 @@
  * Most znodes share their ACLs. Each nodes frame carries the ACLs that it introduces, and a znode
  * refers to its ACL by index, in order of first use.
  */
+
 import { crc32 } from 'node:zlib';
 import { SessionId } from '../../core/session-id.ts';
 import { TextMap } from '../../core/text-map.ts';
 import type { Acl, AclList } from '../../core/tree/acl/acl.ts';
+import type { BulkLoader } from '../../core/tree/bulk-loader.ts';
 import type { ZnodeRecord } from '../../core/tree/table/znode-table.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import {
@@ -59,6 +61,8 @@ export interface SnapshotSource {
 
 export interface SnapshotSink {
   addSession(id: SessionId, timeoutMs: number): void;
+  /** If present, `addNode` gets only the znodes that it declines. */
+  readonly loader?: BulkLoader;
   addNode(node: SnapshotNode): void;
 }
 

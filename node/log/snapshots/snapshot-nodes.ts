@@ -10,8 +10,10 @@
  * znode. An omitted mzxid or pzxid equals czxid, and an omitted mtime equals ctime. Omitted data is
  * null, and the other omitted fields are 0.
  */
+
 import { NO_SESSION, SessionId } from '../../core/session-id.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
+import { EncodedZnode } from '../../core/tree/bulk-loader.ts';
 import { CborError } from '../../formats/cbor.ts';
 import type { AclWriter, SnapshotNode, SnapshotSink } from './snapshot-format.ts';
 
@@ -29,15 +31,14 @@ const Flag = {
 /** Maximum size of a record without its strings and data. */
 const FIXED_BYTES = 1 + 12 + 40 + 12 + 8 + 4;
 const TWO_POW_32 = 2 ** 32;
-const SLASH = 0x2f;
 
 export class NodePacker {
-  private readonly acls: AclWriter;
+  private readonly acls: Pick<AclWriter, 'indexOf'>;
   private bytes = Buffer.allocUnsafe(64 * 1024);
   private end = 0;
   private parent: string | null = null;
 
-  constructor(acls: AclWriter) {
+  constructor(acls: Pick<AclWriter, 'indexOf'>) {
     this.acls = acls;
   }
 
@@ -124,132 +125,110 @@ export function unpackNodes(
   bytes: Buffer,
   count: number,
   acls: readonly AclList[],
-  sink: Pick<SnapshotSink, 'addNode'>,
+  sink: Pick<SnapshotSink, 'addNode' | 'loader'>,
 ): void {
-  const reader = new PackedReader(bytes);
+  const reader = new PackedReader(bytes, acls);
+  const { loader } = sink;
   for (let i = 0; i < count; i += 1) {
-    const flags = reader.readByte();
-    if ((flags & Flag.parent) !== 0) reader.readParent();
-    const path = reader.readPath();
-    const data = (flags & Flag.data) === 0 ? null : reader.readData();
-    const czxid = reader.readZxid();
-    const mzxid = (flags & Flag.mzxid) === 0 ? czxid : reader.readZxid();
-    const pzxid = (flags & Flag.pzxid) === 0 ? czxid : reader.readZxid();
-    const ctime = reader.readLong();
-    const mtime = (flags & Flag.mtime) === 0 ? ctime : reader.readLong();
-    const hasVersions = (flags & Flag.versions) !== 0;
-    const version = hasVersions ? reader.readInt() : 0;
-    const cversion = hasVersions ? reader.readInt() : 0;
-    const aversion = hasVersions ? reader.readInt() : 0;
-    const hasOwner = (flags & Flag.owner) !== 0;
-    const ephemeralOwner = hasOwner
-      ? new SessionId(reader.readInt(), reader.readInt())
-      : NO_SESSION;
-    const acl = acls[(flags & Flag.acl) === 0 ? 0 : reader.readInt()];
-    if (acl === undefined) throw new CborError('a previously defined ACL list');
-    sink.addNode({
-      path,
-      data,
-      acl,
-      czxid,
-      mzxid,
-      pzxid,
-      ctime,
-      mtime,
-      version,
-      cversion,
-      aversion,
-      ephemeralOwner,
-    });
+    const node = reader.next();
+    const isLoaded =
+      loader?.selectParent(bytes, reader.parentStart, reader.parentEnd) && loader.add(bytes, node);
+    if (!isLoaded) sink.addNode(reader.decode());
   }
   reader.expectEnd();
 }
 
 class PackedReader {
+  parentStart = 0;
+  parentEnd = 0;
   private readonly bytes: Buffer;
-  /** Cached, because accessing `bytes.buffer` costs as much as reading a znode. */
-  private readonly buffer: ArrayBufferLike;
+  private readonly view: DataView;
+  private readonly acls: readonly AclList[];
+  private readonly node = new EncodedZnode();
+  private parentPath: string | null = null;
   private offset = 0;
-  /** Holds the parent path, a slash and the name, so that only one string is decoded. */
-  private path = Buffer.from('/');
-  private parentEnd = 1;
-  /** Bitwise OR of all bytes of the parent path; `bits` adds the name. Below 0x80 means ASCII. */
-  private parentBits = 0;
-  private bits = 0;
 
-  constructor(bytes: Buffer) {
+  constructor(bytes: Buffer, acls: readonly AclList[]) {
     this.bytes = bytes;
-    this.buffer = bytes.buffer;
+    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.acls = acls;
   }
 
-  readByte(): number {
-    return this.bytes[this.advance(1)] ?? 0;
+  /** The result is valid until the next call. */
+  next(): EncodedZnode {
+    const { node } = this;
+    const flags = this.view.getUint8(this.advance(1));
+    if ((flags & Flag.parent) !== 0) {
+      this.parentStart = this.skipBytes();
+      this.parentEnd = this.offset;
+      this.parentPath = null;
+    }
+    node.nameStart = this.skipBytes();
+    node.nameEnd = this.offset;
+    const hasData = (flags & Flag.data) !== 0;
+    node.dataStart = hasData ? this.skipBytes() : 0;
+    node.dataLength = hasData ? this.offset - node.dataStart : -1;
+    node.czxid = this.readZxid();
+    node.mzxid = (flags & Flag.mzxid) === 0 ? node.czxid : this.readZxid();
+    node.pzxid = (flags & Flag.pzxid) === 0 ? node.czxid : this.readZxid();
+    node.ctime = this.readLong();
+    node.mtime = (flags & Flag.mtime) === 0 ? node.ctime : this.readLong();
+    const hasVersions = (flags & Flag.versions) !== 0;
+    node.version = hasVersions ? this.readInt() : 0;
+    node.cversion = hasVersions ? this.readInt() : 0;
+    node.aversion = hasVersions ? this.readInt() : 0;
+    const hasOwner = (flags & Flag.owner) !== 0;
+    node.ephemeralOwner = hasOwner ? new SessionId(this.readInt(), this.readInt()) : NO_SESSION;
+    const acl = this.acls[(flags & Flag.acl) === 0 ? 0 : this.readInt()];
+    if (acl === undefined) throw new CborError('a previously defined ACL list');
+    node.acl = acl;
+    return node;
   }
 
-  readInt(): number {
-    const offset = this.advance(4);
-    const { bytes } = this;
-    return (
-      ((bytes[offset] ?? 0) << 24) |
-      ((bytes[offset + 1] ?? 0) << 16) |
-      ((bytes[offset + 2] ?? 0) << 8) |
-      (bytes[offset + 3] ?? 0)
-    );
-  }
-
-  readLong(): number {
-    const value = this.readInt() * TWO_POW_32 + (this.readInt() >>> 0);
-    if (!Number.isSafeInteger(value)) throw new CborError('an exact integer');
-    return value;
-  }
-
-  readZxid(): number {
-    const value = this.readLong();
-    if (value < 0) throw new CborError('a zxid');
-    return value;
-  }
-
-  /** Reads the parent path for this znode and the following ones. */
-  readParent(): void {
-    this.bits = 0;
-    const end = this.copyText(0);
-    this.path[end] = SLASH;
-    this.parentEnd = end + 1;
-    this.parentBits = this.bits;
-  }
-
-  /** Reads a name and returns the full path. */
-  readPath(): string {
-    this.bits = this.parentBits;
-    const end = this.copyText(this.parentEnd);
-    return this.path.toString(this.bits < 0x80 ? 'latin1' : 'utf8', 0, end);
-  }
-
-  readData(): Uint8Array {
-    const length = this.readInt() >>> 0;
-    const offset = this.advance(length);
-    return new Uint8Array(this.buffer, this.bytes.byteOffset + offset, length);
+  /** The current znode as a record that may be kept. */
+  decode(): SnapshotNode {
+    const { bytes, node } = this;
+    const dataOffset = bytes.byteOffset + node.dataStart;
+    this.parentPath ??= bytes.toString('utf8', this.parentStart, this.parentEnd);
+    return {
+      path: `${this.parentPath}/${bytes.toString('utf8', node.nameStart, node.nameEnd)}`,
+      data: node.dataLength < 0 ? null : new Uint8Array(bytes.buffer, dataOffset, node.dataLength),
+      acl: node.acl,
+      czxid: node.czxid,
+      mzxid: node.mzxid,
+      pzxid: node.pzxid,
+      ctime: node.ctime,
+      mtime: node.mtime,
+      version: node.version,
+      cversion: node.cversion,
+      aversion: node.aversion,
+      ephemeralOwner: node.ephemeralOwner,
+    };
   }
 
   expectEnd(): void {
     if (this.offset !== this.bytes.length) throw new CborError('the end of the znodes');
   }
 
-  /** Copies a string into `path`, leaving space for a slash. Returns its end offset. */
-  private copyText(to: number): number {
-    const length = this.readInt() >>> 0;
-    const from = this.advance(length);
-    const { bytes } = this;
-    if (to + length >= this.path.length) {
-      this.path = Buffer.concat([this.path], 2 * (to + length + 1));
-    }
-    const { path } = this;
-    for (let i = 0; i < length; i += 1) {
-      const byte = bytes[from + i] ?? 0;
-      path[to + i] = byte;
-      this.bits |= byte;
-    }
-    return to + length;
+  private readInt(): number {
+    return this.view.getInt32(this.advance(4));
+  }
+
+  private readLong(): number {
+    const value = this.readInt() * TWO_POW_32 + (this.readInt() >>> 0);
+    if (!Number.isSafeInteger(value)) throw new CborError('an exact integer');
+    return value;
+  }
+
+  private readZxid(): number {
+    const value = this.readLong();
+    if (value < 0) throw new CborError('a zxid');
+    return value;
+  }
+
+  /** Skips a length and that many bytes. Returns the offset of the bytes. */
+  private skipBytes(): number {
+    return this.advance(this.readInt() >>> 0);
   }
 
   private advance(length: number): number {

@@ -25,6 +25,8 @@ export class AclTable {
   private readonly digests = new TextMap<number>();
   /** The same counts, keyed by the user name (the part of the id before the colon). */
   private readonly digestUsers = new TextMap<number>();
+  /** Runs of znodes pass the same list, which then needs no key. */
+  private lastAcquired: { readonly acl: AclList; readonly number: number } | null = null;
 
   get size(): number {
     return this.entries.length - 1 - this.free.length;
@@ -56,6 +58,13 @@ export class AclTable {
   /** Returns the number of the shared ACL equal to `acl`, and increments its reference count. */
   acquire(acl: AclList): number {
     if (isOpen(acl)) return OPEN;
+    if (this.lastAcquired?.acl !== acl) this.lastAcquired = { acl, number: this.intern(acl) };
+    const { number } = this.lastAcquired;
+    this.entryOf(number).refCount += 1;
+    return number;
+  }
+
+  private intern(acl: AclList): number {
     const key = keyOf(acl);
     const existing = this.byKey.get(key);
     const number = existing ?? this.free.pop() ?? this.entries.length;
@@ -64,7 +73,6 @@ export class AclTable {
       this.entries[number] = { key, acl, refCount: 0 };
       this.countDigests(acl, 1);
     }
-    this.entryOf(number).refCount += 1;
     return number;
   }
 
@@ -78,6 +86,7 @@ export class AclTable {
     const entry = this.entryOf(number);
     entry.refCount -= 1;
     if (entry.refCount > 0) return;
+    this.lastAcquired = null;
     this.byKey.delete(entry.key);
     this.entries[number] = null;
     this.free.push(number);

@@ -13,23 +13,28 @@ export function useNativeCrc32(implementation: NativeCrc32 | null): void {
 
 /** Updates the CRC state with `bytes`. Start with -1 and complement the final state with `~`. */
 export function crc32(start: number, bytes: Uint8Array): number {
-  if (bytes.length >= NATIVE_BYTES_MIN && native !== null) return ~native(bytes, ~start >>> 0);
-  let crc = start;
-  let at = 0;
-  for (const end = bytes.length - 7; at < end; at += 8) {
-    crc ^= wordAt(bytes, at);
-    const next = wordAt(bytes, at + 4);
-    crc =
-      (TABLES[0x700 | (crc & 0xff)] ?? 0) ^
-      (TABLES[0x600 | ((crc >>> 8) & 0xff)] ?? 0) ^
-      (TABLES[0x500 | ((crc >>> 16) & 0xff)] ?? 0) ^
-      (TABLES[0x400 | (crc >>> 24)] ?? 0) ^
-      (TABLES[0x300 | (next & 0xff)] ?? 0) ^
-      (TABLES[0x200 | ((next >>> 8) & 0xff)] ?? 0) ^
-      (TABLES[0x100 | ((next >>> 16) & 0xff)] ?? 0) ^
-      (TABLES[next >>> 24] ?? 0);
+  return crc32Range(start, bytes, 0, bytes.length);
+}
+
+export function crc32Range(start: number, bytes: Uint8Array, from: number, to: number): number {
+  if (to - from >= NATIVE_BYTES_MIN && native !== null) {
+    return ~native(bytes.subarray(from, to), ~start >>> 0);
   }
-  for (; at < bytes.length; at += 1) crc = crc32Byte(crc, bytes[at] ?? 0);
+  const tables = TABLES;
+  let crc = start | 0;
+  let at = from;
+  for (; at + 8 <= to; at += 8) {
+    crc =
+      (tables[0x700 | ((crc & 0xff) ^ (bytes[at] ?? 0))] ?? 0) ^
+      (tables[0x600 | (((crc >>> 8) & 0xff) ^ (bytes[at + 1] ?? 0))] ?? 0) ^
+      (tables[0x500 | (((crc >>> 16) & 0xff) ^ (bytes[at + 2] ?? 0))] ?? 0) ^
+      (tables[0x400 | ((crc >>> 24) ^ (bytes[at + 3] ?? 0))] ?? 0) ^
+      (tables[0x300 | (bytes[at + 4] ?? 0)] ?? 0) ^
+      (tables[0x200 | (bytes[at + 5] ?? 0)] ?? 0) ^
+      (tables[0x100 | (bytes[at + 6] ?? 0)] ?? 0) ^
+      (tables[bytes[at + 7] ?? 0] ?? 0);
+  }
+  for (; at < to; at += 1) crc = crc32Byte(crc, bytes[at] ?? 0);
   return crc;
 }
 
@@ -37,24 +42,19 @@ export function crc32Byte(start: number, byte: number): number {
   return (TABLES[(start ^ byte) & 0xff] ?? 0) ^ (start >>> 8);
 }
 
-/** Updates the CRC state with a big-endian 32-bit integer. */
-export function crc32Int(start: number, value: number): number {
-  return (
-    (TABLES[0x300 | ((start ^ (value >>> 24)) & 0xff)] ?? 0) ^
-    (TABLES[0x200 | (((start >>> 8) ^ (value >>> 16)) & 0xff)] ?? 0) ^
-    (TABLES[0x100 | (((start >>> 16) ^ (value >>> 8)) & 0xff)] ?? 0) ^
-    (TABLES[((start >>> 24) ^ value) & 0xff] ?? 0)
-  );
-}
-
-/** Little-endian: the first byte is the lowest. */
-function wordAt(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at] ?? 0) |
-    ((bytes[at + 1] ?? 0) << 8) |
-    ((bytes[at + 2] ?? 0) << 16) |
-    ((bytes[at + 3] ?? 0) << 24)
-  );
+/** Updates the CRC state with big-endian 32-bit integers. */
+export function crc32Ints(start: number, values: Int32Array): number {
+  const tables = TABLES;
+  let crc = start | 0;
+  for (let i = 0; i < values.length; i += 1) {
+    const value = values[i] ?? 0;
+    crc =
+      (tables[0x300 | ((crc ^ (value >>> 24)) & 0xff)] ?? 0) ^
+      (tables[0x200 | (((crc >>> 8) ^ (value >>> 16)) & 0xff)] ?? 0) ^
+      (tables[0x100 | (((crc >>> 16) ^ (value >>> 8)) & 0xff)] ?? 0) ^
+      (tables[((crc >>> 24) ^ value) & 0xff] ?? 0);
+  }
+  return crc;
 }
 
 /** Eight tables of 256 entries. Table n is for a byte that is followed by n more bytes. */

@@ -4,10 +4,10 @@
  * equal digests. ACLs and sessions are not covered.
  */
 
-import type { ZnodeRecord } from '../table/znode.ts';
+import type { ZnodeMetadata, ZnodeRecord } from '../table/znode-table.ts';
 import type { Data } from '../txn.ts';
 import { encodeUtf8 } from '../utf8.ts';
-import { crc32, crc32Byte, crc32Int } from './crc32.ts';
+import { crc32, crc32Byte, crc32Ints } from './crc32.ts';
 
 export const DIGEST_VERSION = 2;
 
@@ -24,7 +24,8 @@ export function znodeDigest(node: ZnodeRecord): number {
 }
 
 export function isDigested({ path }: ZnodeRecord): boolean {
-  return !path.startsWith('/zookeeper/');
+  // The first test spares most paths the slower second one.
+  return path[1] !== 'z' || !path.startsWith('/zookeeper/');
 }
 
 /** The CRC state after path and data. It does not depend on the stat. */
@@ -35,26 +36,26 @@ export function contentDigest(path: string, data: Data): number {
 }
 
 /** Extends a content digest with the stat. Returns the znode's digest as a signed number. */
-export function statDigest(content: number, node: ZnodeRecord): number {
-  const { czxid, mzxid, pzxid, ctime, mtime, ephemeralOwner } = node;
-  // Pass 32-bit halves, because V8 heap-allocates any larger number that is passed to a call.
-  let crc = crc32Long(content, highHalf(czxid), czxid | 0);
-  crc = crc32Long(crc, highHalf(mzxid), mzxid | 0);
-  crc = crc32Long(crc, highHalf(pzxid), pzxid | 0);
-  crc = crc32Long(crc, highHalf(ctime), ctime | 0);
-  crc = crc32Long(crc, highHalf(mtime), mtime | 0);
-  crc = crc32Int(crc, node.version);
-  crc = crc32Int(crc, node.cversion);
-  crc = crc32Int(crc, node.aversion);
-  return ~crc32Long(crc, ephemeralOwner.hi, ephemeralOwner.lo);
+export function statDigest(content: number, node: ZnodeMetadata): number {
+  putLong(0, node.czxid);
+  putLong(2, node.mzxid);
+  putLong(4, node.pzxid);
+  putLong(6, node.ctime);
+  putLong(8, node.mtime);
+  STAT[10] = node.version;
+  STAT[11] = node.cversion;
+  STAT[12] = node.aversion;
+  const { hi, lo } = node.ephemeralOwner;
+  STAT[13] = hi;
+  STAT[14] = lo;
+  return ~crc32Ints(content, STAT);
 }
 
-function highHalf(value: number): number {
-  return Math.floor(value / 2 ** 32) | 0;
-}
+const STAT = new Int32Array(15);
 
-function crc32Long(start: number, high: number, low: number): number {
-  return crc32Int(crc32Int(start, high), low);
+function putLong(index: number, value: number): void {
+  STAT[index] = Math.floor(value / 2 ** 32);
+  STAT[index + 1] = value;
 }
 
 function crc32Text(start: number, text: string): number {

@@ -43,7 +43,12 @@ export class RunningDigest {
   }
 
   statChanged(node: Znode): void {
-    if (isDigested(node)) this.put(node, statDigest(node.contentDigest, node));
+    if (isDigested(node)) this.updateStat(node);
+  }
+
+  /** Like `statChanged`, for a znode that is known to count, which saves building its path. */
+  updateStat(node: Znode): void {
+    this.put(node, statDigest(node.contentDigest, node));
   }
 
   /** Whether the znode still matches the digest stored at its last change. */
@@ -52,8 +57,12 @@ export class RunningDigest {
   }
 
   private put(node: Znode, digest: number): void {
-    this.lowHalf += (digest >>> 0) - (node.digest >>> 0);
+    this.replace(node.digest, digest);
     node.digest = digest;
+  }
+
+  replace(before: number, after: number): void {
+    this.lowHalf += (after >>> 0) - (before >>> 0);
     if (this.lowHalf < 0) {
       this.lowHalf += TWO_POW_32;
       this.highHalf -= 1;

@@ -1,5 +1,5 @@
 /**
- * HalfSipHash-1-3 of a znode's name and its parent's hash. Clients choose the names, so a
+ * HalfSipHash-1-3 of a znode's name and its parent's row. Clients choose the names, so a
  * predictable hash would let them put all their znodes into one bucket (hash flooding). Each
  * process has its own key; servers need not agree on it, because it affects only performance.
  */
@@ -11,11 +11,11 @@ export interface HashKey {
 /** For tests, and for trees whose paths clients do not choose. */
 export const DEFAULT_HASH_KEY: HashKey = { low: 0x03020100, high: 0x07060504 };
 
-/** The hash of `text` from `start` to `end`, as a signed 32-bit integer. */
+/** The hash of `units` from `start` to `end`, as a signed 32-bit integer. */
 export function hashName(
   { low, high }: HashKey,
-  parentHash: number,
-  text: string,
+  parentRow: number,
+  units: Uint16Array,
   start: number,
   end: number,
 ): number {
@@ -23,14 +23,14 @@ export function hashName(
   let v1 = high;
   let v2 = 0x6c796765 ^ low;
   let v3 = 0x74656462 ^ high;
-  // Each input word takes one round. The words are the parent's hash, the name (two UTF-16 code
+  // Each input word takes one round. The words are the parent's row, the name (two UTF-16 code
   // units per word) and the name's length. Three finalization rounds follow.
   const words = 2 + ((end - start + 1) >> 1);
   for (let round = 0, at = start; round < words + 3; round += 1) {
     let word = 0;
-    if (round === 0) word = parentHash;
+    if (round === 0) word = parentRow;
     else if (at < end) {
-      word = text.charCodeAt(at) | (at + 1 < end ? text.charCodeAt(at + 1) << 16 : 0);
+      word = (units[at] ?? 0) | (at + 1 < end ? (units[at + 1] ?? 0) << 16 : 0);
       at += 2;
     } else if (round === words - 1) word = end - start;
     else if (round === words) v2 ^= 0xff;

@@ -13,7 +13,10 @@ const SLOTS = 7;
 const CHAIN = SLOTS;
 const HASHES = 8;
 const BUCKET_WORDS = 16;
-/** The average number of rows per bucket. */
+/**
+ * Above this average of rows per bucket, each new row splits a bucket until all are split. At a
+ * slower pace, the last buckets would overflow before their turn.
+ */
 const LOAD_FACTOR = 4;
 const PAGE_BITS = 8;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
@@ -64,10 +67,24 @@ export class PathIndex {
     return 0;
   }
 
-  add(row: number): void {
-    this.put(row, this.rows.get(row, Field.hash));
+  /**
+   * Loads the buckets of these hashes into the CPU's cache. In so short a loop, the misses overlap.
+   */
+  prefetch(hashes: Int32Array, count: number): void {
+    let bits = 0;
+    for (let i = 0; i < count; i += 1) {
+      const bucket = this.bucketOf(hashes[i] ?? 0);
+      const page = this.pageOf(bucket);
+      bits |= (page[baseOf(bucket)] ?? 0) | (page[baseOf(bucket) + BUCKET_WORDS - 1] ?? 0);
+    }
+    // Otherwise the compiler would remove the loads.
+    this.scratch[0] = bits;
+  }
+
+  add(row: number, hash: number): void {
+    this.put(row, hash);
     this.count += 1;
-    if (this.count > LOAD_FACTOR * this.buckets) this.split();
+    if (this.count > LOAD_FACTOR * this.baseSize) this.split();
   }
 
   remove(row: number): void {

@@ -8,11 +8,13 @@ import type { SessionId } from '../../session-id.ts';
 import type { Zxid } from '../../zxid.ts';
 import type { AclList } from '../acl/acl.ts';
 import { AclTable } from '../acl/acl-table.ts';
-import { lastSlash } from '../path.ts';
+import { crc32Range } from '../digest/crc32.ts';
+import { nameOf } from '../path.ts';
 import type { Data } from '../txn.ts';
 import { ByteStore } from './byte-store.ts';
 import { type HashKey, hashName } from './path-hash.ts';
 import { PathIndex } from './path-index.ts';
+import { PathUnits } from './path-units.ts';
 import { Field, Field64, NO_ROW, ROW_BYTES, ZnodeRows } from './znode-rows.ts';
 
 const SLASH = 0x2f;
@@ -21,9 +23,12 @@ const DECODE_CHUNK_UNITS = 4096;
 const COPY_BUFFER_BYTES = 8 * 1024;
 
 /** The persistent fields of a znode, used by snapshots and digests. */
-export interface ZnodeRecord {
+export interface ZnodeRecord extends ZnodeMetadata {
   readonly path: string;
   readonly data: Data;
+}
+
+export interface ZnodeMetadata {
   readonly acl: AclList;
   readonly czxid: Zxid;
   readonly mzxid: Zxid;
@@ -50,6 +55,10 @@ export class ZnodeTable {
   readonly acls = new AclTable();
   size = 0;
   private readonly key: HashKey;
+  private readonly scratch = new PathUnits();
+  /** The parent in the last lookup. Consecutive lookups are often of siblings. */
+  private lastParent = NO_ROW;
+  private readonly lastParentPath = new PathUnits();
   private readonly index = new PathIndex(this.rows);
   private readonly bytes = new ByteStore((row, at) => this.rows.set(row, Field.at, at));
   /** One buffer for all copies that `dataOf` returns, to avoid an allocation for each. */
@@ -67,19 +76,22 @@ export class ZnodeTable {
 
   /** The row of a path, or NO_ROW. */
   find(path: string): number {
-    if (path.charCodeAt(0) !== SLASH || this.size === 0) return NO_ROW;
-    if (path.length === 1) return 0;
-    let hash = 0;
-    for (let start = 1; start <= path.length; ) {
-      const slash = path.indexOf('/', start);
-      const end = slash === -1 ? path.length : slash;
-      hash = hashName(this.key, hash, path, start, end);
-      start = end + 1;
+    if (path.length === 0) return NO_ROW;
+    return this.findUnits(this.scratch.setText(path === '/' ? '' : path));
+  }
+
+  /** Like `find`, but the root has the empty path. */
+  findUnits(path: PathUnits): number {
+    const { units, length } = path;
+    if (length === 0) return this.size === 0 ? NO_ROW : 0;
+    if (units[0] !== SLASH) return NO_ROW;
+    let slash = length - 1;
+    while (units[slash] !== SLASH) slash -= 1;
+    if (this.lastParent === NO_ROW || !this.lastParentPath.equals(units, 0, slash)) {
+      this.lastParent = this.descend(units, slash);
+      this.lastParentPath.setUnits(units, slash);
     }
-    for (let row = this.index.first(hash); row !== 0; row = this.index.next()) {
-      if (this.matchesPath(row, path)) return row;
-    }
-    return NO_ROW;
+    return this.findChild(this.lastParent, units, slash + 1, length);
   }
 
   /**
@@ -87,13 +99,36 @@ export class ZnodeTable {
    * must be directly below the parent's path. Returns NO_ROW if the name is taken.
    */
   add(parent: number, record: ZnodeRecord): number {
+    const { path, data } = record;
+    const name = this.scratch.setText(nameOf(path));
+    const hash = this.hashOf(parent, name);
+    if (name.length === 0 && this.size > 0) return NO_ROW;
+    if (
+      this.index.first(hash) !== 0 &&
+      this.findChild(parent, name.units, 0, name.length) !== NO_ROW
+    )
+      return NO_ROW;
+    const row = this.addUnindexed(parent, name, hash, record, data?.length ?? -1);
+    const nameLength = nameBytes(this.rows.get(row, Field.name));
+    this.putData(row, this.rows.get(row, Field.at), nameLength, data);
+    if (row !== 0) this.index.add(row, hash);
+    return row;
+  }
+
+  hashOf(parent: number, { units, length }: PathUnits): number {
+    return hashName(this.key, parent, units, 0, length);
+  }
+
+  /** Adds a row that still needs `loadData` and `indexRows`. */
+  addUnindexed(
+    parent: number,
+    name: PathUnits,
+    hash: number,
+    record: ZnodeMetadata,
+    dataLength: number,
+  ): number {
     const { rows } = this;
-    const { path, ephemeralOwner } = record;
-    const isRoot = path.length === 1;
-    const start = isRoot ? 1 : lastSlash(path) + 1;
-    const parentHash = parent === 0 ? 0 : rows.get(parent, Field.hash);
-    const hash = hashName(this.key, parentHash, path, start, path.length);
-    if (isRoot ? this.size > 0 : this.hasChild(parent, hash, path, start)) return NO_ROW;
+    const { ephemeralOwner } = record;
     const row = rows.allocate();
     const { words, doubles } = rows.pageOf(row);
     const base = rows.baseOf(row);
@@ -116,18 +151,47 @@ export class ZnodeTable {
     words[base + Field.descendants] = 0;
     doubles[(base >> 1) + Field64.descendantBytes] = 0;
     words[base + Field.hash] = hash;
-    this.writeBytes(row, path, start, record.data);
+    words[base + Field.dataLength] = dataLength;
+    const nameField = nameFieldOf(name);
+    words[base + Field.name] = nameField;
+    words[base + Field.at] = this.storeName(row, name, nameField, Math.max(0, dataLength));
     this.size += 1;
-    if (isRoot) return row;
-    this.index.add(row);
+    if (row === 0) return row;
     this.link(parent, row);
-    this.updateAncestorTotals(parent, 1, record.data?.length ?? 0);
+    this.updateAncestorTotals(parent, 1, Math.max(0, dataLength));
     return row;
+  }
+
+  /** Copies a new row's data. Returns `crc` updated with the name and the data. */
+  loadData(row: number, source: Uint8Array, from: number, crc: number): number {
+    const { words } = this.rows.pageOf(row);
+    const base = this.rows.baseOf(row);
+    const at = words[base + Field.at] ?? 0;
+    const length = Math.max(0, words[base + Field.dataLength] ?? 0);
+    const target = this.bytes.arrayOf(at);
+    const start = this.bytes.offsetOf(at);
+    const to = start + nameBytes(words[base + Field.name] ?? 0);
+    target.set(source.subarray(from, from + length), to);
+    return crc32Range(crc, target, start, to + length);
+  }
+
+  /** Makes new rows findable. Stops at one whose name is taken and returns it, or else NO_ROW. */
+  indexRows(rows: Int32Array, hashes: Int32Array, count: number): number {
+    const { index } = this;
+    index.prefetch(hashes, count);
+    for (let i = 0; i < count; i += 1) {
+      const row = rows[i] ?? 0;
+      const hash = hashes[i] ?? 0;
+      if (index.first(hash) !== 0 && this.find(this.pathOf(row)) !== NO_ROW) return row;
+      index.add(row, hash);
+    }
+    return NO_ROW;
   }
 
   /** Unlinks a childless znode. Its values stay readable until `release`. */
   remove(row: number): void {
     this.index.remove(row);
+    if (row === this.lastParent) this.lastParent = NO_ROW;
     const { rows } = this;
     const parent = rows.get(row, Field.parent);
     const next = rows.get(row, Field.next);
@@ -267,22 +331,17 @@ export class ZnodeTable {
     }
   }
 
-  private writeBytes(row: number, path: string, start: number, data: Data): void {
-    const units = path.length - start;
-    let isWide = 0;
-    for (let i = start; i < path.length; i += 1) if (path.charCodeAt(i) > 0xff) isWide = 1;
-    const nameField = units * 2 + isWide;
-    const length = nameBytes(nameField);
-    const at = this.bytes.allocate(row, length + (data?.length ?? 0));
+  private storeName(row: number, name: PathUnits, nameField: number, dataBytes: number): number {
+    const { units, length } = name;
+    const at = this.bytes.allocate(row, nameBytes(nameField) + dataBytes);
     const target = this.bytes.arrayOf(at);
     let to = this.bytes.offsetOf(at);
-    for (let i = start; i < path.length; i += 1) {
-      const unit = path.charCodeAt(i);
+    for (let i = 0; i < length; i += 1) {
+      const unit = units[i] ?? 0;
       target[to++] = unit;
-      if (isWide === 1) target[to++] = unit >> 8;
+      if ((nameField & 1) === 1) target[to++] = unit >> 8;
     }
-    this.rows.set(row, Field.name, nameField);
-    this.putData(row, at, length, data);
+    return at;
   }
 
   private putData(row: number, at: number, nameLength: number, data: Data): void {
@@ -294,46 +353,54 @@ export class ZnodeTable {
 
   private link(parent: number, row: number): void {
     const { rows } = this;
-    const first = rows.get(parent, Field.firstChild);
-    const last = first === 0 ? row : rows.get(first, Field.previous);
-    if (first === 0) rows.set(parent, Field.firstChild, row);
+    const { words } = rows.pageOf(parent);
+    const base = rows.baseOf(parent);
+    words[base + Field.numChildren] = (words[base + Field.numChildren] ?? 0) + 1;
+    const first = words[base + Field.firstChild] || row;
+    words[base + Field.firstChild] = first;
+    const last = first === row ? row : rows.get(first, Field.previous);
     rows.set(row, Field.previous, last);
-    rows.set(row, Field.next, first === 0 ? row : first);
+    rows.set(row, Field.next, first);
     rows.set(last, Field.next, row);
-    if (first !== 0) rows.set(first, Field.previous, row);
-    rows.set(parent, Field.numChildren, rows.get(parent, Field.numChildren) + 1);
+    rows.set(first, Field.previous, row);
   }
 
-  /** Whether the row's path equals `path`. Compares name by name, from the last. */
-  private matchesPath(row: number, path: string): boolean {
-    const { rows } = this;
-    let end = path.length;
-    for (let at = row; at !== 0; at = rows.get(at, Field.parent)) {
-      const start = end - (rows.get(at, Field.name) >> 1);
-      if (start < 1 || path.charCodeAt(start - 1) !== SLASH) return false;
-      if (!this.matchesName(at, path, start, end)) return false;
-      end = start - 1;
+  private descend(units: Uint16Array, length: number): number {
+    let row = 0;
+    for (let start = 1, end = 1; end <= length && row !== NO_ROW; end += 1) {
+      if (end < length && units[end] !== SLASH) continue;
+      row = this.findChild(row, units, start, end);
+      start = end + 1;
     }
-    return end === 0;
+    return row;
   }
 
-  private hasChild(parent: number, hash: number, path: string, start: number): boolean {
-    const { rows } = this;
+  private findChild(parent: number, units: Uint16Array, start: number, end: number): number {
+    if (parent === NO_ROW) return NO_ROW;
+    const hash = hashName(this.key, parent, units, start, end);
     for (let row = this.index.first(hash); row !== 0; row = this.index.next()) {
-      if (rows.get(row, Field.parent) !== parent) continue;
-      const isSameLength = rows.get(row, Field.name) >> 1 === path.length - start;
-      if (isSameLength && this.matchesName(row, path, start, path.length)) return true;
+      if (this.matches(row, parent, units, start, end)) return row;
     }
-    return false;
+    return NO_ROW;
   }
 
-  private matchesName(row: number, path: string, start: number, end: number): boolean {
-    const at = this.rows.get(row, Field.at);
+  private matches(
+    row: number,
+    parent: number,
+    units: Uint16Array,
+    start: number,
+    end: number,
+  ): boolean {
+    const { words } = this.rows.pageOf(row);
+    const base = this.rows.baseOf(row);
+    const nameField = words[base + Field.name] ?? 0;
+    if (words[base + Field.parent] !== parent || nameField >> 1 !== end - start) return false;
+    const at = words[base + Field.at] ?? 0;
     const bytes = this.bytes.arrayOf(at);
-    const step = 1 + (this.rows.get(row, Field.name) & 1);
+    const step = 1 + (nameField & 1);
     for (let i = start, from = this.bytes.offsetOf(at); i < end; i += 1, from += step) {
       const unit = (bytes[from] ?? 0) | (step === 2 ? (bytes[from + 1] ?? 0) << 8 : 0);
-      if (unit !== path.charCodeAt(i)) return false;
+      if (unit !== units[i]) return false;
     }
     return true;
   }
@@ -353,4 +420,10 @@ export class ZnodeTable {
 
 function nameBytes(nameField: number): number {
   return (nameField >> 1) * (1 + (nameField & 1));
+}
+
+function nameFieldOf({ units, length }: PathUnits): number {
+  let bits = 0;
+  for (let i = 0; i < length; i += 1) bits |= units[i] ?? 0;
+  return length * 2 + (bits > 0xff ? 1 : 0);
 }

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
 import { initialRecord } from '../../../../node/core/tree/special-znodes.ts';
 import { DEFAULT_HASH_KEY, hashName } from '../../../../node/core/tree/table/path-hash.ts';
+import { PathUnits } from '../../../../node/core/tree/table/path-units.ts';
 import { NO_ROW } from '../../../../node/core/tree/table/znode-rows.ts';
 import { ZnodeTable } from '../../../../node/core/tree/table/znode-table.ts';
 
@@ -49,7 +50,7 @@ test('malformed variants of an existing path are not found', () => {
 
 test("a name's hash depends on the key, the parent, the length and every bit", () => {
   const hash = (name: string, parent = 0, key = DEFAULT_HASH_KEY): number =>
-    hashName(key, parent, name, 0, name.length);
+    hashName(key, parent, new PathUnits().setText(name).units, 0, name.length);
   const hashes = ['a', 'b', 'ab', 'ba', 'a\0', 'š', 'abc', 'abcd', ''].map((name) => hash(name));
   hashes.push(hash('a', 1), hash('a', 0, { low: 1, high: 2 }), hash('a', 0, { low: 2, high: 1 }));
   assert.equal(new Set(hashes).size, hashes.length);
@@ -59,4 +60,15 @@ test("a name's hash depends on the key, the parent, the length and every bit", (
     buckets[bucket] = (buckets[bucket] ?? 0) + 1;
   }
   assert.ok(Math.max(...buckets) < 35 && Math.min(...buckets) > 0);
+});
+
+test("a deleted parent's path does not lead to the znode that reuses its row", () => {
+  const table = createTable();
+  const row = table.add(0, initialRecord('/old'));
+  assert.equal(table.find('/old/child'), NO_ROW);
+  table.remove(row);
+  table.release(row);
+  assert.equal(table.add(0, initialRecord('/new')), row);
+  table.add(row, initialRecord('/new/child'));
+  assert.equal(table.find('/old/child'), NO_ROW);
 });
