@@ -72,3 +72,10 @@ test("a deleted parent's path does not lead to the znode that reuses its row", (
   table.add(row, initialRecord('/new/child'));
   assert.equal(table.find('/old/child'), NO_ROW);
 });
+
+test('an ACL can be used again after its last znode was deleted', () => {
+  const table = createTable();
+  const acl = [{ perms: 1, id: { scheme: 'ip', id: '127.0.0.1' } }];
+  table.acls.release(table.acls.acquire(acl));
+  assert.equal(table.acls.get(table.acls.acquire(acl)), acl);
+});
