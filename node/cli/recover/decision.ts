@@ -72,11 +72,14 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
     ensembleId !== null && ownIds.length > 0 && !ownIds.includes(ensembleId);
   const related = all.filter((it) => !isForeign(it));
   const serving = [...related, ...opaque].filter((it) => it.hasLeader).map(({ sid }) => sid);
-  if (serving.length > 0)
+  if (serving.length > 0) {
+    // An empty survivor joins by itself, possibly just before the operator stops it.
+    const hasJoined = related.some((it) => it.recovery && it.ensembleId === own.ensembleId);
     return refuse(
       `the ensemble has a leader, as reported by ${formatServers(serving)}`,
-      NOTHING_TO_RECOVER,
+      hasJoined && !own.recovery ? `${NOTHING_TO_RECOVER}. ${HAS_JOINED}` : NOTHING_TO_RECOVER,
     );
+  }
 
   const restored = all.filter((it) => it.isRestored).map(({ sid }) => sid);
   if (restored.length > 0 && all.some((it) => it.ensembleId !== null)) {
@@ -156,6 +159,9 @@ export function hasData({ epoch, zxid }: Survivor): boolean {
 }
 
 const NOTHING_TO_RECOVER = 'There is nothing to recover';
+const HAS_JOINED =
+  'This server has already joined the recovered ensemble. Remove any lost servers from its ' +
+  'zoo.cfg, and start it if it is stopped';
 
 function refuse(problem: string, remedy: string): Decision {
   return { kind: 'refuse', reason: `${problem}. ${remedy}.` };

@@ -112,14 +112,18 @@ test('after damage on a majority, set-aside and recover restore service', async 
   // Server 1 keeps its damaged data until it joins the recovered server.
   await picketOutput(['set-aside', fileOf(ensemble, 2)]);
   await startAll(ensemble, [1, 2]);
-  for (const sid of [3, 1, 2]) {
-    // The first two are a quorum, and `recover` refuses while they elect a leader.
-    if (sid === 2) await ensemble.awaitServing([1, 3]);
+  for (const sid of [3, 1]) {
     await ensemble.kill(sid);
     await picketOutput(['recover', fileOf(ensemble, sid), '--yes']);
     await startAll(ensemble, [sid]);
   }
-  assert.deepEqual(await listRoot(ensemble, 2), ['kept']);
+  // These two are a quorum, which the empty server 2 joins by itself.
+  await writeTo(ensemble, [1, 2, 3], '/later');
+  await ensemble.kill(2);
+  const needless = await recover(fileOf(ensemble, 2), ['--yes']);
+  assertExit(needless, ExitCode.notRecovered, /has already joined .* start it/);
+  await startAll(ensemble, [2]);
+  assert.deepEqual(await listRoot(ensemble, 2), ['kept', 'later']);
 });
 
 for (const release of RELEASES.filter(({ version }) => version === '0.3.0')) {
