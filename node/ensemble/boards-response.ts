@@ -35,6 +35,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
   const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseFields(text);
   const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
   const { ensembleId, foreignServers, splitBrain, previousIds, lastBackupSeconds: backedUp } = view;
+  const { keyTestedSids: tested } = view;
   const lastBackupSeconds = integerOf(backedUp);
   const { lethal, shared } = fieldsOf(domains);
   const sid = decodeSid(askedSid);
@@ -69,6 +70,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...(lastBackupSeconds === null ? {} : { lastBackupSeconds }),
     ...(waitsFor === undefined ? {} : { waitsFor: textOf(waitsFor, REASON_MAX) }),
     ...(otherKeySids === undefined ? {} : { otherKeySids: decodeList(otherKeySids, decodeSid) }),
+    ...(tested === undefined ? {} : { keyTestedSids: decodeList(tested, decodeSid) }),
     ...(isEnsembleIdText(ensembleId) ? { ensembleId } : {}),
     ...(foreignServers === undefined
       ? {}

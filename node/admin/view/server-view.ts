@@ -124,7 +124,7 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
       const { rivals, mayVote } = runtime.splitBrainGuard;
       const { waitReason: waitsFor, keyMismatchSids: otherKeySids, idConflicts } = runtime;
       const refusals = runtime.dialRefusals;
-      const automaticVoters = runtime.boards.voterStatus;
+      const { voterStatus: automaticVoters, keyTestedSids } = runtime.boards;
       return {
         ...boardsView(
           runtime.config,
@@ -137,6 +137,7 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
         ...(waitsFor === null ? {} : { waitsFor }),
         ...(refusals.length === 0 ? {} : { refusals }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
+        ...(keyTestedSids && { keyTestedSids }),
         ...(ensembleId?.isSettled === true ? { ensembleId: ensembleId.id } : {}),
         ...(foreignServers.length === 0 ? {} : { foreignServers }),
         ...(rivals.length === 0 ? {} : { splitBrain: rivals }),

@@ -32,6 +32,8 @@ export interface BoardsView extends EnsembleView {
   readonly refusals?: readonly string[];
   /** The leader or learners that use a different cluster key; absent if none. */
   readonly otherKeySids?: readonly number[];
+  /** The learners that have been dialed with the cluster key; only on a leader that uses TLS. */
+  readonly keyTestedSids?: readonly number[];
   /** The id of the ensemble that this server's data belongs to; absent until the id is final. */
   readonly ensembleId?: string;
   /** Reachable servers whose data belongs to another ensemble; absent if none. */

@@ -16,10 +16,12 @@ const START_REMEDY =
   'check its line, and start it with a zoo.cfg that lists the members and itself, and has ' +
   'reconfigEnabled=true';
 
+const IS_UNTESTED = 'has not been dialed by the leader yet';
 const HAS_OTHER_KEY = "does not have the leader's cluster keys";
 const HAS_CLOSED_PORT = 'does not accept connections on its quorum port or election port';
 const REMEDIES = new Map([
   [IS_BEHIND, 'give it more time with --wait'],
+  [IS_UNTESTED, 'give it more time with --wait'],
   [HAS_OTHER_KEY, 'give it the same keys as the members, also the second one, and restart it'],
   [HAS_CLOSED_PORT, 'check its line and its firewall'],
 ]);
@@ -115,6 +117,7 @@ async function explainUndialable(
   if (boards === undefined || mode === 'leader') return null;
   if (boards.otherKeySids?.length || leader.boards?.otherKeySids?.includes(server.sid))
     return HAS_OTHER_KEY;
+  if (leader.boards?.keyTestedSids?.includes(server.sid) === false) return IS_UNTESTED;
   if (await arePortsOpen(server)) return null;
   // A firewall may admit only the members, and then closes the leader's ports to this computer too.
   const { current } = await ensemble.findLeader();
@@ -151,7 +154,9 @@ async function awaitReady(
       const remedy = REMEDIES.get(reason) ?? START_REMEDY;
       throw new CommandError(`server ${sid} ${reason}; ${remedy}`, ExitCode.unreachable);
     }
-    if (reason !== lastReason) notify(ensemble.command, `waiting: server ${sid} ${reason}`);
+    // The leader's first dial is a normal delay of about a second.
+    if (reason !== lastReason && reason !== IS_UNTESTED)
+      notify(ensemble.command, `waiting: server ${sid} ${reason}`);
     lastReason = reason;
     await delay(POLL_MS);
     await ensemble.identifyNamedServers();

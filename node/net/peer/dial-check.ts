@@ -39,6 +39,7 @@ type ProbeCallback = (error: Error | null) => void;
 
 interface Check extends CheckedServer {
   dueAtMs: number;
+  hasResult?: true;
   /** Consecutive failures, and the last of them. */
   failures: number;
   error: Error | null;
@@ -72,6 +73,11 @@ export class DialCheck {
   get otherKeySids(): number[] {
     const refused = [...this.checks.values()].filter(({ error }) => error instanceof KeyRefusal);
     return refused.map(({ sid }) => sid);
+  }
+
+  /** The servers whose first test has ended, with any result. */
+  get testedSids(): number[] {
+    return [...this.checks.values()].filter(({ hasResult }) => hasResult).map(({ sid }) => sid);
   }
 
   /** Sets the servers to test, and starts the tests that are due. */
@@ -109,6 +115,7 @@ export class DialCheck {
     if (this.isClosed || this.checks.get(sid) !== check) return;
     if (isVoter && error === null && check.failures >= FAILURES_TO_REPORT)
       log.info(`server ${sid} accepts connections again`);
+    check.hasResult = true;
     check.error = error;
     check.failures = error === null ? 0 : check.failures + 1;
     if (isVoter && error !== null && check.failures === FAILURES_TO_REPORT)

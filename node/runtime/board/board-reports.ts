@@ -308,6 +308,10 @@ export class BoardReports {
     return this.voters.status;
   }
 
+  get keyTestedSids(): readonly number[] | undefined {
+    return this.testsKeys ? this.options.dialCheck?.()?.testedSids : undefined;
+  }
+
   /** The failure domains in zoo.cfg and, with automatic voters, those that members report. */
   get domains(): Domains {
     return this.voters.domains;
@@ -401,13 +405,17 @@ export class BoardReports {
         const received = this.received.get(sid);
         return received?.link === link ? received.report : [];
       });
-    // The leader also tests whether servers that may become voters accept its key.
-    const testsAll = zab.leading !== null && ['prefer', 'require'].includes(config.clusterTls);
     const servers = online
       .filter(({ sid, stats }) => sid !== config.sid && stats !== undefined)
       .map(({ sid, boot }) => ({ sid, boot, isVoter: zab.verifier.isParticipant(sid) }))
-      .filter(({ isVoter }) => !config.isObserver && (isVoter || testsAll));
+      .filter(({ isVoter }) => !config.isObserver && (isVoter || this.testsKeys));
     dialCheck?.()?.poll(servers);
+  }
+
+  /** The leader also tests whether servers that may become voters accept its key. */
+  private get testsKeys(): boolean {
+    const { config, zab } = this.options;
+    return zab.leading !== null && ['prefer', 'require'].includes(config.clusterTls);
   }
 
   /**

@@ -4,7 +4,6 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
-import { awaitBoards } from '../../helpers/commands/recover-command.ts';
 import { picketOutput, runPicket, startPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, type EnsembleServer, hostPort } from '../../helpers/servers/ensemble.ts';
@@ -17,7 +16,6 @@ import {
   SUPER_LOGIN,
   startNewcomer,
 } from '../../helpers/servers/reconfigurable.ts';
-import { until } from '../../helpers/system/processes.ts';
 
 describe('picket members', { timeout: 300_000 }, () => {
   let first: PicketEnsemble;
@@ -122,10 +120,13 @@ describe('picket members', { timeout: 300_000 }, () => {
       config: [...common, `picket.cluster.keyFile=${oldKey}`],
     });
     t.after(() => newcomer.stop());
-    await until('the leader to dial server 3', 60_000, async () => {
-      const views = await Promise.all([1, 2].map((sid) => awaitBoards(members, sid)));
-      return views.some(({ otherKeySids }) => otherKeySids?.includes(3));
-    });
+    // The command starts at once, so it has to wait for the leader's first dial.
+    const login = path.join(members.server(1).dir, 'login');
+    fs.writeFileSync(login, SUPER_LOGIN, { mode: 0o600 });
+    const options = ['--wait', '120s', '--server', members.connectString, '--login-file', login];
+    const command = startPicket(['members', 'add', linesOf(newcomer.servers), ...options]);
+    t.after(() => command.stop());
+    await command.waitFor(/waiting: server 3 does not have/);
     await assertMembers(
       ['add', linesOf(newcomer.servers), '--wait', '2s'],
       [ExitCode.unreachable, /3 does not have the leader's cluster keys/],
@@ -133,12 +134,6 @@ describe('picket members', { timeout: 300_000 }, () => {
     );
 
     // The leader forgets the key of a server that disconnects, which must not end the wait.
-    const login = path.join(members.server(1).dir, 'login');
-    fs.writeFileSync(login, SUPER_LOGIN, { mode: 0o600 });
-    const options = ['--wait', '120s', '--server', members.connectString, '--login-file', login];
-    const command = startPicket(['members', 'add', linesOf(newcomer.servers), ...options]);
-    t.after(() => command.stop());
-    await command.waitFor(/waiting: server 3 does not have/);
     await newcomer.kill(3);
     await command.waitFor(/waiting: server 3 does not serve/);
   });
