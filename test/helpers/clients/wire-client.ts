@@ -140,6 +140,12 @@ export class WireClient {
     this.socket.destroy();
   }
 
+  /** Like `drop`, but waits until the server has closed its side, and so no longer lists it. */
+  async end(): Promise<void> {
+    this.socket.end();
+    await this.awaitClosed();
+  }
+
   private async until(what: string, condition: () => boolean): Promise<void> {
     const waitLoop = async (): Promise<void> => {
       while (!condition()) {

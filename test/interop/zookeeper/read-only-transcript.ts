@@ -2,6 +2,7 @@
  * Records a read-only server's responses to a raw client as text lines, so that two servers can be
  * compared. Session ids, times and zxids are normalized.
  */
+import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
@@ -36,7 +37,7 @@ export async function prepare(port: number): Promise<PreparedState> {
   await client.call(2, { ...create, path: '/ro/child', flags: 0 });
   const reply = await client.call(3, { ...create, path: '/ro/e', flags: 1 });
   if (reply?.err !== 0) throw new Error(`the ephemeral was refused: ${reply?.err}`);
-  client.drop();
+  await client.end();
   const password = Uint8Array.from(response.password ?? []);
   return { session: { session: response.session, password }, lastZxid: reply.zxid };
 }
@@ -45,7 +46,8 @@ export async function prepare(port: number): Promise<PreparedState> {
 export async function isolateFirst(ensemble: Ensemble): Promise<number> {
   const [survivor, ...others] = ensemble.servers;
   if (survivor === undefined) throw new Error('an ensemble without servers');
-  for (const { sid } of others) await ensemble.kill(sid, 'SIGKILL');
+  // One at a time, the remaining two could start a new epoch.
+  await Promise.all(others.map(({ sid }) => ensemble.kill(sid)));
   await until('a read-only server', READ_ONLY_TIMEOUT_MS, async () => {
     return (await fourLetter(survivor.clientPort, 'isro')) === 'ro';
   });
@@ -97,7 +99,7 @@ async function recordHandshakes(port: number, prepared: PreparedState): Promise<
       const read = { type: OpCode.exists, path: '/ro', watch: false } as const;
       lines.push(`${name}: exists ${formatReply(await client.call(1, read), prepared)}`);
     }
-    client.drop();
+    await client.end();
   }
   return lines;
 }
@@ -189,7 +191,7 @@ async function recordWatches(port: number, prepared: PreparedState): Promise<str
   });
   lines.push(`setWatches: ${formatReply(await client.reply(), prepared)}`);
   lines.push(`setWatches: ${formatReply(await client.reply(), prepared)}`);
-  client.drop();
+  await client.end();
   return lines;
 }
 
@@ -200,13 +202,15 @@ async function recordDisconnects(port: number): Promise<string[]> {
     const client = await connectReadOnly(port);
     client.sendRaw(encodeRawFrame(1, opCode, Buffer.alloc(0)));
     const reply = await client.reply();
-    client.send(2, { type: OpCode.exists, path: '/none', watch: false });
+    // ZooKeeper queues the disconnect after this reply, and may answer a request in between.
+    if (reply?.err !== ErrorCode.unimplemented)
+      client.send(2, { type: OpCode.exists, path: '/none', watch: false });
     const next = await client.reply();
     const followUp = next === null ? 'closed' : `err ${next.err}`;
     lines.push(
       `${opCodeName(opCode)}: ${reply === null ? 'closed' : `err ${reply.err}`}, ${followUp}`,
     );
-    client.drop();
+    await client.end();
   }
   const first = await WireClient.open(port);
   const response = await first.handshake({ readOnly: true });
@@ -217,7 +221,7 @@ async function recordDisconnects(port: number): Promise<string[]> {
   const resumed = await second.handshake({ readOnly: true, session, password });
   lines.push(`resuming the session: ${formatHandshake(resumed, session)}`);
   lines.push(`the previous connection: ${(await first.frame()) === null ? 'closed' : 'open'}`);
-  second.drop();
+  await second.end();
   return lines;
 }
 
@@ -233,7 +237,7 @@ async function recordFourLetterWords(port: number): Promise<string[]> {
     lines.push(`mntr: ${key} ${mntr.get(`zk_${key}`)}`);
   }
   lines.push(`mntr: learners ${mntr.get('zk_learners')}`);
-  client.drop();
+  await client.end();
   return lines;
 }
 

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { ApacheEnsemble } from '../../helpers/apache/apache.ts';
 import { interopTest, onApache, startKazoo, withEnsemble } from '../../helpers/interop/harness.ts';
 import { type Ensemble, hostPort } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { isolateFirst, prepare, recordResponses } from './read-only-transcript.ts';
 import { ZkCliSession } from './zkcli-session.ts';
 
@@ -21,7 +21,7 @@ function startApache(): Promise<Ensemble> {
 
 function start(): Promise<Ensemble> {
   if (onApache) return startApache();
-  return PicketEnsemble.start(3, { config: ['readonlymode.enabled=true'] });
+  return PicketEnsemble.start(3, { config: ['readonlymode.enabled=true', ...STABLE_LEADER] });
 }
 
 async function recordTranscript(pendingEnsemble: Promise<Ensemble>): Promise<string[]> {
