@@ -4,11 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, connect } from '../../../node/library/index.ts';
-import {
-  FAKE_SIGNALS_ONLY,
-  MountedBoard,
-  mountedBoardsSkipReason,
-} from '../boards/mounted-board.ts';
+import { MountedBoard, mountedBoardsSkipReason } from '../boards/mounted-board.ts';
 import { TestBroker } from '../mqtt/mqtt.ts';
 import { claimPorts } from '../net/ports.ts';
 import { hostPort } from '../servers/ensemble.ts';
@@ -54,7 +50,6 @@ export class BusyEnsemble {
       config: [
         ...WEB_UI_CONFIG.filter((line) => !line.startsWith('admin.serverPort')),
         ...STABLE_LEADER,
-        ...FAKE_SIGNALS_ONLY,
         ...BOARDS.map(({ domains }, i) => `picket.domain.${i + 1}=${domains}`),
         `picket.mqtt.url=${broker.url}`,
       ],

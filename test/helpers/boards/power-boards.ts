@@ -21,7 +21,7 @@ import type { Clock } from '../../../node/core/clock.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { runPicket } from '../commands/run-picket.ts';
 import { claimPorts } from '../net/ports.ts';
-import { PicketEnsemble } from '../servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../servers/picket.ts';
 import type { ServerExit } from '../servers/server-home.ts';
 import { RecordingLog } from '../system/recording-log.ts';
 import type { Plug } from './plug-relay.ts';
@@ -60,7 +60,7 @@ export class PowerBoards {
   private readonly controls = new Map<number, PowerControl>();
 
   static async start(): Promise<PowerBoards> {
-    const config = ['picket.trial=true'];
+    const config = [...STABLE_LEADER, 'picket.trial=true'];
     const ensemble = await PicketEnsemble.start(3, { clientAddresses: true, config });
     const [port = 0] = await claimPorts(1);
     return new PowerBoards(ensemble, port);

@@ -46,7 +46,11 @@ export function interopTest(
 
 /** Starts three Picket servers, or three ZooKeeper servers with PICKET_INTEROP_ON=apache. */
 export function startThree(options: EnsembleOptions = {}): Promise<Ensemble> {
-  return onApache ? ApacheEnsemble.start(3, options) : PicketEnsemble.start(3, options);
+  return onApache ? ApacheEnsemble.start(3, options) : startThreePickets(options);
+}
+
+function startThreePickets({ config = [], ...options }: EnsembleOptions): Promise<Ensemble> {
+  return PicketEnsemble.start(3, { ...options, config: [...STABLE_LEADER, ...config] });
 }
 
 /** Options for both kinds of ensemble; Picket ignores the JVM flags. */
@@ -58,11 +62,7 @@ export type EnsembleOptions = Pick<
 /** The targets of a client test, smallest first; CONTROL runs last. */
 const TARGETS: readonly [name: string, start: (options: EnsembleOptions) => Promise<Ensemble>][] = [
   ['one server', (options) => PicketEnsemble.start(1, options)],
-  [
-    'three servers',
-    ({ config = [], ...options }) =>
-      PicketEnsemble.start(3, { ...options, config: [...STABLE_LEADER, ...config] }),
-  ],
+  ['three servers', startThreePickets],
 ];
 const CONTROL = [
   'one ZooKeeper server',

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { FAKE_SIGNALS_ONLY } from '../boards/mounted-board.ts';
 import { NO_FAULT_STORE_ENV } from '../boards/no-fault-store.ts';
 import { MAIN } from '../commands/run-picket.ts';
 import { claimPorts } from '../net/ports.ts';
@@ -16,6 +17,7 @@ export const REPO_DIR = path.resolve(import.meta.dirname, '../../../..');
 export const STABLE_LEADER: readonly string[] = [
   'picket.heartbeat.limitMs=60000',
   'picket.leader.stallLimitMs=0',
+  ...FAKE_SIGNALS_ONLY,
 ];
 
 /** A member's sid and server-to-server ports. */

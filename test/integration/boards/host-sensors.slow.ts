@@ -14,11 +14,7 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { BoardPrograms } from '../../helpers/boards/board-programs.ts';
 import { BoardTree } from '../../helpers/boards/board-tree.ts';
 import { LinkedServer } from '../../helpers/boards/linked-server.ts';
-import {
-  FAKE_SIGNALS_ONLY,
-  MountedBoard,
-  mountedBoardsSkipReason,
-} from '../../helpers/boards/mounted-board.ts';
+import { MountedBoard, mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { UpsServer } from '../../helpers/boards/ups-server.ts';
 import { statusJson } from '../../helpers/commands/status-command.ts';
 import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
@@ -46,7 +42,7 @@ before(async () => {
   ensemble = await PicketEnsemble.start(3, {
     commandPrefix: (sid) => boards.get(sid)?.commandPrefix ?? [],
     env: boards.get(1)?.env ?? {},
-    config: [...STABLE_LEADER, ...FAKE_SIGNALS_ONLY],
+    config: STABLE_LEADER,
   });
 });
 

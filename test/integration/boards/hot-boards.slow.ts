@@ -5,17 +5,13 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import {
-  FAKE_SIGNALS_ONLY,
-  MountedBoard,
-  mountedBoardsSkipReason,
-} from '../../helpers/boards/mounted-board.ts';
+import { MountedBoard, mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { connectClient, readTree } from '../../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus } from '../../helpers/commands/status-command.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until, withTimeout } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
@@ -37,7 +33,7 @@ before(async () => {
   for (const sid of SIDS) boards.set(sid, new MountedBoard());
   ensemble = await PicketEnsemble.start(3, {
     clientAddresses: true,
-    config: FAKE_SIGNALS_ONLY,
+    config: STABLE_LEADER,
     commandPrefix: (sid) => boardOf(sid).commandPrefix,
     // All servers use board 1's runtime directory. That is safe because each server's fault record
     // has a unique name.

@@ -1,15 +1,13 @@
 /** The web UI of three servers in Chromium with a phone viewport, as they fail one by one. */
+
 import assert from 'node:assert/strict';
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { openBrowser } from '../../helpers/admin/browser.ts';
 import { startRegistries } from '../../helpers/admin/registry.ts';
 import { connectAsAna, readText, WEB_UI_CONFIG } from '../../helpers/admin/web-ui.ts';
-import {
-  FAKE_SIGNALS_ONLY,
-  MountedBoard,
-  mountedBoardsSkipReason,
-} from '../../helpers/boards/mounted-board.ts';
+import { MountedBoard, mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { interopTest } from '../../helpers/interop/harness.ts';
+import { STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { BrowserUser, PHONE } from './web-ui-user.ts';
 
@@ -20,7 +18,7 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
   const third = mountedBoardsSkipReason() === undefined ? new MountedBoard() : null;
   third?.setTemperature(61);
   const { ensemble, registryOf } = await startRegistries(3, {
-    config: [...WEB_UI_CONFIG, ...RACKS, ...FAKE_SIGNALS_ONLY],
+    config: [...WEB_UI_CONFIG, ...RACKS, ...STABLE_LEADER],
     configOf: (sid) => [sid === 1 ? 'readonlymode.enabled=true' : 'picket.page=read'],
     commandPrefix: (sid) => (sid === 3 ? (third?.commandPrefix ?? []) : []),
   });

@@ -179,7 +179,7 @@ test('set-aside needs a stopped server and a mounted journal disk, and keeps the
 
 test('a standalone server grows to three, and keeps its tree and its id', async (context) => {
   const standalone = await PicketEnsemble.start(1);
-  const three = await PicketEnsemble.start(3, { wait: false });
+  const three = await PicketEnsemble.start(3, { config: STABLE_LEADER, wait: false });
   context.after(() => Promise.all([standalone.stop(), three.stop()]));
   for (const sid of [1, 2, 3]) await three.kill(sid);
   await create(standalone, 1, '/old');

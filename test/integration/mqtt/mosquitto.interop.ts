@@ -13,7 +13,7 @@ import { MOSQUITTO, MOSQUITTO_SUB } from '../../helpers/interop/software.ts';
 import { awaitStatus, cleanUp, connect } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, hostPort } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { ZkCliSession } from '../../interop/zookeeper/zkcli-session.ts';
@@ -167,7 +167,7 @@ interopTest(
     if (onApache) return;
     const port = await startBroker(dir);
     const allSubscriber = await subscribe(port, '#');
-    const config = [`picket.mqtt.url=mqtt://127.0.0.1:${port}`];
+    const config = [`picket.mqtt.url=mqtt://127.0.0.1:${port}`, ...STABLE_LEADER];
     await withEnsemble(PicketEnsemble.start(3, { config }), async (ensemble) => {
       await testZkCliChanges(hostPort(ensemble.server(1)), port, allSubscriber);
       const leader = await awaitLeader(ensemble);

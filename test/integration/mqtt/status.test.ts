@@ -19,7 +19,7 @@ import {
 } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitLeader, hostPort } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 function awaitReport(bridge: MqttBridge, pattern: RegExp): Promise<unknown> {
@@ -61,7 +61,8 @@ describe('the state of the MQTT bridge', () => {
   test('any server shows the leader\'s bridge state, or "paused" if it has no bridge', async () => {
     const { url } = await startAedes();
     const configOf = (sid: number) => (sid === 3 ? [] : [`picket.mqtt.url=${url}`]);
-    const ensemble = await PicketEnsemble.start(3, { configOf, clientAddresses: true });
+    const options = { config: STABLE_LEADER, configOf, clientAddresses: true };
+    const ensemble = await PicketEnsemble.start(3, options);
     cleanups.push(() => ensemble.stop());
     const electLeader = (isAcceptable: (sid: number) => boolean) =>
       until('the leadership transfer', WAIT_MS, async () => {

@@ -45,7 +45,7 @@ async function upgradeAndRollBack(
 ): Promise<void> {
   const old = buildReleased(release).main;
   const main = new Map(SIDS.map((sid) => [sid, old]));
-  const ensemble = await PicketEnsemble.start(3, { ...options, main });
+  const ensemble = await PicketEnsemble.start(3, { config: STABLE_LEADER, ...options, main });
   const writer = new Writer('all-along', ensemble.connectString, WAIT_MS);
   let isDone = false;
   t.after(async () => {

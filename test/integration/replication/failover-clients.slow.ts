@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { killLeaderUnderLoad } from '../../helpers/clients/pinned-client.ts';
 import { newSession } from '../../helpers/clients/session-scenario.ts';
 import { awaitEqualZxids, awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 
 const ROUNDS = 4;
 
@@ -32,7 +32,7 @@ test('busy clients of the followers survive repeated leader kills', async (conte
 
 test('with electionPatienceMs=0, connections close when the leader is lost, as in ZooKeeper', async (context) => {
   const ensemble = await PicketEnsemble.start(3, {
-    config: ['picket.clients.electionPatienceMs=0'],
+    config: [...STABLE_LEADER, 'picket.clients.electionPatienceMs=0'],
   });
   context.after(() => ensemble.stop());
   const leader = await awaitLeader(ensemble);
@@ -45,7 +45,7 @@ test('with electionPatienceMs=0, connections close when the leader is lost, as i
 
 test('without a quorum, clients are disconnected after electionPatienceMs', async (context) => {
   const ensemble = await PicketEnsemble.start(3, {
-    config: ['picket.clients.electionPatienceMs=500'],
+    config: [...STABLE_LEADER, 'picket.clients.electionPatienceMs=500'],
   });
   context.after(() => ensemble.stop());
   const leader = await awaitLeader(ensemble);

@@ -12,7 +12,7 @@ import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
 import { RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { awaitEqualZxids, awaitLeader } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import {
   awaitWaitReason,
   countLogLines,
@@ -28,7 +28,7 @@ let ensemble: PicketEnsemble;
 
 before(async () => {
   // Only eviction can end an idle handshake within this timeout.
-  const config = [...stageLines('off'), 'cnxTimeout=600000'];
+  const config = [...STABLE_LEADER, ...stageLines('off'), 'cnxTimeout=600000'];
   ensemble = await PicketEnsemble.start(3, { config, clientAddresses: true });
 });
 
@@ -126,7 +126,10 @@ test('a server with another key stays out, and both sides say why once', async (
   await restartWith(ensemble, 3, stageLines('require', 'other'), false);
   await awaitWaitReason(ensemble, 3, /cannot connect to servers 1 and 2: the cluster key differs/);
   assert.equal(countLogLines(ensemble, 3, /cannot connect to server 1: the cluster key diff/), 1);
-  assert.equal(countLogLines(ensemble, 1, /refused a .* it has a different cluster key/), 1);
+  const countRefusals = () =>
+    countLogLines(ensemble, 1, /refused a .* it has a different cluster key/);
+  await until('the refusal', WAIT_MS, () => countRefusals() > 0);
+  assert.equal(countRefusals(), 1);
   assert.equal(await ensemble.mode(3), undefined);
   await ensemble.awaitServing([1, 2]);
 });

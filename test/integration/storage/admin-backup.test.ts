@@ -22,7 +22,7 @@ import {
 import { PASSWORDS, writeJaasFile } from '../../helpers/clients/login-client.ts';
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { eventually, until } from '../../helpers/system/processes.ts';
 
@@ -157,7 +157,7 @@ describe('a backup over HTTP', () => {
       const report = await picketOutput(args);
       assert.match(report, new RegExp(`zxid ${zxid}\ndigest +${digest}, equal to the backup's`));
     }
-    const config = [...ADMIN_CONFIG, 'admin.rateLimiterIntervalInMS=600000'];
+    const config = [...ADMIN_CONFIG, ...STABLE_LEADER, 'admin.rateLimiterIntervalInMS=600000'];
     const restored = await PicketEnsemble.start(2, { dataDirs, config });
     t.after(() => restored.stop());
     for (const { sid } of restored.servers) {

@@ -7,7 +7,7 @@ import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { RawSocket } from '../../helpers/net/raw-sockets.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { saslLines, stageLines } from '../../helpers/servers/secured-ensemble.ts';
 import { Program, until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
@@ -49,8 +49,9 @@ async function capture(
 for (const stage of ['off', 'require']) {
   const isClear = stage === 'off';
   const name = `a capture with ${stage} shows ${isClear ? 'the' : 'no'} znode data`;
+  const config = [...STABLE_LEADER, ...stageLines(stage)];
   interopTest(name, ['tcpdump'], (t) =>
-    withEnsemble(PicketEnsemble.start(3, { config: stageLines(stage) }), async (ensemble) => {
+    withEnsemble(PicketEnsemble.start(3, { config }), async (ensemble) => {
       const leader = await awaitLeader(ensemble);
       const survivors = [1, 2, 3].filter((sid) => sid !== leader);
       const failover = await capture(ensemble, survivors, async () => {

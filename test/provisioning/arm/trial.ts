@@ -24,7 +24,6 @@ const LONG_TIMEOUTS = [
   ...STABLE_LEADER,
   ...['tickTime=12000', 'cnxTimeout=60000', 'nio.sessionlessCnxnTimeout=60000'],
   'picket.heartbeat.intervalMs=2000',
-  ...['pauses', 'flushes', 'memory'].map((signal) => `picket.fault.${signal}=observe`),
 ];
 const RESIDENT_MIB_MAX = 96;
 /** The size of a transparent huge page with 16 KB pages. */

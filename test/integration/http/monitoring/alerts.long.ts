@@ -10,11 +10,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { after, afterEach, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import {
-  FAKE_SIGNALS_ONLY,
-  MountedBoard,
-  mountedBoardsSkipReason,
-} from '../../../helpers/boards/mounted-board.ts';
+import { MountedBoard, mountedBoardsSkipReason } from '../../../helpers/boards/mounted-board.ts';
 import { connectClient } from '../../../helpers/clients/client-tree.ts';
 import { picketOutput } from '../../../helpers/commands/run-picket.ts';
 import { softwareMissing } from '../../../helpers/interop/software.ts';
@@ -67,7 +63,6 @@ const ensemble = await PicketEnsemble.start(3, {
     `picket.mqtt.url=${broker.url}`,
     'picket.scrub.intervalMs=5000',
     ...STABLE_LEADER,
-    ...FAKE_SIGNALS_ONLY,
   ],
 });
 const prometheus = await Prometheus.start(dir);
