@@ -95,6 +95,8 @@ class SnapshotReader {
   private readonly zxid: Zxid;
   private readonly sink: SnapshotSink | null;
   private readonly acls: AclList[] = [];
+  /** Reused, because a large file's worth of dead buffers causes full garbage collections. */
+  private buffer = Buffer.alloc(0);
   private crc = 0;
   private sessions = 0;
   private nodes = 0;
@@ -110,7 +112,8 @@ class SnapshotReader {
     if (this.file.readSync(header, this.offset) !== header.length) this.throwDamaged('a frame');
     const length = header.readUInt32BE(0);
     if (length > FRAME_BYTES_MAX) this.throwDamaged('the length of a frame');
-    const payload = Buffer.allocUnsafeSlow(length);
+    if (length > this.buffer.length) this.buffer = Buffer.allocUnsafeSlow(length);
+    const payload = this.buffer.subarray(0, length);
     if (this.file.readSync(payload, this.offset + header.length) !== length) {
       this.throwDamaged(`a frame of ${length} bytes`);
     }
@@ -163,6 +166,8 @@ class SnapshotReader {
   private decodeNodes(map: CborMap): void {
     const packed = map.get('packed');
     if (packed === undefined) {
+      // The sink may keep the data, which points into the buffer.
+      this.buffer = Buffer.alloc(0);
       for (const item of readList(map.get('nodes'), 'nodes')) {
         this.nodes += 1;
         this.sink?.addNode(decodeNodeV1(item, this.acls));
