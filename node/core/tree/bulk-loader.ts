@@ -6,8 +6,10 @@
  * When a method returns false, the tree is unchanged, and the caller uses the general path, which
  * reports any error. No listener or walk is notified, so the tree must not be in use yet.
  */
+
 import { NO_SESSION, type SessionId } from '../session-id.ts';
 import { type AclList, OPEN_ACL_UNSAFE } from './acl/acl.ts';
+import { CrcCopier } from './digest/crc-copier.ts';
 import { crc32Byte, crc32Range } from './digest/crc32.ts';
 import { statDigest } from './digest/digest.ts';
 import type { RunningDigest } from './digest/running-digest.ts';
@@ -52,6 +54,7 @@ interface TreeParts {
 
 export class BulkLoader {
   private readonly tree: TreeParts;
+  private readonly copier = new CrcCopier();
   private readonly name = new PathUnits();
   /** Empty for the root. */
   private readonly parentPath = new PathUnits();
@@ -101,7 +104,7 @@ export class BulkLoader {
     const row = table.addUnindexed(parent.row, name, hash, node, dataLength);
     this.newRows[this.newCount] = row;
     this.newHashes[this.newCount++] = hash;
-    const content = table.loadData(row, bytes, dataStart, this.parentCrc);
+    const content = table.loadData(row, bytes, dataStart, this.parentCrc, this.copier);
     const digest = statDigest(content, node);
     table.rows.set(row, Field.contentDigest, content);
     table.rows.set(row, Field.digest, digest);

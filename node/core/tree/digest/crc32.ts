@@ -3,7 +3,7 @@
 type NativeCrc32 = (bytes: Uint8Array, value: number) => number;
 
 /** Below this size, the native call costs more than it saves. */
-const NATIVE_BYTES_MIN = 256;
+export const NATIVE_BYTES_MIN = 256;
 let native: NativeCrc32 | null = null;
 
 /** Supplies zlib's `crc32` for large inputs. It changes no result. */
@@ -20,7 +20,7 @@ export function crc32Range(start: number, bytes: Uint8Array, from: number, to: n
   if (to - from >= NATIVE_BYTES_MIN && native !== null) {
     return ~native(bytes.subarray(from, to), ~start >>> 0);
   }
-  const tables = TABLES;
+  const tables = CRC_TABLES;
   let crc = start | 0;
   let at = from;
   for (; at + 8 <= to; at += 8) {
@@ -39,12 +39,12 @@ export function crc32Range(start: number, bytes: Uint8Array, from: number, to: n
 }
 
 export function crc32Byte(start: number, byte: number): number {
-  return (TABLES[(start ^ byte) & 0xff] ?? 0) ^ (start >>> 8);
+  return (CRC_TABLES[(start ^ byte) & 0xff] ?? 0) ^ (start >>> 8);
 }
 
 /** Updates the CRC state with big-endian 32-bit integers. */
 export function crc32Ints(start: number, values: Int32Array): number {
-  const tables = TABLES;
+  const tables = CRC_TABLES;
   let crc = start | 0;
   for (let i = 0; i < values.length; i += 1) {
     const value = values[i] ?? 0;
@@ -58,7 +58,7 @@ export function crc32Ints(start: number, values: Int32Array): number {
 }
 
 /** Eight tables of 256 entries. Table n is for a byte that is followed by n more bytes. */
-const TABLES = buildTables();
+export const CRC_TABLES = buildTables();
 
 function buildTables(): Int32Array {
   const out = new Int32Array(8 * 256);

@@ -8,6 +8,7 @@ import type { SessionId } from '../../session-id.ts';
 import type { Zxid } from '../../zxid.ts';
 import type { AclList } from '../acl/acl.ts';
 import { AclTable } from '../acl/acl-table.ts';
+import type { CrcCopier } from '../digest/crc-copier.ts';
 import { crc32Range } from '../digest/crc32.ts';
 import { nameOf } from '../path.ts';
 import type { Data } from '../txn.ts';
@@ -163,7 +164,7 @@ export class ZnodeTable {
   }
 
   /** Copies a new row's data. Returns `crc` updated with the name and the data. */
-  loadData(row: number, source: Uint8Array, from: number, crc: number): number {
+  loadData(row: number, source: Uint8Array, from: number, crc: number, copier: CrcCopier): number {
     const { words } = this.rows.pageOf(row);
     const base = this.rows.baseOf(row);
     const at = words[base + Field.at] ?? 0;
@@ -171,8 +172,7 @@ export class ZnodeTable {
     const target = this.bytes.arrayOf(at);
     const start = this.bytes.offsetOf(at);
     const to = start + nameBytes(words[base + Field.name] ?? 0);
-    target.set(source.subarray(from, from + length), to);
-    return crc32Range(crc, target, start, to + length);
+    return copier.copy(crc32Range(crc, target, start, to), source, from, target, to, length);
   }
 
   /** Makes new rows findable. Stops at one whose name is taken and returns it, or else NO_ROW. */

@@ -73,7 +73,9 @@ function randomWrite(prng: Prng, tree: DataTree): WriteRequest {
   const path = prng.pick(prng.oneIn(2) ? paths : paths.slice(0, 8));
   const child = () => ({
     ...create(childPath(path, prng.pick(NAMES)), prng.pick([0, 0, 1, 2, 2, 3]), prng.pick(ACLS)),
-    data: prng.oneIn(5) ? null : new Uint8Array(prng.pick([0, 7, 100, 5000])).fill(prng.below(256)),
+    data: prng.oneIn(5)
+      ? null
+      : new Uint8Array(prng.pick([0, 7, 100, 5000])).map((_, i) => i * 37 + path.length),
   });
   if (prng.oneIn(40)) return CLOSE;
   if (prng.oneIn(3)) return prng.pick([remove(path), setData(path, 'new')]);
