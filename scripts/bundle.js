@@ -8,14 +8,16 @@ import path from 'node:path';
 import { build } from 'esbuild';
 import { bundleLibrary } from './bundle-library.js';
 import { bundleWebUi } from './bundle-web-ui.js';
+import { wrapChunk } from './wrap-chunk.js';
 
+const SERVER = 'node/cli/daemon/server-command.ts';
 const BASE_LAYERS = ['node/config/load-config.ts', 'node/runtime/logger.ts'];
 /**
  * Each daemon's entry point, and its layers: the modules at which its code is split into chunks.
  */
 const DAEMONS = new Map([
   [
-    'node/cli/daemon/server-command.ts',
+    SERVER,
     [
       ...BASE_LAYERS,
       'node/core/zab/peer.ts',
@@ -173,6 +175,14 @@ function writeLicenses(out, inputs) {
   );
 }
 
+/** Covers the chunks that every server loads. */
+function wrapServerChunks({ outputs }) {
+  const { imports } = Object.values(outputs).find(({ entryPoint }) => entryPoint === SERVER);
+  for (const { path: file } of imports) {
+    fs.writeFileSync(file, wrapChunk(fs.readFileSync(file, 'utf8')));
+  }
+}
+
 /** CommonJS, because it needs `__dirname` to find its native addon. */
 async function bundleSerialPort(out) {
   for (const [arch, file] of Object.entries(SERIAL_PORT_BINARIES)) {
@@ -222,6 +232,7 @@ export async function bundle(out) {
       // The bundled CommonJS packages call `require` only for built-in modules.
       banner: { js: 'const require = process.getBuiltinModule;' },
     });
+    if (files[0] === SERVER) wrapServerChunks(result.metafile);
     results.push(result);
   }
   fs.rmSync(`${out}/unused`, { recursive: true });
