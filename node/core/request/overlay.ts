@@ -1,8 +1,7 @@
 /**
  * The tree as it will be once all proposals are applied: the committed tree overlaid with the
  * changes of in-flight transactions. The leader validates against it, so pipelined requests see
- * each other's effects. An entry is removed when its transaction is applied, unless a later one has
- * replaced it.
+ * each other's effects. An entry stops counting when its transaction is applied.
  */
 import { failInvariant, invariant } from '../invariant.ts';
 import { type SessionId, SessionMap } from '../session-id.ts';
@@ -46,14 +45,21 @@ interface Change {
   readonly view: NodeView | null;
   /** The previous change to this path, kept for rollback. */
   replaced: Change | undefined;
+  isApplied: boolean;
   /** Used instead of `path` for a bulk delete. None of these paths had a pending change. */
   readonly paths?: readonly string[];
 }
 
 export class Overlay {
   private readonly tree: DataTree;
-  private readonly byPath = new Map<string, Change>();
-  /** The ephemerals in `byPath`, by owner. */
+  /**
+   * The last change of each path, in two generations. The older one is dropped whole once all of it
+   * is applied. A single long-lived map would drag its deleted entries into V8's old generation.
+   */
+  private byPath = new Map<string, Change>();
+  private older: ReadonlyMap<string, Change> | null = null;
+  private olderZxid: Zxid = 0;
+  /** The ephemerals with a pending change, by owner. */
   private readonly ephemerals = new SessionMap<Set<string>>();
   /** In zxid order; those before `head` are applied. */
   private readonly changes: Change[] = [];
@@ -70,21 +76,21 @@ export class Overlay {
 
   /** The znode after all pending changes, or null if it will not exist. */
   get(path: string): NodeView | null {
-    const pending = this.byPath.get(path);
+    const pending = this.pendingAt(path);
     if (pending !== undefined) return pending.view;
     return this.tree.get(path) ?? null;
   }
 
   /** Whether a change to the znode or to its list of children is pending. */
   isChanging(path: string): boolean {
-    return this.byPath.has(path);
+    return this.pendingAt(path) !== undefined;
   }
 
   /** Records that transaction `zxid` sets the znode to `view`, or deletes it (null). */
   set(zxid: Zxid, path: string, view: NodeView | null): void {
     this.advance(zxid, path);
-    const replaced = this.byPath.get(path);
-    const change = { zxid, path, view, replaced };
+    const replaced = this.pendingAt(path);
+    const change = { zxid, path, view, replaced, isApplied: false };
     this.changes.push(change);
     this.replace(path, replaced, change);
   }
@@ -95,11 +101,11 @@ export class Overlay {
    */
   deleteEphemerals(zxid: Zxid, session: SessionId): readonly string[] {
     const pending = [...(this.ephemerals.get(session) ?? [])];
-    const paths = this.tree.ephemeralsOf(session).filter((path) => !this.byPath.has(path));
+    const paths = this.tree.ephemeralsOf(session).filter((path) => !this.isChanging(path));
     for (const path of pending) this.set(zxid, path, null);
     if (paths.length === 0) return pending;
     this.advance(zxid, null);
-    const change = { zxid, path: '', view: null, replaced: undefined, paths };
+    const change = { zxid, path: '', view: null, replaced: undefined, isApplied: false, paths };
     this.changes.push(change);
     for (const path of paths) this.byPath.set(path, change);
     return [...paths, ...pending];
@@ -118,7 +124,7 @@ export class Overlay {
     });
     while (this.changes.length > mark) {
       const change = this.changes.pop();
-      if (change?.paths !== undefined) this.removeBulkChange(change, change.paths);
+      if (change?.paths !== undefined) for (const path of change.paths) this.byPath.delete(path);
       else if (change !== undefined) this.replace(change.path, change, change.replaced);
     }
   }
@@ -131,10 +137,15 @@ export class Overlay {
       this.head += 1;
       // Unlink the older change, or a busy znode would keep all its past changes in memory.
       change.replaced = undefined;
-      if (change.paths !== undefined) this.removeBulkChange(change, change.paths);
-      else if (this.byPath.get(change.path) === change) {
-        this.replace(change.path, change, undefined);
+      if (ownerOf(change) !== null && this.pendingAt(change.path) === change) {
+        this.moveEphemeral(change.path, change, undefined);
       }
+      change.isApplied = true;
+    }
+    if (zxid >= this.olderZxid) {
+      this.older = this.size === 0 ? null : this.byPath;
+      this.olderZxid = this.lastZxid;
+      this.byPath = new Map();
     }
     // Compact only when at least half of the array is dropped, for amortized constant time.
     if (this.head > 0 && this.head * 2 >= this.changes.length) {
@@ -146,6 +157,8 @@ export class Overlay {
   /** Call when leadership ends: the pending changes may never commit. */
   clear(): void {
     this.byPath.clear();
+    this.older = null;
+    this.olderZxid = 0;
     this.ephemerals.clear();
     this.changes.length = 0;
     this.head = 0;
@@ -157,20 +170,24 @@ export class Overlay {
     this.lastZxid = zxid;
   }
 
-  /** Removes the entry of each path, unless a later change has replaced `change` there. */
-  private removeBulkChange(change: Change, paths: readonly string[]): void {
-    for (const path of paths) if (this.byPath.get(path) === change) this.byPath.delete(path);
+  private pendingAt(path: string): Change | undefined {
+    const change = this.byPath.get(path) ?? this.older?.get(path);
+    return change?.isApplied === false ? change : undefined;
   }
 
   private replace(path: string, current: Change | undefined, next: Change | undefined): void {
+    if (next === undefined) this.byPath.delete(path);
+    else this.byPath.set(path, next);
+    this.moveEphemeral(path, current, next);
+  }
+
+  private moveEphemeral(path: string, current: Change | undefined, next: Change | undefined): void {
     const previousOwner = ownerOf(current);
     if (previousOwner !== null) {
       const owned = this.ephemerals.get(previousOwner);
       owned?.delete(path);
       if (owned?.size === 0) this.ephemerals.delete(previousOwner);
     }
-    if (next === undefined) this.byPath.delete(path);
-    else this.byPath.set(path, next);
     const owner = ownerOf(next);
     if (owner === null) return;
     const owned = this.ephemerals.get(owner);

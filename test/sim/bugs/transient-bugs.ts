@@ -11,7 +11,7 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
     to: 'if (false) {}\n    const kind = ownerKind(',
     extraPatch: {
       file: 'core/request/overlay',
-      from: 'return this.byPath.has(path);',
+      from: 'return this.pendingAt(path) !== undefined;',
       to: 'return false;',
     },
     narrow: faultFreePlan,
@@ -21,7 +21,7 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
     name: 'ttl-znode-deleted-over-a-write',
     description: 'a TTL znode is deleted although an in-flight write extends its life',
     file: 'core/request/overlay',
-    from: 'return this.byPath.has(path);',
+    from: 'return this.pendingAt(path) !== undefined;',
     to: 'return false;',
     // The simulator finds it too, but only with one seed in a hundred.
     test: 'unit/core/request/prepare-overlay.test',

@@ -4,7 +4,7 @@
  * stored: they are read from the next change to the same znode, or from the tree. The log must
  * therefore never skip a change.
  */
-import { NO_SESSION, type SessionId } from '../../../core/session-id.ts';
+import { NO_SESSION, SessionId } from '../../../core/session-id.ts';
 import { aclBytes } from '../../../core/tree/acl/access.ts';
 import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';
@@ -23,7 +23,9 @@ class Slot {
   path = '';
   zxid: Zxid = 0;
   timeMs = 0;
-  session: SessionId = NO_SESSION;
+  /** Numbers, because the garbage collector would have to copy an object for every change. */
+  sessionHi = 0;
+  sessionLo = 0;
   owner: SessionId = NO_SESSION;
   /** The ACL that this change replaced or deleted; null for other kinds. */
   oldAcl: AclList | null = null;
@@ -31,6 +33,10 @@ class Slot {
   /** -1 if the old data was null or the change did not affect the data. */
   dataLength = -1;
   bytes = 0;
+
+  get session(): SessionId {
+    return new SessionId(this.sessionHi, this.sessionLo);
+  }
 }
 
 export class ChangeLog implements ChangeRecorder {
@@ -69,7 +75,8 @@ export class ChangeLog implements ChangeRecorder {
     slot.path = path;
     slot.zxid = header.zxid;
     slot.timeMs = header.timeMs;
-    slot.session = header.session;
+    slot.sessionHi = header.session.hi;
+    slot.sessionLo = header.session.lo;
     slot.owner = node.ephemeralOwner;
     slot.oldAcl = oldAcl;
     slot.dataOffset = this.ringOffset;
