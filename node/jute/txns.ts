@@ -4,7 +4,9 @@
  * to apply them. The decoder accepts three ZooKeeper variants: a TxnDigest may follow, closeSession
  * may have no body, and a create from ZooKeeper 3.3 has no parentCVersion.
  */
+
 import { Buffer } from 'node:buffer';
+import { uint32At } from '../core/int32.ts';
 import { assertNever } from '../core/invariant.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import type { SingleTxn, Txn, TxnHeader } from '../core/tree/txn.ts';
@@ -83,9 +85,7 @@ export function txnHeaderType(bytes: Uint8Array): number {
 /** Reads only the timestamp, in milliseconds since 1970. Null if the header is truncated. */
 export function txnTimeMs(bytes: Uint8Array): number | null {
   if (bytes.length < TXN_HEADER_BYTES) return null;
-  let timeMs = 0;
-  for (let at = TIME_OFFSET; at < TYPE_OFFSET; at += 1) timeMs = timeMs * 256 + (bytes[at] ?? 0);
-  return timeMs;
+  return uint32At(bytes, TIME_OFFSET) * 2 ** 32 + uint32At(bytes, TIME_OFFSET + 4);
 }
 
 export function asBuffer(bytes: Uint8Array): Buffer {

@@ -10,34 +10,47 @@ const VALUE_MAX = 2 ** 31 - 1;
  * bucket is halved.
  */
 const RECENT_MAX = 16_384;
+/** Far below RECENT_MAX, so that repeated values age like any others. */
+const REPEATS_MAX = 256;
 
 export class Summary {
-  count = 0;
-  sum = 0;
-  max = 0;
+  private total = 0;
+  private valueSum = 0;
+  private maxValue = 0;
   private minValue = Number.POSITIVE_INFINITY;
   /** Allocated lazily, because many summaries never receive a value. */
   private buckets: Uint32Array | null = null;
   private recentCount = 0;
+  /** The transactions of a batch mostly have equal values, which are added together. */
+  private lastValue = 0;
+  private repeats = 0;
 
   /** Records a non-negative `value`, `times` times. Quantiles ignore the fractional part. */
   record(value: number, times = 1): void {
-    this.count += times;
-    this.sum += value * times;
-    if (value > this.max) this.max = value;
-    if (value < this.minValue) this.minValue = value;
-    this.buckets ??= new Uint32Array(BUCKETS);
-    const index = bucketOf(
-      value >= VALUE_MAX ? VALUE_MAX : Math.max(value | 0, 0),
-      SUB_BUCKET_BITS,
-    );
-    this.buckets[index] = (this.buckets[index] ?? 0) + times;
-    this.recentCount += times;
-    if (this.recentCount >= 2 * RECENT_MAX) this.halve(this.buckets);
+    if (value !== this.lastValue || this.repeats >= REPEATS_MAX) {
+      this.addRepeats();
+      this.lastValue = value;
+    }
+    this.repeats += times;
+  }
+
+  get count(): number {
+    return this.total + this.repeats;
+  }
+
+  get sum(): number {
+    this.addRepeats();
+    return this.valueSum;
+  }
+
+  get max(): number {
+    this.addRepeats();
+    return this.maxValue;
   }
 
   /** 0 before the first value, as in ZooKeeper. */
   get min(): number {
+    this.addRepeats();
     return this.count === 0 ? 0 : this.minValue;
   }
 
@@ -47,6 +60,7 @@ export class Summary {
 
   /** The `q` quantile of the recent values, for 0 < q <= 1. */
   quantile(q: number): number {
+    this.addRepeats();
     if (this.buckets === null || this.recentCount === 0) return 0;
     let remaining = Math.max(1, Math.ceil(q * this.recentCount));
     for (const [index, bucketCount] of this.buckets.entries()) {
@@ -61,12 +75,32 @@ export class Summary {
   }
 
   reset(): void {
-    this.count = 0;
-    this.sum = 0;
-    this.max = 0;
+    this.lastValue = 0;
+    this.repeats = 0;
+    this.total = 0;
+    this.valueSum = 0;
+    this.maxValue = 0;
     this.minValue = Number.POSITIVE_INFINITY;
     this.buckets = null;
     this.recentCount = 0;
+  }
+
+  private addRepeats(): void {
+    const { lastValue: value, repeats: times } = this;
+    if (times === 0) return;
+    this.repeats = 0;
+    this.total += times;
+    this.valueSum += value * times;
+    if (value > this.maxValue) this.maxValue = value;
+    if (value < this.minValue) this.minValue = value;
+    this.buckets ??= new Uint32Array(BUCKETS);
+    const index = bucketOf(
+      value >= VALUE_MAX ? VALUE_MAX : Math.max(value | 0, 0),
+      SUB_BUCKET_BITS,
+    );
+    this.buckets[index] = (this.buckets[index] ?? 0) + times;
+    this.recentCount += times;
+    if (this.recentCount >= 2 * RECENT_MAX) this.halve(this.buckets);
   }
 
   private halve(buckets: Uint32Array): void {
@@ -93,13 +127,20 @@ export function addByKey(totals: Map<string, number>, key: string, value: number
 /** One summary per key. */
 export class SummarySet {
   readonly byKey = new Map<string, Summary>();
+  private lastKey = '';
+  private last: Summary | null = null;
 
   record(key: string, value: number): void {
-    (this.byKey.get(key) ?? this.add(key)).record(value);
+    if (this.last === null || key !== this.lastKey) {
+      this.last = this.byKey.get(key) ?? this.add(key);
+      this.lastKey = key;
+    }
+    this.last.record(value);
   }
 
   reset(): void {
     this.byKey.clear();
+    this.last = null;
   }
 
   private add(key: string): Summary {

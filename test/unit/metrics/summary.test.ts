@@ -26,6 +26,14 @@ describe('Summary', () => {
     assert.deepEqual([count, sum, min, avg, max], [4, 16, 0.5, 4, 10.5]);
   });
 
+  it('includes the latest run of equal values in every statistic', () => {
+    const run = () => createSummary([3, 3, 3]);
+    assert.deepEqual(
+      [run().count, run().sum, run().min, run().max, run().quantile(1)],
+      [3, 9, 3, 3, 3],
+    );
+  });
+
   it('has exact quantiles for small values', () => {
     const values = Array.from({ length: 32 }, (_, i) => i);
     const summary = createSummary(values);
