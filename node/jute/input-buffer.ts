@@ -45,6 +45,16 @@ export class InputBuffer {
     this.end += chunk.length;
   }
 
+  /** Like `push`, but only if the chunk follows the unparsed bytes in memory. It copies nothing. */
+  extend(chunk: Buffer): boolean {
+    const { bytes, start, end, length } = this;
+    if (length === 0 || chunk.buffer !== bytes.buffer) return false;
+    if (chunk.byteOffset !== bytes.byteOffset + end) return false;
+    this.clear();
+    this.push(Buffer.from(bytes.buffer, bytes.byteOffset + start, length + chunk.length));
+    return true;
+  }
+
   /** Consumes the next `count` bytes and returns a view of them. */
   take(count: number): Buffer {
     const view = this.bytes.subarray(this.start, this.start + count);

@@ -34,6 +34,8 @@ import { readZxid } from './zxid-field.ts';
 const NO_ZXID = -1;
 const NO_DATA = new Uint8Array(0);
 const DIGEST_BYTES = 8;
+/** The session, cxid and op code. */
+const REQUEST_HEADER_BYTES = 16;
 
 /**
  * Appends the packet for `message` and returns the writer. For a snap message this is only the
@@ -88,7 +90,9 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
       writeHeader(writer, PacketType.revalidate, message.lastZxid ?? NO_ZXID).int(9);
       return writeNullIds(writer.session(message.session).boolean(message.isValid));
     case 'request':
-      writeHeader(writer, PacketType.request, NO_ZXID).int(16 + message.body.length);
+      writeHeader(writer, PacketType.request, NO_ZXID).int(
+        REQUEST_HEADER_BYTES + message.body.length,
+      );
       writer.session(message.session).int(message.cxid).int(message.opCode).sharedRaw(message.body);
       writeIds(writer, message.ids);
       return writer;
@@ -150,7 +154,9 @@ function writeNullIds(writer: JuteWriter): JuteWriter {
 
 /** Decodes one packet from a learner. Byte arrays in the message are views of `bytes`. */
 export function decodeFromLearner(bytes: Buffer, start = 0, end = bytes.length): ZabMessage {
-  const { type, zxid, data, ids } = readPacket(new JuteReader(bytes, start, end));
+  const packet = new JuteReader(bytes, start, end);
+  if (packet.peekInt() === PacketType.request) return readRequest(packet);
+  const { type, zxid, data } = readPacket(packet);
   switch (type) {
     case PacketType.followerInfo:
     case PacketType.observerInfo: {
@@ -180,13 +186,6 @@ export function decodeFromLearner(bytes: Buffer, start = 0, end = bytes.length):
       const timeoutMs = reader.int();
       reader.finish('REVALIDATE');
       return { type: 'revalidate', session, timeoutMs };
-    }
-    case PacketType.request: {
-      const reader = dataReader(data, 'REQUEST');
-      const session = reader.session();
-      const cxid = reader.int();
-      const opCode = reader.int();
-      return { type: 'request', session, cxid, opCode, body: reader.rest(), ids };
     }
     case PacketType.digest:
       return { type: 'digest', zxid, digest: decodeDigestBody(requireData(data, 'digest packet')) };
@@ -282,16 +281,29 @@ interface Packet {
   readonly type: number;
   readonly zxid: Zxid;
   readonly data: Buffer | null;
-  readonly ids: readonly Id[];
 }
 
 function readPacket(reader: JuteReader): Packet {
   const type = reader.int();
   const zxid = readZxid(reader, 'packet zxid');
   const data = reader.bufferOrNull();
-  const ids = type === PacketType.request ? readRequestIds(reader) : readIds(reader);
+  readIds(reader);
   reader.finish('QuorumPacket');
-  return { type, zxid, data, ids };
+  return { type, zxid, data };
+}
+
+function readRequest(reader: JuteReader): ZabMessage {
+  reader.int();
+  readZxid(reader, 'packet zxid');
+  const bodyBytes = reader.int() - REQUEST_HEADER_BYTES;
+  if (bodyBytes < 0) throw new JuteError('REQUEST without a complete header');
+  const session = reader.session();
+  const cxid = reader.int();
+  const opCode = reader.int();
+  const body = reader.raw(bodyBytes);
+  const ids = readRequestIds(reader);
+  reader.finish('QuorumPacket');
+  return { type: 'request', session, cxid, opCode, body, ids };
 }
 
 /** Caches the last decoded auth ids, because consecutive forwarded requests often share them. */

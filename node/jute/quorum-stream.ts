@@ -3,8 +3,11 @@
  * and the tree after a SNAP. Chunks may be split anywhere. Packet size is limited, a tree is
  * streamed to its sink, and no byte is scanned more than a few times.
  */
+import { int32At, uint32At } from '../core/int32.ts';
 import { invariant } from '../core/invariant.ts';
-import type { SnapMessage, ZabMessage } from '../core/zab/messages.ts';
+import type { TxnRecord } from '../core/zab/journal-record.ts';
+import { PacketType, type SnapMessage, type ZabMessage } from '../core/zab/messages.ts';
+import { counterOf, type Zxid } from '../core/zxid.ts';
 import { JuteError } from './errors.ts';
 import { InputBuffer } from './input-buffer.ts';
 import { decodeFromLeader, decodeFromLearner } from './quorum-packet.ts';
@@ -26,6 +29,8 @@ const PACKET: RecordLayout = {
   items: ['bytes', 'bytes'],
 };
 
+const PACKET_BYTES_MIN = 20;
+const NULL_IDS = -1;
 /** Usually enough for the auth ids that follow a packet's data. */
 const TAIL_BYTES = 256;
 
@@ -57,6 +62,7 @@ export class QuorumStream {
   push(chunk: Buffer): void {
     this.pushRestOfChunk();
     const { input } = this;
+    if (input.extend(chunk)) return;
     const missingBytes = this.scanner.knownBytes - input.length;
     // Past the data, there may be any number of ids, so the buffer must grow by doubling.
     if (missingBytes <= 0 || this.scanner.isInItems) return input.push(chunk);
@@ -81,6 +87,26 @@ export class QuorumStream {
       this.input.clear();
       throw error;
     }
+  }
+
+  /**
+   * Call after `next` has returned a PROPOSAL. Moves the proposals that directly follow into
+   * `batch`, in a single pass. Anything incomplete or unusual is left for `next` to check.
+   */
+  takeProposals(lastZxid: Zxid, batch: TxnRecord[]): void {
+    const { bytes, start, end } = this.input;
+    let at = start;
+    for (let zxid = lastZxid + 1; at + PACKET_BYTES_MIN <= end && counterOf(zxid) > 0; zxid += 1) {
+      if (int32At(bytes, at) !== PacketType.proposal) break;
+      if (int32At(bytes, at + 4) * 2 ** 32 + uint32At(bytes, at + 8) !== zxid) break;
+      const length = int32At(bytes, at + 12);
+      const next = at + PACKET_BYTES_MIN + length;
+      if (length < 0 || next > end || next - at > this.options.packetBytesMax) break;
+      if (int32At(bytes, next - 4) !== NULL_IDS) break;
+      batch.push({ type: 'txn', zxid, txn: bytes.subarray(at + 16, next - 4) });
+      at = next;
+    }
+    this.input.skip(at - start);
   }
 
   private parse(): ZabMessage | null {

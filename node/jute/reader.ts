@@ -81,7 +81,11 @@ export class JuteReader {
   /** A view of the bytes (they are not copied), or null for length -1. */
   bufferOrNull(): Buffer | null {
     const length = this.length('buffer');
-    if (length === -1) return null;
+    return length === -1 ? null : this.raw(length);
+  }
+
+  /** A view of the next `length` bytes. */
+  raw(length: number): Buffer {
     const at = this.take(length);
     return this.bytes.subarray(at, at + length);
   }

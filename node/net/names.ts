@@ -2,10 +2,12 @@
  * Host name resolution. A lookup returns all addresses, IPv4 first, because Java listens on and
  * connects to only the IPv4 address, and Picket must interoperate with ZooKeeper servers.
  */
+
 import dns from 'node:dns/promises';
 import net from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { fillMessage } from '../core/system-error.ts';
+import { ReadBuffers } from './read-buffers.ts';
 
 export interface NameResolver {
   /** All addresses of a name, IPv4 first; an IP address resolves to itself. Rejects if none. */
@@ -24,9 +26,22 @@ const NEXT_ADDRESS_AFTER_MS = 1000;
 /** How long a connection attempt waits for DNS before it uses the cached addresses. */
 const USE_CACHE_AFTER_MS = 250;
 
+export interface DialOptions {
+  readonly host: string;
+  readonly port: number;
+  /** Reads into `ReadBuffers`. The caller must listen for `data` at once, and must not add TLS. */
+  readonly isBulk?: boolean;
+}
+
 /** Connects to the first address of `host` that accepts. */
-export function dial({ host, port }: { readonly host: string; readonly port: number }): net.Socket {
+export function dial({ host, port, isBulk = false }: DialOptions): net.Socket {
+  const buffers = isBulk ? new ReadBuffers() : null;
+  const onread = buffers && {
+    buffer: () => buffers.next(),
+    callback: (length: number): boolean => socket.emit('data', buffers.take(length)),
+  };
   const socket = net.connect({
+    ...(onread && { onread }),
     host,
     port,
     autoSelectFamily: true,

@@ -7,7 +7,7 @@
  * interfaces and both pass the same contract tests, so simulator results for broken and stalled
  * connections apply to the production code.
  */
-import type { NameResolver } from './names.ts';
+import type { DialOptions, NameResolver } from './names.ts';
 
 /** One connection: a `net.Socket`, or one end of an in-process pair (socket-pair.ts). */
 export interface Socket {
@@ -80,7 +80,7 @@ export interface Network extends NameResolver {
    * Starts connecting; `connect`, or `error` and `close`, are emitted asynchronously. `sid` is the
    * server that is expected at that address.
    */
-  connect(to: { readonly host: string; readonly port: number; readonly sid?: number }): Socket;
+  connect(to: DialOptions & { readonly sid?: number }): Socket;
   /** Rejects if the port cannot be bound. `peers` are the destinations; `from` is `host:port`. */
   bindDatagrams(
     at: { readonly host: string; readonly port: number },

@@ -36,6 +36,8 @@ export class BatchProposer implements Proposer {
   private readonly options: BatchProposerOptions;
   private batch: TxnRecord[] = [];
   private bytes = 0;
+  /** The core may not know it yet: a batch that is submitted during a step waits for its end. */
+  private lastProposed: Zxid = 0;
   private isFlushScheduled = false;
 
   constructor(options: BatchProposerOptions) {
@@ -43,18 +45,19 @@ export class BatchProposer implements Proposer {
   }
 
   nextZxid(): Zxid | null {
-    const last = this.batch[this.batch.length - 1];
-    if (last === undefined) return this.options.zab.nextZxid();
-    return counterOf(last.zxid) >= COUNTER_MAX ? null : last.zxid + 1;
+    const { lastZxid } = this;
+    if (lastZxid === this.options.zab.history.last) return this.options.zab.nextZxid();
+    return counterOf(lastZxid) >= COUNTER_MAX ? null : lastZxid + 1;
   }
 
   get lastZxid(): Zxid {
-    return this.batch[this.batch.length - 1]?.zxid ?? this.options.zab.history.last;
+    return Math.max(this.lastProposed, this.options.zab.history.last);
   }
 
   propose(zxid: Zxid, txn: Uint8Array): void {
     if (this.bytes + txn.length > BATCH_BYTES_MAX) this.submitBatch();
     this.batch.push(toTxnRecord({ zxid, txn }));
+    this.lastProposed = zxid;
     this.bytes += txn.length;
     if (this.isFlushScheduled) return;
     this.isFlushScheduled = true;

@@ -21,7 +21,7 @@ import type { DataTree } from '../core/tree/data-tree.ts';
 import { SessionTracker } from '../core/tree/sessions/session-tracker.ts';
 import type { AgeOf } from '../core/tree/transient-nodes.ts';
 import type { Txn, TxnHeader } from '../core/tree/txn.ts';
-import type { ZabMessage } from '../core/zab/messages.ts';
+import type { RequestMessage, ZabMessage } from '../core/zab/messages.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError, UnknownOpCodeError } from '../jute/errors.ts';
 import { JuteReader } from '../jute/reader.ts';
@@ -111,6 +111,7 @@ export class LeaderService implements Upstream {
   private cancelScan: Cancel | null = null;
   private ownReconfig: { readonly zxid: Zxid; readonly done: ReconfigCallback } | null = null;
   private isStopped = false;
+  private disconnectedLink: number | null = null;
   private readonly transients: TransientExpiry;
   private readonly expiry: ExpiryPacer;
   /** For `mntr`: the sizes of proposals. */
@@ -244,19 +245,27 @@ export class LeaderService implements Upstream {
         });
         return;
       }
-      case 'request': {
-        const { session, cxid, opCode, body, ids } = message;
-        if (opCode === OpCode.sync) {
-          const respond = (): void => this.options.proposer.send(link, { type: 'sync' });
-          return this.enqueueSync(link, body.length, session, respond);
+      case 'request':
+        for (const request of message.batch ?? [message]) {
+          // After one request has been dropped, no later one may take effect.
+          if (link === this.disconnectedLink) return;
+          this.forwarded(link, sid, request);
         }
-        const verdict = message.isUntrusted === true ? UNTRUSTED : null;
-        const action = (): void => this.propose(session, cxid, opCode, body, ids, sid, verdict);
-        return this.enqueue(link, body.length, action);
-      }
+        return;
       default:
         return;
     }
+  }
+
+  private forwarded(link: number, sid: number, request: RequestMessage): void {
+    const { session, cxid, opCode, body, ids } = request;
+    if (opCode === OpCode.sync) {
+      const respond = (): void => this.options.proposer.send(link, { type: 'sync' });
+      return this.enqueueSync(link, body.length, session, respond);
+    }
+    const verdict = request.isUntrusted === true ? UNTRUSTED : null;
+    const action = (): void => this.propose(session, cxid, opCode, body, ids, sid, verdict);
+    this.enqueue(link, body.length, action);
   }
 
   /**
@@ -301,9 +310,14 @@ export class LeaderService implements Upstream {
   private disconnectHeaviestLearner(): void {
     const link = this.window.learnerWithLargestBacklog();
     if (link === undefined) return;
-    this.window.drop(link);
     const { unproposedBytesMax } = this.options.window;
     const reason = `over ${unproposedBytesMax} bytes are queued, most from this learner`;
+    this.disconnect(link, reason);
+  }
+
+  private disconnect(link: number, reason: string): void {
+    this.disconnectedLink = link;
+    this.window.drop(link);
     this.options.proposer.disconnect(link, reason);
   }
 
@@ -351,12 +365,16 @@ export class LeaderService implements Upstream {
     const { proposer, clock } = this.options;
     const zxid = proposer.nextZxid();
     if (zxid === null) {
+      // Resigning takes effect only after the rest of a learner's batch.
+      this.stop();
       proposer.resign('the zxid counter is exhausted; a new epoch is needed');
       return null;
     }
     const closesSession = typeof request !== 'number' && request.type === OpCode.closeSession;
-    const startMs = this.prepMetrics.nowMs();
     const timeMs = clock.wallMs();
+    const mayBeSlow =
+      closesSession || (typeof request !== 'number' && request.type === OpCode.multi);
+    const startMs = this.prepMetrics.start(timeMs, mayBeSlow);
     const context = { session, cxid, zxid, timeMs, ids, sessionError, ephemeralError };
     const bytes = this.txnBuilder.build(request, context);
     const builtAtMs = this.prepMetrics.recordBuilt(startMs, closesSession);
@@ -423,8 +441,7 @@ export class LeaderService implements Upstream {
   ): void {
     const { proposer } = this.options;
     if (origin !== null && this.syncs.size >= LIMITS.pendingSyncsMax) {
-      this.window.drop(origin);
-      return proposer.disconnect(origin, `${this.syncs.size} syncs are waiting for a quorum`);
+      return this.disconnect(origin, `${this.syncs.size} syncs are waiting for a quorum`);
     }
     this.tracker.renew(session, this.nowMs());
     this.enqueue(origin, bytes, () => {

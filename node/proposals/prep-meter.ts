@@ -7,11 +7,18 @@ import type { Preparer } from '../core/request/prepare.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
 import type { WindowMetrics } from './proposal-window.ts';
 
+/** Reading the clock costs as much as preparing a small write, so a burst is only sampled. */
+const REQUESTS_PER_SAMPLE = 8;
+
 export class PrepMetrics implements WindowMetrics {
   private readonly metrics: MetricsRegistry;
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly preparer: Pick<Preparer, 'pendingChanges'>;
   private changes = 0;
+  private burstWallMs = 0;
+  private burstRequests = 0;
+  private buildMs = 0;
+  private proposeMs = 0;
 
   constructor(
     metrics: MetricsRegistry,
@@ -36,12 +43,24 @@ export class PrepMetrics implements WindowMetrics {
     this.metrics.detailed.prep_processor_queue_time_ms.record(waitedMs);
   }
 
-  /** Records that a transaction was built; returns the current time. */
-  recordBuilt(startMs: number, closesSession: boolean): number {
+  /** The current time, or null if this request is to count with the durations of the last one. */
+  start(wallMs: number, mayBeSlow: boolean): number | null {
+    if (wallMs !== this.burstWallMs || mayBeSlow) this.burstRequests = 0;
+    this.burstWallMs = wallMs;
+    const index = this.burstRequests++;
+    return index < REQUESTS_PER_SAMPLE || index % REQUESTS_PER_SAMPLE === 0 ? this.nowMs() : null;
+  }
+
+  /** Records that a transaction was built; returns the argument for `recordProposed`. */
+  recordBuilt(startMs: number | null, closesSession: boolean): number | null {
     const { counters, summaries, detailed } = this.metrics;
-    const nowMs = this.nowMs();
-    summaries.prep_process_time.record(nowMs - startMs);
-    if (closesSession) detailed.close_session_prep_time.record(nowMs - startMs);
+    let nowMs: number | null = null;
+    if (startMs !== null) {
+      nowMs = this.nowMs();
+      this.buildMs = nowMs - startMs;
+    }
+    summaries.prep_process_time.record(this.buildMs);
+    if (closesSession) detailed.close_session_prep_time.record(this.buildMs);
     const changes = this.preparer.pendingChanges;
     counters.outstanding_changes_queued += changes - this.changes;
     this.changes = changes;
@@ -49,8 +68,9 @@ export class PrepMetrics implements WindowMetrics {
   }
 
   /** Records that the transaction was passed to the journal and the followers. */
-  recordProposed(builtAtMs: number): void {
-    this.metrics.summaries.proposal_process_time.record(this.nowMs() - builtAtMs);
+  recordProposed(builtAtMs: number | null): void {
+    if (builtAtMs !== null) this.proposeMs = this.nowMs() - builtAtMs;
+    this.metrics.summaries.proposal_process_time.record(this.proposeMs);
   }
 
   recordApplied(): void {

@@ -197,6 +197,11 @@ export interface RequestMessage {
   readonly ids: readonly Id[];
   /** Set by the receiver: the link is neither authenticated nor from the address of a member. */
   readonly isUntrusted?: boolean;
+  /**
+   * Set by the receiver: this request and those that arrived directly after it. A reconfig is never
+   * part of a batch, because its sender must be checked.
+   */
+  readonly batch?: readonly RequestMessage[];
 }
 /** The response to a forwarded sync. Responses arrive in request order. */
 export interface SyncMessage {

@@ -5,8 +5,9 @@
  */
 
 import { InvariantError, invariant } from '../../core/invariant.ts';
+import { OpCode } from '../../core/request/op-code.ts';
 import { type TxnRecord, toTxnRecord } from '../../core/zab/journal-record.ts';
-import type { ZabMessage } from '../../core/zab/messages.ts';
+import type { RequestMessage, ZabMessage } from '../../core/zab/messages.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { encodeMessage } from '../../jute/quorum-packet.ts';
 import { QuorumStream, type QuorumStreamOptions } from '../../jute/quorum-stream.ts';
@@ -192,6 +193,7 @@ export class QuorumLink {
     if (!this.isUsable) return;
     this.stream.push(chunk);
     let batch: TxnRecord[] = [];
+    let requests: RequestMessage[] = [];
     for (let isFirst = true; this.isUsable; isFirst = false) {
       const message = this.parse();
       if (message !== null) this.hasFirstPacket = true;
@@ -200,7 +202,17 @@ export class QuorumLink {
         this.handlers.onActive(this);
       if (message?.type === 'proposal') {
         batch.push(toTxnRecord(message));
+        this.stream.takeProposals(message.zxid, batch);
         continue;
+      }
+      if (message?.type === 'request' && message.opCode !== OpCode.reconfig) {
+        this.counts.recordReceived(message);
+        requests.push(message);
+        continue;
+      }
+      if (requests.length > 0) {
+        this.deliverRequests(requests);
+        requests = [];
       }
       if (batch.length > 0) {
         this.deliver(batch);
@@ -223,6 +235,12 @@ export class QuorumLink {
     const { zxid, txn } = first;
     if (batch.length === 1) this.handlers.onMessage(this, { type: 'proposal', zxid, txn });
     else this.handlers.onMessage(this, { type: 'proposal', zxid, txn, batch });
+  }
+
+  private deliverRequests(batch: readonly RequestMessage[]): void {
+    const [first] = batch;
+    if (first === undefined || !this.isOpen) return;
+    this.handlers.onMessage(this, batch.length === 1 ? first : { ...first, batch });
   }
 
   /** A malformed stream or snapshot closes this link; only a Picket bug stops the process. */

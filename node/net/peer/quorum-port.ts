@@ -123,7 +123,7 @@ export class QuorumPort {
       });
       return id;
     }
-    const socket = this.network.connect({ ...address, sid });
+    const socket = this.network.connect({ ...address, sid, isBulk: true });
     const link = this.addLink(socket, 'leader');
     const { cnxTimeoutMs } = this.options;
     const cancelDeadline = this.timers.after(cnxTimeoutMs, () => {

@@ -63,7 +63,7 @@ class Peer {
           this.events.push('up');
         },
         onMessage: (link, message) => {
-          this.messages.push(message);
+          this.messages.push(...((message.type === 'request' && message.batch) || [message]));
           this.onMessage(link, message);
         },
         onActive: () => {

@@ -114,6 +114,21 @@ describe('a proposal', () => {
     assert.deepEqual(nonZeroCounters(metrics), { diff_count: 3, snap_count: 1 });
   });
 
+  it('is only sampled in a burst, unless it may be slow', () => {
+    const { metrics, clock, advance } = setUp();
+    const meter = new PrepMetrics(metrics, clock, { pendingChanges: 0 });
+    const isTimed = (wallMs: number, mayBeSlow = false): boolean => {
+      const startMs = meter.start(wallMs, mayBeSlow);
+      advance(1);
+      meter.recordProposed(meter.recordBuilt(startMs, false));
+      return startMs !== null;
+    };
+    const burst = (wallMs: number) => Array.from({ length: 20 }, () => isTimed(wallMs));
+    for (const wallMs of [1, 2]) assert.equal(burst(wallMs).filter(Boolean).length, 10);
+    assert.ok(isTimed(2, true));
+    assert.deepEqual(countAndSum(metrics.summaries.prep_process_time), [41, 41]);
+  });
+
   it('is timed in the queue and during preparation', () => {
     const { metrics, clock, advance } = setUp();
     const preparer = { pendingChanges: 0 };

@@ -1,6 +1,9 @@
-/** A link delivers the messages of a chunk in order, and batches consecutive proposals. */
+/** A link delivers a chunk's messages in order, and batches consecutive proposals or requests. */
+
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import { NO_SESSION } from '../../../node/core/session-id.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
@@ -24,17 +27,19 @@ class AsyncCloseSocket extends FakeSocket {
 function feedLink(
   bytes: Uint8Array | readonly Uint8Array[],
   onMessage: (link: QuorumLink) => void = () => undefined,
+  sender: 'leader' | 'learner' = 'leader',
 ): string[] {
   const events: string[] = [];
   const unexpected = (): never => assert.fail('unexpected');
   const socket = new AsyncCloseSocket();
-  const stream = { from: 'leader', packetBytesMax: 1000, newImage: unexpected } as const;
+  const stream = { from: sender, packetBytesMax: 1000, newImage: unexpected } as const;
   const limits = { outboundBytesMax: 1000, packetBytesMax: 1000 };
   new QuorumLink(1, socket, stream, limits, {
     onMessage: (from, message) => {
       const batch = message.type === 'proposal' ? message.batch : undefined;
       const zxids = batch?.map(({ zxid }) => zxid) ?? ('zxid' in message ? [message.zxid] : []);
-      events.push(`${message.type} ${zxids.join(' ')}`);
+      const cxids = message.type === 'request' && (message.batch ?? [message]).map((it) => it.cxid);
+      events.push(`${message.type} ${(cxids || zxids).join(' ')}`);
       onMessage(from);
     },
     onFail: (_link, reason) => events.push(reason.replace(/:.*/, '')),
@@ -85,4 +90,28 @@ it('a link that is closed delivers nothing more', () => {
     feedLink(bytes, (link) => link.close()),
     ['commit 1'],
   );
+});
+
+it('a proposal inside a batch is checked like the first', () => {
+  const after = (packet: Buffer) =>
+    feedLink(Buffer.concat([packets(proposal(1)), packet, packets(proposal(3))]));
+  const header = () => new JuteWriter().int(2).long(2);
+  assert.deepEqual(after(packets(proposal(7))), ['proposal 1 7 3']);
+  const inform = packets({ type: 'inform', zxid: 2, txn: TXN });
+  assert.deepEqual(after(inform), ['proposal 1', 'inform 2', 'proposal 3']);
+  const withIds = header().buffer(TXN).int(1).string('ip').string('::1');
+  assert.deepEqual(after(withIds.take()), ['proposal 1 2 3']);
+  for (const data of [null, new Uint8Array(981)]) {
+    const packet = header().buffer(data).int(-1).take();
+    assert.deepEqual(after(packet), ['malformed stream', 'proposal 1']);
+  }
+});
+
+it('requests that arrive together are delivered as a batch, except a reconfig', () => {
+  const { setData, sync, reconfig } = OpCode;
+  const requests = [setData, sync, reconfig, setData, setData].map((opCode, cxid): ZabMessage => {
+    return { type: 'request', session: NO_SESSION, cxid, opCode, body: TXN, ids: [] };
+  });
+  const events = feedLink(packets(...requests, { type: 'ack', zxid: 9 }), undefined, 'learner');
+  assert.deepEqual(events, ['request 0 1', 'request 2', 'request 3 4', 'ack 9']);
 });

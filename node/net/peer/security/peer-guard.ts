@@ -89,7 +89,7 @@ export class PeerGuard implements PeerSecurity {
       },
       connect: ({ sid, ...address }) => {
         invariant(sid !== undefined, 'a protected dial names its server');
-        const socket = guard(network.connect(address));
+        const socket = guard(network.connect({ ...address, isBulk: false }));
         void this.dial(socket, { sid, host: address.host, port });
         return socket;
       },
