@@ -6,6 +6,7 @@
  * A transaction that may still be truncated must never be applied. The tree changes only through
  * `apply`, or through `replace` with a leader's snapshot.
  */
+
 import { LIMITS } from '../core/limits.ts';
 import type { DataTree, TreeListener } from '../core/tree/data-tree.ts';
 import { DigestLog } from '../core/tree/digest/digest-log.ts';
@@ -16,6 +17,7 @@ import type { WatchLimits } from '../core/tree/watches/watch-budget.ts';
 import { WatchEventType, WatchTable } from '../core/tree/watches/watches.ts';
 import type { HistoryEntry } from '../core/zab/history.ts';
 import { decodeTxn } from '../jute/txns.ts';
+import { setCurrentPayload } from '../log/journal/payload-crc.ts';
 import { MetricsRegistry } from '../metrics/metrics.ts';
 
 export type ChangeKind = 'created' | 'changed' | 'deleted' | 'acl';
@@ -70,7 +72,9 @@ export class Replica implements TreeListener {
 
   apply(entry: HistoryEntry): AppliedTxn {
     const { header, txn } = decodeTxn(entry.txn);
+    setCurrentPayload(entry.txn);
     const result = this.dataTree.apply(header, txn);
+    setCurrentPayload(null);
     this.digests.record(header.zxid, this.dataTree.digest);
     return { header, txn, result };
   }

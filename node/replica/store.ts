@@ -6,7 +6,6 @@
 
 import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
-import { crc32 } from 'node:zlib';
 import type { JournalConfig } from '../config/peer-config.ts';
 import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -18,6 +17,7 @@ import type { JournalRecord, StoredMembership } from '../core/zab/journal-record
 import { formatZxid, type Zxid } from '../core/zxid.ts';
 import type { Disk } from '../log/disk.ts';
 import type { BatchReport, Journal, JournalOptions } from '../log/journal/journal.ts';
+import { valueCrc } from '../log/journal/payload-crc.ts';
 import { type Recovered, recoverJournal } from '../log/journal/recovery.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../log/layout.ts';
 import { isSnapshotDue } from '../log/snapshots/retention.ts';
@@ -94,7 +94,7 @@ export class Store {
 
   /** Runs recovery synchronously. Throws the same errors as `recoverJournal`. */
   static open(options: StoreOptions): OpenedStore {
-    useNativeCrc32(crc32);
+    useNativeCrc32(valueCrc);
     const { summaries } = options.metrics;
     const startMs = performance.now();
     const recoveredTree = new RecoveredTree(options.disk, snapshotDirectoryOf(options));

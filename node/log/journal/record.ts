@@ -13,9 +13,12 @@
  * contain client data. Without the mask, data that looks like a long record at every offset would
  * cost a checksum over megabytes at every offset.
  */
+
 import { crc32 } from 'node:zlib';
-import { putInt32 } from '../../core/int32.ts';
+import { putInt32, uint32At } from '../../core/int32.ts';
 import { failInvariant } from '../../core/invariant.ts';
+import { crc32Range } from '../../core/tree/digest/crc32.ts';
+import { DERIVED_BYTES_MIN, payloadCrc } from './payload-crc.ts';
 
 export const RecordType = {
   /** The first record of a segment. */
@@ -43,6 +46,8 @@ export type RecordType = (typeof RecordType)[keyof typeof RecordType];
 export const RECORD_HEADER_BYTES = 16;
 const ALIGNMENT = 8;
 const BATCH_MAX = 2 ** 24 - 1;
+/** Below this size, a view and a call of zlib cost more than they save. */
+const ZLIB_BYTES_MIN = 256;
 
 /** Distinguishes the records of one segment from all other bytes. */
 export interface RecordKey {
@@ -99,7 +104,10 @@ export function writeSegmentRecord(
   target.set(payload, offset + RECORD_HEADER_BYTES);
   const end = payloadEnd + paddingBytes(payload.length);
   for (let position = payloadEnd; position < end; position += 1) target[position] = 0;
-  const crc = crc32(target.subarray(offset + 4, payloadEnd), key.seed);
+  const crc =
+    payload.length < DERIVED_BYTES_MIN
+      ? crcOf(target, offset + 4, payloadEnd, key)
+      : payloadCrc(payload, crcOf(target, offset + 4, offset + RECORD_HEADER_BYTES, key));
   putInt32(target, offset, crc);
   return crc;
 }
@@ -111,23 +119,23 @@ export function readSegmentRecord(
   key: RecordKey,
 ): PlacedRecord | null {
   if (offset + RECORD_HEADER_BYTES > bytes.length) return null;
-  const typeAndBatch = (bytes.readUInt32BE(offset + 12) ^ key.mask) >>> 0;
+  const typeAndBatch = (uint32At(bytes, offset + 12) ^ key.mask) >>> 0;
   const type = recordType(typeAndBatch >>> 24);
   if (type === null) return null;
-  const length = (bytes.readUInt32BE(offset + 8) ^ key.mask) >>> 0;
+  const length = (uint32At(bytes, offset + 8) ^ key.mask) >>> 0;
   const payloadEnd = offset + RECORD_HEADER_BYTES + length;
   const end = payloadEnd + paddingBytes(length);
   if (end > bytes.length) return null;
   for (let i = payloadEnd; i < end; i += 1) if (bytes[i] !== 0) return null;
-  const crc = bytes.readUInt32BE(offset);
-  if (crc32(bytes.subarray(offset + 4, payloadEnd), key.seed) !== crc) return null;
+  const crc = uint32At(bytes, offset);
+  if (crcOf(bytes, offset + 4, payloadEnd, key) !== crc) return null;
   return {
     type,
     payload: bytes.subarray(offset + RECORD_HEADER_BYTES, payloadEnd),
     offset,
     end,
     crc,
-    prevCrc: bytes.readUInt32BE(offset + 4),
+    prevCrc: uint32At(bytes, offset + 4),
     batch: typeAndBatch & BATCH_MAX,
   };
 }
@@ -139,6 +147,11 @@ export function findRecord(bytes: Buffer, offset: number, key: RecordKey): Place
     if (record !== null) return record;
   }
   return null;
+}
+
+function crcOf(bytes: Buffer, from: number, to: number, { seed }: RecordKey): number {
+  if (to - from >= ZLIB_BYTES_MIN) return crc32(bytes.subarray(from, to), seed);
+  return ~crc32Range(~seed, bytes, from, to) >>> 0;
 }
 
 function recordType(value: number): RecordType | null {

@@ -1,4 +1,5 @@
 /** Large values pass through without copies, and with the same result as if they were copied. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import zlib from 'node:zlib';
@@ -11,6 +12,8 @@ import { WriterFullError } from '../../../node/jute/errors.ts';
 import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
 import { QuorumStream } from '../../../node/jute/quorum-stream.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
+import { payloadCrc, setCurrentPayload, valueCrc } from '../../../node/log/journal/payload-crc.ts';
+import { ReadBuffers } from '../../../node/net/read-buffers.ts';
 import { ClientServiceHarness, OPEN } from '../../helpers/clients/client-bench.ts';
 import { SESSION } from '../../helpers/tree/tree-driver.ts';
 
@@ -140,4 +143,53 @@ test("zlib's CRC continues from any state like the core's own", (t) => {
     expected,
   );
   assert.equal(native.mock.callCount(), 4);
+});
+
+test("a value's CRC is derived from its transaction's, without reading the value", (t) => {
+  const random = new Prng(5);
+  t.after(() => setCurrentPayload(null));
+  for (let round = 0; round < 50; round += 1) {
+    const memory = random.bytes(9000 + random.below(70_000));
+    const payload = memory.subarray(8, -8);
+    const value = payload.subarray(random.below(200), payload.length - random.below(50));
+    const seed = random.next() >>> 0;
+    const expected = zlib.crc32(value, seed);
+    setCurrentPayload(payload);
+    assert.equal(valueCrc(value, seed), expected);
+    assert.equal(payloadCrc(payload, seed), zlib.crc32(payload, seed));
+    const elsewhere = new Uint8Array(memory.length).subarray(8, -8);
+    for (const other of [memory.subarray(7, -8), memory.subarray(8, -7), elsewhere])
+      assert.equal(valueCrc(other, seed), zlib.crc32(other, seed));
+    value.fill(0);
+    assert.equal(valueCrc(value, seed), expected);
+  }
+});
+
+test('a proposal is copied only if it spans two read buffers', () => {
+  const random = new Prng(6);
+  const writer = new JuteWriter();
+  const sent = Array.from({ length: 200 }, () => Buffer.from(random.bytes(random.pick(SIZES))));
+  for (const txn of sent) encodeMessage(writer, { type: 'proposal', zxid: 1, txn });
+  const stream = new QuorumStream({ from: 'leader', packetBytesMax: 1e5, newImage: assert.fail });
+  const buffers = new ReadBuffers();
+  const used = new Set<ArrayBufferLike>();
+  const received: Uint8Array[] = [];
+  for (let rest = writer.take(); rest.length > 0; ) {
+    const length = rest.copy(buffers.next(), 0, 0, 1 + random.below(random.pick([10, 90_000])));
+    used.add(buffers.next().buffer);
+    stream.push(buffers.take(length));
+    rest = rest.subarray(length);
+    for (let it = stream.next(); it?.type === 'proposal'; it = stream.next()) received.push(it.txn);
+  }
+  assert.deepEqual(received, sent);
+  assert.ok(received.filter(({ buffer }) => !used.has(buffer)).length < used.size);
+});
+
+test('read buffers grow to a limit under load, and shrink afterwards', () => {
+  const buffers = new ReadBuffers();
+  const sizeAfterReads = (count: number, bytes: number): number => {
+    for (let i = 0; i < count; i += 1) buffers.take(Math.min(bytes, buffers.next().length));
+    return buffers.next().buffer.byteLength / 1024;
+  };
+  assert.deepEqual([sizeAfterReads(10, 1e9), sizeAfterReads(1000, 1000)], [512, 8]);
 });
