@@ -6,7 +6,6 @@
 import type { Socket } from 'node:net';
 import mqtt, { type IClientOptions, type IConnackPacket, type MqttClient, type Packet } from 'mqtt';
 import { errorMessage } from '../core/system-error.ts';
-import { asBuffer } from '../jute/txns.ts';
 import type { Connect } from '../tls/broker-dialer.ts';
 import type {
   ConnectionLoss,
@@ -18,6 +17,7 @@ import type {
   SubscribeOptions,
 } from './broker-link.ts';
 import type { BridgeLimits, FailoverLimits } from './limits.ts';
+import { encodePublish } from './publish-packet.ts';
 import { isFinalRefusal, ReasonCode, remedyFor } from './reason-codes.ts';
 
 /** The ack timeout is counted in timer ticks, so that a process pause counts as only one tick. */
@@ -68,6 +68,8 @@ export class BrokerConnection {
   private isCorked = false;
   private inFlightCount = 0;
   private inFlightBytes = 0;
+  /** The QoS 1 messages in flight. Not a Map, for the same reason as `Outbox.inFlight`. */
+  private readonly unacknowledged: { readonly id: number; readonly settle: OnResponse }[] = [];
   /** Messages held back because the broker's Receive Maximum is reached. */
   private readonly waiting: Message[] = [];
   /** Callbacks of QoS 0 messages for which `confirmLater` has not sent its UNSUBSCRIBE yet. */
@@ -109,6 +111,10 @@ export class BrokerConnection {
       if (packet.cmd !== 'connack') return;
       const code = packet.reasonCode ?? packet.returnCode ?? 0;
       if (code !== 0) this.endWithCode('Connection refused', code, packet);
+    });
+    // The library ignores the PUBACKs of packets that it has not sent itself.
+    client.on('packetreceive', (packet) => {
+      if (packet.cmd === 'puback') this.onPuback(packet);
     });
     client.on('connect', (connack) => this.runGuarded(() => this.onConnected(connack)));
     client.on('disconnect', (packet) =>
@@ -222,28 +228,32 @@ export class BrokerConnection {
       if (next !== undefined) this.send(next);
       this.runGuarded(() => onAck(refusal));
     };
-    const qos = this.connackProperties.maximumQoS === 0 ? 0 : 1;
-    const retain = isRetained && this.connackProperties.retainAvailable !== false;
-    const options = { qos, retain, ...(properties && libraryProperties(properties)) } as const;
-    const data = typeof payload === 'string' ? payload : asBuffer(payload);
+    const { client } = this;
+    const { maximumQoS, retainAvailable = true } = this.connackProperties;
+    const id = maximumQoS === 0 ? null : client.messageIdProvider.allocate();
+    const packet = {
+      topic,
+      payload,
+      isRetained: isRetained && retainAvailable,
+      id,
+      properties: client.options.protocolVersion === 5 ? (properties ?? {}) : undefined,
+    };
     this.corkForTick();
-    this.runGuarded(() => {
-      if (qos === 0) {
-        this.client.publish(topic, data, options);
-        this.confirmLater(settle);
-        return;
-      }
-      this.client.publish(topic, data, options, (error, puback) => {
-        if (!error) settle();
-        else if (puback?.cmd === 'puback') {
-          const code = puback.reasonCode ?? ReasonCode.unspecified;
-          if (isFinalRefusal(code)) settle(refusalOf(code, puback));
-          // The refusal is temporary. Reconnect, because only a new connection can resend the
-          // message in order.
-          else this.endWithCode('the broker refused a message', code, puback);
-        }
-      });
-    });
+    if (id === null) this.confirmLater(settle);
+    else this.unacknowledged.push({ id, settle });
+    this.runGuarded(() => client.stream.write(encodePublish(packet)));
+  }
+
+  private onPuback(puback: Extract<Packet, { cmd: 'puback' }>): void {
+    const { messageId, reasonCode = 0 } = puback;
+    const index = this.unacknowledged.findIndex(({ id }) => id === messageId);
+    const settle = this.unacknowledged[index]?.settle;
+    if (settle === undefined) return;
+    this.unacknowledged.splice(index, 1);
+    if (reasonCode < ReasonCode.unspecified) settle();
+    else if (isFinalRefusal(reasonCode)) settle(refusalOf(reasonCode, puback));
+    // The refusal is temporary. Only a new connection can resend the message in order.
+    else this.endWithCode('the broker refused a message', reasonCode, puback);
   }
 
   /**
@@ -403,15 +413,5 @@ function checkProperties(properties: Record<string, unknown>): MessageProperties
     ...(subscriptionIdentifier === undefined ? {} : { isFromOther: true }),
     ...(typeof responseTopic === 'string' ? { responseTopic } : {}),
     ...(correlationData instanceof Uint8Array ? { correlationData } : {}),
-  };
-}
-
-/** The library destroys the connection if a property is undefined, or binary but not a Buffer. */
-function libraryProperties({ responseTopic, correlationData }: MessageProperties) {
-  return {
-    properties: {
-      ...(responseTopic === undefined ? {} : { responseTopic }),
-      ...(correlationData === undefined ? {} : { correlationData: asBuffer(correlationData) }),
-    },
   };
 }

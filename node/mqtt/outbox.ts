@@ -27,7 +27,11 @@ export class Outbox {
   private readonly timers: Timers;
   /** Stays short, because the publisher stops adding packets while `hasCapacity` is false. */
   private queue: Packet[] = [];
-  private inFlight = new Set<Packet>();
+  /**
+   * Not a Set: V8 links each discarded hash table to the next, so one table in the old generation
+   * would keep every later packet alive until a full collection.
+   */
+  private inFlight: Packet[] = [];
   private suspect: Packet | undefined;
   /** The broker has acknowledged a PUBLISH on this connection. */
   private hasPublished = false;
@@ -100,7 +104,7 @@ export class Outbox {
   /** Drops unsent packets without marking any packet as suspect. */
   clear(): void {
     this.queue = [];
-    this.inFlight = new Set();
+    this.inFlight = [];
     this.suspect = undefined;
     this.hasPublished = false;
   }
@@ -138,7 +142,7 @@ export class Outbox {
   private sendQueued(): void {
     for (let packet = this.queue[0]; packet !== undefined; packet = this.queue[0]) {
       const isSuspect = this.refusedPackets.isSuspect(packet);
-      const mustWait = this.suspect !== undefined || (isSuspect && this.inFlight.size > 0);
+      const mustWait = this.suspect !== undefined || (isSuspect && this.inFlight.length > 0);
       if (mustWait && packet.kind !== 'unsubscribe') return;
       this.queue.shift();
       if (isSuspect) this.suspect = packet;
@@ -148,7 +152,7 @@ export class Outbox {
   }
 
   private send(packet: Packet): void {
-    this.inFlight.add(packet);
+    this.inFlight.push(packet);
     packet.send(() => {
       this.onAcknowledged(packet);
       packet.onDone();
@@ -157,7 +161,7 @@ export class Outbox {
 
   /** An UNSUBACK also acknowledges every earlier SUBSCRIBE, because a busy broker drops SUBACKs. */
   private sendUnsubscribe(packet: Packet): void {
-    const pendingSubscriptions = [...this.inFlight].filter(({ kind }) => kind === 'subscribe');
+    const pendingSubscriptions = this.inFlight.filter(({ kind }) => kind === 'subscribe');
     packet.send(() => {
       for (const subscription of pendingSubscriptions) this.onAcknowledged(subscription);
       packet.onDone();
@@ -174,7 +178,9 @@ export class Outbox {
   }
 
   private onAcknowledged(packet: Packet): void {
-    if (!this.inFlight.delete(packet)) return;
+    const index = this.inFlight.indexOf(packet);
+    if (index < 0) return;
+    this.inFlight.splice(index, 1);
     if (packet === this.suspect) this.suspect = undefined;
     if (packet.kind !== 'subscribe') this.onPublished();
     this.refusedPackets.onAcknowledged(packet);
