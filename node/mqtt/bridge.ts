@@ -436,14 +436,13 @@ export class MqttBridge {
     await Promise.all([this.requests?.stopListening(), catchUp?.stop()]);
   }
 
-  /** Prepares a change for the ring: drops oversized data and avoids pinning a larger buffer. */
+  /** Copies the data, which belongs to the tree, unless it will not be published. */
   private trimForRing(change: CommittedChange): CommittedChange {
     const { data } = change;
     if (data === null) return change;
-    const isOmitted = this.appliesAcls && change.isPrivate;
-    if (isOmitted || data.length > this.limits.dataBytesMax) return { ...change, data: null };
-    if (data.length === data.buffer.byteLength) return change;
-    return { ...change, data: Buffer.from(data) };
+    const isOmitted =
+      (this.appliesAcls && change.isPrivate) || data.length > this.limits.dataBytesMax;
+    return { ...change, data: isOmitted ? null : this.ring.copyOf(data) };
   }
 }
 

@@ -13,6 +13,8 @@ const ENTRY_BYTES = 256;
  * lists them, so every server already deletes them in the same order.
  */
 const LISTED_CHARS_MAX = 4096;
+const CHUNK_BYTES = 16 * 1024;
+const CHUNKED_BYTES_MAX = CHUNK_BYTES / 16;
 
 export type ChangePosition = Pick<CommittedChange, 'path' | 'zxid' | 'index'>;
 
@@ -23,6 +25,8 @@ export class ChangeRing {
   private readonly slots: (CommittedChange | undefined)[];
   /** For each path, the newest change in the ring that left the znode not world-readable. */
   private readonly lastPrivate = new Map<string, CommittedChange>();
+  private chunk = new ArrayBuffer(0);
+  private chunkEnd = 0;
   private firstSeq = 0;
   private endSeq = 0;
   private bytes = 0;
@@ -99,6 +103,22 @@ export class ChangeRing {
     while (this.endSeq - this.firstSeq >= this.countMax || this.bytes > this.bytesMax) {
       this.dropFirstTransaction();
     }
+  }
+
+  /**
+   * Copies the data of the next change. Small values share a chunk, because a buffer is costly to
+   * allocate and collect. They are evicted in order, so none keeps its chunk alive for long.
+   */
+  copyOf(data: Uint8Array): Uint8Array {
+    if (data.length > CHUNKED_BYTES_MAX) return new Uint8Array(data);
+    if (this.chunkEnd + data.length > this.chunk.byteLength) {
+      this.chunk = new ArrayBuffer(CHUNK_BYTES);
+      this.chunkEnd = 0;
+    }
+    const copy = new Uint8Array(this.chunk, this.chunkEnd, data.length);
+    copy.set(data);
+    this.chunkEnd += data.length;
+    return copy;
   }
 
   at(seq: number): CommittedChange | undefined {

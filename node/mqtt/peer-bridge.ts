@@ -25,18 +25,17 @@ export class ChangeNumbering {
   private zxid: Zxid = -1;
   private index = 0;
 
+  /** The change's data is valid only until the tree changes again. */
   change(kind: ChangeKind, node: Znode, header: TxnHeader): CommittedChange {
     this.index = header.zxid === this.zxid ? this.index + 1 : 0;
     this.zxid = header.zxid;
     const isDeleted = kind === 'deleted';
-    const data = isDeleted ? null : node.data;
     return {
       zxid: header.zxid,
       index: this.index,
       kind,
       path: node.path,
-      // Copy the data, or a queued change would keep a buffer shared by many znodes in memory.
-      data: data === null ? null : new Uint8Array(data),
+      data: isDeleted ? null : node.dataView,
       stat: isDeleted ? null : statOf(node),
       timeMs: header.timeMs,
       session: header.session,

@@ -49,6 +49,7 @@ export class Publisher {
   private readonly cursorTopic: string;
   private cancelCursorWait: (() => void) | undefined;
   private isScheduled = false;
+  private wasWindowFull = false;
   private isStopped = false;
   /** False until the cursor is read or the wait for it times out. */
   private hasStartPosition = false;
@@ -149,14 +150,16 @@ export class Publisher {
     this.schedule();
   }
 
-  /** Schedules publishing for a later event-loop iteration. */
+  /** Publishes in the next event-loop iteration, after the replies and proposals of this one. */
   schedule(): void {
     if (this.isScheduled || this.isStopped) return;
     this.isScheduled = true;
-    this.options.clock.afterIteration(() => {
+    const { clock } = this.options;
+    const run = (): void => {
       this.isScheduled = false;
       this.pump();
-    });
+    };
+    clock.afterIteration(() => clock.afterIteration(run));
   }
 
   onMessage(topic: string, payload: Uint8Array, isRetained: boolean): void {
@@ -341,6 +344,7 @@ export class Publisher {
   private pump(): void {
     try {
       this.fillWindow();
+      this.wasWindowFull = !this.options.outbox.hasCapacity;
     } catch (error) {
       // A bug here must not crash the server. Publishing restarts on the next connection.
       this.options.log.error('MQTT bridge: publishing failed', { reason: String(error) });
@@ -382,7 +386,8 @@ export class Publisher {
       this.unackedCount -= 1;
       if (this.isStopped) return;
       acknowledge();
-      this.pump();
+      // New changes wait for their replies. A backlog must not, or it would grow on a busy server.
+      if (this.wasWindowFull || !this.isScheduled) this.pump();
     };
     const { topic, payload, isRetained, withoutData, redacted } = item;
     this.options.outbox.publish(topic, payload, isRetained, onAck, withoutData, redacted);
