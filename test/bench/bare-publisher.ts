@@ -1,27 +1,49 @@
 /**
- * The baseline of `bench-mqtt`: a process that publishes given messages in a loop, with nothing but
- * MQTT.js. It gets a `BareJob`, responds once connected, and then obeys `start` and `stop`.
+ * The baselines of `bench-mqtt`: a process that publishes given messages in a loop. It gets a
+ * `BareJob`, responds once connected, and then obeys each `BareCommand`.
  */
 import { once } from 'node:events';
 import type net from 'node:net';
 import mqtt from 'mqtt';
 import { roundRobin } from '../../node/cli/bench/load-client.ts';
+import { BRIDGE_LIMITS } from '../../node/mqtt/limits.ts';
+import { encodePublish } from '../../node/mqtt/publish-packet.ts';
 
 export interface BareJob {
   readonly url: string;
-  readonly window: number;
   readonly messages: readonly { topic: string; payload: string; retain: boolean }[];
 }
 
-const [{ url, window, messages }] = (await once(process, 'message')) as [BareJob];
-const client = await mqtt.connectAsync(url, { protocolVersion: 5, reconnectPeriod: 0 });
-(client.stream as net.Socket).setNoDelay(true);
+/**
+ * `start` publishes at full speed with MQTT.js. A number is a rate per second, at which encoded
+ * packets go straight to a socket every millisecond: the least that a publisher can do.
+ */
+export type BareCommand = 'start' | 'stop' | number;
+
+/** Mosquitto omits the reason code of a success. */
+const PUBACK_BYTES = 4;
+
+const { inFlightMax } = BRIDGE_LIMITS;
+const [{ url, messages }] = (await once(process, 'message')) as [BareJob];
+const packets = messages.map(({ topic, payload, retain }, i) =>
+  encodePublish({ topic, payload, isRetained: retain, id: i + 1, properties: {} }),
+);
+const [client, { stream: socket }] = await Promise.all([connect(), connect()]);
+let timer: NodeJS.Timeout | undefined;
+let due = 0;
 let isRunning = false;
 let sent = 0;
 let acknowledged = 0;
 
+async function connect(): Promise<mqtt.MqttClient> {
+  const options = { protocolVersion: 5, reconnectPeriod: 0, keepalive: 0 } as const;
+  const connected = await mqtt.connectAsync(url, options);
+  (connected.stream as net.Socket).setNoDelay(true);
+  return connected;
+}
+
 function fillWindow(): void {
-  while (isRunning && sent - acknowledged < window) {
+  while (isRunning && sent - acknowledged < inFlightMax) {
     const { topic, payload, retain } = roundRobin(messages, sent++);
     client.publish(topic, payload, { qos: 1, retain }, (error) => {
       if (error) throw error;
@@ -31,7 +53,31 @@ function fillWindow(): void {
   }
 }
 
+function writeDuePackets(): void {
+  const batch: Buffer[] = [];
+  while (sent < due && sent + 1 - acknowledged <= inFlightMax)
+    batch.push(roundRobin(packets, sent++));
+  if (batch.length > 0) socket.write(Buffer.concat(batch));
+}
+
+function publishAt(perSecond: number): void {
+  const [first, startMs] = [sent, performance.now()];
+  timer = setInterval(() => {
+    due = first + ((performance.now() - startMs) * perSecond) / 1000;
+    writeDuePackets();
+  }, 1);
+}
+
+socket.unpipe();
+socket.resume();
+socket.on('data', (chunk: Buffer) => {
+  acknowledged += chunk.length / PUBACK_BYTES;
+  writeDuePackets();
+});
 process.on('message', (command) => {
+  clearInterval(timer);
+  due = 0;
+  if (typeof command === 'number') publishAt(command);
   isRunning = command === 'start';
   fillWindow();
   process.send?.(sent);

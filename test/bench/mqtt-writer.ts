@@ -60,9 +60,9 @@ export class Writer {
   }
 }
 
-/** The median time from `startMs` to `endMs`, over the writes from number `first` on. */
-export function medianMs(first: number, startMs: number[], endMs: number[]): number {
+/** The times from `startMs` to `endMs`, over the writes from number `first` on. */
+export function durations(first: number, startMs: number[], endMs: number[]): LatencyHistogram {
   const histogram = new LatencyHistogram();
   for (let i = first; i < endMs.length; i += 1) histogram.add((endMs[i] ?? 0) - (startMs[i] ?? 0));
-  return histogram.percentileMs(50);
+  return histogram;
 }

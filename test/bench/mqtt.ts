@@ -1,7 +1,8 @@
 /**
  * `npm run suite -- bench-mqtt`: the bridge's throughput beside a bare MQTT.js client, its delay,
  * and what it costs a write. Three servers with a bridge and three without take turns. One QoS 1
- * subscriber counts everything, so a message counts only once it has arrived.
+ * subscriber counts everything, so a message counts only once it has arrived. All of them share
+ * the CPU, so as a control, the servers without a bridge also run beside a bare publisher.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,20 +17,24 @@ import { startMosquitto } from '../helpers/mqtt/mqtt.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
-import type { BareJob } from './bare-publisher.ts';
-import { medianMs, PATHS, Writer } from './mqtt-writer.ts';
-import { cpuSeconds } from './process-usage.ts';
+import type { BareCommand, BareJob } from './bare-publisher.ts';
+import { durations, PATHS, Writer } from './mqtt-writer.ts';
+import { cpuSeconds, residentMb } from './process-usage.ts';
 import { describeMachine, medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
+import { formatNumber, formatRange } from './table.ts';
 import { DEFAULTS } from './zookeeper-kinds.ts';
 
 const HELP = `usage: npm run suite -- bench-mqtt [options]
-  --rounds N      (default 5)
-  --seconds N     per measurement; a round has six (default 3)
+  --rounds N      (default 9)
+  --seconds N     per measurement; a round has eight (default 2)
   --cpu-prof DIR  write a CPU profile of each server with a bridge, which slows them down
 Needs Mosquitto. PICKET_MOSQUITTO=conda selects the one from conda-forge.`;
 
 const WARMUP_MS = 500;
+/** Both ensembles get these writes first, so that V8 has compiled their code. */
+const WARMUP_WRITES = 30_000;
+const WARMUP_BATCH = 5;
 const WAIT_MS = 60_000;
 /** Changes written but not yet at the subscriber: enough to keep the bridge busy, and no more. */
 const BACKLOG = 2048;
@@ -38,8 +43,8 @@ const SIDS = [1, 2, 3];
 
 const { values } = parseArgs({
   options: {
-    rounds: { type: 'string', default: '5' },
-    seconds: { type: 'string', default: '3' },
+    rounds: { type: 'string', default: '9' },
+    seconds: { type: 'string', default: '2' },
     'cpu-prof': { type: 'string' },
     help: { type: 'boolean', default: false },
   },
@@ -96,7 +101,7 @@ async function startBareClient(job: BareJob) {
   const child = fork(path.join(import.meta.dirname, 'bare-publisher.js'));
   cleanups.push(() => child.kill());
   /** Resolves to the number of messages sent so far. */
-  const ask = async (message: BareJob | 'start' | 'stop'): Promise<number> => {
+  const ask = async (message: BareJob | BareCommand): Promise<number> => {
     child.send(message);
     return (await once(child, 'message', { signal: AbortSignal.timeout(WAIT_MS) }))[0];
   };
@@ -151,10 +156,17 @@ async function main(): Promise<void> {
       return isAnswered && subscriber.isSettled && arrivedAtMs.length === writer.sent;
     });
   await drain();
-  for (const servers of [bridged, plain]) servers.writer.sendUpTo(10 * PATHS.length);
+  for (; writer.sent < WARMUP_WRITES; await delay(1)) {
+    const total = Math.min(writer.sent + WARMUP_BATCH, arrivedAtMs.length + BACKLOG);
+    for (const servers of [bridged, plain]) servers.writer.sendUpTo(total);
+    if (total === arrivedAtMs.length + BACKLOG) await drain();
+  }
   await drain();
-  const window = BRIDGE_LIMITS.inFlightMax;
-  const bare = await startBareClient({ url: broker.url, window, messages: subscriber.recorded });
+  const bare = await startBareClient({ url: broker.url, messages: subscriber.recorded });
+  const stopBare = async (): Promise<void> => {
+    const sent = await bare.ask('stop');
+    await until("the bare client's messages", WAIT_MS, () => subscriber.bareCount === sent);
+  };
   const shared = (name: string) => ({
     [`${name}, broker`]: [broker.program.pid],
     [`${name}, subscriber`]: [process.pid],
@@ -166,8 +178,7 @@ async function main(): Promise<void> {
     await bare.ask('start');
     const bareCpu = { 'bare, publisher': bare.pids, ...shared('bare') };
     record('bare', (await measure(() => {}, messages, bareCpu)).perSecond);
-    const sent = await bare.ask('stop');
-    await until("the bare client's messages", WAIT_MS, () => subscriber.bareCount === sent);
+    await stopBare();
 
     const refill = (): void => {
       if (writer.sent - arrivedAtMs.length > BACKLOG / 2) return;
@@ -179,60 +190,86 @@ async function main(): Promise<void> {
     await drain();
 
     for (const rate of RATES) {
-      for (const [name, { writer, leader }] of Object.entries({ plain, bridged })) {
+      const setups = { plain, bridged, control: plain };
+      for (const [name, { writer, leader }] of Object.entries(setups)) {
+        if (name === 'control') await bare.ask(2 * rate);
         const { sent: before, sentAtMs, answeredAtMs } = writer;
         const step = (elapsedMs: number): void => {
           const due = before + Math.floor((elapsedMs * rate) / 1000);
           // Slow down before the bridge would lose changes, which happens on a slow machine.
-          writer.sendUpTo(name === 'plain' ? due : Math.min(due, arrivedAtMs.length + 4 * BACKLOG));
+          const limit = name === 'bridged' ? arrivedAtMs.length + 4 * BACKLOG : due;
+          writer.sendUpTo(Math.min(due, limit));
         };
         const cpu = { [`${name} CPU ${rate}`]: leader };
         const { first } = await measure(step, () => writer.sent, cpu, drain);
-        record(`${name} write ${rate}`, medianMs(first, sentAtMs, answeredAtMs));
-        if (name === 'plain') continue;
-        record(`delay ${rate}`, medianMs(first, answeredAtMs, arrivedAtMs));
-        record(`request to event ${rate}`, medianMs(first, sentAtMs, arrivedAtMs));
+        if (name === 'control') await stopBare();
+        const recordTimes = (what: string, startMs: number[], endMs: number[]): void => {
+          const times = durations(first, startMs, endMs);
+          for (const percent of [50, 99])
+            record(`${name} ${what} p${percent} ${rate}`, times.percentileMs(percent));
+        };
+        record(`${name} memory ${rate}`, residentMb(leader));
+        recordTimes('write', sentAtMs, answeredAtMs);
+        if (name === 'bridged') recordTimes('delay', answeredAtMs, arrivedAtMs);
       }
     }
   }
   const version = /mosquitto version (\S+)/.exec(broker.program.output)?.[1];
   const method =
-    `Medians of ${rounds} rounds of ${values.seconds} s. Mosquitto ${version}, MQTT 5, QoS 1, ` +
-    `${window} messages in flight, 100 bytes per write. ${describeMachine()}.`;
+    `Medians and ranges of ${rounds} rounds of ${values.seconds} s. Mosquitto ${version}, ` +
+    `MQTT 5, QoS 1, ${BRIDGE_LIMITS.inFlightMax} messages in flight, 100 bytes per write. ` +
+    `${describeMachine()}.`;
   process.stdout.write([...formatTables(), '', method, ''].join('\n'));
 }
 
 function* formatTables(): Generator<string> {
-  const text = (value: number) => value.toLocaleString('en', { maximumSignificantDigits: 3 });
-  const row = (title: string, base: string, other: string, target = ''): string => {
-    const [before, after] = [base, other].map((name) => medianOf(samples.get(name) ?? []));
-    const ratio = before && after ? (after / before).toFixed(2) : '';
-    const cells = [before, after].map((value) => (value === undefined ? '' : text(value)));
-    return `| ${[title, ...cells, ratio, target].join(' | ')} |`;
-  };
-  const rule = '|---|--:|--:|--:|---|';
-  yield* ['| At full speed | Bare MQTT.js | Bridge | Ratio | Target |', rule];
-  yield row('Messages per second', 'bare', 'bridge', 'ratio at least 0.5');
+  const atFullSpeed = (title: string, bare: string, bridge: string): string =>
+    formatRow(title, [valuesOf(bare), valuesOf(bridge), ratiosOf(bridge, bare)]);
+  const rule = '|---|--:|--:|--:|';
+  yield* ['| At full speed | Bare MQTT.js | Bridge | Ratio |', rule];
+  yield atFullSpeed('Messages per second', 'bare', 'bridge');
   const cpuRow = (title: string, name: string): string =>
-    row(`CPU per message in µs, ${title}`, `bare, ${name}`, `bridge, ${name}`);
+    atFullSpeed(`CPU per message in µs, ${title}`, `bare, ${name}`, `bridge, ${name}`);
   yield cpuRow('client or leader', 'publisher');
-  yield row('CPU per message in µs, both followers', '', 'followers');
+  yield atFullSpeed('CPU per message in µs, both followers', '', 'followers');
   yield cpuRow('broker', 'broker');
   yield cpuRow('subscriber and writer', 'subscriber');
   for (const rate of RATES) {
-    const [latencyTarget, delayTarget] = rate === 1000 ? ['ratio at most 1.2', 'at most 5'] : [];
-    yield* ['', `| At ${text(rate)} changes/s | No bridge | Bridge | Ratio | Target |`, rule];
-    const both = (name: string) => [`plain ${name} ${rate}`, `bridged ${name} ${rate}`] as const;
-    yield row('Median write latency in ms', ...both('write'), latencyTarget);
-    yield row("The leader's CPU per write in µs", ...both('CPU'));
+    const names = (what: string) =>
+      ['plain', 'control', 'bridged'].map((name) => `${name} ${what} ${rate}`);
+    const row = (title: string, what: string) => formatRow(title, names(what).map(valuesOf));
+    yield* ['', `| At ${formatNumber(rate)} writes/s | No bridge | Control | Bridge |`, rule];
+    yield row('Median write latency in ms', 'write p50');
+    const [base = '', ...others] = names('write p50');
+    yield formatRow('Ratio to no bridge', [[], ...others.map((name) => ratiosOf(name, base))]);
+    yield row('p99 write latency in ms', 'write p99');
     // The leader replies at the commit, which cannot be seen from outside in any other way.
-    yield row('Median delay from reply to subscriber in ms', '', `delay ${rate}`, delayTarget);
-    yield row('Median delay from request to subscriber in ms', '', `request to event ${rate}`);
+    yield row('Median delay from reply to event in ms', 'delay p50');
+    yield row('p99 delay from reply to event in ms', 'delay p99');
+    yield row("The leader's CPU per write in µs", 'CPU');
+    yield row("The leader's resident memory in MB", 'memory');
   }
 }
 
+function formatRow(title: string, columns: readonly (readonly number[])[]): string {
+  const cells = columns.map((column) => {
+    const median = medianOf(column);
+    return median === undefined ? '' : formatNumber(median) + formatRange(column);
+  });
+  return `| ${[title, ...cells].join(' | ')} |`;
+}
+
+function valuesOf(name: string): number[] {
+  return samples.get(name) ?? [];
+}
+
+/** One ratio for each round, because the machine's speed drifts. */
+function ratiosOf(name: string, base: string): number[] {
+  return valuesOf(base).map((value, round) => (valuesOf(name)[round] ?? Number.NaN) / value);
+}
+
 function record(name: string, value: number): void {
-  samples.set(name, [...(samples.get(name) ?? []), value]);
+  samples.set(name, [...valuesOf(name), value]);
 }
 
 function parseCount(name: 'rounds' | 'seconds'): number {

@@ -99,7 +99,7 @@ function formatRatio(results: Results, figure: FigureId): string {
     : `${formatNumber(1 / ratio)} × worse${formatRange(ratios.map((it) => 1 / it))}`;
 }
 
-function formatRange(values: readonly number[]): string {
+export function formatRange(values: readonly number[]): string {
   if (values.length < 2) return '';
   return ` (${formatNumber(Math.min(...values))}–${formatNumber(Math.max(...values))})`;
 }
