@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
+import { Overlay } from '../../../../node/core/request/overlay.ts';
 import { CreateMode, type WriteRequest } from '../../../../node/core/request/requests.ts';
 import { READ_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
+import { DataTree } from '../../../../node/core/tree/data-tree.ts';
 import type { Txn } from '../../../../node/core/tree/txn.ts';
 import {
   CLOSE,
@@ -242,4 +244,12 @@ test('the parent of a container with a pending delete can be deleted', () => {
   assert.equal(errOf(driver.propose(remove('/a'))), ErrorCode.ok);
   applyAll(driver);
   assert.equal(driver.tree.get('/a'), undefined);
+});
+
+test('a change stops counting once it is applied, while later ones are pending', () => {
+  const overlay = new Overlay(new DataTree());
+  overlay.set(1, '/a', null);
+  overlay.set(2, '/b', null);
+  overlay.applied(1);
+  assert.deepEqual([overlay.isChanging('/a'), overlay.isChanging('/b')], [false, true]);
 });
