@@ -94,9 +94,7 @@ export const DISK_BUGS: readonly Bug[] = [
     name: 'checksums-not-checked',
     description: 'recovery accepts records with a bad checksum',
     file: 'log/journal/record',
-    from:
-      'if (crc32(bytes.subarray(offset + 4, payloadEnd), key.seed) !== crc)\n' +
-      '        return null;',
+    from: 'if (crcOf(bytes, offset + 4, payloadEnd, key) !== crc)\n' + '        return null;',
     to: '',
     seedsMax: 80,
     narrow: addBitRot,
