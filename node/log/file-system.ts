@@ -105,3 +105,12 @@ function inspectDevice(entry: string, layers: number): string | null {
   }
   return null;
 }
+
+export function directoryBytes(directory: string): number {
+  let bytes = 0;
+  for (const name of fs.readdirSync(directory)) {
+    // A file may be removed after the listing.
+    bytes += fs.statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0;
+  }
+  return bytes;
+}

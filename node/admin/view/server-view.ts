@@ -6,13 +6,13 @@
 
 import fs from 'node:fs';
 import os from 'node:os';
-import path from 'node:path';
 import type { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import { configText, type SharedSettings, sharedSettings } from '../../config/config-text.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
 import { isFreshRestore } from '../../core/zab/identity.ts';
+import { directoryBytes } from '../../log/file-system.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { openFilesMax } from '../../net/open-files.ts';
@@ -322,13 +322,4 @@ function peerState(runtime: PeerRuntime): string {
 function readBuildTime(): string {
   const { mtime } = fs.statSync(new URL(import.meta.url));
   return `${mtime.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
-}
-
-function directoryBytes(directory: string): number {
-  let bytes = 0;
-  for (const name of fs.readdirSync(directory)) {
-    // A file may be removed after the listing.
-    bytes += fs.statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0;
-  }
-  return bytes;
 }

@@ -1,8 +1,8 @@
 /**
  * Decides how far the old generation may grow before a full collection. V8 counts new buffers
- * against that allowance, but frees dead ones only when they reach 32 MiB. With less allowance, a
+ * against that allowance, but frees dead ones only when they reach 16 or 32 MiB. With less, a
  * stream of large values causes several full collections per second, which halve the throughput.
- * Loading a large tree does the same, so a server starts with the allowance.
+ * Loading a large tree does the same.
  */
 import type { HeapInfo } from 'node:v8';
 
@@ -12,19 +12,25 @@ const CHURN_ALLOWANCE_BYTES = 48 * 1024 * 1024;
 /** If buffers shrink by this much between two samples, large values are passing through. */
 const CHURN_BYTES = 8 * 1024 * 1024;
 const CHURN_SAMPLES = 20;
-/** Recovery blocks the event loop, so it takes only one of these, however long it lasts. */
-const STARTUP_SAMPLES = 3;
+const LARGE_SNAPSHOTS_BYTES = 4 * 1024 * 1024;
 /** The allowance is not part of the memory budget, so it may only use what is plentiful. */
 const FREE_BYTES_MIN = 256 * 1024 * 1024;
 
 export class HeapGrowth {
   private readonly setPercent: (percent: number) => void;
   private externalBytes = 0;
-  private samplesLeft = STARTUP_SAMPLES;
+  private samplesLeft = 0;
 
-  constructor(setPercent: (percent: number) => void, freeBytes: number) {
+  constructor(setPercent: (percent: number) => void) {
     this.setPercent = setPercent;
-    setPercent(freeBytes >= FREE_BYTES_MIN ? PERCENT_MAX : PERCENT_MIN);
+    setPercent(PERCENT_MIN);
+  }
+
+  /** Only a large tree gets the allowance, because V8 keeps it until the next full collection. */
+  expectLoad(snapshotBytes: number, freeBytes: number): void {
+    if (snapshotBytes < LARGE_SNAPSHOTS_BYTES || freeBytes < FREE_BYTES_MIN) return;
+    this.samplesLeft = CHURN_SAMPLES;
+    this.setPercent(PERCENT_MAX);
   }
 
   update(

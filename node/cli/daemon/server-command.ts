@@ -3,7 +3,10 @@
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
+import type { Cancel } from '../../core/clock.ts';
 import { errorMessage } from '../../core/system-error.ts';
+import { directoryBytes } from '../../log/file-system.ts';
+import { type DataDirs, snapshotDirectoryOf } from '../../log/layout.ts';
 import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -19,10 +22,11 @@ import { keepHeapSmall } from './small-heap.ts';
 export async function runServer(file: string): Promise<number> {
   const log = setUpDaemon();
   if (log === null) return ExitCode.invalidInvocation;
-  const stopSizingHeap = keepHeapSmall();
+  let stopSizingHeap: Cancel | undefined;
   const manager = ServiceManager.open(log);
   try {
     const { config, warnings, note } = loadConfigFile(file);
+    stopSizingHeap = keepHeapSmall(measureSnapshots(config));
     const whitelistWarning = unknownWordsWarning(config.fourLetterWhitelist);
     for (const warning of warnings) log.warn(warning);
     if (whitelistWarning !== undefined) log.warn(whitelistWarning);
@@ -36,6 +40,15 @@ export async function runServer(file: string): Promise<number> {
     await reportFailedStart(manager, exitCode, error);
     return exitCode;
   } finally {
-    stopSizingHeap();
+    stopSizingHeap?.();
+  }
+}
+
+function measureSnapshots(directories: DataDirs): number {
+  try {
+    return directoryBytes(snapshotDirectoryOf(directories));
+  } catch {
+    // Recovery creates the directory, or explains what is wrong with it.
+    return 0;
   }
 }

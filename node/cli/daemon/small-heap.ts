@@ -22,15 +22,18 @@ const POLL_MS = 500;
  * size that it reaches during recovery. Any earlier, and the changed flags would make V8 reject the
  * code cache of Node's built-in modules, which would then take four times as long to load.
  */
-export function keepHeapSmall(): Cancel {
+export function keepHeapSmall(snapshotBytes = 0): Cancel {
   // Preload node:cluster, which the first `listen` would otherwise load after the flags change.
   process.getBuiltinModule('node:cluster');
-  const growth = new HeapGrowth(
-    (percent) => setFlagsFromString(`--heap-growing-percent=${percent}`),
-    process.availableMemory(),
+  const growth = new HeapGrowth((percent) =>
+    setFlagsFromString(`--heap-growing-percent=${percent}`),
   );
+  growth.expectLoad(snapshotBytes, process.availableMemory());
   // Otherwise dead buffers still count after a scavenge, and start a full collection.
   setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+  // Frees dead buffers at 16 MiB. Node.js 24 would wait for 64 MiB, and run full collections first.
+  if (process.versions.v8.startsWith('13.'))
+    setFlagsFromString('--scavenger-max-new-space-capacity-mb=8');
   // Waking other threads for a young generation of a few megabytes costs more than it saves.
   setFlagsFromString('--no-parallel-scavenge');
   let factor = setGrowthFactor(1);

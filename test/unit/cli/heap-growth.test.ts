@@ -8,7 +8,7 @@ function percentAfter(buffersMib: readonly number[], heapMib = 16, freeMib = 500
   let percent = 0;
   const growth = new HeapGrowth((value) => {
     percent = value;
-  }, freeMib * MIB);
+  });
   for (const mib of buffersMib) {
     growth.update(
       { external_memory: mib * MIB, used_heap_size: heapMib * MIB },
@@ -29,8 +29,13 @@ test('a large heap, or a board with little free memory, gets no allowance', () =
   assert.equal(percentAfter([10, 40, 15], 16, 200), 100);
 });
 
-test('a server starts with the allowance if memory is plentiful, and soon loses it', () => {
-  assert.equal(percentAfter([]), 400);
-  assert.equal(percentAfter([], 16, 200), 100);
-  assert.equal(percentAfter([1, 1, 1]), 100);
+test('only a large tree is loaded with the allowance, and only if memory is plentiful', () => {
+  const percents: number[] = [];
+  const growth = new HeapGrowth((percent) => percents.push(percent));
+  growth.expectLoad(MIB, 500 * MIB);
+  growth.expectLoad(50 * MIB, 200 * MIB);
+  growth.expectLoad(50 * MIB, 500 * MIB);
+  for (let i = 0; i < 20; i += 1)
+    growth.update({ external_memory: 0, used_heap_size: MIB }, () => 0);
+  assert.deepEqual(percents, [100, 400, 100]);
 });
