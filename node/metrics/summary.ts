@@ -140,6 +140,7 @@ export class SummarySet {
 
   reset(): void {
     this.byKey.clear();
+    this.lastKey = '';
     this.last = null;
   }
 
