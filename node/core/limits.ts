@@ -15,7 +15,7 @@ export interface Limits {
   readonly replyBytesMax: number;
   /** In-flight writes of this server's clients. Above this, further writes wait. */
   readonly clientRequestBytesMax: number;
-  /** Proposals not yet acknowledged by a quorum. Above this, the leader stops proposing. */
+  /** Proposals that a quorum, or the leader's journal, lacks. Above this, proposing pauses. */
   readonly proposalBytesMax: number;
   /** Requests queued at the leader. Above this, the learner that sent the most is disconnected. */
   readonly unproposedBytesMax: number;

@@ -27,7 +27,7 @@ export interface BatchProposerOptions {
   readonly zab: Pick<ZabPeer, 'nextZxid' | 'history'>;
   readonly step: (input: Input) => void;
   readonly timers: Pick<Timers, 'afterIteration'>;
-  readonly store: Pick<Store, 'flush'>;
+  readonly store: Pick<Store, 'flush'> & { readonly journal: { readonly queuedBytes: number } };
   /** Null for a standalone server. */
   readonly net: LearnerLinks | null;
 }
@@ -52,6 +52,10 @@ export class BatchProposer implements Proposer {
 
   get lastZxid(): Zxid {
     return Math.max(this.lastProposed, this.options.zab.history.last);
+  }
+
+  journalBacklogBytes(): number {
+    return this.options.store.journal.queuedBytes;
   }
 
   propose(zxid: Zxid, txn: Uint8Array): void {

@@ -47,6 +47,8 @@ import { TxnBuilder } from './txn-builder.ts';
 /** The operations that the service needs from the Zab peer. */
 export interface Proposer {
   readonly lastZxid: Zxid;
+  /** Bytes that this server's journal has not begun to write. */
+  journalBacklogBytes(): number;
   /** Null when the epoch has no zxid left. */
   nextZxid(): Zxid | null;
   propose(zxid: Zxid, txn: Uint8Array): void;
@@ -146,7 +148,9 @@ export class LeaderService implements Upstream {
     const { txnBytesMax } = sizes;
     this.txnBuilder = new TxnBuilder({ preparer: this.preparer, txnBytesMax, log, timers: clock });
     this.prepMetrics = new PrepMetrics(options.replica.metrics, clock, this.preparer);
-    this.window = new ProposalWindow(options.window, this.prepMetrics);
+    this.window = new ProposalWindow(options.window, this.prepMetrics, () =>
+      options.proposer.journalBacklogBytes(),
+    );
     this.tracker = new SessionTracker(options.tickTimeMs);
     this.gate = new SessionGate(this.tracker, options.sid, options.localSessions);
     const nowMs = Math.floor(options.clock.monotonicMs());
@@ -294,6 +298,10 @@ export class LeaderService implements Upstream {
     const waiters = this.awaitingClose.get(header.session) ?? [];
     this.awaitingClose.delete(header.session);
     for (const respond of waiters) respond(false);
+  }
+
+  journalFlushed(): void {
+    this.scheduleDrain();
   }
 
   /** Runs `action` now, or after all earlier requests once the proposal window has space. */

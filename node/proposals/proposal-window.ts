@@ -3,6 +3,9 @@
  * is sent to all followers, so without a window a burst of large writes would overflow every
  * learner's link and close it, and the leader would lose its quorum. Excess requests queue here in
  * order.
+ *
+ * The same limit applies to the leader's own journal. Its followers can commit without it, so its
+ * backlog would otherwise grow until it counts as stalled.
  */
 
 import { PendingQueue } from '../core/pending-queue.ts';
@@ -40,19 +43,21 @@ const NO_METRICS: WindowMetrics = {
 export class ProposalWindow {
   private readonly limits: WindowLimits;
   private readonly metrics: WindowMetrics;
+  private readonly journalBacklogBytes: () => number;
   private readonly inFlight = new PendingQueue<{ readonly zxid: Zxid; readonly bytes: number }>();
   private inFlightBytes = 0;
   private queue = new PendingQueue<QueuedRequest>();
   private queuedBytes = 0;
   private readonly bytesByOrigin = new Map<RequestOrigin, number>();
 
-  constructor(limits: WindowLimits, metrics = NO_METRICS) {
+  constructor(limits: WindowLimits, metrics = NO_METRICS, journalBacklogBytes = (): number => 0) {
+    this.journalBacklogBytes = journalBacklogBytes;
     this.limits = limits;
     this.metrics = metrics;
   }
 
   get isOpen(): boolean {
-    return this.inFlightBytes < this.limits.proposalBytesMax;
+    return Math.max(this.inFlightBytes, this.journalBacklogBytes()) < this.limits.proposalBytesMax;
   }
 
   get queuedCount(): number {

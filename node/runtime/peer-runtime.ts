@@ -510,6 +510,7 @@ export class PeerRuntime {
 
   private onDurable(token: number): void {
     this.step({ type: 'durable', token });
+    this.service.leaderService?.journalFlushed();
     if (!this.repair.isActive || !this.zab.history.hasVote || this.isHalted) return;
     this.repair.onVoteRegained();
   }

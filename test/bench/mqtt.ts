@@ -156,6 +156,7 @@ async function main(): Promise<void> {
       return isAnswered && subscriber.isSettled && arrivedAtMs.length === writer.sent;
     });
   await drain();
+  // The delay paces the load, so that the warm-up has small batches like the measurement.
   for (; writer.sent < WARMUP_WRITES; await delay(1)) {
     const total = Math.min(writer.sent + WARMUP_BATCH, arrivedAtMs.length + BACKLOG);
     for (const servers of [bridged, plain]) servers.writer.sendUpTo(total);

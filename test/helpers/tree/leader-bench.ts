@@ -36,6 +36,7 @@ export class LeaderHarness {
   /** For each sync, the number of proposals before it. No sync is ever confirmed. */
   readonly syncs: number[] = [];
   readonly disconnected: number[] = [];
+  journalBacklogBytes = 0;
   private readonly hasLocalSessions: boolean;
   private zxid = 0x100000000;
   private service: LeaderService | null = null;
@@ -80,6 +81,7 @@ export class LeaderHarness {
       replica,
       proposer: {
         lastZxid: 0,
+        journalBacklogBytes: () => this.journalBacklogBytes,
         nextZxid: () => {
           this.zxid += 1;
           return this.zxid;

@@ -1,7 +1,11 @@
 /** The byte limit on a leader's uncommitted proposals. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LIMITS } from '../../../node/core/limits.ts';
 import { ProposalWindow } from '../../../node/proposals/proposal-window.ts';
+import { createRequest, LeaderHarness } from '../../helpers/tree/leader-bench.ts';
+import { SESSION } from '../../helpers/tree/tree-driver.ts';
 
 function createWindow(proposalBytesMax = 100, unproposedBytesMax = 1000): ProposalWindow {
   return new ProposalWindow({ proposalBytesMax, unproposedBytesMax });
@@ -70,4 +74,19 @@ test('an overfull window finds the learner with the most queued bytes and drops 
   for (let propose = window.next(); propose !== null; propose = window.next()) propose();
   assert.deepEqual(kept, [500, 200, 10]);
   assert.equal(window.learnerWithLargestBacklog(), undefined);
+});
+
+test('a leader waits for its own journal, although its followers have committed everything', () => {
+  const harness = new LeaderHarness();
+  harness.restoreSession(SESSION, 30_000);
+  const service = harness.lead();
+  harness.journalBacklogBytes = LIMITS.proposalBytesMax;
+  harness.forward(1, SESSION, createRequest('/a', 0));
+  service.journalFlushed();
+  harness.clock.time.runFor(1);
+  assert.equal(harness.tree.get('/a'), undefined);
+  harness.journalBacklogBytes -= 1;
+  service.journalFlushed();
+  harness.clock.time.runFor(1);
+  assert.notEqual(harness.tree.get('/a'), undefined);
 });

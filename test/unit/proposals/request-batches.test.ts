@@ -21,7 +21,7 @@ test('a write after a sync gets a new zxid before the core has seen the earlier 
     zab: { history, nextZxid: () => 1 },
     step: ignore,
     timers: { afterIteration: ignore },
-    store: { flush: ignore },
+    store: { journal: { queuedBytes: 0 }, flush: ignore },
     net: null,
   });
   proposer.propose(1, new Uint8Array(1));
