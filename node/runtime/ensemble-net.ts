@@ -79,6 +79,9 @@ export class EnsembleNet {
   private readonly memberAddresses: MemberAddresses;
   /** Outgoing links that are not up yet, mapped to the core's attempt number. */
   private readonly dials = new Map<number, number>();
+  private readonly backlogBytesMax: number;
+  /** The last outgoing link that the core accepted. */
+  private leaderLink = 0;
   /** The election port is still waiting to bind, so the other ports have not been started. */
   private isElectionPortPending = false;
 
@@ -86,6 +89,8 @@ export class EnsembleNet {
     const { config, log, timers, network, boot, clusterKey, security } = options;
     const ownServer = findOwnServer(config);
     const limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
+    // Above the leader's window, so that a follower that the quorum waits for keeps reading.
+    this.backlogBytesMax = 2 * limits.proposalBytesMax;
     this.onInput = options.onInput;
     this.security = security;
     const others = config.servers.filter((server) => server.sid !== config.sid);
@@ -276,6 +281,14 @@ export class EnsembleNet {
     this.quorum.send(link, this.keys.annotateOutgoing(link, message));
   }
 
+  /**
+   * Stops reading from the leader while the journal is far behind. A quorum can commit without this
+   * server, so nothing else limits its backlog.
+   */
+  onJournalBacklog(bytes: number): void {
+    this.quorum.setPaused(this.leaderLink, bytes > this.backlogBytesMax);
+  }
+
   linkStats(link: number): LinkStats | undefined {
     return this.quorum.linkStats(link);
   }
@@ -364,8 +377,10 @@ export class EnsembleNet {
   private onDialed(link: number): void {
     const attempt = this.dials.get(link);
     this.dials.delete(link);
-    if (attempt === undefined) this.quorum.close(link);
-    else this.onInput({ type: 'linkUp', attempt, link });
+    if (attempt === undefined) return this.quorum.close(link);
+    this.onInput({ type: 'linkUp', attempt, link });
+    // The core closes the link of an outdated attempt at once.
+    if (this.linkStats(link) !== undefined) this.leaderLink = link;
   }
 
   private onLinkDown(link: number, reason: string): void {

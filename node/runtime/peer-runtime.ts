@@ -511,6 +511,7 @@ export class PeerRuntime {
   private onDurable(token: number): void {
     this.step({ type: 'durable', token });
     this.service.leaderService?.journalFlushed();
+    this.net?.onJournalBacklog(this.store.journal.queuedBytes);
     if (!this.repair.isActive || !this.zab.history.hasVote || this.isHalted) return;
     this.repair.onVoteRegained();
   }
@@ -556,7 +557,8 @@ export class PeerRuntime {
         return this.net?.closeLink(output.link, output.reason);
       case 'append':
         if (this.repair.store === null) return this.repair.hold(output);
-        return this.store.append(output);
+        this.store.append(output);
+        return this.net?.onJournalBacklog(this.store.journal.queuedBytes);
       case 'storeVoters':
         if (this.repair.store === null) return this.repair.hold(output);
         return this.votersFile.store(formatVotersFile(output.lists), output.token);

@@ -59,6 +59,7 @@ export class QuorumLink {
   private writer = newWriter();
   private snapshot: Generator<Buffer, void> | null = null;
   private isDirty = false;
+  private isPaused = false;
   /** Until this is set, partial packets are not activity, so a trickle cannot hold a link open. */
   private hasFirstPacket = false;
   private oversizeBytes = 0;
@@ -148,6 +149,13 @@ export class QuorumLink {
     const parts = this.writer.takeParts();
     if (this.writer.capacity > REUSED_WRITER_BYTES_MAX) this.writer = newWriter();
     writeParts(this.socket, parts);
+  }
+
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.isPaused) return;
+    this.isPaused = isPaused;
+    if (isPaused) this.socket.pause();
+    else this.socket.resume();
   }
 
   /** After this, nothing is sent or delivered and no handler is called. */

@@ -147,6 +147,11 @@ export class QuorumPort {
     this.links.get(link)?.send(message);
   }
 
+  /** Stops or resumes reading from a link. */
+  setPaused(link: number, isPaused: boolean): void {
+    this.links.get(link)?.setPaused(isPaused);
+  }
+
   linkStats(link: number): LinkStats | undefined {
     return this.links.get(link)?.stats;
   }

@@ -2,15 +2,18 @@
  * Many clients send as much as their limits allow, all at once. The ensemble slows down but keeps
  * serving: no election, no closed link, no exit and no memory growth.
  */
+
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
 import { afterEach, test } from 'node:test';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { serverReport } from '../../helpers/admin/four-letter.ts';
+import { fourLetter, parseMntr, serverReport } from '../../helpers/admin/four-letter.ts';
 import { WireClient } from '../../helpers/clients/wire-client.ts';
-import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
+import { awaitEqualZxids, awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, type PicketOptions } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const WAIT_MS = 60_000;
 const WRITE_BYTES = 1_000_000;
@@ -90,6 +93,46 @@ test('large writes from many clients with slow followers cause no election', asy
     );
   }
 });
+
+for (const [role, tls, queuedMax] of [
+  ['leader', 'off', 20],
+  ['follower', 'off', 38],
+  ['follower', 'require', 38],
+] as const) {
+  test(`the journal backlog of a ${role} with a slow disk is limited (TLS: ${tls})`, async () => {
+    const keyFile = `${tempDir()}/key`;
+    fs.writeFileSync(keyFile, 'a key that all peers of this test share\n');
+    const cluster = await startEnsemble(3, {
+      tickTimeMs: 2000,
+      config: [
+        `picket.cluster.keyFile=${keyFile}`,
+        `picket.cluster.tls=${tls}`,
+        'picket.heartbeat.intervalMs=0',
+        'picket.leader.stallLimitMs=0',
+      ],
+      // Server 3 journals five large writes per second.
+      configOf: (sid) => (sid === 3 ? ['picket.journal.flushIntervalMs=200'] : []),
+    });
+    let leader = await awaitLeader(cluster);
+    while ((leader === 3) !== (role === 'leader')) {
+      await cluster.kill(leader, 'SIGUSR2');
+      leader = await awaitLeader(cluster, leader);
+      await cluster.awaitServing([1, 2, 3]);
+    }
+    const client = await openSession(cluster.server(leader).clientPort);
+    const data = Buffer.alloc(WRITE_BYTES, 1);
+    const xids = Array.from({ length: queuedMax + 30 }, (_, i) => i + 1);
+    for (const xid of xids)
+      client.send(xid, { type: OpCode.setData, path: '/', data, version: -1 });
+    for (const _ of xids) assert.equal((await client.reply())?.err, ErrorCode.ok, logsOf(cluster));
+    await awaitEqualZxids(cluster);
+    const metrics = parseMntr(await fourLetter(cluster.server(3).clientPort, 'mntr'));
+    const queued = Number(metrics.get('zk_max_sync_processor_queue_size'));
+    assert.ok(queued <= queuedMax, `${queued} writes were queued`);
+    assert.equal(await awaitLeader(cluster), leader);
+    client.drop();
+  });
+}
 
 test('a server keeps writing when clients reach the open file limit', async () => {
   const config = ['maxClientCnxns=0', 'picket.journal.segmentBytes=65536'];
