@@ -127,17 +127,18 @@ describe('a broker that drops packets when its queue is full', {
 });
 
 describe('URLs that the MQTT library mishandles', { skip: mosquittoSkipReason() }, () => {
-  // conda-forge builds mosquitto without WebSockets.
-  const skip = !hasIpv6 || MOSQUITTO_PROGRAM?.startsWith(CONDA_MOSQUITTO.dir) === true;
-  test('a WebSocket on an IPv6 address works', { skip }, async () => {
-    const [port] = await claimPorts(1);
-    const { url } = await startTestMosquitto(`listener ${port} ::1`, 'protocol websockets');
-    const tree = new FakeTree();
-    tree.create('/a', 'x');
-    startBridge(`ws://[::1]:${port}`, tree, 1).lead(1, tree.zxid);
-    await awaitCursor(url, tree.zxid);
-    await assertRetainedEquals(url, tree);
-  });
+  // conda-forge builds mosquitto without WebSockets. A skip would mean that software is missing.
+  if (MOSQUITTO_PROGRAM?.startsWith(CONDA_MOSQUITTO.dir) !== true) {
+    test('a WebSocket on an IPv6 address works', { skip: !hasIpv6 }, async () => {
+      const [port] = await claimPorts(1);
+      const { url } = await startTestMosquitto(`listener ${port} ::1`, 'protocol websockets');
+      const tree = new FakeTree();
+      tree.create('/a', 'x');
+      startBridge(`ws://[::1]:${port}`, tree, 1).lead(1, tree.zxid);
+      await awaitCursor(url, tree.zxid);
+      await assertRetainedEquals(url, tree);
+    });
+  }
 
   test('a URL that makes the library throw causes a warning', async () => {
     const log = new RecordingLog();
