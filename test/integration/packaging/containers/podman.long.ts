@@ -61,7 +61,7 @@ test("a Compose file for ZooKeeper's image works with only the image name change
     'imok',
   );
   assert.match(await get('http://127.0.0.1:8081/commands/ruok'), /"error" : null/);
-  await podman.run('exec', leader, 'wget', '-qO-', 'http://zoo3:8080/commands/ruok');
+  await podman.run('exec', leader, 'wget', '-O-', 'http://zoo3:8080/commands/ruok');
   await podman.run('exec', leader, 'curl', '-f', 'http://localhost:8080/commands/ruok');
   assert.match(await podman.run('logs', leader), /ignoring these JVMFLAGS.*: -Xmx512m$/m);
   assert.match(await podman.run('exec', leader, 'cat', '/proc/1/status'), /^Uid:(\t1000){4}$/m);
