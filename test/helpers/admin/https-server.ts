@@ -71,7 +71,7 @@ export class HttpsServer {
     return this.request('admin', certificate, call, path);
   }
 
-  /** The URL under which the registry has registered itself. */
+  /** Waits for the URL under which the registry registers itself. That also creates /ISoS. */
   ownEndpoint(certificate: TestCertificate): Promise<string> {
     return until('the registry to list itself', 30_000, async () => {
       const { status, text } = await this.request(

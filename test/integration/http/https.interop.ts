@@ -22,6 +22,7 @@ interopTest('HTTPS with real clients', ['chromium', 'adminServer'], async (t) =>
     'admin.forceHttps=true',
   ]);
   t.after(() => server.stop());
+  await server.ownEndpoint(client);
   const ana = await connectAsAna(server.ensemble);
   t.after(() => ana.detach());
   const curl = (name: keyof HttpsServer['ports'], route: string, ...args: string[]) =>

@@ -26,6 +26,7 @@ describe('ports that require a certificate', () => {
       ...['admin.forceHttps=true', 'admin.needClientAuth=true', 'audit.enable=true'],
       'X509AuthenticationProvider.superUser=CN=root',
     ]);
+    await server.ownEndpoint(client);
   });
   after(() => server.stop());
 
@@ -154,6 +155,7 @@ describe('unified ports', () => {
         'metricsProvider.ssl.need.client.auth=false',
       ],
     ]);
+    await server.ownEndpoint(client);
   });
   after(() => server.stop());
 
