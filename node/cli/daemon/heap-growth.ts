@@ -4,13 +4,11 @@
  * stream of large values causes several full collections per second, which halve the throughput.
  * Loading a large tree does the same.
  */
-import type { HeapInfo } from 'node:v8';
-
 const PERCENT_MIN = 100;
 const PERCENT_MAX = 400;
 const CHURN_ALLOWANCE_BYTES = 48 * 1024 * 1024;
-/** If buffers shrink by this much between two samples, large values are passing through. */
-const CHURN_BYTES = 8 * 1024 * 1024;
+/** Of large values, between two samples. With small ones, the allowance would only cost memory. */
+const CHURN_BYTES = 2 * 1024 * 1024;
 const CHURN_SAMPLES = 20;
 const LARGE_SNAPSHOTS_BYTES = 4 * 1024 * 1024;
 /** The allowance is not part of the memory budget, so it may only use what is plentiful. */
@@ -18,7 +16,7 @@ const FREE_BYTES_MIN = 256 * 1024 * 1024;
 
 export class HeapGrowth {
   private readonly setPercent: (percent: number) => void;
-  private externalBytes = 0;
+  private largeBytes = 0;
   private samplesLeft = 0;
 
   constructor(setPercent: (percent: number) => void) {
@@ -33,15 +31,13 @@ export class HeapGrowth {
     this.setPercent(PERCENT_MAX);
   }
 
-  update(
-    heap: Pick<HeapInfo, 'external_memory' | 'used_heap_size'>,
-    freeBytes: () => number,
-  ): void {
-    const freedBytes = this.externalBytes - heap.external_memory;
-    this.externalBytes = heap.external_memory;
-    if (freedBytes > CHURN_BYTES && freeBytes() >= FREE_BYTES_MIN) {
+  /** `largeBytes` is the total size of the large values written so far. */
+  update(largeBytes: number, heapBytes: () => number, freeBytes: () => number): void {
+    const writtenBytes = largeBytes - this.largeBytes;
+    this.largeBytes = largeBytes;
+    if (writtenBytes > CHURN_BYTES && freeBytes() >= FREE_BYTES_MIN) {
       this.samplesLeft = CHURN_SAMPLES;
-      const percent = Math.round((100 * CHURN_ALLOWANCE_BYTES) / heap.used_heap_size);
+      const percent = Math.round((100 * CHURN_ALLOWANCE_BYTES) / heapBytes());
       this.setPercent(Math.min(Math.max(percent, PERCENT_MIN), PERCENT_MAX));
     } else if (this.samplesLeft > 0 && --this.samplesLeft === 0) this.setPercent(PERCENT_MIN);
   }

@@ -6,6 +6,7 @@ import { loadConfigFile } from '../../config/load-config.ts';
 import type { Cancel } from '../../core/clock.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { directoryBytes } from '../../log/file-system.ts';
+import { largeRecordBytes } from '../../log/journal/journal.ts';
 import { type DataDirs, snapshotDirectoryOf } from '../../log/layout.ts';
 import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
@@ -26,7 +27,7 @@ export async function runServer(file: string): Promise<number> {
   const manager = ServiceManager.open(log);
   try {
     const { config, warnings, note } = loadConfigFile(file);
-    stopSizingHeap = keepHeapSmall(measureSnapshots(config));
+    stopSizingHeap = keepHeapSmall(measureSnapshots(config), largeRecordBytes);
     const whitelistWarning = unknownWordsWarning(config.fourLetterWhitelist);
     for (const warning of warnings) log.warn(warning);
     if (whitelistWarning !== undefined) log.warn(whitelistWarning);

@@ -22,7 +22,7 @@ const POLL_MS = 500;
  * size that it reaches during recovery. Any earlier, and the changed flags would make V8 reject the
  * code cache of Node's built-in modules, which would then take four times as long to load.
  */
-export function keepHeapSmall(snapshotBytes = 0): Cancel {
+export function keepHeapSmall(snapshotBytes = 0, largeBytes = (): number => 0): Cancel {
   // Preload node:cluster, which the first `listen` would otherwise load after the flags change.
   process.getBuiltinModule('node:cluster');
   const growth = new HeapGrowth((percent) =>
@@ -38,7 +38,7 @@ export function keepHeapSmall(snapshotBytes = 0): Cancel {
   setFlagsFromString('--no-parallel-scavenge');
   let factor = setGrowthFactor(1);
   const poll = (): void => {
-    growth.update(getHeapStatistics(), process.availableMemory);
+    growth.update(largeBytes(), () => getHeapStatistics().used_heap_size, process.availableMemory);
     const targetFactor = readYoungGenerationBytes() < YOUNG_BYTES ? 2 : 1;
     if (targetFactor !== factor) factor = setGrowthFactor(targetFactor);
     cancel = systemTimers.after(POLL_MS, poll, 'coarse');

@@ -32,6 +32,14 @@ export const SEGMENT_BYTES = 4 * 1024 * 1024;
 const BLOCK_BYTES = 4096;
 /** Bounds the time that one flush takes, and the memory of a batch. */
 const BATCH_BYTES_MAX = 1024 * 1024;
+const LARGE_RECORD_BYTES = 1024;
+
+let largeBytes = 0;
+
+/** The total size of the large records that this process has appended. It sizes the heap. */
+export function largeRecordBytes(): number {
+  return largeBytes;
+}
 
 export interface BatchReport {
   readonly records: number;
@@ -208,6 +216,7 @@ export class Journal {
       const body = encodeRecord(record);
       bodies.push(body);
       bytes += recordBytes(body.payload.length);
+      if (body.payload.length >= LARGE_RECORD_BYTES) largeBytes += body.payload.length;
       if (membersIn(record) !== undefined) version = SEGMENT_VERSION_WITH_MEMBERS;
       if (record.type === 'snapshot') this.logSize = { writtenBytes: 0, allocatedBytes: 0 };
     }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
 import { DiskFullError } from '../../../node/log/errors.ts';
-import type { BatchReport } from '../../../node/log/journal/journal.ts';
+import { type BatchReport, largeRecordBytes } from '../../../node/log/journal/journal.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
 import {
   ALLOCATION_RATIO,
@@ -48,6 +48,14 @@ test('appends made during a flush form one batch with one flush', () => {
     [1, 49],
   );
   assert.equal(zxidsOf(recover(disk)).length, 50);
+});
+
+test('a large batch of small records does not count as large records', () => {
+  const { journal } = recover(new SimDisk());
+  const before = largeRecordBytes();
+  const small = Array.from({ length: 100 }, (_, i) => txn(1, i + 1, 200));
+  journal.append([...small, txn(1, 101, 10_000)], 0, () => {});
+  assert.equal(Math.round((largeRecordBytes() - before) / 1000), 10);
 });
 
 test('a batch report has the queue length and the wait times', () => {
