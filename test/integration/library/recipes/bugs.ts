@@ -13,6 +13,8 @@ import { SESSION_TIMEOUT_MS } from './history.ts';
 import { RUNS, type Run } from './seeded-bugs.ts';
 import { startSite, Trial } from './trial.ts';
 
+/** A stall of half a session timeout ends even a wrongly renewed lease, and so hides that bug. */
+const ATTEMPTS = 3;
 const { PICKET_SEED = '1' } = process.env;
 const scratch = tempDir();
 
@@ -21,7 +23,11 @@ const names = process.argv.length > 2 ? process.argv.slice(2) : known;
 for (const name of names) assert.ok(known.includes(name), `the bugs are ${known.join(', ')}`);
 for (const run of RUNS) {
   const bugs = run.bugs.filter(({ name }) => names.includes(name));
-  const violations = bugs.length === 0 ? [] : await runWith({ ...run, bugs });
+  let violations: string[] = [];
+  for (let left = ATTEMPTS; left > 0 && bugs.length > 0 && violations.length === 0; left -= 1) {
+    violations = await runWith({ ...run, bugs });
+    if (violations.length === 0) process.stdout.write(`no violation under ${run.fault}\n`);
+  }
   for (const { name, checkers } of bugs) {
     const missed = checkers.filter((it) => !violations.some((line) => line.startsWith(it)));
     if (missed.length === 0) {
