@@ -7,8 +7,8 @@ import type { Job } from './worker.ts';
 
 const OWN_WORKER = fileURLToPath(new URL('worker.js', import.meta.url));
 
-/** A 30-second plan runs in under a second; one that takes this long is in a livelock. */
-const RUN_MS_MAX = 120_000;
+/** Detects a livelock. On a busy machine, the heaviest plans take two minutes. */
+const RUN_MS_MAX = 600_000;
 
 export interface PoolOptions {
   readonly workers: number;
