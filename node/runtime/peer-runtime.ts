@@ -377,7 +377,7 @@ export class PeerRuntime {
   }
 
   get pendingFlushMs(): number {
-    const sinceMs = this.repair.store && this.zab.oldestAppendMs;
+    const sinceMs = this.repair.store && this.zab.flushPendingSinceMs;
     return sinceMs === null ? 0 : this.options.clock.monotonicMs() - sinceMs;
   }
 

@@ -123,6 +123,7 @@ export class ZabContext {
   hasHalted = false;
   private outputs: Output[] = [];
   private readonly rules = new OutputRules(this);
+  private lastDurableMs = Number.NEGATIVE_INFINITY;
   private lastToken = 0;
   private lastAttempt = 0;
   /** The successor of the last leadership transfer in which this peer accepted the new epoch. */
@@ -276,6 +277,7 @@ export class ZabContext {
   /** The append with this token and all earlier ones are durable. */
   durable(token: number): void {
     this.rules.durable(token);
+    this.lastDurableMs = this.nowMs;
     let count = 0;
     while ((this.appends[count]?.token ?? Number.POSITIVE_INFINITY) <= token) count += 1;
     this.appends.splice(0, count);
@@ -299,13 +301,19 @@ export class ZabContext {
     this.identity.leaveRole();
   }
 
-  /** When the oldest pending append was issued, or null if there is none. */
-  get oldestAppendMs(): number | null {
-    return this.appends[0]?.sinceMs ?? null;
+  /** Since when the journal has made no progress, or null if no append is pending. */
+  get flushPendingSinceMs(): number | null {
+    const oldest = this.appends[0];
+    return oldest === undefined ? null : Math.max(oldest.sinceMs, this.lastDurableMs);
   }
 
-  /** When the journal will count as stalled; Infinity if no append is pending. */
+  /** When the journal will count as stalled. One that is working through a backlog does not. */
   get stalledAtMs(): number {
+    return Math.max(this.appendOverdueAtMs, this.lastDurableMs + this.config.stallLimitMs);
+  }
+
+  /** When the oldest pending append reaches the stall limit; Infinity if there is none. */
+  get appendOverdueAtMs(): number {
     const { stallLimitMs } = this.config;
     const oldest = this.appends[0];
     if (oldest === undefined || stallLimitMs === 0 || isOnlyVoter(this))

@@ -186,8 +186,8 @@ export class ZabPeer {
     return this.leader?.isServing === true && !isOnlyVoter(this.ctx);
   }
 
-  get oldestAppendMs(): number | null {
-    return this.ctx.oldestAppendMs;
+  get flushPendingSinceMs(): number | null {
+    return this.ctx.flushPendingSinceMs;
   }
 
   /** The leader probe's result: whether the others have a leader, or null if not known yet. */

@@ -108,7 +108,8 @@ for (const [role, tls, queuedMax] of [
         `picket.cluster.keyFile=${keyFile}`,
         `picket.cluster.tls=${tls}`,
         'picket.heartbeat.intervalMs=0',
-        'picket.leader.stallLimitMs=0',
+        // Less than a write waits in the full backlog.
+        'picket.leader.stallLimitMs=3000',
       ],
       // Server 3 journals five large writes per second.
       configOf: (sid) => (sid === 3 ? ['picket.journal.flushIntervalMs=200'] : []),

@@ -103,7 +103,7 @@ export class Repairs implements Checker {
       Object.assign(process, { scrubs, damages: drive.damages });
       this.onEvent('scrub');
     }
-    if (process.isRewriting && state === 'intact' && peer.peer.oldestAppendMs === null) {
+    if (process.isRewriting && state === 'intact' && peer.peer.flushPendingSinceMs === null) {
       process.isRewriting = false;
       this.checkRewritten(board, process.card);
     }

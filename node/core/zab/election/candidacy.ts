@@ -73,8 +73,8 @@ export class Candidacy {
   }
 
   private get mayLead(): boolean {
-    const { nowMs, stalledAtMs, mustResync, members } = this.ctx;
-    if (mustResync || nowMs < this.declinesUntilMs || nowMs >= stalledAtMs) return false;
+    const { nowMs, appendOverdueAtMs, mustResync, members } = this.ctx;
+    if (mustResync || nowMs < this.declinesUntilMs || nowMs >= appendOverdueAtMs) return false;
     if (this.undialable.isSuspended(this.ctx.config.sid)) return false;
     // Servers with the old zoo.cfg ignore votes for a new voter. If the updated servers voted
     // for it, the vote could split so that no candidate gets a quorum. This does not apply to a

@@ -44,7 +44,7 @@ describe('a leader', () => {
     assert.equal(driver.peer.deadlineMs, stalledAtMs);
   });
 
-  it('counts from the oldest append that is not durable', () => {
+  it('counts from the last flush while it works through a backlog', () => {
     const driver = startLeader();
     driver.propose('2.1');
     const first = driver.lastToken;
@@ -52,7 +52,8 @@ describe('a leader', () => {
     driver.propose('2.2');
     advanceTime(driver, 90);
     driver.durable(first);
-    assert.deepEqual(advanceTime(driver, 200), []);
+    assert.equal(driver.peer.flushPendingSinceMs, driver.nowMs);
+    assert.deepEqual(advanceTime(driver, 290), []);
     assert.equal(driver.peer.isServing, true);
     assert.equal(advanceTime(driver, 10)[0], 'close 20: the journal has been stalled for 300 ms');
   });
