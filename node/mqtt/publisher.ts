@@ -287,7 +287,8 @@ export class Publisher {
 
   private sendFinalCursor(): void {
     this.hasNotifiedSuccessor = true;
-    const { topic, payload } = this.items.cursor(this.currentCursor(false));
+    // It asks for a resync itself, because a disconnected successor sees only the retained copy.
+    const { topic, payload } = this.items.cursor(this.currentCursor(true));
     this.options.outbox.publish(topic, payload, true);
   }
 

@@ -74,6 +74,13 @@ test('a deposed leader sends one cursor after its in-flight messages', () => {
   assert.equal(fixture.finalCursors, 1);
 });
 
+test('the final cursor asks for a resync, in case the new leader is disconnected', () => {
+  const deposed = new Fixture();
+  deposed.receiveCursor(2, 2);
+  const final = deposed.sent.findLast(({ topic }) => topic === CURSOR);
+  assert.equal(JSON.parse(final?.payload ?? '{}').resync, true);
+});
+
 test('a leader that stepped down sends a final cursor when it sees the new leader', () => {
   const fixture = new Fixture();
   fixture.bridge.stopLeading();
