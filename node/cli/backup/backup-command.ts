@@ -21,7 +21,7 @@ import type { Progress } from '../common/progress.ts';
 import { warn } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { runTool } from '../storage/tool-errors.ts';
-import { findExpired, nextName } from './backup-names.ts';
+import { findExpired } from './backup-names.ts';
 import { type BackupSource, UnavailableError } from './backup-source.ts';
 import { describeBackup } from './backup-text.ts';
 import { Destination } from './destination.ts';
@@ -115,15 +115,14 @@ async function downloadAndVerify(
   destination: Destination,
   progress: Progress,
 ): Promise<Backup> {
-  const { directory, fileName } = destination;
+  const { directory } = destination;
   let unfinished: UnfinishedFile | undefined;
   try {
     unfinished = new UnfinishedFile(destination);
     await source.download(unfinished);
     unfinished.flush();
     const summary = await verifyBackup(unfinished.path, (it) => progress.show('verifying', it));
-    const name = fileName ?? nextName(fs.readdirSync(directory), summary, new Date());
-    return { file: unfinished.publish(name), summary };
+    return { file: unfinished.publish(summary, new Date()), summary };
   } catch (error) {
     if (errorCode(error) === '') throw error;
     const problem = `cannot write the backup to ${directory}: ${errorMessage(error)}`;

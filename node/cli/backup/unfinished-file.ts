@@ -3,11 +3,13 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
+import type { BackupSummary } from '../../apache/backup-file.ts';
 import { processExists } from '../../log/lock/lock-owner.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { TargetExistsError } from '../../offline/staging.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
+import { nextName } from './backup-names.ts';
 import type { BackupSink } from './backup-source.ts';
 import type { Destination } from './destination.ts';
 
@@ -65,12 +67,18 @@ export class UnfinishedFile implements BackupSink {
     fs.fsyncSync(this.fd);
   }
 
-  /** Durably renames the file to `name` and returns its path. Call `flush` first. */
-  publish(name: string): string {
-    const target = path.join(this.destination.directory, name);
-    if (fs.existsSync(target)) throw new TargetExistsError(target);
+  /** Durably gives the file its final name, and returns its path. Call `flush` first. */
+  publish(summary: Pick<BackupSummary, 'ensembleId' | 'zxid'>, now: Date): string {
+    const { directory, fileName } = this.destination;
+    const names = fileName === null ? fs.readdirSync(directory) : [];
+    let target = path.join(directory, fileName ?? nextName(names, summary, now));
+    while (fs.existsSync(target)) {
+      if (fileName !== null) throw new TargetExistsError(target);
+      // Another board that shares the directory has taken the name since the listing.
+      target = path.join(directory, nextName([path.basename(target)], summary, now));
+    }
     fs.renameSync(this.path, target);
-    new OsDisk().syncDirectorySync(this.destination.directory);
+    new OsDisk().syncDirectorySync(directory);
     return target;
   }
 

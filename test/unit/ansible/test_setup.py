@@ -43,6 +43,17 @@ class BackupTimer(unittest.TestCase):
         with self.assertRaisesRegex(Failure, 'picket_backup_timer_keep'):
             backup_timer.files_for(self.WANTED._replace(keep='0'))
 
+    def test_another_board_may_create_a_shared_directory_first(self) -> None:
+        class Overtaken(changes.Changes):
+            def make(self, what, action, diff=None):
+                os.mkdir(directory)
+                super().make(what, action, diff)
+
+        with tempfile.TemporaryDirectory() as disk:
+            directory, made = f'{disk}/picket', Overtaken(False)
+            backup_timer._make_directory(made, backup_timer.Wanted(directory, '7', '', True))
+        self.assertEqual(made.listed, [f'create {directory}'])
+
 
 class BootFiles(unittest.TestCase):
     def test_arguments_are_edited_once(self) -> None:

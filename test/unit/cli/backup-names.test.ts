@@ -1,7 +1,12 @@
 /** The names of backups, and which of them retention deletes. */
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
 import { describe, it } from 'node:test';
 import { findExpired, nextName } from '../../../node/cli/backup/backup-names.ts';
+import { Destination } from '../../../node/cli/backup/destination.ts';
+import { UnfinishedFile } from '../../../node/cli/backup/unfinished-file.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const [A, B] = ['a'.repeat(16), 'b'.repeat(16)];
 
@@ -46,4 +51,17 @@ describe('backup retention', () => {
       [0],
     );
   });
+});
+
+it('takes the next number if another board has just used the name', (t) => {
+  const destination = new Destination(tempDir(), null, false);
+  // Each board lists the directory before any other has renamed its file.
+  t.mock.method(fs, 'readdirSync', () => []);
+  const expected = namesOf([A, 1], [A, 1], [A, 1]);
+  const names = expected.map(() => {
+    const file = new UnfinishedFile(destination);
+    t.after(() => file.close());
+    return path.basename(file.publish({ ensembleId: A, zxid: 1 }, new Date(Date.UTC(2030, 0))));
+  });
+  assert.deepEqual(names, expected);
 });

@@ -76,7 +76,9 @@ def _make_directory(changes: Changes, wanted: Wanted) -> None:
     if not (is_mounted or wanted.same_disk):
         raise system.Failure(f'picket_backup_timer_dir is {wanted.directory}, but no disk is '
                              f'mounted at {parent}: mount one, or create the directory')
-    changes.make(f'create {wanted.directory}', lambda: os.makedirs(wanted.directory, 0o700))
+    # Boards that share the disk create the directory at the same time.
+    changes.make(f'create {wanted.directory}',
+                 lambda: os.makedirs(wanted.directory, 0o700, exist_ok=True))
 
 
 def _apply() -> None:
