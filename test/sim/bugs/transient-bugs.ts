@@ -40,8 +40,8 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
     name: 'transients-forgotten-by-snapshots',
     description: 'containers and TTL znodes loaded from a snapshot are never deleted',
     file: 'core/tree/data-tree',
-    from: 'this.owned.add(row, record.ephemeralOwner);',
-    to: 'if (this.zxid > 0 || node.isEphemeral) this.owned.add(row, record.ephemeralOwner);',
+    from: 'this.owned.add(row, owner);',
+    to: 'this.owned.add(row, owner); this.owned.transients.delete(row);',
     narrow: (plan) => ({
       ...faultFreePlan(plan),
       // Cut the power twice, because there may be no snapshot yet the first time.
