@@ -13,7 +13,7 @@ import { SESSION_TIMEOUT_MS } from './history.ts';
 import { RUNS, type Run } from './seeded-bugs.ts';
 import { startSite, Trial } from './trial.ts';
 
-/** A stall of half a session timeout ends even a wrongly renewed lease, and so hides that bug. */
+/** A stall can hide a bug: it ends a wrongly renewed lease, or the session that owns an orphan. */
 const ATTEMPTS = 3;
 const { PICKET_SEED = '1' } = process.env;
 const scratch = tempDir();
@@ -23,13 +23,15 @@ const names = process.argv.length > 2 ? process.argv.slice(2) : known;
 for (const name of names) assert.ok(known.includes(name), `the bugs are ${known.join(', ')}`);
 for (const run of RUNS) {
   const bugs = run.bugs.filter(({ name }) => names.includes(name));
-  let violations: string[] = [];
-  for (let left = ATTEMPTS; left > 0 && bugs.length > 0 && violations.length === 0; left -= 1) {
-    violations = await runWith({ ...run, bugs });
-    if (violations.length === 0) process.stdout.write(`no violation under ${run.fault}\n`);
+  const violations: string[] = [];
+  const isSilent = (checker: string) => !violations.some((line) => line.startsWith(checker));
+  const isHidden = () => bugs.some(({ checkers }) => checkers.some(isSilent));
+  for (let attempt = 1; attempt <= ATTEMPTS && isHidden(); attempt += 1) {
+    if (attempt > 1) process.stdout.write(`repeating ${run.fault}\n`);
+    violations.push(...(await runWith({ ...run, bugs })));
   }
   for (const { name, checkers } of bugs) {
-    const missed = checkers.filter((it) => !violations.some((line) => line.startsWith(it)));
+    const missed = checkers.filter(isSilent);
     if (missed.length === 0) {
       process.stdout.write(`${name}: found by ${checkers.join(', ')}\n`);
     } else {
