@@ -63,5 +63,7 @@ it('takes the next number if another board has just used the name', (t) => {
     t.after(() => file.close());
     return path.basename(file.publish({ ensembleId: A, zxid: 1 }, new Date(Date.UTC(2030, 0))));
   });
+  // Node.js 20's `rmSync` would keep the mock after its first call.
+  t.mock.restoreAll();
   assert.deepEqual(names, expected);
 });
