@@ -18,6 +18,8 @@ export interface Report {
   readonly zxid: number;
   /** Undefined for a ZooKeeper server. */
   readonly boards: BrdsResponse | undefined;
+  /** The query for `boards` got no response, so this may be a Picket server that just stopped. */
+  readonly isIncomplete: boolean;
 }
 
 const QUERY_TIMEOUT_MS = 2000;
@@ -116,5 +118,6 @@ export async function queryEndpoint(endpoint: Endpoint): Promise<Report> {
     mode: isServingRole(role) ? mode : undefined,
     zxid,
     boards: response.kind === 'boards' ? response.boards : undefined,
+    isIncomplete: response.kind === 'noResponse',
   };
 }

@@ -33,7 +33,7 @@ export function awaitCaughtUp(
   waitMs: number,
 ): Promise<void> {
   return awaitReady(ensemble, server, waitMs, async (leader) => {
-    const report = await ensemble.query(server);
+    const report = offlineIfIncomplete(await ensemble.query(server));
     const mismatch = isNew ? explainMismatch(server, report) : null;
     return mismatch ?? explainLag(server, report, leader);
   });
@@ -56,7 +56,7 @@ export function awaitMovable(
   return awaitReady(ensemble, server, waitMs, async (leader) => {
     const [atOld, atNew] = await Promise.all([
       ensemble.queryMember(listed),
-      ensemble.query(server),
+      ensemble.query(server).then(offlineIfIncomplete),
     ]);
     const absence = `does not serve at ${formatHostPort(atNew.endpoint)}`;
     const isServing = atOld.mode !== undefined && (atOld.boards?.askedSid ?? sid) === sid;
@@ -109,7 +109,7 @@ async function explainUndialable(
   server: ServerSpec,
   leader: Report,
 ): Promise<string | null> {
-  const report = await ensemble.query(server);
+  const report = offlineIfIncomplete(await ensemble.query(server));
   const { boards, mode } = report;
   // Keys are compared only while the server is connected to a leader.
   if (mode === undefined || leader.mode !== 'leader') return explainLag(server, report, leader);
@@ -146,7 +146,7 @@ async function awaitReady(
   for (;;) {
     leader ??= (await ensemble.findLeader()).leader;
     // Query the leader first. In the other order, a follower under load would always appear to lag.
-    const leaderReport = await queryEndpoint(leader);
+    const leaderReport = offlineIfIncomplete(await queryEndpoint(leader));
     if (leaderReport.mode !== 'leader') leader = undefined;
     const reason = await explain(leaderReport);
     if (reason === null) return;
@@ -161,6 +161,11 @@ async function awaitReady(
     await delay(POLL_MS);
     await ensemble.identifyNamedServers();
   }
+}
+
+/** An incomplete report looks like a ZooKeeper server's, which is exempt from most checks. */
+function offlineIfIncomplete(report: Report): Report {
+  return report.isIncomplete ? { ...report, mode: undefined } : report;
 }
 
 /** The host that a server uses, and the one in its zoo.cfg if it could use that. */
