@@ -95,7 +95,7 @@ export function linkAfter(
 }
 
 function findResyncReason(cursor: Cursor | undefined, options: StartOptions): string | undefined {
-  const { ring, leadership, appliesAcls, filter, publishesValues } = options;
+  const { ring, leadership, memory, appliesAcls, filter, publishesValues } = options;
   if (cursor === undefined) return 'no cursor at the broker';
   if (isTakeOver(cursor)) return 'the topic was taken over';
   if (!belongsToThisHistory(cursor, options)) return 'the cursor does not match the local history';
@@ -108,10 +108,11 @@ function findResyncReason(cursor: Cursor | undefined, options: StartOptions): st
   }
   if (cursor.filter !== filter.fingerprint)
     return 'the previous leader used a different path filter';
-  if (cursor.isResyncing) return 'the previous resync did not finish';
+  // A deposed leader may have overwritten the cursor that announced this leader's resync.
+  if (cursor.isResyncing || memory.sent?.isResyncing) return 'the previous resync did not finish';
   // A Picket 0.2.0 leader neither updates nor clears the value topics, and its cursor has no
   // `chain` or `hasValues`. For such a cursor, use `hasValues` of the last cursor with a chain.
-  const hasValues = cursor.hasValues || (!cursor.chain && options.memory.received?.hasValues);
+  const hasValues = cursor.hasValues || (!cursor.chain && memory.received?.hasValues);
   if (publishesValues ? !cursor.hasValues : hasValues) return 'picket.mqtt.values was changed';
   return undefined;
 }

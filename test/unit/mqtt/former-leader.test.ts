@@ -59,6 +59,11 @@ class Fixture {
     this.events?.onMessage(CURSOR, Buffer.from(encodeCursor(cursor)), isRetained);
   }
 
+  reconnect(): void {
+    this.events?.onDown(undefined);
+    this.events?.onUp();
+  }
+
   /** The number of epoch 1 cursors sent after the change. */
   get finalCursors(): number {
     const change = this.sent.findLastIndex(({ topic }) => topic === 'picket/event/a');
@@ -95,4 +100,16 @@ test('a deposed leader sends no cursor if the broker has acknowledged everything
   for (const { onAck } of fixture.sent) onAck();
   fixture.receiveCursor(2, 2);
   assert.equal(fixture.finalCursors, 0);
+});
+
+test("a leader resumes its resync although a deposed leader's cursor asks for none", () => {
+  const fixture = new Fixture();
+  fixture.bridge.lead(2, makeZxid(2, 0));
+  fixture.receiveCursor(1, 2, true);
+  fixture.receiveCursor(1, 2);
+  fixture.clock.time.runFor(1);
+  assert.equal(fixture.bridge.status().resyncs, 1);
+  fixture.reconnect();
+  fixture.receiveCursor(1, 2, true);
+  assert.equal(fixture.bridge.status().resyncs, 2);
 });
