@@ -98,7 +98,10 @@ describe('Home Assistant discovery', () => {
 
   it('reports a ZooKeeper leader, a lost quorum and the health', async () => {
     const { url } = await startAedes();
-    const [first, third] = [startServer(url, viewOf(1, 2)), startServer(url, viewOf(3, 2))];
+    // With a short grace time, a late answer to a probe makes server 3 overwrite the exit reason.
+    const limits = { ...LIMITS, offlineGraceMs: 60_000 };
+    const first = startServer(url, viewOf(1, 2), { limits });
+    const third = startServer(url, viewOf(3, 2), { limits });
     await awaitRetained(url, 'picket/ensemble', /^{"leader":2,"toleratedFailures":null,/);
     await awaitRetained(url, 'picket/peer/1/state', /"following","sid":1,"health":"sound"/);
     await first.stop('halted with exit code 20');
