@@ -104,6 +104,7 @@ for (const [role, tls, queuedMax] of [
     fs.writeFileSync(keyFile, 'a key that all peers of this test share\n');
     const cluster = await startEnsemble(3, {
       tickTimeMs: 2000,
+      syncLimit: 30,
       config: [
         `picket.cluster.keyFile=${keyFile}`,
         `picket.cluster.tls=${tls}`,
@@ -122,10 +123,13 @@ for (const [role, tls, queuedMax] of [
     }
     const client = await openSession(cluster.server(leader).clientPort);
     const data = Buffer.alloc(WRITE_BYTES, 1);
-    const xids = Array.from({ length: queuedMax + 30 }, (_, i) => i + 1);
+    const xids = Array.from({ length: queuedMax + 22 }, (_, i) => i + 1);
+    // The follower gets the writes in one burst, however slowly the others commit them.
+    if (role === 'follower') await cluster.kill(3, 'SIGSTOP');
     for (const xid of xids)
       client.send(xid, { type: OpCode.setData, path: '/', data, version: -1 });
     for (const _ of xids) assert.equal((await client.reply())?.err, ErrorCode.ok, logsOf(cluster));
+    await cluster.kill(3, 'SIGCONT');
     await awaitEqualZxids(cluster);
     const metrics = parseMntr(await fourLetter(cluster.server(3).clientPort, 'mntr'));
     const queued = Number(metrics.get('zk_max_sync_processor_queue_size'));
