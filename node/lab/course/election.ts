@@ -91,6 +91,8 @@ class ElectionDriver {
     const startLagging = await context.inject({ kind: 'stop', sids: laggingSids });
     await this.incrementCounter();
     const startOthers = await context.inject({ kind: 'kill', sids: others });
+    // The stop may have made `board` the leader, which must not be mistaken for the coming win.
+    if (startOthers !== null) await awaitState(context, [board], 'looking');
     await startLagging?.();
     await awaitState(context, [board], 'leading');
     await startOthers?.();
