@@ -132,8 +132,11 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
     t.after(() => systemd.close());
     board.configure(1, SERVERS);
     const server = board.picket(['server', board.home.configFile], systemd.environment(900));
-    await systemd.listener.waitFor(/STATUS=Waiting to open a port: the name board1 is not known/);
-    await systemd.listener.waitFor(/READY=1[\s\S]*WATCHDOG=1[\s\S]*WATCHDOG=1/);
+    // Startup does not wait for a slow lookup, so its result may precede or follow READY.
+    await systemd.listener.waitFor(
+      /^(?=.*STATUS=Waiting to open a port: the name board1 is not known).*READY=1/s,
+    );
+    await systemd.listener.waitFor(/WATCHDOG=1.*WATCHDOG=1/s);
     assert.equal((await server.stop('SIGTERM')).code, ExitCode.ok);
     assert.doesNotMatch(server.output, /looking for a leader/);
   });
