@@ -5,7 +5,7 @@ import { Prng } from '../../../node/core/prng.ts';
 import { PeerState } from '../../../node/core/zab/election/vote.ts';
 import type { CapturedVote } from '../../../node/lab/boards/boards.ts';
 import { findOverlaps } from '../../../node/lab/course/elected-command.ts';
-import { checkCounter } from '../../../node/lab/course/election.ts';
+import { checkCounter, ELECTION } from '../../../node/lab/course/election.ts';
 import type { ClockEvent } from '../../../node/lab/course/event-log.ts';
 import { runCampaign } from '../../../node/lab/course/oral-messages.ts';
 import {
@@ -23,6 +23,7 @@ import {
   createElectionDiagram,
   type ElectionRecord,
 } from '../../../node/lab/course/votes.ts';
+import type { WorkloadContext } from '../../../node/lab/workload.ts';
 
 test('generals always agree if and only if there are more than 3 per traitor', () => {
   for (const traitors of [1, 2]) {
@@ -87,6 +88,41 @@ test('the election checker detects a vote for an older history and a minority wi
 test('the election checker detects a counter that is behind or missing', () => {
   const verdicts = [5, 4, 3, Number.NaN].map((finalValue) => checkCounter(4, finalValue).verdict);
   assert.deepEqual(verdicts, ['held', 'held', 'broken', 'broken']);
+});
+
+test('the last board starts only after board 1 has won, even if board 1 led before', async () => {
+  const state = (board: number, state: string) => ({ type: 'board', board, state });
+  const events = [state(1, 'following'), state(2, 'leading'), state(3, 'following')];
+  // These are observed only when the workload has to wait.
+  const delayed: typeof events = [];
+  const order: string[] = [];
+  const context = {
+    boardIds: [1, 2, 3],
+    events,
+    note: () => {},
+    connect: async () => ({ create: async () => {}, setData: async () => ({ mzxid: 1 }) }),
+    recordRequest: (_client: string, _type: string, response: unknown) => response,
+    async inject({ kind, sids }: { kind: string; sids: number[] }) {
+      if (kind === 'stop') events.push(state(1, 'leading'));
+      else delayed.push(state(1, 'looking'));
+      return async () => {
+        order.push(`start ${sids}`);
+        if (kind === 'stop') delayed.push(state(1, 'leading'));
+      };
+    },
+    async until(_timeoutMs: number, condition: () => unknown) {
+      for (;;) {
+        const result = await condition();
+        if (result) return result;
+        const next = delayed.shift() ?? assert.fail('the workload waits forever');
+        events.push(next);
+        order.push(next.state);
+      }
+    },
+  };
+  const workload = await ELECTION.start(context as unknown as WorkloadContext);
+  await workload.step?.('make board 1 the leader');
+  assert.deepEqual(order, ['looking', 'start 2', 'leading', 'start 3']);
 });
 
 test('the election diagram explains each vote once', () => {
