@@ -2,11 +2,12 @@
 import os from 'node:os';
 import process from 'node:process';
 import { runFiles } from './helpers/runner/runner.ts';
+import { OMITTED_FILES } from './helpers/runner/short-run.ts';
 import { groupFiles, nameOf, selectFiles, TIERS } from './helpers/runner/test-files.ts';
 
 /** The longest files start first, so that none of them runs alone at the end. */
 const START_ORDER = [/^sim\/|\/(mixed|playbooks)\./, /operator\/|manual\//, /^inte/, /./];
-const FLAGS = [...Object.keys(TIERS), '--all', '--list'];
+const FLAGS = [...Object.keys(TIERS), '--all', '--list', '--short'];
 
 const args = process.argv.slice(2);
 const parts = args.filter((it) => !it.startsWith('--'));
@@ -16,16 +17,21 @@ const unmatched = parts.find((it) => selectFiles(['--all', it]).length === 0);
 if (unmatched !== undefined) refuse(`no test file has ${unmatched} in its path; see --list`);
 
 const hasTier = args.some((it) => Object.hasOwn(TIERS, it));
-const files = selectFiles(args.includes('--list') && !hasTier ? ['--all', ...parts] : args);
-const others = selectFiles(['--all', ...parts]).filter((it) => !files.includes(it));
+const isShort = args.includes('--short');
+const selected = selectFiles(args.includes('--list') && !hasTier ? ['--all', ...parts] : args);
+const files = selected.filter((it) => !isShort || !OMITTED_FILES.includes(nameOf(it)));
+const others = selectFiles(['--all', ...parts]).filter((it) => !selected.includes(it));
 const listOf = (list: string[]): string => list.map((it) => `test/${nameOf(it)}\n`).join('');
 const hint = `Add --all to include these files of other tiers:\n${listOf(others)}`;
-if (files.length === 0) refuse(`No file of this tier matches. ${hint}`);
+if (selected.length === 0) refuse(`No file of this tier matches. ${hint}`);
+if (files.length === 0) refuse('--short omits every matching file; run them without it');
 
 if (args.includes('--list')) {
   process.stdout.write(listOf(files));
 } else {
   if (!hasTier && parts.length > 0 && others.length > 0) process.stdout.write(`${hint}\n`);
+  if (isShort) process.stdout.write('--short omits some tests; see test/README.md.\n');
+  Object.assign(process.env, { PICKET_TEST_SHORT: isShort ? '1' : '0' });
   const has = (suffix: string): boolean => files.some((it) => it.endsWith(`${suffix}.js`));
   // Every process would read these certificates at startup, and only downloads need them.
   if (!has('.long') && !has('.interop')) Reflect.deleteProperty(process.env, 'NODE_EXTRA_CA_CERTS');

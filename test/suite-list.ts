@@ -23,12 +23,12 @@ export const SUITES: Suites = {
     steps: ['npm run lint', `${INSTALL} zookeeper kazoo`, '--quick'],
   },
   slow: {
-    about: 'simulations, lab runs and the longest tests with real processes (in CI)',
+    about: 'simulations, lab runs and the longest tests with real processes [--short, as in CI]',
     steps: ['sim/main --first 7 --seeds 44 --seconds 20', '--slow'],
   },
   interop: {
     about:
-      'ZooKeeper, its clients, browsers, packages and playbooks (in CI; installs with apt-get)',
+      'ZooKeeper, its clients, browsers, packages, playbooks; uses apt-get [--short, as in CI]',
     steps: [INSTALL, '--interop'],
   },
   'interop-3.8': {

@@ -7,7 +7,13 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { linkCollection, runPlaybook } from '../helpers/commands/ansible.ts';
-import { interopTest, PROGRAMS_DIR, startThree, withEnsemble } from '../helpers/interop/harness.ts';
+import {
+  fullRunTest,
+  interopTest,
+  PROGRAMS_DIR,
+  startThree,
+  withEnsemble,
+} from '../helpers/interop/harness.ts';
 import { PYTHON } from '../helpers/interop/software.ts';
 import { blocksOf } from '../helpers/repository/pages.ts';
 import { readFile } from '../helpers/repository/source-files.ts';
@@ -103,7 +109,7 @@ interopTest('picket_znode: three Picket servers', ['ansible'], () =>
   withEnsemble(startThree(), tasks),
 );
 
-interopTest('picket_znode: one ZooKeeper server', ['ansible', 'zookeeper'], () =>
+fullRunTest('picket_znode: one ZooKeeper server', ['ansible', 'zookeeper'], () =>
   withEnsemble(ApacheEnsemble.start(1), tasks),
 );
 

@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
+import { OMITTED_FILES } from '../helpers/runner/short-run.ts';
 import { selectFiles, TESTS_DIR } from '../helpers/runner/test-files.ts';
 import { tempDir } from '../helpers/system/temp-dir.ts';
 import { BENCHMARKS, SUITES, TOOLS } from '../suite-list.ts';
@@ -93,4 +94,15 @@ test('npm test finds a subject in every tier, and refuses what selects nothing',
     assert.match(stderr, message);
     assert.equal(status, 2);
   }
+});
+
+test('--short omits exactly the listed files, and refuses to run nothing', () => {
+  const list = (...args: string[]) =>
+    spawnSync(process.execPath, [`${TESTS_DIR}/run.js`, '--list', ...args], { encoding: 'utf8' });
+  const [all, short] = [list().stdout.split('\n'), list('--short').stdout.split('\n')];
+  const omitted = all.filter((it) => !short.includes(it));
+  assert.deepEqual(omitted.sort(), OMITTED_FILES.map((it) => `test/${it}`).sort());
+  const { status, stderr } = list('--short', ...OMITTED_FILES);
+  assert.equal(status, 2);
+  assert.match(stderr, /--short omits every matching file/);
 });

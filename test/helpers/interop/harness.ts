@@ -8,6 +8,7 @@ import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { ApacheEnsemble, type ApacheOptions } from '../apache/apache.ts';
 import { KAZOO_ENV } from '../apache/versions.ts';
+import { isShortRun } from '../runner/short-run.ts';
 import { type Ensemble, logsOf } from '../servers/ensemble.ts';
 import { PicketEnsemble, picketSkipReason, REPO_DIR, STABLE_LEADER } from '../servers/picket.ts';
 import { killAll, Program } from '../system/processes.ts';
@@ -44,6 +45,11 @@ export function interopTest(
   });
 }
 
+/** Like `interopTest`, but `--short` omits it. */
+export function fullRunTest(...args: Parameters<typeof interopTest>): void {
+  if (!isShortRun) interopTest(...args);
+}
+
 /** Starts three Picket servers, or three ZooKeeper servers with PICKET_INTEROP_ON=apache. */
 export function startThree(options: EnsembleOptions = {}): Promise<Ensemble> {
   return onApache ? ApacheEnsemble.start(3, options) : startThreePickets(options);
@@ -75,7 +81,7 @@ const CONTROL = [
 
 /**
  * Runs a test on one Picket server, on three, and on ZooKeeper. A failure on ZooKeeper is a bug in
- * the test or the client.
+ * the test or the client. `--short` uses only the three servers.
  */
 export function interopTestOnEach(
   name: string,
@@ -83,7 +89,8 @@ export function interopTestOnEach(
   body: (ensemble: Ensemble) => Promise<void>,
   options: EnsembleOptions = {},
 ): void {
-  for (const [target, start] of onApache ? [CONTROL] : [...TARGETS, CONTROL]) {
+  const targets = isShortRun ? TARGETS.slice(-1) : [...TARGETS, CONTROL];
+  for (const [target, start] of onApache ? [CONTROL] : targets) {
     const all: SoftwareName[] = target === CONTROL[0] ? [...needs, 'zookeeper'] : [...needs];
     interopTest(`${name}: ${target}`, all, () => withEnsemble(start(options), body));
   }

@@ -4,7 +4,7 @@ import { after } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { renderHtmlReport } from '../../../node/lab/report/html-report.ts';
 import { openBrowser } from '../../helpers/admin/browser.ts';
-import { interopTest } from '../../helpers/interop/harness.ts';
+import { fullRunTest, interopTest } from '../../helpers/interop/harness.ts';
 import { runCourse } from '../../helpers/lab/lab-course.ts';
 import { sampleRecord } from '../../helpers/lab/lab-record.ts';
 
@@ -30,7 +30,7 @@ async function readRegion(page: Page, name: string): Promise<string> {
   return (await page.getByRole('region', { name }).allInnerTexts()).join().replace(/\s+/g, ' ');
 }
 
-interopTest('reports of real runs show data loss on a phone screen', ['chromium'], async () => {
+fullRunTest('reports of real runs show data loss on a phone screen', ['chromium'], async () => {
   const [two, three, digests, registry] = await Promise.all([
     runCourse('quorum-of-two', 'as expected'),
     runCourse('quorum-of-three', 'as expected'),

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
+import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { describeFailure, runTrial } from './trial.ts';
 
 /** Chosen so that they take different kinds of steps. */
-const SEEDS = [3, 7, 8];
+const SEEDS = isShortRun ? [3, 8] : [3, 7, 8];
 const LENGTH = 6;
 const SEQUENCES = {
   'adds a board whose stored members are gone, after a restore':
@@ -25,7 +26,7 @@ describe('a random operator', { concurrency: 2, skip: virtualUnavailableReason()
     });
   }
 
-  for (const [name, text] of Object.entries(SEQUENCES)) {
+  for (const [name, text] of isShortRun ? [] : Object.entries(SEQUENCES)) {
     it(name, async () => {
       const steps = text.split(' ');
       const outcome = await runTrial({ steps });

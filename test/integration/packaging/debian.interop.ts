@@ -1,6 +1,6 @@
 /**
- * The Debian package tests that are fast enough for every CI run. The slower ones are in
- * `debian-release.ts` and the `package-power` trial.
+ * Tests quick builds of the Debian package. Slower tests are in `debian-release.long.ts` and the
+ * `package-power` trial.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -10,6 +10,7 @@ import { ARCHITECTURES } from '../../../deploy/debian/architectures.ts';
 import { fetchNodeRuntime } from '../../../deploy/debian/node-runtime.ts';
 import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { softwareMissing } from '../../helpers/interop/software.ts';
+import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
@@ -24,19 +25,21 @@ const skip = PICKET_REQUIRE_INTEROP !== '1' && (softwareMissing(['packaging']) ?
 // These tests run concurrently. That rules out `interopTest`, which stops all of this file's
 // programs after each test.
 describe('the Debian package', { skip, concurrency: 2 }, () => {
-  test('works on boards with systemd', { skip: rigSkipReason() ?? false }, async () => {
-    await runTrial('package');
-  });
+  if (!isShortRun) {
+    test('works on boards with systemd', { skip: rigSkipReason() ?? false }, async () => {
+      await runTrial('package');
+    });
 
-  test('for arm64 passes lintian and serves under emulation', async () => {
-    const out = tempDir();
-    const file = await buildPackage({ out, arch: 'arm64' });
-    // The suppressed tag complains about zstd compression, which only quick builds use.
-    await assertLintianIsClean(file, '--suppress-tags=malformed-deb-archive');
-    const root = await unpack(file);
-    const node = ['-L', '/usr/aarch64-linux-gnu', `${root}/usr/lib/picket/bin/node`];
-    await assertServesEmulated(root, 'qemu-aarch64-static', node);
-  });
+    test('for arm64 passes lintian and serves under emulation', async () => {
+      const out = tempDir();
+      const file = await buildPackage({ out, arch: 'arm64' });
+      // The suppressed tag complains about zstd compression, which only quick builds use.
+      await assertLintianIsClean(file, '--suppress-tags=malformed-deb-archive');
+      const root = await unpack(file);
+      const node = ['-L', '/usr/aarch64-linux-gnu', `${root}/usr/lib/picket/bin/node`];
+      await assertServesEmulated(root, 'qemu-aarch64-static', node);
+    });
+  }
 
   test('has a man page and bash completion for all commands', async () => {
     const out = tempDir();

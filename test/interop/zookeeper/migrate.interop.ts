@@ -14,7 +14,7 @@ import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { ApacheEnsemble, type ApacheOptions } from '../../helpers/apache/apache.ts';
 import { type ClientTree, connectClient, readTree } from '../../helpers/clients/client-tree.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
-import { interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
+import { fullRunTest, interopTest, withEnsemble } from '../../helpers/interop/harness.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 
@@ -238,7 +238,7 @@ interopTest('import: an epoch without writes, and a lost log', ['zookeeper'], as
   }
 });
 
-interopTest(
+fullRunTest(
   'import: a server killed while it writes and takes snapshots',
   ['zookeeper'],
   async () => {

@@ -10,7 +10,13 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheEnsemble } from '../../helpers/apache/apache.ts';
 import { MixedEnsemble, type MixedPlan } from '../../helpers/apache/mixed.ts';
-import { interopTest, onApache, startKazoo, withEnsemble } from '../../helpers/interop/harness.ts';
+import {
+  fullRunTest,
+  interopTest,
+  onApache,
+  startKazoo,
+  withEnsemble,
+} from '../../helpers/interop/harness.ts';
 import {
   awaitLeader,
   connectStringOf,
@@ -241,7 +247,7 @@ interopTest('mixed: two ZooKeeper servers and a Picket leader', ['zookeeper', 'k
   }),
 );
 
-interopTest('mixed: ZooKeeper and two Picket servers, each leading', ['zookeeper', 'kazoo'], () =>
+fullRunTest('mixed: ZooKeeper and two Picket servers, each leading', ['zookeeper', 'kazoo'], () =>
   withMixedEnsemble(
     { apache: 1, picket: 2, apacheConfig: NO_DIFF_FROM_DISK, first: 'picket' },
     async (run) => {

@@ -1,0 +1,25 @@
+/** What `--short` omits, so that CI takes less than 45 minutes on two slow cores. */
+import process from 'node:process';
+
+const { PICKET_TEST_SHORT } = process.env;
+
+/** Test files use this to omit their longest cases, and repeats on other servers or releases. */
+export const isShortRun = PICKET_TEST_SHORT === '1';
+
+export const OMITTED_FILES: readonly string[] = [
+  // These check the checkers.
+  'differential/planted.slow.ts',
+  'sim/bugs.slow.ts',
+  // These repeat the library's tests on ZooKeeper.
+  'integration/library/api.interop.ts',
+  'integration/library/faults.interop.ts',
+  // Shorter tests of the same subjects remain.
+  'integration/lab/course.slow.ts',
+  'integration/lab/privileged.interop.ts',
+  'integration/lab/self-care.slow.ts',
+  'integration/replication/failover-risks.interop.ts',
+  'integration/security/key-rotation.slow.ts',
+  'interop/clients/kills.interop.ts',
+  'sim/divergence.slow.ts',
+  'sim/failing-boards.slow.ts',
+];
