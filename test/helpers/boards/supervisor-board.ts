@@ -61,10 +61,10 @@ export class SupervisorBoard extends EventEmitter<Events> {
     super();
     const { firmware = path.join(REPO_DIR, 'hw/firmware/supervisor.hex') } = options;
     const modeArgs = options.isStopped === true ? ['--stopped'] : [];
-    this.chip = spawn(buildProgram('board'), [
-      ...modeArgs,
-      ...(firmware === null ? [] : [firmware]),
-    ]);
+    const args = [...modeArgs, ...(firmware === null ? [] : [firmware])];
+    // Linux shares the CPU by session. In the test's session, the chip's priority would starve the
+    // host agents on a busy machine.
+    this.chip = spawn(buildProgram('board'), args, { detached: true });
     killOnExit(this.chip);
     // A real chip has its own processor, so a busy machine should not slow this one down.
     if (options.isStopped !== true) raisePriority(this.chip.pid);
