@@ -1,5 +1,6 @@
 /** Sends one HTTP request to a device, on a new connection. */
 import process from 'node:process';
+import { withResolver } from '../../node/names/resolver.ts';
 import { describeError } from './device-response.ts';
 import type { NetworkDevice } from './network-device.ts';
 import { RelayError } from './relay.ts';
@@ -110,7 +111,8 @@ function exchange(
     const { request } = url.startsWith('https:')
       ? process.getBuiltinModule('node:https')
       : process.getBuiltinModule('node:http');
-    const outgoing = request(`${url}${path}`, options, (response) => {
+    const outgoing = withResolver((lookup) => request(`${url}${path}`, { ...options, lookup }));
+    outgoing.on('response', (response) => {
       let text = '';
       response.setEncoding('utf8');
       response.on('data', (chunk: string) => {

@@ -4,8 +4,9 @@
  * server without a quorum. Probes tell these cases apart.
  */
 import { EventEmitter } from 'node:events';
-import net from 'node:net';
+import type net from 'node:net';
 import { errorCode, errorMessage, fillMessage } from '../core/system-error.ts';
+import { connectTcp } from '../names/resolver.ts';
 import { TlsError } from './client-error.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
 import { sendFourLetterWord } from './four-letter-word.ts';
@@ -176,7 +177,7 @@ class SocketTransport extends EventEmitter implements Transport {
     const { tls: source } = this.#options;
     const tls = typeof source === 'function' ? await source() : source;
     this.#attempt = tls && (await import('./tls-socket.ts')).connectTls(this.#address, tls);
-    const socket = this.#attempt?.socket ?? net.connect(this.#address);
+    const socket = this.#attempt?.socket ?? connectTcp(this.#address);
     this.#tls = tls;
     this.#socket = socket.setNoDelay(true);
     socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {

@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { PeerCertificate, SecureContext, SecureContextOptions, TLSSocket } from 'node:tls';
+import { withResolver } from '../names/resolver.ts';
 import {
   explainHandshake,
   explainRejection,
@@ -37,7 +38,7 @@ const CONTEXTS = new WeakMap<TlsOptions, SecureContext>();
 
 export function connectTls({ host, port }: HostPort, options: TlsOptions): TlsAttempt {
   const { servername = isIP(host) === 0 ? host : undefined, checkServerIdentity } = options;
-  const socket = loadTls().connect({
+  const settings = {
     host,
     port,
     secureContext: secureContextOf(options),
@@ -45,7 +46,8 @@ export function connectTls({ host, port }: HostPort, options: TlsOptions): TlsAt
     rejectUnauthorized: true,
     ...(servername === undefined ? {} : { servername }),
     ...(checkServerIdentity === undefined ? {} : { checkServerIdentity }),
-  });
+  };
+  const socket = withResolver((lookup) => loadTls().connect({ ...settings, lookup }));
   let chain: X509Certificate[] = [];
   // Save the chain before Node's own listener runs, because that discards a rejected chain.
   socket.prependOnceListener('secure', () => {

@@ -2,8 +2,8 @@
  * The client's transport interface. The default is TCP; other implementations must behave like
  * `net.Socket`, including ordering and backpressure.
  */
-import net from 'node:net';
-import { fillMessage } from '../core/system-error.ts';
+
+import { connectTcp } from '../names/resolver.ts';
 import type { HostPort } from './connect-string.ts';
 
 /** One connection, such as a `net.Socket`. */
@@ -28,5 +28,4 @@ export interface Endpoint extends HostPort {
   readonly isSecure?: boolean | undefined;
 }
 
-export const dialTcp: Dial = ({ host, port }) =>
-  net.connect({ host, port, noDelay: true }).on('error', fillMessage);
+export const dialTcp: Dial = ({ host, port }) => connectTcp({ host, port, noDelay: true });

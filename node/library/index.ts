@@ -1,4 +1,5 @@
 /** The entry point of `picket-zk`: a client with recipes, for Picket and Apache ZooKeeper. */
+import { lookUpInApplication, setSystemLookup } from '../names/system-lookup.ts';
 import type { Client, ConnectOptions } from './api.ts';
 import { LibraryClient } from './client.ts';
 import { Connection } from './connection.ts';
@@ -13,5 +14,6 @@ export { isError, PicketError } from './errors.ts';
  * the chroot is optional.
  */
 export async function connect(servers: string, options: ConnectOptions = {}): Promise<Client> {
+  setSystemLookup(lookUpInApplication);
   return new LibraryClient(await Connection.open(servers, options));
 }

@@ -4,21 +4,19 @@
  * A port for such a name therefore binds all addresses, but keeps connections only to those that
  * the name has resolved to, and those on a network with another server.
  */
-import dns from 'node:dns/promises';
 import net from 'node:net';
-import os from 'node:os';
+import { findInHostsFile } from '../names/hosts-file.ts';
+import { findAddressesNear, listInterfaces } from '../names/interfaces.ts';
+import { isMdnsName, queryMdns } from '../names/mdns.ts';
 import { unmapIpv4 } from './java-address.ts';
 import { isLoopback, type NameResolver } from './names.ts';
-import { isInHostsFile } from './resolver-process.ts';
 
-const MDNS_NAME = /^[^.]+\.local\.?$/i;
-const MDNS_PORT = 5353;
 const QUERY_TIMEOUT_MS = 1000;
 const QUERIED_CALLERS_MAX = 8;
 
 /** Whether other machines may resolve `host` to another of this machine's addresses. */
 export async function hasAddressPerInterface(host: string, resolved: string): Promise<boolean> {
-  if (!MDNS_NAME.test(host) || (await isInHostsFile(host))) return false;
+  if (!isMdnsName(host) || (await findInHostsFile(host)).length > 0) return false;
   return listInterfaces().some(({ address, family }) => family === 'IPv4' && address !== resolved);
 }
 
@@ -62,37 +60,14 @@ class MdnsScope {
     if (queriedCallers.has(remote) || queriedCallers.size >= QUERIED_CALLERS_MAX) return;
     if (!findAddressesNear(remote).includes(local)) return;
     queriedCallers.add(remote);
-    const resolver = new dns.Resolver({ timeout: QUERY_TIMEOUT_MS, tries: 1 });
-    resolver.setServers([`${remote}:${MDNS_PORT}`]);
-    const queries = peerHosts.filter((it) => MDNS_NAME.test(it)).map((it) => resolver.resolve4(it));
-    const answers = await Promise.any(queries).catch(() => []);
-    if (answers.length > 0) this.addresses.add(local);
-    resolver.cancel();
+    const options = { timeoutMs: QUERY_TIMEOUT_MS, hints: [remote], isUnicast: true };
+    const queries = peerHosts.filter(isMdnsName).map(async (host) => {
+      if ((await queryMdns(host, options)).length > 0) this.addresses.add(local);
+    });
+    await Promise.all(queries);
     queriedCallers.delete(remote);
   }
 }
 
 /** Shared by all ports, so that the quorum port admits a server that has sent its vote. */
 export const mdnsScope = new MdnsScope();
-
-/** The local addresses in the same subnet as `remote`. */
-function findAddressesNear(remote: string): string[] {
-  const family = net.isIPv6(remote) ? 'ipv6' : 'ipv4';
-  return listInterfaces().flatMap(({ address, cidr }) => {
-    if (cidr === null || net.isIP(address) !== net.isIP(remote)) return [];
-    const subnet = new net.BlockList();
-    subnet.addSubnet(address, Number(cidr.split('/')[1]), family);
-    return subnet.check(remote, family) ? address : [];
-  });
-}
-
-function listInterfaces(): os.NetworkInterfaceInfo[] {
-  try {
-    return Object.values(os.networkInterfaces()).flatMap((list = []) =>
-      list.filter((it) => !it.internal),
-    );
-  } catch {
-    // A sandbox may forbid the netlink socket.
-    return [];
-  }
-}

@@ -1,13 +1,14 @@
 /**
  * Connects MQTT.js to a broker. For `mqtts:` and `wss:`, it uses the current key and trust stores.
  */
-import net from 'node:net';
+import type net from 'node:net';
 import tls, { type TLSSocket } from 'node:tls';
 import mqtt, { type IClientOptions, type MqttClient, type MqttProtocol } from 'mqtt';
 import { buildMqttTls, CA_FILE_KEY, isTlsBroker } from '../config/keys/mqtt-tls-keys.ts';
 import type { TlsConfig } from '../config/keys/tls-keys.ts';
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
+import { connectTcp } from '../names/resolver.ts';
 import { loadCredentials, TlsCredentials } from './credentials.ts';
 import { dialTls } from './dial.ts';
 
@@ -36,7 +37,7 @@ export class BrokerDialer {
   async prepare(warn?: (reason: string) => void): Promise<Connect> {
     const { url } = this;
     const { host, port } = addressOptions(url);
-    if (!isTlsBroker(url)) return connectWith(url, () => net.connect({ host, port }));
+    if (!isTlsBroker(url)) return connectWith(url, () => connectTcp({ host, port }));
     const result = await ((this.config && this.credentials?.reload()) ?? this.load());
     if (result instanceof TlsCredentials) this.credentials = result;
     const { credentials } = this;

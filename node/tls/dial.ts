@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
 import tls, { type ConnectionOptions, type TLSSocket } from 'node:tls';
+import { withResolver } from '../names/resolver.ts';
 import type { TlsCredentials } from './credentials.ts';
 import { explainHandshake, peerChain, tlsErrorCode } from './explain.ts';
 import { matchesHost } from './names.ts';
@@ -20,7 +21,8 @@ export type DialTarget = { readonly host: string } & (
  */
 export function dialTls(credentials: TlsCredentials, target: DialTarget): TLSSocket {
   const { host } = target;
-  const socket = tls.connect({ ...dialOptions(credentials, host), ...target });
+  const options = { ...dialOptions(credentials, host), ...target };
+  const socket = withResolver((lookup) => tls.connect({ ...options, lookup }));
   let chain: X509Certificate[] = [];
   let isVerified = false;
   // Save the chain for the error message: Node.js discards it before reporting it as invalid.

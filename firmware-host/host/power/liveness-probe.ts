@@ -1,7 +1,6 @@
 /** Checks whether a board is running. Its kernel answers TCP even if no program is listening. */
-import net from 'node:net';
 import { errorCode } from '../../../node/core/system-error.ts';
-import { systemResolver } from '../../../node/net/names.ts';
+import { connectTcp, lookUpPeer } from '../../../node/names/resolver.ts';
 import type { NetAddress } from '../../../node/net/sockets.ts';
 
 export interface LivenessProbe {
@@ -14,7 +13,7 @@ const REMOTE_ERROR_CODES: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNR
 
 /** Resolves the name now, because a board stops answering name queries early in its shutdown. */
 export async function createLivenessProbe({ host, port }: NetAddress): Promise<LivenessProbe> {
-  const addresses = await systemResolver.lookUp(host).catch(() => [host]);
+  const addresses = await lookUpPeer(host).catch(() => [host]);
   const isReachable = async (): Promise<boolean> => {
     const replies = addresses.map((address) => probeAddress({ host: address, port }));
     return (await Promise.all(replies)).includes(true);
@@ -24,7 +23,7 @@ export async function createLivenessProbe({ host, port }: NetAddress): Promise<L
 
 function probeAddress(address: NetAddress): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = net.connect(address);
+    const socket = connectTcp(address);
     const timer = setTimeout(() => socket.destroy(), TIMEOUT_MS);
     let hasReply = false;
     socket.once('connect', () => {

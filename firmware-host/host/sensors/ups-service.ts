@@ -2,9 +2,10 @@
  * Queries one UPS at a Network UPS Tools service (`upsd`) over a persistent connection. Reading
  * requires no password. Any protocol error closes the connection, and the next request reconnects.
  */
-import net from 'node:net';
+import type net from 'node:net';
 import type { UpsConfig } from '../../../node/config/peer-config.ts';
 import type { Timers } from '../../../node/core/clock.ts';
+import { connectTcp } from '../../../node/names/resolver.ts';
 
 export type UpsResponse =
   | { readonly kind: 'value'; readonly text: string }
@@ -59,7 +60,7 @@ export class UpsService {
 
   private connect(): net.Socket {
     const { host, port } = this.ups;
-    const socket = net.connect({ host, port });
+    const socket = connectTcp({ host, port });
     const onDisconnect = (): void => {
       if (this.socket === socket) this.close();
     };

@@ -1,8 +1,8 @@
 /** Downloads a backup with the AdminServer's `snapshot` command, from Picket or ZooKeeper. */
 import http, { type IncomingMessage } from 'node:http';
-import net from 'node:net';
 import { connectTls, type TlsOptions } from '../../client/tls-socket.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { connectTcp } from '../../names/resolver.ts';
 import { isLoopback } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -71,7 +71,7 @@ async function download(
 ): Promise<void> {
   const address = { host: hostOf(url), port: Number(url.port) || (tls === undefined ? 80 : 443) };
   const attempt = tls && connectTls(address, tls);
-  const socket = attempt?.socket ?? net.connect(address);
+  const socket = attempt?.socket ?? connectTcp(address);
   socket.setTimeout(IDLE_TIMEOUT_MS, () => {
     socket.destroy(Object.assign(new Error('it does not respond'), { code: 'ETIMEDOUT' }));
   });

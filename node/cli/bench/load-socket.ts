@@ -4,10 +4,10 @@
  * under test.
  */
 
-import net from 'node:net';
+import type net from 'node:net';
 import type { Endpoint, Transport } from '../../client/transport.ts';
-import { fillMessage } from '../../core/system-error.ts';
 import { toError } from '../../log/errors.ts';
+import { connectTcp } from '../../names/resolver.ts';
 
 const READ_BYTES = 512 * 1024;
 const WRITE_BYTES = 16 * 1024;
@@ -44,7 +44,7 @@ export class LoadSocket {
     if (dial === undefined) {
       const callback = (bytes: number): boolean => this.onRead(readBuffer.subarray(0, bytes));
       const onread = { buffer: readBuffer, callback };
-      this.rawSocket = net.connect({ host, port, noDelay: true, onread }).on('error', fillMessage);
+      this.rawSocket = connectTcp({ host, port, noDelay: true, onread });
       this.socket = this.rawSocket;
     } else {
       this.socket = dial(server);

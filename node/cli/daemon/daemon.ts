@@ -2,7 +2,7 @@
 import process from 'node:process';
 import type { Log } from '../../core/log-sink.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { moveLookupsToChild } from '../../net/resolver-process.ts';
+import { lookUpInChild, setSystemLookup } from '../../names/system-lookup.ts';
 import { createLogger } from '../../runtime/logger.ts';
 import { handleNonFatalSignals } from '../../server/signals.ts';
 
@@ -17,7 +17,7 @@ export function setUpDaemon(): Log | null {
   }
   handleNonFatalSignals(log);
   logProcessWarnings(log);
-  moveLookupsToChild();
+  setSystemLookup(lookUpInChild);
   return log;
 }
 

@@ -3,7 +3,6 @@
  * prints findings with remedies. It must never disturb a serving ensemble or change its files.
  */
 import process from 'node:process';
-import { moveLookupsToChild } from '../../net/resolver-process.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { notify, runCommand } from '../common/report.ts';
 import { withPicketInvocation } from '../invocation.ts';
@@ -23,7 +22,6 @@ export interface DoctorOptions extends ExaminationOptions {
 const EXIT_DELAY_MS = 500;
 
 export function runDoctor(file: string, options: DoctorOptions): Promise<number> {
-  moveLookupsToChild();
   return runCommand('doctor', async () => {
     const archive = options.bundle === undefined ? undefined : bundleFileName(options.bundle);
     const examination = await examine(file, options);

@@ -1,4 +1,6 @@
 /** An HTTP client for the service registry. It fails over after a timeout, as the docs advise. */
+import { isIPv4 } from 'node:net';
+import { lookUpService } from '../../names/resolver.ts';
 import type { Board } from '../boards/boards.ts';
 import type { WorkloadContext } from '../workload.ts';
 
@@ -54,8 +56,10 @@ export class RegistryCaller {
     const board = this.boards[this.boardIndex % this.boards.length];
     const address = board?.ports.get(REGISTRY_PORT_KEY);
     const end = recorder.startRequest(this.name, request.method === 'GET' ? 'read' : 'write');
-    const url = `http://${address?.host}:${address?.port}${path}`;
-    const result = await fetch(url, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) })
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    const result = await lookUpService(address?.host ?? '', signal)
+      .then((found) => found.find(isIPv4) ?? `[${found[0]}]`)
+      .then((host) => fetch(`http://${host}:${address?.port}${path}`, { ...request, signal }))
       .then(decode)
       .catch(() => null);
     end(result === null ? 'unknown' : 'ok');

@@ -1,0 +1,99 @@
+/**
+ * The operating system's resolver. `getaddrinfo` cannot be canceled; Node.js runs only two at a
+ * time, and waits for them before it exits, even in `process.exit`. Lookups that may be slow
+ * therefore run in other processes.
+ */
+import dns from 'node:dns';
+import net from 'node:net';
+import { errorCode } from '../core/system-error.ts';
+import { LookupError, NO_DNS_RESPONSE } from './lookup-error.ts';
+import { createChildLookup, type Lookup } from './resolver-process.ts';
+import { within } from './waiting.ts';
+
+/** How long a lookup in an application waits for the one before it. */
+const QUEUE_MS = 100;
+/** The C library's shortest timeout for a DNS server. */
+const DNS_TIMEOUT_MIN_MS = 1000;
+/** As in `net.connect`. */
+const CONNECT_HINTS = process.platform === 'win32' ? 0 : dns.ADDRCONFIG;
+const GETENT = '/usr/bin/getent';
+const GETENT_NOT_FOUND = 2;
+
+let method: Lookup = lookUpInCommand;
+let childLookup: Lookup | undefined;
+let running: Promise<unknown> | undefined;
+
+/** The default suits a command. */
+export function setSystemLookup(lookup: Lookup): void {
+  method = lookup;
+}
+
+/** Rejects with a LookupError. */
+export function systemLookup(name: string, lookup = method): Promise<readonly string[]> {
+  return lookup(name).catch((error: unknown) => {
+    const code = errorCode(error);
+    if (code === 'ENOTFOUND' || code === 'EINVAL')
+      throw new LookupError(name, 'ENOTFOUND', 'the name is unknown');
+    const reason = code === 'EAI_AGAIN' ? NO_DNS_RESPONSE : `the resolver failed with ${code}`;
+    throw new LookupError(name, 'EAI_AGAIN', reason);
+  });
+}
+
+export function lookUpInProcess(name: string, hints = 0): Promise<readonly string[]> {
+  return new Promise((resolve, reject) => {
+    dns.lookup(name, { all: true, hints }, (error, found) => {
+      if (error) reject(error);
+      else resolve(found.map(({ address }) => address));
+    });
+  });
+}
+
+/** For a daemon, which repeats its lookups, and whose size makes a fork for each one slow. */
+export function lookUpInChild(name: string): Promise<readonly string[]> {
+  childLookup ??= createChildLookup(lookUpInProcess);
+  return childLookup(name);
+}
+
+/** Uses `dns.lookup`, which an application may have replaced, but only one of its two threads. */
+export async function lookUpInApplication(name: string): Promise<readonly string[]> {
+  const inProcess: Lookup = () => lookUpInProcess(name, CONNECT_HINTS);
+  while (running !== undefined) {
+    if (!(await within(QUEUE_MS, running))) return await lookUpWithGetent(name, inProcess);
+  }
+  const result = inProcess(name);
+  running = Promise.allSettled([result]).finally(() => {
+    running = undefined;
+  });
+  return await result;
+}
+
+function lookUpInCommand(name: string): Promise<readonly string[]> {
+  return lookUpWithGetent(name, lookUpInChild);
+}
+
+/** `getent` starts in milliseconds, even on a board. `otherwise` serves where it is missing. */
+async function lookUpWithGetent(name: string, otherwise: Lookup): Promise<readonly string[]> {
+  const startMs = performance.now();
+  const { status, output } = await runGetent(name).catch(() => ({ status: null, output: '' }));
+  const found = output.match(/^\S+/gm)?.filter(net.isIP) ?? [];
+  if (status === 0 && found.length > 0) return found;
+  if (status !== GETENT_NOT_FOUND) return await otherwise(name);
+  // getent gives no reason. A quick failure is safe to repeat in this process, which gives one.
+  if (performance.now() - startMs < DNS_TIMEOUT_MIN_MS) return await lookUpInProcess(name);
+  throw new LookupError(name, 'EAI_AGAIN', NO_DNS_RESPONSE);
+}
+
+function runGetent(name: string): Promise<{ status: number | null; output: string }> {
+  return new Promise((resolve, reject) => {
+    if (name.startsWith('-')) throw new Error('the name would be taken for an option');
+    const { spawn } = process.getBuiltinModule('node:child_process');
+    const child = spawn(GETENT, ['ahosts', name], { stdio: ['ignore', 'pipe', 'ignore'] });
+    let output = '';
+    child.on('error', reject).on('close', (status) => resolve({ status, output }));
+    child.stdout.on('data', (chunk) => {
+      output += chunk;
+    });
+    child.unref();
+    if (child.stdout instanceof net.Socket) child.stdout.unref();
+  });
+}
