@@ -16,13 +16,15 @@ import { relationOf } from '../core/zab/identity.ts';
 import { clientAddressOf, isLoopbackHost } from '../core/zab/membership/client-address.ts';
 import { MajorityVerifier } from '../core/zab/quorum-verifier.ts';
 import { type BridgeStatus, collectBridges } from './bridge-status.ts';
-import { queryServer, type StatusResponse, srvrOf } from './query-server.ts';
+import { lookupErrorsOf, queryServer, type StatusResponse, srvrOf } from './query-server.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
   /** Time since the board's health last changed. */
   readonly forMs: number | null;
   /** Remaining rejoin backoff, if the server reported it. Null until its board recovers. */
   readonly rejoinsInMs?: number | null;
+  /** Why this machine could not resolve the board's name to query it. */
+  readonly lookupProblem?: string;
 }
 
 export interface EnsembleStatus
@@ -228,9 +230,10 @@ function buildBoardStatus(
   // The query failed. Keep the leader's view if the leader reports the server as serving or
   // waiting, because then only its client port may be unreachable.
   const isServing = view.leaderSid !== null && isServingRole(reported.role);
-  return isServing || (view.leaderSid !== null && reported.role === 'waiting')
-    ? reported
-    : { ...reported, role: 'offline' };
+  if (isServing || (view.leaderSid !== null && reported.role === 'waiting')) return reported;
+  const [error] = lookupErrorsOf(response);
+  if (error === undefined) return { ...reported, role: 'offline' };
+  return { ...reported, role: error.isUnfinished ? null : 'offline', lookupProblem: error.message };
 }
 
 function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: number): BoardStatus {

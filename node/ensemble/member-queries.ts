@@ -8,6 +8,8 @@ import { isServingRole } from '../core/boards/board-report.ts';
 import { clientAddressOf } from '../core/zab/membership/client-address.ts';
 import type { Configuration } from '../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../core/zab/membership/server-line.ts';
+import type { LookupError } from '../names/lookup-error.ts';
+import { findLookupError } from '../names/resolver.ts';
 import { probePort } from './probe-port.ts';
 import { queryServer } from './query-server.ts';
 
@@ -20,6 +22,7 @@ export interface Report {
   readonly boards: BrdsResponse | undefined;
   /** The query for `boards` got no response, so this may be a Picket server that just stopped. */
   readonly isIncomplete: boolean;
+  readonly lookupError?: LookupError;
 }
 
 const QUERY_TIMEOUT_MS = 2000;
@@ -108,6 +111,16 @@ export class MemberQueries {
 }
 
 export async function queryEndpoint(endpoint: Endpoint): Promise<Report> {
+  const lookupError = await findLookupError(endpoint.host);
+  if (lookupError !== undefined)
+    return {
+      endpoint,
+      mode: undefined,
+      zxid: 0,
+      boards: undefined,
+      isIncomplete: true,
+      lookupError,
+    };
   const [text, response] = await Promise.all([
     sendFourLetterWord('srvr', { ...endpoint, timeoutMs: QUERY_TIMEOUT_MS }),
     queryServer(endpoint),

@@ -1,6 +1,8 @@
 /** Finds out whether something listens on a port. */
 import type { HostPort } from '../client/connect-string.ts';
 import { errorCode } from '../core/system-error.ts';
+import type { LookupError } from '../names/lookup-error.ts';
+import { findLookupError } from '../names/resolver.ts';
 import { dial } from '../net/names.ts';
 
 /** `silent`: no answer in time, or no route. */
@@ -10,7 +12,24 @@ export type PortState = 'open' | 'refused' | 'silent';
 const CONNECT_TIMEOUT_MS = 2500;
 
 /** Connects and closes. */
-export function probePort(address: HostPort): Promise<PortState> {
+export async function probePort(address: HostPort): Promise<PortState> {
+  const result = await probeNamedPort(address);
+  return typeof result === 'string' ? result : 'silent';
+}
+
+/** For callers that must tell a silent board from a name without an address. */
+export async function probeNamedPort(address: HostPort): Promise<PortState | LookupError> {
+  return (await findLookupError(address.host)) ?? (await connectOnce(address));
+}
+
+/** Why a missing server may be running after all, for the first one whose lookup did not finish. */
+export function explainUnchecked(lookupErrors: Iterable<[number, LookupError]>): string | null {
+  const [sid, error] = [...lookupErrors].find(([, it]) => it.isUnfinished) ?? [];
+  const remedy = 'Repair name resolution, or add the name to /etc/hosts';
+  return error ? `server ${sid} may be running: ${error.message}. ${remedy}` : null;
+}
+
+function connectOnce(address: HostPort): Promise<PortState> {
   return new Promise((resolve) => {
     const socket = dial(address);
     const finish = (state: PortState): void => {

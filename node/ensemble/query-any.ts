@@ -1,7 +1,12 @@
 /** Queries several servers in parallel for board status and picks the most informative response. */
 import { formatHostPort } from '../client/connect-string.ts';
 import type { Endpoint } from '../client/transport.ts';
-import { queryServer, type StatusResponse } from './query-server.ts';
+import {
+  lookupErrorsOf,
+  type NoResponse,
+  queryServer,
+  type StatusResponse,
+} from './query-server.ts';
 
 export interface ServerResponse {
   readonly server: Endpoint;
@@ -17,18 +22,24 @@ export async function queryAny(hosts: readonly Endpoint[]): Promise<ServerRespon
     return { server, response };
   });
   const responses = await Promise.all(queries);
-  return responses.reduce((best, candidate) =>
+  const chosen = responses.reduce((best, candidate) =>
     rankOf(candidate.response) > rankOf(best.response) ? candidate : best,
   );
+  if (chosen.response.kind !== 'noResponse') return chosen;
+  const lookupErrors = responses.flatMap(({ response }) => lookupErrorsOf(response));
+  return { ...chosen, response: { ...chosen.response, lookupErrors } };
 }
 
-export function noResponseText(hosts: readonly Endpoint[], tlsProblem?: string): string {
+export function noResponseText(hosts: readonly Endpoint[], response: NoResponse): string {
+  const { tlsProblem, lookupErrors = [] } = response;
   if (tlsProblem !== undefined) return tlsProblem;
-  const names = hosts.map(formatHostPort).join(', ');
-  return (
-    `no server responds at ${names}; check that a server is running there and that this is its ` +
-    (hosts[0]?.isSecure ? 'secureClientPort' : 'clientPort')
-  );
+  const asked = hosts.filter(({ host }) => !lookupErrors.some((it) => it.hostname === host));
+  const problems = [...new Set(lookupErrors.map((it) => it.message))];
+  if (asked.length === 0) return `${problems.join('; ')}; check the names, or use IP addresses`;
+  const names = asked.map(formatHostPort).join(', ');
+  const port = hosts[0]?.isSecure ? 'secureClientPort' : 'clientPort';
+  const remedy = `check that a server is running there and that this is its ${port}`;
+  return [...problems, `no server responds at ${names}`, remedy].join('; ');
 }
 
 const RANK_MAX = 4;

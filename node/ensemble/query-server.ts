@@ -6,19 +6,30 @@ import { parseSrvr, type SrvrResponse } from '../client/srvr-response.ts';
 import type { Endpoint } from '../client/transport.ts';
 import { replaceControlCharacters } from '../core/printable.ts';
 import { errorCode } from '../core/system-error.ts';
+import type { LookupError } from '../names/lookup-error.ts';
+import { findLookupError } from '../names/resolver.ts';
 import { decodeBoards } from './boards-response.ts';
 
 export type StatusResponse =
   | { readonly kind: 'boards'; readonly boards: BrdsResponse }
   /** ZooKeeper and older Picket versions do not support `brds`. */
   | { readonly kind: 'srvr'; readonly lines: readonly string[] }
-  | { readonly kind: 'noResponse'; readonly tlsProblem?: string };
+  | NoResponse;
+
+export interface NoResponse {
+  readonly kind: 'noResponse';
+  readonly tlsProblem?: string;
+  /** The servers with these names were not contacted at all. */
+  readonly lookupErrors?: readonly LookupError[];
+}
 
 /** Total timeout for both four-letter words. */
 const TIMEOUT_MS = 2000;
 
 /** `signal` aborts the request once another server has given a sufficient response. */
 export async function queryServer(server: Endpoint, signal?: AbortSignal): Promise<StatusResponse> {
+  const lookupError = await findLookupError(server.host, signal);
+  if (lookupError !== undefined) return { kind: 'noResponse', lookupErrors: [lookupError] };
   const deadlineMs = performance.now() + TIMEOUT_MS;
   let tlsProblem: string | undefined;
   let isRefused = false;
@@ -45,4 +56,8 @@ export async function queryServer(server: Endpoint, signal?: AbortSignal): Promi
 /** The result is of kind `unknown` unless the query fell back to `srvr`. */
 export function srvrOf(response: StatusResponse | undefined): SrvrResponse {
   return parseSrvr(response?.kind === 'srvr' ? response.lines.join('\n') : '');
+}
+
+export function lookupErrorsOf(response: StatusResponse | undefined): readonly LookupError[] {
+  return (response?.kind === 'noResponse' && response.lookupErrors) || [];
 }

@@ -14,7 +14,7 @@ import {
   queryEnsembleStatus,
 } from './ensemble-status.ts';
 import { queryAny } from './query-any.ts';
-import { queryServer } from './query-server.ts';
+import { type NoResponse, queryServer } from './query-server.ts';
 import { computeRemainingQuorum, type RemainingQuorum } from './remaining-quorum.ts';
 
 export interface SpareAnswer extends RemainingQuorum {
@@ -33,7 +33,7 @@ export type SpareOutcome =
   | { readonly kind: 'noSuchBoard'; readonly problem: string }
   /** A server responded, but reports only on itself: ZooKeeper or an earlier Picket. */
   | { readonly kind: 'unsupported' }
-  | { readonly kind: 'noResponse'; readonly tlsProblem?: string };
+  | NoResponse;
 
 /** `name` is the board's name as the user typed it. */
 export async function querySpare(name: string, hosts: readonly Endpoint[]): Promise<SpareOutcome> {

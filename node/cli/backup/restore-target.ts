@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
-import { probePort } from '../../ensemble/probe-port.ts';
+import { explainUnchecked, probeNamedPort } from '../../ensemble/probe-port.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import {
   ImportUnfinishedError,
@@ -10,6 +10,8 @@ import {
   RecoveryUnfinishedError,
 } from '../../log/errors.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
+import { listInterfaces } from '../../names/interfaces.ts';
+import type { LookupError } from '../../names/lookup-error.ts';
 import { expectStopped, readMembersInForce } from '../../offline/picket-data.ts';
 import { isLinkOrMount, lockAndSetAside } from '../../offline/set-aside.ts';
 import { type InitialState, writePicketData } from '../../offline/write-picket-data.ts';
@@ -87,7 +89,7 @@ async function checkOtherServers(
   const results = await Promise.all(servers.map(({ sid }) => ensemble.probe(sid)));
   // Also probe the election ports, because a server line need not name the client port.
   const ports = await Promise.all(
-    servers.map((it) => probePort({ host: it.host, port: it.electionPort })),
+    servers.map((it) => probeNamedPort({ host: it.host, port: it.electionPort })),
   );
   const running = servers.filter((_, i) => results[i]?.isResponding || ports[i] === 'open');
   // `isOnline` is null unless the ensemble has a leader.
@@ -101,6 +103,14 @@ async function checkOtherServers(
         'picket set-aside and start it',
     );
   }
+  const unchecked = servers.flatMap(({ sid }, index): [number, LookupError][] => {
+    const port = ports[index];
+    return sid !== config.sid && typeof port === 'object' && port.isUnfinished ? [[sid, port]] : [];
+  });
+  // A card may be restored on a machine without a network, which cannot check addresses either.
+  const problem = listInterfaces().length > 0 ? explainUnchecked(unchecked) : null;
+  if (problem !== null && 2 * (running.length + unchecked.length) > servers.length)
+    throw new CommandError(problem, ExitCode.rejected);
   return running.map(
     ({ sid, host }) =>
       `server ${sid} (${host}) is running. Unless it has been restored, stop and restore it too`,

@@ -59,7 +59,7 @@ export class EnsembleAccess extends MemberQueries {
       if (leader !== undefined) return { current: await this.readConfiguration(leader), leader };
       if (performance.now() >= deadlineMs) {
         const asked = (await Promise.all(reports))
-          .map(({ endpoint }) => formatHostPort(endpoint))
+          .map((it) => formatHostPort(it.endpoint) + (it.lookupError ? ' (does not resolve)' : ''))
           .join(', ');
         const remedy = 'run picket status, or name every server with --server';
         throw new CommandError(`none of ${asked} is the leader; ${remedy}`, ExitCode.unreachable);

@@ -13,10 +13,12 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { formatVoters, type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
+import { explainUnchecked } from '../../ensemble/probe-port.ts';
 import { VotersFileError } from '../../log/errors.ts';
 import { VOTERS_FILE_NAME } from '../../log/layout.ts';
 import { lockDirectory } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { listInterfaces } from '../../names/interfaces.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -63,11 +65,14 @@ async function refuseSecondEnsemble(config: PeerConfig, target: Target): Promise
   const stored = [committed, pending].flatMap((it) => parseConfiguration(it ?? '')?.servers ?? []);
   if (stored.length === 0 && tryReadStoredVoters(config)?.length === 0) return;
   const others = [...stored, ...config.servers].filter(({ sid }) => sid !== config.sid);
-  const { survivors, opaque } = await queryServers(target, others);
+  const { survivors, opaque, lookupErrors } = await queryServers(target, others);
   const voters = voterListOf(buildQuorumVerifier(config));
   const serving =
     survivors.find(({ hasLeader, lists }) => hasLeader && lists[0] !== voters) ??
     opaque.find(({ hasLeader, sid }) => hasLeader && findServer(config, sid) === undefined);
+  // Without a network, no address could be checked either.
+  const unchecked = !serving && listInterfaces().length > 0 && explainUnchecked(lookupErrors);
+  if (unchecked) throw new CommandError(unchecked, ExitCode.notRecovered);
   if (serving === undefined) return;
   throw new CommandError(
     `server ${serving.sid} serves with other voters than those in ${config.file}, so forgetting ` +

@@ -214,6 +214,7 @@ function explainLag(server: ServerSpec, report: Report, leader: Report): string 
     // observer need not wait for one, because its promotion is a write.
     if (!hasVote && mode === 'follower') return 'has no vote yet; it gets one with the next write';
   }
+  if (report.lookupError) return `was not reached: ${report.lookupError.message}`;
   if (mode === undefined) return `does not serve at ${address}`;
   if (mode === 'leader' && address === formatHostPort(leader.endpoint)) return null;
   if (mode !== 'follower' && (mode !== 'observer' || server.role !== 'observer'))

@@ -19,7 +19,7 @@ export async function confirm(
   const wrong = off.find((given) => !names.some((name) => isSameName(name, given)));
   if (wrong !== undefined)
     return `--off: ${wrong} is not a missing board; missing: ${names.join(', ') || 'none'}.`;
-  const unconfirmed = missing.filter(({ name }) => !off.some((given) => isSameName(name, given)));
+  const unconfirmed = findUnconfirmed(missing, off);
   if (yes && unconfirmed.length === 0) return null;
   if (yes || !process.stdin.isTTY) {
     const flags = names.length === 0 ? '--yes' : `--off ${shellQuote(names.join())} --yes`;
@@ -33,6 +33,13 @@ export async function confirm(
     })),
     { question: 'Type yes to recover: ', answer: 'yes' },
   ]);
+}
+
+export function findUnconfirmed(
+  missing: readonly MissingServer[],
+  off: readonly string[] = [],
+): MissingServer[] {
+  return missing.filter(({ name }) => !off.some((given) => isSameName(name, given)));
 }
 
 async function ask(prompts: { question: string; answer: string }[]): Promise<string | null> {

@@ -11,9 +11,11 @@ import { type Decision, hasData, type Situation } from './decision.ts';
 import type { Survivor } from './survey.ts';
 
 export function situationLines(situation: Situation): string[] {
-  const { own, survivors, opaque, refusingSids, known } = situation;
+  const { own, survivors, opaque, refusingSids, lookupErrors, known } = situation;
   const describeAbsence = (sid: number): string => {
     if (opaque.some((it) => it.sid === sid)) return 'running, data unknown';
+    if (lookupErrors.get(sid)?.isUnfinished) return 'NOT CHECKED: the name lookup did not finish';
+    if (lookupErrors.has(sid)) return 'no answer; its name does not resolve';
     return refusingSids.includes(sid) ? 'not running, but its board seems to be ON' : 'no answer';
   };
   const rows = known.servers.map(({ sid, host }) => {

@@ -19,6 +19,7 @@ import { ENSEMBLE_ID_DIGITS } from '../../core/zab/identity.ts';
 import type { Membership } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { parseServerLine } from '../../core/zab/membership/server-line.ts';
+import { explainUnchecked } from '../../ensemble/probe-port.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import { DataDirLockedError, StorageError } from '../../log/errors.ts';
 import { findJournal } from '../../log/journal/journal-files.ts';
@@ -44,8 +45,8 @@ import {
   storePlan,
 } from './apply-plan.ts';
 import { describeEdit, planEdits, validateEdits } from './config-edit.ts';
-import { type ConfirmationOptions, confirm } from './confirmation.ts';
-import { decide, type RecoveryPlan, type Situation } from './decision.ts';
+import { type ConfirmationOptions, confirm, findUnconfirmed } from './confirmation.ts';
+import { type Decision, decide, type RecoveryPlan, type Situation } from './decision.ts';
 import { nextStepLines, planLines, situationLines } from './plan-text.ts';
 import {
   damagedSurvivor,
@@ -82,7 +83,7 @@ export function runRecover(file: string, options: RecoverOptions): Promise<numbe
       lock = lockDirectories([config.dataDir, config.dataLogDir].filter(fs.existsSync));
     } catch (error) {
       if (!(error instanceof DataDirLockedError) || options.reinstate) throw error;
-      return await preview(config, target, error);
+      return await preview(config, target, options, error);
     }
     try {
       if (options.reinstate) return await reinstate(config, target);
@@ -102,12 +103,15 @@ async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> 
     return ExitCode.ok;
   }
   const known = await locateKnownMembers(config);
-  const { survivors, outsiders } = await queryServers(target, known.servers, known.onlyInFile);
+  const responses = await queryServers(target, known.servers, known.onlyInFile);
+  const { survivors, outsiders, lookupErrors } = responses;
   const running = [...survivors, ...outsiders].find((it) => it.ensembleId === successor.ensembleId);
   if (running !== undefined) {
     const remedy = 'See docs/recovery.md, "Undoing a recovery"';
     return refuse(`server ${running.sid} still runs the recovered ensemble. ${remedy}.`);
   }
+  const unchecked = explainUnchecked(lookupErrors);
+  if (unchecked !== null) return refuse(`${unchecked}.`);
   fs.rmSync(path.join(config.dataDir, SUPERSEDED_FILE_NAME));
   new OsDisk().syncDirectorySync(config.dataDir);
   print(['This server votes again after its next start.']);
@@ -115,14 +119,19 @@ async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> 
 }
 
 /** Used while the local server is running: reports whether it is the next to stop and recover. */
-async function preview(config: PeerConfig, target: Target, locked: Error): Promise<ExitCode> {
+async function preview(
+  config: PeerConfig,
+  target: Target,
+  flags: RecoverOptions,
+  locked: Error,
+): Promise<ExitCode> {
   const known = await locateKnownMembers(config);
   const { survivors, ...rest } = await queryServers(target, known.servers, known.onlyInFile);
   const own = survivors.find(({ sid }) => sid === config.sid);
   if (own === undefined) throw locked;
   const situation = { ...rest, own, known, survivors: survivors.filter((it) => it !== own) };
   print(situationLines(situation));
-  const decision = decide(situation, '');
+  const decision = decideIfChecked(situation, '', flags);
   if (decision.kind === 'refuse') return refuse(decision.reason);
   if (decision.kind === 'done') return reportDone(situation, decision.members);
   const next = 'Stop it, leave the other survivors running, and run this command again.';
@@ -141,7 +150,7 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   };
   const newId = randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex');
   const situation = await survey();
-  const decision = decide(situation, newId);
+  const decision = decideIfChecked(situation, newId, flags);
   // Damaged data cannot be the source, but a server that joins the source sets its data aside.
   if (damage !== null && decision.kind !== 'recover') throw damage;
   print(situationLines(situation));
@@ -165,12 +174,23 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   if (problem !== null) return refuse(problem);
   // Query again: a missing board may have come back while the prompt was waiting.
   const latest = await survey();
-  if (!isDeepStrictEqual(decide(latest, newId), decision))
+  if (!isDeepStrictEqual(decideIfChecked(latest, newId, flags), decision))
     return refuse('the state of the servers has changed. Run this command again.');
 
   if (plan.isSource) print([`Copied the data to ${copyData(config)}.`]);
   storePlan(config.dataDir, plan);
   return await finish(config, plan, findUnrecoveredSids(latest, plan.ensembleId));
+}
+
+/** A board that could not be checked counts as off only if the operator has named it unprompted. */
+function decideIfChecked(situation: Situation, newId: string, flags: RecoverOptions): Decision {
+  const decision = decide(situation, newId);
+  if (decision.kind !== 'recover') return decision;
+  const sids = findUnconfirmed(decision.missing, flags.off).map(({ sid }) => sid);
+  const problem = explainUnchecked([...situation.lookupErrors].filter(([it]) => sids.includes(it)));
+  if (problem === null) return decision;
+  const reason = `${problem}. If you have seen that its board is off, name it with --off.`;
+  return { kind: 'refuse', reason };
 }
 
 function readOwnData(

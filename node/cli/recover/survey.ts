@@ -16,9 +16,10 @@ import { parseConfiguration } from '../../core/zab/membership/parse-membership.t
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
 import { MemberQueries, queryEndpoint } from '../../ensemble/member-queries.ts';
-import { probePort } from '../../ensemble/probe-port.ts';
+import { probeNamedPort } from '../../ensemble/probe-port.ts';
 import { decodeTxn } from '../../jute/txns.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import type { LookupError } from '../../names/lookup-error.ts';
 import { readFormerData } from '../../offline/former-data.ts';
 import { readHistory, tryReadStoredMembership } from '../../offline/picket-data.ts';
 import {
@@ -74,6 +75,8 @@ export interface Responses {
   readonly opaque: readonly { readonly sid: number; readonly hasLeader: boolean }[];
   /** Missing servers whose board refused the connection, and so is probably on. */
   readonly refusingSids: readonly number[];
+  /** By id, the missing servers whose name has no address. */
+  readonly lookupErrors: ReadonlyMap<number, LookupError>;
   /** Responding servers that are not in this board's member list, which may be outdated. */
   readonly outsiders: readonly Survivor[];
 }
@@ -165,6 +168,7 @@ export async function queryServers(
   const survivors: Survivor[] = [];
   const opaque: Responses['opaque'][number][] = [];
   const refusingSids: number[] = [];
+  const lookupErrors = new Map<number, LookupError>();
   const query = async (server: ServerSpec): Promise<void> => {
     const { sid } = server;
     const lines = otherLines.filter((it) => it.sid === sid);
@@ -174,7 +178,8 @@ export async function queryServers(
     const hasLeader = !isOtherServer && mode !== undefined;
     if (!isOtherServer && boards?.journal) survivors.push(toSurvivor(boards, boards.journal));
     else {
-      const probe = ({ host, electionPort }: ServerSpec) => probePort({ host, port: electionPort });
+      const probe = ({ host, electionPort }: ServerSpec) =>
+        probeNamedPort({ host, port: electionPort });
       // An outdated line may have the address of another member.
       const unshared = lines.filter(
         (line) =>
@@ -186,6 +191,11 @@ export async function queryServers(
           : await Promise.all([server, ...unshared].map(probe));
       if (ports.includes('open')) opaque.push({ sid, hasLeader });
       else if (ports.includes('refused')) refusingSids.push(sid);
+      else {
+        const errors = ports.filter((it) => typeof it !== 'string');
+        const error = errors.find((it) => it.isUnfinished) ?? errors[0];
+        if (error !== undefined) lookupErrors.set(sid, error);
+      }
     }
   };
   const [reports] = await Promise.all([
@@ -196,7 +206,13 @@ export async function queryServers(
     .flatMap(({ boards }) => (boards?.journal ? toSurvivor(boards, boards.journal) : []))
     .filter(({ sid }) => !servers.some((it) => it.sid === sid));
   const bySid = (a: { sid: number }, b: { sid: number }): number => a.sid - b.sid;
-  return { survivors: survivors.sort(bySid), opaque: opaque.sort(bySid), refusingSids, outsiders };
+  return {
+    survivors: survivors.sort(bySid),
+    opaque: opaque.sort(bySid),
+    refusingSids,
+    lookupErrors,
+    outsiders,
+  };
 }
 
 function toSurvivor(response: BrdsResponse, journal: JournalView): Survivor {

@@ -25,7 +25,7 @@ export function runSpare(board: string, { json, ...options }: SpareOptions): Pro
     const outcome = await querySpare(board, hosts);
     switch (outcome.kind) {
       case 'noResponse':
-        throw new CommandError(noResponseText(hosts, outcome.tlsProblem), ExitCode.notAsked);
+        throw new CommandError(noResponseText(hosts, outcome), ExitCode.notAsked);
       case 'unsupported': {
         const names = hosts.map(formatHostPort).join(', ');
         const message = `${names} cannot list the other servers; query a current Picket server`;

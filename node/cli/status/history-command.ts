@@ -16,6 +16,7 @@ import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { noResponseText } from '../../ensemble/query-any.ts';
 import { queryServer } from '../../ensemble/query-server.ts';
+import { findLookupError } from '../../names/resolver.ts';
 import { isFile, readConfiguredDirectories } from '../../offline/config-directories.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { readLocalHistory } from '../../server/fault-history.ts';
@@ -51,12 +52,14 @@ export async function runHistory(
 /** Resolves to the history, or to the reason why there is none. */
 async function queryHistory(host: Endpoint): Promise<ServerHistory | string> {
   const source = formatHostPort(host);
+  const lookupError = await findLookupError(host.host);
+  if (lookupError !== undefined) return lookupError.message;
   const request = { ...host, timeoutMs: TIMEOUT_MS, bytesMax: HISTORY_BYTES_MAX };
   const response = Buffer.from(await sendFourLetterWord('hist', request), 'latin1');
   const { sid, events } = decodeHistory(response.toString('utf8'));
   if (sid !== null) return { source, sid, events };
   const status = await queryServer(host);
-  if (status.kind === 'noResponse') return noResponseText([host], status.tlsProblem);
+  if (status.kind === 'noResponse') return noResponseText([host], status);
   return `${source} keeps no fault history; that needs Picket 0.3.0 or later`;
 }
 

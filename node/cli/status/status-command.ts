@@ -42,7 +42,7 @@ export function runStatus({ json, facts, ...options }: StatusOptions): Promise<n
     };
     switch (response.kind) {
       case 'noResponse':
-        throw new CommandError(noResponseText(hosts, response.tlsProblem), ExitCode.notAsked);
+        throw new CommandError(noResponseText(hosts, response), ExitCode.notAsked);
       case 'srvr':
         print({ server: name, srvr: response.lines }, srvrStatusLines(name, response.lines));
         return ExitCode.notAsked;

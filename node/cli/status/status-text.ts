@@ -107,6 +107,8 @@ function describeQuorum({ boards, hasGroups, waitsFor }: EnsembleStatus): string
   const verb = onlineCount === 1 ? 'is' : 'are';
   const online = `${onlineCount} of ${voters.length} voters ${verb} online`;
   const missingCount = Math.floor(voters.length / 2) + 1 - onlineCount;
+  const unchecked = voters.filter((it) => it.role === null && it.lookupProblem).length;
+  if (unchecked > 0) return `${online}; ${unchecked} could not be checked.`;
   if (hasGroups || waitsFor?.includes(AWAITING_ALL_SERVERS)) return `${online}.`;
   if (missingCount > 0) return `${online}; a quorum needs ${missingCount} more.`;
   if (voters.some((it) => it.dataProblem)) return `${online}, but some have damaged data.`;
@@ -126,7 +128,8 @@ function formatTable(boards: readonly BoardStatus[], showsHardware: boolean): st
     const line = fitToWidth(padded.join(GAP).trimEnd(), COLUMNS_MAX).trimEnd();
     const board = boards[row - 1];
     if (board === undefined) return [line];
-    return [line, ...reasonLines(board), ...(showsHardware ? hardwareLines(board) : [])];
+    const lookup = board.lookupProblem ? wrapText(board.lookupProblem, INDENT) : [];
+    return [line, ...reasonLines(board), ...lookup, ...(showsHardware ? hardwareLines(board) : [])];
   });
 }
 

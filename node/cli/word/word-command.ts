@@ -3,6 +3,7 @@ import process from 'node:process';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { printableLines } from '../../core/printable.ts';
+import { findLookupError } from '../../names/resolver.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { runCommand } from '../common/report.ts';
@@ -24,6 +25,8 @@ export function runWord(word: string, options: ConnectionOptions): Promise<numbe
       throw new CommandError('--server must name exactly one server');
     }
     const name = formatHostPort(server);
+    const lookupError = await findLookupError(server.host);
+    if (lookupError !== undefined) throw new CommandError(lookupError.message, ExitCode.notAsked);
     let problem: string | undefined;
     const startMs = performance.now();
     const response = await sendFourLetterWord(word, {

@@ -44,7 +44,10 @@ function decideFor(
   const known = { inForce, servers: inForce.servers, onlyInFile: [], version, lists };
   // By default, a server that was removed and still runs.
   const outsiders = [{ ...defaults, sid: 9, ...outsider }];
-  return decide({ own, survivors, opaque, refusingSids: [], outsiders, known }, NEW_ID);
+  return decide(
+    { own, survivors, opaque, refusingSids: [], lookupErrors: new Map(), outsiders, known },
+    NEW_ID,
+  );
 }
 
 function reasonOf(decision: Decision): string {
