@@ -1,9 +1,9 @@
 /** Real ports on loopback, with name resolution controlled by the test. */
 import assert from 'node:assert/strict';
-import dns from 'node:dns/promises';
 import { once } from 'node:events';
 import net from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { setSystemLookup } from '../../../node/names/system-lookup.ts';
 import { findListenAddress } from '../../../node/net/listen-address.ts';
 import { Listener, type ListenerOptions } from '../../../node/net/listener.ts';
 import {
@@ -182,16 +182,12 @@ test("datagrams are sent to a name's new address, even in the other address fami
 });
 
 test('a dial tries IPv4 first, and uses cached addresses while DNS fails', async (t) => {
-  const addresses = [
-    { address: '::1', family: 6 },
-    { address: '127.0.0.1', family: 4 },
-  ];
   const answers = [
-    async () => addresses,
+    async () => ['::1', '127.0.0.1'],
     () => Promise.reject(new Error()),
-    () => new Promise(() => {}),
+    () => new Promise<string[]>(() => {}),
   ];
-  t.mock.method(dns, 'lookup', () => answers.shift()?.());
+  setSystemLookup(() => answers.shift()?.() ?? assert.fail('one lookup too many'));
   const server = await RawServer.listen();
   t.after(() => server.close());
   const [closed = 0] = await claimPorts(1);
