@@ -227,6 +227,10 @@ export const BENCHMARKS: Suites = {
   },
   'bench-registry': { about: 'cost of service registry leases', steps: ['bench/registry'] },
   'bench-library': { about: 'the library beside other clients', steps: ['bench/library'] },
+  'bench-client-failover': {
+    about: 'how fast the library and Curator leave a silent server',
+    steps: ['bench/client-failover'],
+  },
   'bench-page': { about: 'load time and cost of the web UI', steps: ['bench/page'] },
   'bench-mqtt': { about: 'speed and cost of the MQTT bridge', steps: ['bench/mqtt'] },
 };

@@ -1,5 +1,6 @@
 /** Options for the `ZooKeeperClient` constructor and for its `create` method. */
 import type { AclList } from '../core/tree/acl/acl.ts';
+import type { EarlyFailoverOptions } from './early-failover.ts';
 import type { UserPassword } from './login.ts';
 import type { ServerList } from './server-list.ts';
 import type { TlsSource } from './tls-socket.ts';
@@ -33,6 +34,8 @@ export interface ZooKeeperClientOptions {
   readonly requestBytesMax?: number;
   /** How often an idle connection pings within one session timeout. Default: 3. */
   readonly pingsPerTimeout?: number;
+  /** Leave a dead server before the connection times out. */
+  readonly earlyFailover?: EarlyFailoverOptions;
   /** Connect with TLS. `{}` trusts the CAs of Node.js and presents no client certificate. */
   readonly tls?: TlsSource | undefined;
   /** Log in with SASL DIGEST-MD5 on each connection, before any other request. */

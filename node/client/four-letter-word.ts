@@ -9,6 +9,8 @@ export interface FourLetterWordOptions extends Endpoint {
   readonly bytesMax?: number;
   /** Aborting has the same effect as a timeout. */
   readonly signal?: AbortSignal;
+  /** Called when the word is sent. */
+  readonly onConnect?: () => void;
   /** Receives the error that ended the connection, if there is one. */
   readonly onError?: (error: Error) => void;
 }
@@ -22,7 +24,10 @@ export function sendFourLetterWord(
     if (signal?.aborted) return resolve('');
     let response = '';
     const socket = dial({ host, port });
-    socket.once('connect', () => socket.write(Buffer.from(word, 'latin1')));
+    socket.once('connect', () => {
+      options.onConnect?.();
+      socket.write(Buffer.from(word, 'latin1'));
+    });
     const abort = (): unknown => socket.destroy();
     const timer = setTimeout(abort, timeoutMs);
     signal?.addEventListener('abort', abort);

@@ -44,8 +44,9 @@ export class HostRotation {
     this.index = -1;
   }
 
-  /** Makes the next attempt go to `host`, without a backoff. */
+  /** Makes the next attempt go to `host`, without a backoff, and the rotation continue from there. */
   prefer(host: HostPort): void {
+    if (this.hosts.includes(host)) this.index = this.hosts.indexOf(host);
     this.preferredHost = host;
   }
 

@@ -16,12 +16,14 @@ import { encodeRequestFrame } from '../jute/requests.ts';
 import { JuteWriter } from '../jute/writer.ts';
 import { Xid } from '../jute/xids.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
+import type { MonitoredConnection, SilenceMonitor } from './early-failover.ts';
 import type { Dial, Transport } from './transport.ts';
 
 /** The largest reply that a server sends at its default settings. */
 const REPLY_BYTES_MAX = LIMITS.replyBytesMax;
 const PING_INTERVAL_MS_MAX = 10_000;
 const PING_MARGIN_MS = 1_000;
+const XID_BYTES = 4;
 const PING = encodePing();
 
 export interface ConnectionEvents {
@@ -37,10 +39,13 @@ export interface ConnectionTiming {
   /** Covers connecting and the handshake. */
   readonly connectTimeoutMs: number;
   readonly pingsPerTimeout: number;
+  readonly monitor: SilenceMonitor | undefined;
 }
 
-export class ServerConnection {
+export class ServerConnection implements MonitoredConnection {
+  readonly host: HostPort;
   readonly server: string;
+  phase: MonitoredConnection['phase'] = 'connecting';
   /** When data last arrived, by `performance.now()`. */
   receivedAtMs = 0;
   /** When this process last resumed sending after a pause of more than two ping intervals. */
@@ -49,26 +54,31 @@ export class ServerConnection {
   private readonly parser = new FrameParser(REPLY_BYTES_MAX);
   private readonly events: ConnectionEvents;
   private readonly pingsPerTimeout: number;
+  private readonly monitor: SilenceMonitor | undefined;
   private timer: NodeJS.Timeout | undefined;
-  private isHandshakeDone = false;
   private isEnded = false;
   private readTimeoutMs = 0;
   private pingIntervalMs = 0;
   private sentAtMs = 0;
+  /** The frames that have no reply yet, including the handshake. */
+  private unanswered = 1;
+  private awaitingSinceMs = performance.now();
 
   /** Connects immediately. */
   constructor(
     dial: Dial,
     host: HostPort,
-    { connectTimeoutMs, pingsPerTimeout }: ConnectionTiming,
+    { connectTimeoutMs, pingsPerTimeout, monitor }: ConnectionTiming,
     handshake: ConnectRequest,
     events: ConnectionEvents,
   ) {
+    this.host = host;
     this.server = formatHostPort(host);
+    this.monitor = monitor;
     this.events = events;
     this.pingsPerTimeout = pingsPerTimeout;
     this.socket = dial(host);
-    this.socket.once('connect', () => this.send(encodeConnectRequest(handshake)));
+    this.socket.once('connect', () => this.sendHandshake(handshake));
     this.socket.on('data', (chunk) => this.onData(chunk));
     this.socket.on('error', (error) => this.end(error));
     this.socket.on('close', () => this.end(new Error(`${this.server} closed the connection`)));
@@ -76,15 +86,24 @@ export class ServerConnection {
       () => this.end(new Error(`${this.server} did not answer within ${connectTimeoutMs} ms`)),
       connectTimeoutMs,
     );
+    monitor?.watch(this);
+  }
+
+  get silentSinceMs(): number | undefined {
+    return this.unanswered > 0 ? Math.max(this.awaitingSinceMs, this.receivedAtMs) : undefined;
   }
 
   send(frame: Uint8Array): void {
     if (this.isEnded) return;
     const nowMs = performance.now();
-    const hasMissedPing = this.isHandshakeDone && nowMs - this.sentAtMs > 2 * this.pingIntervalMs;
+    const hasMissedPing = nowMs - this.sentAtMs > 2 * this.pingIntervalMs;
     if (hasMissedPing) this.resumedAtMs = nowMs;
     this.sentAtMs = nowMs;
     this.socket.write(frame);
+    this.unanswered += 1;
+    if (this.unanswered > 1) return;
+    this.awaitingSinceMs = nowMs;
+    this.monitor?.watch(this);
   }
 
   /** Closes the socket and, on the first call, invokes `onEnd` synchronously. */
@@ -92,13 +111,23 @@ export class ServerConnection {
     if (this.isEnded) return;
     this.isEnded = true;
     clearTimeout(this.timer);
+    this.monitor?.stop();
     this.socket.destroy();
     this.events.onEnd(reason);
   }
 
+  private sendHandshake(handshake: ConnectRequest): void {
+    if (this.isEnded) return;
+    if (!handshake.session.isNone) this.phase = 'resuming';
+    this.sentAtMs = performance.now();
+    this.awaitingSinceMs = this.sentAtMs;
+    this.socket.write(encodeConnectRequest(handshake));
+  }
+
   private onData(chunk: Buffer): void {
     this.receivedAtMs = performance.now();
-    if (!this.isHandshakeDone && chunk.toString('latin1', 0, 5) === 'HTTP/') {
+    this.monitor?.onData();
+    if (this.phase !== 'open' && chunk.toString('latin1', 0, 5) === 'HTTP/') {
       return this.end(new Error(`${this.server} is an HTTP port, not a client port such as 2181`));
     }
     try {
@@ -106,7 +135,7 @@ export class ServerConnection {
       for (;;) {
         const frame = this.isEnded ? null : this.parser.next();
         if (frame === null) return;
-        if (this.isHandshakeDone) this.events.onFrame(frame);
+        if (this.phase === 'open') this.handleFrame(frame);
         else this.handleHandshake(frame);
       }
     } catch (error) {
@@ -114,9 +143,16 @@ export class ServerConnection {
     }
   }
 
+  private handleFrame(frame: Buffer): void {
+    const isReply = frame.length >= XID_BYTES && frame.readInt32BE(0) !== Xid.notification;
+    if (isReply) this.unanswered -= 1;
+    this.events.onFrame(frame);
+  }
+
   private handleHandshake(frame: Buffer): void {
     const response = decodeConnectResponse(frame);
-    this.isHandshakeDone = true;
+    this.phase = 'open';
+    this.unanswered -= 1;
     clearTimeout(this.timer);
     this.readTimeoutMs = Math.floor((response.timeoutMs * 2) / 3);
     this.pingIntervalMs = response.timeoutMs / this.pingsPerTimeout;

@@ -101,6 +101,7 @@ export class ZooKeeperClient {
       expiresWithoutContact: options.expiresWithoutContact ?? false,
       requestBytesMax: options.requestBytesMax ?? Number.POSITIVE_INFINITY,
       pingsPerTimeout: options.pingsPerTimeout ?? 3,
+      earlyFailover: options.earlyFailover,
       random: Math.random,
       onEvent: (event) => this.onSessionEvent(event),
       onConnectFailure: (server, reason) => {

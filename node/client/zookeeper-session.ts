@@ -20,6 +20,7 @@ import { JuteWriter } from '../jute/writer.ts';
 import { Xid } from '../jute/xids.ts';
 import { LoginError, TlsError, ZooKeeperError } from './client-error.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
+import { type EarlyFailoverOptions, SilenceMonitor } from './early-failover.ts';
 import { HostRotation } from './host-rotation.ts';
 import { MemberWatch } from './member-watch.ts';
 import { ReadWriteSearch } from './read-write-search.ts';
@@ -54,6 +55,7 @@ export interface SessionOptions {
   readonly expiresWithoutContact: boolean;
   readonly requestBytesMax: number;
   readonly pingsPerTimeout: number;
+  readonly earlyFailover: EarlyFailoverOptions | undefined;
   readonly random: () => number;
   readonly onEvent: (event: SessionEvent) => void;
   readonly onConnectFailure: (server: string, reason: Error) => void;
@@ -99,6 +101,7 @@ const LEARNED_ATTEMPTS_MAX = 6;
 /** Losing a connection that has lasted this long does not count as a failed attempt. */
 const STABLE_MS = 1_000;
 const CLOSE_TIMEOUT_MS_MAX = 3_000;
+const FOUND_BETTER_SERVER = new Error('found a better server');
 
 export class ZooKeeperSession {
   /** Why the client cannot connect: a LoginError, or a TlsError if no server was ever reached. */
@@ -107,6 +110,7 @@ export class ZooKeeperSession {
   private readonly rotation: HostRotation;
   private readonly readWriteSearch: ReadWriteSearch;
   private readonly memberWatch: MemberWatch | undefined;
+  private readonly monitor: SilenceMonitor | undefined;
   private readonly writer = new JuteWriter(1024);
   private connection: ServerConnection | undefined;
   private dialTimer: NodeJS.Timeout | undefined;
@@ -139,7 +143,7 @@ export class ZooKeeperSession {
 
   constructor(options: SessionOptions) {
     this.options = options;
-    const { serverList: servers, dial } = options;
+    const { serverList: servers, dial, earlyFailover } = options;
     const rotation = new HostRotation(servers?.ordered() ?? options.hosts, options.random);
     this.rotation = rotation;
     this.readWriteSearch = new ReadWriteSearch({
@@ -156,6 +160,16 @@ export class ZooKeeperSession {
         dial,
         send: (request, onReply) => this.sendInternalRequest(request, onReply),
         onChange: (hosts) => rotation.replace(hosts),
+      });
+    this.monitor =
+      earlyFailover &&
+      new SilenceMonitor({
+        ...earlyFailover,
+        // A paused server may still close the session, which no other would do afterward.
+        mayDropRequests: () => this.closing === undefined && earlyFailover.mayDropRequests(),
+        dial,
+        hosts: () => rotation.hosts,
+        onDead: (host) => this.switchServer(host),
       });
     this.grantedTimeoutMs = options.sessionTimeoutMs;
   }
@@ -292,7 +306,7 @@ export class ZooKeeperSession {
 
   private switchServer(host: HostPort): void {
     this.rotation.prefer(host);
-    this.connection?.end(new Error('found a read-write server'));
+    this.connection?.end(FOUND_BETTER_SERVER);
   }
 
   private dial(): void {
@@ -307,6 +321,7 @@ export class ZooKeeperSession {
         {
           connectTimeoutMs: Math.ceil(this.grantedTimeoutMs / attempts),
           pingsPerTimeout,
+          monitor: this.monitor,
         },
         {
           protocolVersion: 0,
@@ -415,6 +430,7 @@ export class ZooKeeperSession {
       );
     }
     if (wasConnected) return this.options.onEvent('Disconnected');
+    if (reason === FOUND_BETTER_SERVER) return;
     if (this.connectedAtMs === 0) this.noteTlsFailure(connection.server, reason);
     this.options.onConnectFailure(connection.server, reason);
   }

@@ -114,6 +114,11 @@ export interface ConnectOptions extends CallOptions {
   readonly allowReadOnly?: boolean | undefined;
   /** Also connect to the members in /zookeeper/config after a reconfiguration. Default: true. */
   readonly learnServers?: boolean | undefined;
+  /**
+   * Leave a silent server early even while a write is unanswered. That write then fails with the
+   * outcome `unknown`, although a server that was only paused might have answered it.
+   */
+  readonly failoverDuringWrites?: boolean | undefined;
   /** Must not exceed the servers' `jute.maxbuffer`. Default: 1,048,575, as on a server. */
   readonly requestBytesMax?: number | undefined;
   /** Receives errors of background work that will be retried. Default: a process warning. */

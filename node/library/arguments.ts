@@ -44,6 +44,7 @@ export const CONNECT_RULES: Rules = {
   ],
   allowReadOnly: BOOLEAN,
   learnServers: BOOLEAN,
+  failoverDuringWrites: BOOLEAN,
   requestBytesMax: integer(1024),
   onError: FUNCTION,
 };

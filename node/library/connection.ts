@@ -12,6 +12,7 @@ import type { Dial } from '../client/transport.ts';
 import type { SessionEvent } from '../client/zookeeper-session.ts';
 import { errorMessage } from '../core/system-error.ts';
 import type { AclList } from '../core/tree/acl/acl.ts';
+import { keepResolved } from '../names/resolver.ts';
 import type { Acl, CallOptions, ClientState, ConnectOptions, Login, TlsOptions } from './api.ts';
 import {
   badArguments,
@@ -61,6 +62,7 @@ export class Connection {
   private readonly credentials: Credentials[] = [];
   private readonly connectFailures = new Map<string, Error>();
   private readonly queue: RequestQueue;
+  private readonly closed = new AbortController();
   private hasConnected = false;
   private closing: Promise<void> | undefined;
 
@@ -104,6 +106,7 @@ export class Connection {
       this.chroot,
     );
     this.session = this.openSession();
+    void keepResolved(() => this.serverList.ordered().map(({ host }) => host), this.closed.signal);
   }
 
   get state(): ClientState {
@@ -138,9 +141,9 @@ export class Connection {
     deadline: Deadline,
     send: Request<T>['send'],
     session?: Session,
-    precondition?: Request<T>['precondition'],
+    details?: Pick<Request<T>, 'precondition' | 'isRecoverable'>,
   ): Promise<T> {
-    return this.queue.run({ path, isRepeatable: false, session, precondition, send }, deadline);
+    return this.queue.run({ path, isRepeatable: false, session, send, ...details }, deadline);
   }
 
   async login(login: Login, deadline: Deadline): Promise<void> {
@@ -169,6 +172,7 @@ export class Connection {
       const sent = this.queue.close(this.failure?.code ?? 'Closed', this.failure?.detail);
       // Deferred, so that lock holders are told before the session's znodes are deleted.
       this.closing = sent.then(() => this.closeSession());
+      this.closed.abort();
       this.session.end('closed');
       this.notify();
     }
@@ -194,6 +198,10 @@ export class Connection {
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
       canBeReadOnly: options.allowReadOnly ?? false,
       requestBytesMax: options.requestBytesMax ?? REQUEST_BYTES_MAX_DEFAULT,
+      earlyFailover: {
+        mayDropRequests: () => options.failoverDuringWrites || !this.queue.hasUnansweredWrite,
+        connectTimeoutMs: options.timeoutMs ?? TIMEOUT_MS_DEFAULT,
+      },
       onState: (event) => this.onSessionEvent(event),
       onConnectFailure: (server, reason) => this.onConnectFailure(server, reason),
       onCallbackError: (error) => this.report(error),

@@ -28,8 +28,8 @@ export interface NewZnode {
   readonly parents?: ParentPolicy | undefined;
   /** Adds a UUID to a sequential name, as Curator does, to find the znode after a lost reply. */
   readonly isProtected?: boolean;
-  /** Refuses to create a znode that nobody could delete. */
-  readonly mustBeDeletable?: boolean;
+  /** A lock's contender must be deletable, and its creator can list it after a lost reply. */
+  readonly isContender?: boolean;
   /** If set, fails with SessionExpired instead of using a later session. */
   readonly session?: Session | undefined;
 }
@@ -52,7 +52,7 @@ export async function createZnode(
   checkInsideChroot(connection, path, znode.flags);
   const acl = znode.acl ?? (await inheritedAcl(connection, parent, deadline));
   for (;;) {
-    if (znode.mustBeDeletable) {
+    if (znode.isContender) {
       // Deleting needs permission on the parent. The parent's ACL equals `acl` if `acl` was
       // inherited, or if the parent is missing and will be created with it.
       const existing = znode.acl && (await readAcl(connection, parent, deadline));
@@ -150,7 +150,7 @@ async function createOnce(
   znode: NewZnode & { readonly acl: AclList },
   deadline: Deadline,
 ): Promise<CreatedInSession> {
-  const { path, data, flags, acl, ttlMs = 0, isProtected } = znode;
+  const { path, data, flags, acl, ttlMs = 0, isProtected, isContender } = znode;
   const isEphemeral = isEphemeralMode(flags);
   let sendingSession: Session | undefined;
   let isInDoubt = false;
@@ -164,7 +164,10 @@ async function createOnce(
   try {
     for (;;) {
       try {
-        return await connection.write(path, deadline, send, sendingSession ?? znode.session);
+        const session = sendingSession ?? znode.session;
+        return await connection.write(path, deadline, send, session, {
+          isRecoverable: isContender,
+        });
       } catch (error) {
         if (!isError(error) || error.outcome === 'not-done' || sendingSession === undefined)
           throw error;

@@ -112,7 +112,8 @@ export class Lease {
     const intervalMs = this.client.sessionTimeoutMs / PROBES_PER_TIMEOUT;
     const nowMs = performance.now();
     const ageMs = nowMs - this.confirmedAtMs;
-    // Leave a silent server early: the client's own timeout fires only after the lease has run out.
+    // Early failover stays with a server that is alive but cut off from the leader, or that has an
+    // unanswered write. The connection would then time out only after the lease has run out.
     const isServerSilent = ageMs >= 2 * intervalMs && nowMs - this.repliedAtMs >= intervalMs;
     if (this.probing !== undefined && isServerSilent) {
       this.repliedAtMs = nowMs;

@@ -17,6 +17,8 @@ export interface Request<T> {
   readonly path: string | undefined;
   /** True for reads, and for writes that do no harm when they are applied twice. */
   readonly isRepeatable: boolean;
+  /** True for a write whose outcome the caller always finds out after a lost reply. */
+  readonly isRecoverable?: boolean | undefined;
   /** If set, the request is bound to this session, and fails with SessionExpired once it ends. */
   readonly session?: Session | undefined;
   /**
@@ -61,6 +63,7 @@ export class RequestQueue {
   private readonly chroot: string;
   private waiting = new Set<Call>();
   private inFlight = 0;
+  private unansweredWrites = 0;
   private checking: Promise<void> | undefined;
   private nextOrder = 0;
   private closedCode: ErrorCode | undefined;
@@ -100,7 +103,13 @@ export class RequestQueue {
       throw this.toError(failure, request, call?.isSent === true, deadline);
     } finally {
       cancel?.();
+      if (call?.isSent && needsReply(request)) this.unansweredWrites -= 1;
     }
+  }
+
+  /** Whether a caller would get the outcome `unknown` if the connection were lost now. */
+  get hasUnansweredWrite(): boolean {
+    return this.unansweredWrites > 0;
   }
 
   /** Call this when the session has connected or ended. */
@@ -177,6 +186,7 @@ export class RequestQueue {
     const session = this.currentSession();
     this.inFlight += 1;
     call.isSent = true;
+    if (needsReply(call.request)) this.unansweredWrites += 1;
     const onSettled = (): void => {
       this.inFlight -= 1;
       session.lease.repliedAtMs = performance.now();
@@ -245,4 +255,8 @@ export class RequestQueue {
       index: failure instanceof MultiError ? failure.index : undefined,
     });
   }
+}
+
+function needsReply({ isRepeatable, isRecoverable }: Request<unknown>): boolean {
+  return !isRepeatable && isRecoverable !== true;
 }

@@ -3,6 +3,7 @@
  * each other, so a dead name does not delay a living one.
  */
 import net from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
 import { errorCode, fillMessage } from '../core/system-error.ts';
 import { lookUpDotLocal, type Sources } from './dot-local.ts';
 import { findInHostsFile } from './hosts-file.ts';
@@ -30,6 +31,7 @@ const USE_LAST_KNOWN_AFTER_MS = 250;
 const DNS_LIFETIME_MS = 3_600_000;
 /** Short, because a board answers for its own name: without an answer, it is gone. */
 const MDNS_LIFETIME_MS = 10_000;
+const FIRST_PREFETCH_MS = 250;
 /** Enough for the C library to reach its third DNS server. */
 const LOOKUP_TIMEOUT_MS = 12_000;
 
@@ -76,6 +78,18 @@ export async function findLookupError(
   const [entry, nowMs] = [entries.get(host), performance.now()];
   if (entry) entry.failure = error && { error, untilMs: nowMs + (nowMs - startMs) };
   return error;
+}
+
+/**
+ * Looks up the names now and then until `signal` aborts, so that their addresses are known if the
+ * DNS server fails along with the server in use. A short command has ended before the first time.
+ */
+export async function keepResolved(names: () => string[], signal: AbortSignal): Promise<void> {
+  for (let waitMs = FIRST_PREFETCH_MS; ; waitMs = Math.min(8 * waitMs, DNS_LIFETIME_MS / 4)) {
+    await delay(waitMs, undefined, { signal, ref: false }).catch(() => undefined);
+    if (signal.aborted) return;
+    for (const name of names()) if (!isLiteral(name)) refresh(name).catch(() => undefined);
+  }
 }
 
 /** Like `net.connect`. */

@@ -11,7 +11,6 @@ import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget, type Target } from '../connection/target.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { runClientCommand } from './failure.ts';
-import { skippingSilentServers } from './silent-servers.ts';
 
 export interface SessionOptions extends ConnectionOptions {
   /** In milliseconds. */
@@ -48,23 +47,7 @@ export async function openSession(
   checkPath(path);
   const warn = (message: string): void => notify(name, message);
   const target = await resolveTarget(options, { warn, opensSession: true });
-  const search = new AbortController();
-  const dial =
-    timeout < sessionTimeout
-      ? skippingSilentServers(target.dial, target.server, timeout, search.signal)
-      : target.dial;
-  try {
-    return await connectTo(
-      name,
-      { ...target, dial },
-      timeout,
-      signal,
-      learnServers,
-      sessionTimeout,
-    );
-  } finally {
-    search.abort();
-  }
+  return await connectTo(name, target, timeout, signal, learnServers, sessionTimeout);
 }
 
 export async function connectTo(

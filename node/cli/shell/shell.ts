@@ -271,6 +271,8 @@ export class Shell {
       dial: this.options.dial,
       sessionTimeoutMs: this.options.timeoutMs,
       canBeReadOnly: this.options.readOnly,
+      // The shell repeats no request.
+      earlyFailover: { mayDropRequests: () => !client.isBusy },
       onState: (event) => {
         this.printEvent(event, 'None', null);
         // In single-command mode, the command itself reports the failure.

@@ -187,7 +187,7 @@ async function contendOnce(
     parents: recipeParents(root, options),
     acl: connection.aclOrDefault(options.acl),
     isProtected: true,
-    mustBeDeletable: true,
+    isContender: true,
     session,
   };
   let candidate: HeldLock | undefined;

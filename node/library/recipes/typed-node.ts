@@ -209,7 +209,7 @@ export class CodecNode<T> implements TypedNode<T> {
   ): Promise<Stat> {
     const { path } = this;
     const send = (client: ZooKeeperClient) => client.setData(path, data, version);
-    return toStat(await this.#connection.write(path, deadline, send, undefined, precondition));
+    return toStat(await this.#connection.write(path, deadline, send, undefined, { precondition }));
   }
 
   private async create(data: Uint8Array, options: AclOptions, deadline: Deadline): Promise<Stat> {

@@ -26,11 +26,15 @@ export class ClientLink extends TcpProxy {
   readonly requests: Request[] = [];
   eventCount = 0;
   connectionCount = 0;
+  /** The `srvr` requests, including those that are not delivered. */
+  probeCount = 0;
+  onProbe: (client: net.Socket) => unknown = () => undefined;
   /** Decides the fate of each request. */
   interfere: (request: Request) => Mishap | undefined = () => undefined;
   private readonly serverPorts: readonly number[];
   private reachablePorts: readonly number[];
   private isSilent = false;
+  private held: { what: 'sessions' | 'all'; deliveries: (() => unknown)[] } | undefined;
   private lastHandshake: ConnectResponse | undefined;
 
   /** `ports` are the servers' client ports. */
@@ -77,6 +81,19 @@ export class ClientLink extends TcpProxy {
   silence(): void {
     this.isSilent = true;
     for (const link of this.links) link.silence();
+  }
+
+  /**
+   * Delays what the server sends, until the returned function is called: to sessions, like a slow
+   * disk, or to all connections, like a paused link.
+   */
+  hold(what: 'sessions' | 'all'): () => void {
+    const deliveries: (() => unknown)[] = [];
+    this.held = { what, deliveries };
+    return () => {
+      this.held = undefined;
+      for (const deliver of deliveries.splice(0)) deliver();
+    };
   }
 
   heal(): void {
@@ -130,7 +147,23 @@ export class ClientLink extends TcpProxy {
       else if (typeof mishap !== 'number') link.destroy();
       else client.write(encode((writer) => writeHeaderReply(writer, xid, 0, mishap)));
     });
-    link.forward({ onClientData, onServerData, onClientClose: () => link.destroy() });
+    let isProbe = false;
+    const deliver = (action: () => unknown): unknown =>
+      this.held === undefined || (isProbe && this.held.what === 'sessions')
+        ? action()
+        : this.held.deliveries.push(action);
+    client.once('data', (chunk) => {
+      isProbe = chunk.toString('latin1') === 'srvr';
+      if (!isProbe) return;
+      this.probeCount += 1;
+      this.onProbe(client);
+    });
+    link.forward({
+      onClientData: (chunk) => (isProbe ? server.write(chunk) : onClientData(chunk)),
+      onServerData: (chunk) => deliver(() => (isProbe ? client.write(chunk) : onServerData(chunk))),
+      onClientClose: () => link.destroy(),
+      onServerClose: () => deliver(() => client.end()),
+    });
     if (this.isSilent) link.silence();
   }
 }

@@ -63,6 +63,8 @@ export class SteeringProxy extends TcpProxy {
     const link = this.connect(socket, port);
     link.server.on('error', () => this.drop(connection));
     link.server.once('data', (response: Buffer) => {
+      // A frame's length starts with a zero byte, unlike the response to a probe.
+      if (response[0] !== 0) return;
       // A timeout of 0 reports an expired session.
       if (response.readInt32BE(TIMEOUT_OFFSET) === 0) return;
       connection.sessionId = response.readBigUInt64BE(SESSION_ID_OFFSET);

@@ -26,6 +26,8 @@ export interface Bench {
   /** `below` is appended to the chroot. */
   open(options?: ConnectOptions, below?: string): Promise<Client>;
   openLinked(options?: ConnectOptions): Promise<[Client, ClientLink]>;
+  openLinks(count: number): Promise<ClientLink[]>;
+  openAt(links: readonly ClientLink[], options?: ConnectOptions): Promise<Client>;
 }
 
 export async function runCase(body: Cases[string], port: number, isApache: boolean): Promise<void> {
@@ -34,23 +36,30 @@ export async function runCase(body: Cases[string], port: number, isApache: boole
   const clients: Client[] = [];
   const links: ClientLink[] = [];
   const reported: Error[] = [];
-  const openAt = async (servers: string, options?: ConnectOptions): Promise<Client> => {
+  const connectTo = async (servers: string, options?: ConnectOptions): Promise<Client> => {
     const onError = (error: Error): void => void reported.push(error);
     const patient = { sessionTimeoutMs: WAIT_MS, timeoutMs: WAIT_MS, onError };
     const client = await connect(servers, { ...patient, ...options });
     clients.push(client);
     return client;
   };
-  const open: Bench['open'] = (options, below = '') => openAt(server + chroot + below, options);
-  const openLinked: Bench['openLinked'] = async (options) => {
+  const open: Bench['open'] = (options, below = '') => connectTo(server + chroot + below, options);
+  const openLink = async (): Promise<ClientLink> => {
     const link = await ClientLink.open([port]);
     links.push(link);
-    return [await openAt(link.connectString + chroot, options), link];
+    return link;
+  };
+  const openLinks: Bench['openLinks'] = (length) => Promise.all(Array.from({ length }, openLink));
+  const openAt: Bench['openAt'] = (through, options) =>
+    connectTo(through.map((it) => it.connectString).join() + chroot, options);
+  const openLinked: Bench['openLinked'] = async (options) => {
+    const link = await openLink();
+    return [await openAt([link], options), link];
   };
   try {
     const zk = await open();
     await zk.create('/');
-    await body({ zk, isApache, server, chroot, open, openLinked });
+    await body({ zk, isApache, server, chroot, open, openLinked, openLinks, openAt });
     assert.deepEqual(reported, []);
   } finally {
     await Promise.all(clients.map((client) => client.close()));

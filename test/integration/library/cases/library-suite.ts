@@ -10,6 +10,7 @@ import type { Ensemble } from '../../../helpers/servers/ensemble.ts';
 import { claimMembers } from '../../../helpers/servers/picket.ts';
 import { until } from '../../../helpers/system/processes.ts';
 import { CONNECTION_CASES } from './connection-cases.ts';
+import { FAILOVER_CASES } from './failover-cases.ts';
 import { type Cases, eventually, fails, runCase } from './library-bench.ts';
 import { LOCK_CASES } from './lock-cases.ts';
 import { OPERATION_CASES } from './operation-cases.ts';
@@ -19,6 +20,7 @@ import { WATCH_CASES } from './watch-cases.ts';
 
 const CASES = {
   ...CONNECTION_CASES,
+  ...FAILOVER_CASES,
   ...LOCK_CASES,
   ...WATCH_CASES,
   ...OPERATION_CASES,

@@ -1,0 +1,209 @@
+/**
+ * Leaves a dead server long before the connection times out. Silence alone proves nothing, because
+ * replies, even to pings, wait behind a slow disk. So a silent server is probed with `srvr` on new
+ * connections. The client moves only if the server also ignores those, while another one serves.
+ */
+import { setMaxListeners } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
+import { isServingRole } from '../core/boards/board-report.ts';
+import { errorCode } from '../core/system-error.ts';
+import { formatHostPort, type HostPort } from './connect-string.ts';
+import { sendFourLetterWord } from './four-letter-word.ts';
+import { parseSrvr } from './srvr-response.ts';
+import type { Dial } from './transport.ts';
+
+export interface EarlyFailoverOptions {
+  /** Whether the requests in flight may fail with ConnectionLoss. */
+  readonly mayDropRequests: () => boolean;
+  /** How long the caller waits for a connection. Shortens the wait for each silent server. */
+  readonly connectTimeoutMs?: number;
+}
+
+/** What the monitor needs to know of a connection. */
+export interface MonitoredConnection {
+  readonly host: HostPort;
+  /** `resuming`: the server has been asked to take over an existing session. */
+  readonly phase: 'connecting' | 'resuming' | 'open';
+  /** Since when a response has been due, without any data arriving. Undefined if none is due. */
+  readonly silentSinceMs: number | undefined;
+}
+
+export interface SilenceMonitorOptions extends EarlyFailoverOptions {
+  readonly dial: Dial;
+  readonly hosts: () => readonly HostPort[];
+  readonly onDead: (replacement: HostPort) => void;
+}
+
+/** The shortest silence after which the client moves. Wi-Fi beside Bluetooth pauses for 1.4 s. */
+const SILENCE_LIMIT_MS = 1500;
+/** The same while connecting, when moving costs nothing. */
+const CONNECT_LIMIT_MS = 600;
+/** The limit is at least this many times the longest recent delay. Probing starts at that delay. */
+const DELAYS_PER_LIMIT = 4;
+const DELAY_HALF_LIFE_MS = 60_000;
+/** A probe needs up to four round trips with TLS, and their times vary. */
+const ROUND_TRIPS_PER_PROBE = 8;
+const PROBE_INTERVAL_MS_MIN = 1000;
+/** For a server that responds without serving, as during the election after the leader's death. */
+const FIRST_RETRY_MS = 150;
+const PROBE_TIMEOUT_MS = 60_000;
+/** These errors come from the network or the resolver, and not from the server's machine. */
+const UNREACHABLE = /^(E(HOST|NET)(UNREACH|DOWN)|ETIMEDOUT|ENOTFOUND|EAI_AGAIN)$/;
+
+/** Monitors the successive connections of one session. */
+export class SilenceMonitor {
+  private readonly options: SilenceMonitorOptions;
+  private connection: MonitoredConnection | undefined;
+  private timer: NodeJS.Timeout | undefined;
+  private probes: { readonly done: AbortController; readonly onData: () => void } | undefined;
+  private nextProbeAtMs = 0;
+  /** The longest recent time without any sign of life from a server that was alive. */
+  private longestDelay = { ms: 0, atMs: 0 };
+
+  constructor(options: SilenceMonitorOptions) {
+    this.options = options;
+  }
+
+  /** Call when a response becomes due. */
+  watch(connection: MonitoredConnection): void {
+    this.connection = connection;
+    if (this.timer === undefined) this.checkIn(this.limitMs(connection) / DELAYS_PER_LIMIT);
+  }
+
+  onData(): void {
+    this.probes?.onData();
+  }
+
+  /** Call when the connection has ended. */
+  stop(): void {
+    clearTimeout(this.timer);
+    this.timer = undefined;
+    this.connection = undefined;
+    this.nextProbeAtMs = 0;
+    this.probes?.done.abort();
+    this.probes = undefined;
+  }
+
+  private checkIn(delayMs: number): void {
+    const timer = setTimeout(() => {
+      // After a pause of this process, first read the data that has arrived meanwhile.
+      setImmediate(() => timer === this.timer && this.check());
+    }, delayMs).unref();
+    this.timer = timer;
+  }
+
+  private check(): void {
+    this.timer = undefined;
+    const { connection } = this;
+    const sinceMs = connection?.silentSinceMs;
+    if (connection === undefined || sinceMs === undefined || this.probes !== undefined) return;
+    const server = formatHostPort(connection.host);
+    const others = this.options.hosts().filter((it) => formatHostPort(it) !== server);
+    const stepMs = this.limitMs(connection) / DELAYS_PER_LIMIT;
+    const waitMs = Math.max(sinceMs + stepMs, this.nextProbeAtMs) - performance.now();
+    if (waitMs > 0) this.checkIn(waitMs);
+    else if (others.length === 0 || !this.mayLeave(connection)) this.checkIn(stepMs);
+    else void this.investigate(connection, others, sinceMs, stepMs);
+  }
+
+  private async investigate(
+    connection: MonitoredConnection,
+    others: readonly HostPort[],
+    sinceMs: number,
+    stepMs: number,
+  ): Promise<void> {
+    const { dial, onDead } = this.options;
+    const done = new AbortController();
+    const { signal } = done;
+    setMaxListeners(0, signal);
+    const startMs = performance.now();
+    const stay = (delayMs: number): void => {
+      if (signal.aborted) return;
+      if (connection.phase === 'open' && delayMs > this.recentDelayMs())
+        this.longestDelay = { ms: delayMs, atMs: performance.now() };
+      done.abort();
+    };
+    const probeOwn = async (): Promise<void> => {
+      if (!(await responds(connection.host, dial, signal)) || signal.aborted) return;
+      const nowMs = performance.now();
+      // The interval doubles during a long stall, when many clients probe the same server.
+      this.nextProbeAtMs = nowMs + Math.max(PROBE_INTERVAL_MS_MIN, nowMs - sinceMs);
+      stay(nowMs - startMs);
+    };
+    this.probes = { done, onData: () => stay(stepMs + performance.now() - startMs) };
+    let replacement: HostPort | undefined;
+    try {
+      void probeOwn();
+      await pause(stepMs, signal);
+      const other = await Promise.any(others.map((host) => awaitServing(host, dial, signal)));
+      // This client's own link may have been down until now. Only a new probe shows that it was not.
+      void probeOwn();
+      const remainingMs = sinceMs + stepMs * DELAYS_PER_LIMIT - performance.now();
+      await pause(Math.max(remainingMs, stepMs, other.roundTripMs * ROUND_TRIPS_PER_PROBE), signal);
+      replacement = other.host;
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+    done.abort();
+    if (connection !== this.connection) return;
+    this.probes = undefined;
+    if (replacement !== undefined && this.mayLeave(connection)) onDead(replacement);
+    else this.watch(connection);
+  }
+
+  /**
+   * A server that was only paused would still handle an abandoned request to resume the session,
+   * and so take it from its new connection, with whatever writes are in flight there.
+   */
+  private mayLeave({ phase }: MonitoredConnection): boolean {
+    return phase === 'open' ? this.options.mayDropRequests() : phase === 'connecting';
+  }
+
+  private limitMs({ phase }: MonitoredConnection): number {
+    const { connectTimeoutMs = Number.POSITIVE_INFINITY } = this.options;
+    const leastMs =
+      phase === 'connecting' ? Math.min(CONNECT_LIMIT_MS, connectTimeoutMs / 4) : SILENCE_LIMIT_MS;
+    return Math.max(leastMs, this.recentDelayMs() * DELAYS_PER_LIMIT);
+  }
+
+  private recentDelayMs(): number {
+    const { ms, atMs } = this.longestDelay;
+    return ms / 2 ** ((performance.now() - atMs) / DELAY_HALF_LIFE_MS);
+  }
+}
+
+/** A refusal or a close counts too: a server at its connection limit is alive. */
+async function responds(host: HostPort, dial: Dial, signal: AbortSignal): Promise<boolean> {
+  let isUnreachable = false;
+  const onError = (error: Error): void => {
+    isUnreachable = UNREACHABLE.test(errorCode(error));
+  };
+  await sendFourLetterWord('srvr', { ...host, dial, signal, onError, timeoutMs: PROBE_TIMEOUT_MS });
+  return !isUnreachable;
+}
+
+/** Rejects once `signal` aborts. */
+async function awaitServing(
+  host: HostPort,
+  dial: Dial,
+  signal: AbortSignal,
+): Promise<{ host: HostPort; roundTripMs: number }> {
+  let sentAtMs = 0;
+  const onConnect = (): void => {
+    sentAtMs = performance.now();
+  };
+  const request = { ...host, dial, signal, onConnect, timeoutMs: PROBE_TIMEOUT_MS };
+  for (let retryMs = FIRST_RETRY_MS; ; retryMs *= 1.5) {
+    const { role } = parseSrvr(await sendFourLetterWord('srvr', request));
+    if (isServingRole(role)) return { host, roundTripMs: performance.now() - sentAtMs };
+    await delay(retryMs, undefined, { signal });
+  }
+}
+
+/** Starts over if this process was paused meanwhile, because its probes then made no progress. */
+async function pause(durationMs: number, signal: AbortSignal): Promise<void> {
+  const startMs = performance.now();
+  await delay(durationMs, undefined, { signal });
+  const lateMs = performance.now() - startMs - durationMs;
+  if (lateMs > SILENCE_LIMIT_MS / 8) await pause(durationMs, signal);
+}
