@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import type { ConnectOptions } from '../../../../node/library/index.ts';
+import { withTimeout } from '../../../helpers/system/processes.ts';
 import { type Bench, type Cases, eventually, fails, next } from './library-bench.ts';
 
 const OPTIONS = { sessionTimeoutMs: 60_000, timeoutMs: 30_000 };
@@ -24,13 +25,13 @@ export const FAILOVER_CASES: Cases = {
   },
 
   async 'leaves a dead server while idle'(bench) {
-    const { zk, own } = await openOnThree(bench, { sessionTimeoutMs: 20_000 });
+    const { zk, own } = await openOnThree(bench, { sessionTimeoutMs: 36_000 });
     const values = zk.node('/watched').watch();
     await next(values);
     own.silence();
     await bench.zk.create('/watched');
-    await next(values);
-    assert.ok(own.probeCount > 0, 'the connection timed out');
+    // The connection times out 24 s after its last data.
+    await withTimeout(22_000, 'the change', next(values));
   },
 
   async 'takes a lock although its server dies before it answers'(bench) {
