@@ -16,11 +16,14 @@ export function listInterfaces(): (os.NetworkInterfaceInfo & { name: string })[]
 
 /** The local addresses in the same subnet as `remote`. */
 export function findAddressesNear(remote: string): string[] {
-  const family = net.isIPv6(remote) ? 'ipv6' : 'ipv4';
-  return listInterfaces().flatMap(({ address, cidr }) => {
-    if (cidr === null || net.isIP(address) !== net.isIP(remote)) return [];
-    const subnet = new net.BlockList();
-    subnet.addSubnet(address, Number(cidr.split('/')[1]), family);
-    return subnet.check(remote, family) ? address : [];
-  });
+  return listInterfaces().flatMap(({ address, cidr }) => (isInSubnet(remote, cidr) ? address : []));
+}
+
+export function isInSubnet(address: string, cidr: string | null): boolean {
+  const [base = '', prefix] = cidr?.split('/') ?? [];
+  if (cidr === null || net.isIP(base) !== net.isIP(address)) return false;
+  const family = net.isIPv6(address) ? 'ipv6' : 'ipv4';
+  const subnet = new net.BlockList();
+  subnet.addSubnet(base, Number(prefix), family);
+  return subnet.check(address, family);
 }

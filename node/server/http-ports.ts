@@ -9,6 +9,7 @@ import { errorMessage } from '../core/system-error.ts';
 import { HttpPort, httpConnectionsMax } from '../http/http-port.ts';
 import type { HttpService } from '../http/http-service.ts';
 import type { Https } from '../http/https.ts';
+import { listReachableAddresses } from '../names/own-addresses.ts';
 import type { Listener } from '../net/listener.ts';
 import { isLoopback } from '../net/names.ts';
 import type { HttpParts, HttpServices } from './http-services.ts';
@@ -204,6 +205,5 @@ function advertisedHost({ servers, sid }: PeerConfig): string {
   const configuredHost = servers.find((server) => server.sid === sid)?.host;
   if (configuredHost !== undefined && !isLocal(configuredHost) && configuredHost !== '0.0.0.0')
     return configuredHost;
-  const addresses = Object.values(os.networkInterfaces()).flat();
-  return addresses.find((it) => it?.family === 'IPv4' && !it.internal)?.address ?? os.hostname();
+  return listReachableAddresses()[0]?.address ?? os.hostname();
 }

@@ -6,10 +6,18 @@ import { errorCode } from '../../core/system-error.ts';
 import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { isHost, parseServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
+import { findInHostsFile } from '../../names/hosts-file.ts';
+import { isMdnsName } from '../../names/mdns.ts';
+import { listReachableAddresses } from '../../names/own-addresses.ts';
+import { lookUp } from '../../names/resolver.ts';
+import { within } from '../../names/waiting.ts';
 import { systemResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { warn } from '../common/report.ts';
+
+/** A board that is off must not delay an invitation. */
+const PEER_LOOKUP_MS = 1000;
 
 export const RENAME_REMEDY =
   'rename this board with sudo hostnamectl set-hostname NAME and in /etc/hosts, and reboot ' +
@@ -96,11 +104,28 @@ export function listenHostOf(host: string): string {
   return isLoopbackHost(host) ? host : '';
 }
 
-/** IPv4 first, without loopback. */
-export function interfaceAddresses(): string[] {
-  const all = Object.values(os.networkInterfaces()).flatMap((it) => it ?? []);
-  const external = all.filter(({ internal }) => !internal).map(({ address }) => address);
-  return external.sort((a, b) => net.isIP(a) - net.isIP(b));
+/**
+ * The addresses for an invitation, the best first. They are IP addresses, so that a board that
+ * cannot resolve names still gets a precise error.
+ */
+export async function listInvitationAddresses(
+  host: string,
+  otherHosts: readonly string[],
+): Promise<string[]> {
+  if (isLoopbackHost(host) || net.isIP(host) !== 0) return [host];
+  const [resolved, pinned, peers] = await Promise.all([
+    resolve(host),
+    findInHostsFile(host),
+    Promise.all(otherHosts.map((it) => within(PEER_LOOKUP_MS, lookUp(it)).catch(() => []))),
+  ]);
+  const own = listReachableAddresses(peers.flatMap((it) => it ?? []));
+  // Multicast DNS has an address for each interface, and a local lookup returns any of them.
+  const chosen = isMdnsName(host) && pinned.length === 0 ? [] : resolved;
+  const named = own.filter(({ address }) => chosen.includes(address));
+  const best = (named.length > 0 ? named : own).filter(
+    ({ name }, index, all) => all.findIndex((it) => it.name === name) === index,
+  );
+  return best.length > 0 ? best.map(({ address }) => address) : [host];
 }
 
 export function isSameAddress(a: ServerSpec, b: ServerSpec): boolean {

@@ -12,7 +12,7 @@ import { attempt } from '../../formats/optional-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { notify } from '../common/report.ts';
-import { interfaceAddresses, listenHostOf, resolve } from './addresses.ts';
+import { listenHostOf, listInvitationAddresses } from './addresses.ts';
 import { makeOffer, readSecrets, requireServer, type Secrets, updateMembers } from './admission.ts';
 import { accessEnsemble, summarize } from './ensemble-state.ts';
 import { type Channel, listen } from './invitation.ts';
@@ -51,7 +51,9 @@ export async function invite(
   await updateMembers(board).catch(report);
   const { config } = board;
   const { host = '' } = findServer(config, config.sid) ?? {};
-  const address = await formatAddress(host, port);
+  const otherHosts = config.servers.flatMap((it) => (it.sid === config.sid ? [] : it.host));
+  const addresses = await listInvitationAddresses(host, otherHosts);
+  const [address, ...alternatives] = addresses.map((it) => formatAddress(it, port));
   let end = (_reason: string): void => undefined;
   const ended = new Promise<string>((done) => {
     end = done;
@@ -80,6 +82,9 @@ export async function invite(
   print(
     `On each other board, within ${formatAge(validMs)}:`,
     board.server.unit ? `  sudo ${command}` : `  ${command} --config FILE${ports}`,
+    ...(alternatives.length > 0
+      ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
+      : []),
     'Anyone with this secret can take over the ensemble. Press Ctrl-C when all boards have joined.',
   );
   const reason = await ended;
@@ -124,9 +129,6 @@ async function respond(
   }
 }
 
-/** An IP address, so that a board that cannot resolve names still gets a precise error. */
-async function formatAddress(host: string, port: number): Promise<string> {
-  const remote = (await resolve(host)).filter((it) => !isLoopbackHost(it));
-  const [ip = host] = isLoopbackHost(host) ? [] : [...remote, ...interfaceAddresses()];
-  return port === INVITATION_PORT && !net.isIPv6(ip) ? ip : formatHostPort({ host: ip, port });
+function formatAddress(host: string, port: number): string {
+  return port === INVITATION_PORT && !net.isIPv6(host) ? host : formatHostPort({ host, port });
 }

@@ -6,6 +6,7 @@ import { findServer, sidsWithRole } from '../../core/zab/membership/configuratio
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { listInterfaces } from '../../names/interfaces.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -15,7 +16,6 @@ import { awaitCaughtUp, awaitDialable } from '../members/readiness.ts';
 import { packageVersion } from '../package-files.ts';
 import {
   chooseAddress,
-  interfaceAddresses,
   isSameAddress,
   requireOpenPorts,
   whileListening,
@@ -109,7 +109,7 @@ async function requestOffer(
     channel.send({
       version: packageVersion(),
       line: formatServerLine(server),
-      addresses: interfaceAddresses(),
+      addresses: listInterfaces().map((it) => it.address),
       isReplacement: options.replace,
       sid: earlierId(board, address),
       hasData,

@@ -25,8 +25,10 @@ export async function formHomeEnsemble(t: TestContext, ...lines: string[]) {
   );
   const board = (number: number) => boards[number - 1] as (typeof boards)[number];
   const { join, program } = await board(1).invite('init');
-  for (const other of boards.slice(1)) await other.succeeds(join.replace(/ [\d.]+/, ' 10.99.0.1'));
+  for (const other of boards.slice(1)) await other.succeeds(join);
   await program.stop();
+  // The leader promotes the last two boards after a delay.
+  await board(1).net.awaitOutput(['status'], /Tolerates 2/);
 
   /** The others forget its name, as they do after two minutes. */
   const unplug = async (number: number): Promise<void> => {
