@@ -99,6 +99,8 @@ describe('name resolution', { skip, concurrency: 2 }, () => {
       program.closeInput();
       await program.awaitSuccess(25_000);
     }
+    // The kernel limits the rate at which it reports a closed port.
+    await board(2).sh('echo options timeout:1 attempts:1 >>/etc/resolv.conf');
     const { first } = start(board(2), 'Application');
     await first('zk');
     await dns.stop();
