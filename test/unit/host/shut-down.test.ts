@@ -8,6 +8,7 @@ import { HostAgent } from '../../../firmware-host/host/host.ts';
 import { createLivenessProbe } from '../../../firmware-host/host/power/liveness-probe.ts';
 import { shutDown } from '../../../firmware-host/host/power/shut-down.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
+import { readOrEmpty } from '../../../node/formats/optional-files.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { RawServer } from '../../helpers/net/raw-sockets.ts';
 import { eventually, Program } from '../../helpers/system/processes.ts';
@@ -96,9 +97,8 @@ describe('shutting the board down', () => {
         return [];
       },
     });
-    const pids = (): string[] => {
-      return fs.existsSync(pidFile) ? fs.readFileSync(pidFile, 'utf8').trim().split('\n') : [];
-    };
+    // The shell creates the file before it writes, so only complete lines count.
+    const pids = (): string[] => readOrEmpty(pidFile).split('\n').slice(0, -1);
     await host.start();
     try {
       await eventually('the server to start', () => pids().length === 1);
