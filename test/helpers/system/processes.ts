@@ -97,7 +97,9 @@ export class Program {
   }
 
   get pid(): number {
-    return this.child.pid ?? -1;
+    // No number can stand in: `process.kill` treats 0 and -1 as groups of processes.
+    if (this.child.pid === undefined) throw new Error(`${this.name} could not be started`);
+    return this.child.pid;
   }
 
   /** Standard output and standard error so far, interleaved. */

@@ -94,7 +94,7 @@ describe('the mains line of a UPS HAT', () => {
     const fixture = createFixture(2);
     await fixture.line.start();
     await fixture.awaitMonitor();
-    process.kill(fixture.programs.monitorPids[0] ?? 0);
+    process.kill(fixture.programs.monitorPids[0] ?? assert.fail());
     await fixture.awaitText('unknown');
     fixture.programs.setLevel(true);
     fixture.timers.advance(10_000);

@@ -47,7 +47,10 @@ function pidFile(): string {
 }
 
 function recordedPid(): number {
-  return Number(fs.readFileSync(pidFile(), 'utf8'));
+  const pid = Number(fs.readFileSync(pidFile(), 'utf8'));
+  // A signal to pid 0 would reach this test's whole process group.
+  assert.ok(pid > 0, `${pidFile()} contains no pid`);
+  return pid;
 }
 
 /** Counts zombies as dead: an exited process remains one until its new parent reaps it. */
