@@ -5,6 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { isShortRun } from '../runner/short-run.ts';
 import { REPO_DIR } from '../servers/picket.ts';
 
 export interface Release {
@@ -17,7 +18,11 @@ export const RELEASES: readonly Release[] = [
   { version: '0.1.0', commit: '48c2553d3db4563df13dcd9aaeccae36e5d9dbdd' },
   { version: '0.2.0', commit: '8951c593a17daaf79ce1357a1fab7bcb7557cd76' },
   { version: '0.3.0', commit: 'ea8973681cbe1df4ed0d30187376a84a26a6f671' },
+  { version: '0.4.0', commit: 'eccf50df34ed87746c542b6093a5869ea739d67f' },
 ];
+
+/** For tests that repeat with each release's program. `--short` keeps only the last. */
+export const RELEASES_TO_RUN = isShortRun ? RELEASES.slice(-1) : RELEASES;
 
 export function isBefore(release: Release, version: string): boolean {
   return release.version.localeCompare(version, 'en', { numeric: true }) < 0;

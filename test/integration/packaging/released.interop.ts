@@ -4,10 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import {
+  buildReleased,
+  RELEASES_TO_RUN,
+  releaseSkipReason,
+} from '../../helpers/apache/released.ts';
 import { MountedBoard, mountedBoardsSkipReason } from '../../helpers/boards/mounted-board.ts';
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';
-import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
@@ -17,7 +20,7 @@ const OLD_SID = 3;
 const WAIT_MS = 60_000;
 const OVERHEAT_MESSAGE = 'the processor was at 90 °C, over its limit of 80 °C';
 
-for (const release of isShortRun ? RELEASES.slice(-1) : RELEASES) {
+for (const release of RELEASES_TO_RUN) {
   const skip = releaseSkipReason(release) ?? mountedBoardsSkipReason() ?? false;
 
   test(`a hot board in an ensemble with a ${release.version} server`, { skip }, async () => {

@@ -7,14 +7,13 @@ import { fourLetter, serverReport } from '../../helpers/admin/four-letter.ts';
 import {
   buildReleased,
   isBefore,
-  RELEASES,
+  RELEASES_TO_RUN,
   type Release,
   releaseSkipReason,
 } from '../../helpers/apache/released.ts';
 import { assertEqualTrees } from '../../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { MAIN, startPicket } from '../../helpers/commands/run-picket.ts';
-import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import {
@@ -96,7 +95,7 @@ async function promoteObserver(ensemble: PicketEnsemble): Promise<void> {
   );
 }
 
-for (const release of isShortRun ? RELEASES.slice(-1) : RELEASES) {
+for (const release of RELEASES_TO_RUN) {
   const skip = releaseSkipReason(release) ?? false;
   describe(`upgrade from ${release.version} and rollback`, { skip, concurrency: true }, () => {
     test('every acknowledged write and the session survive, even with a kill', async (t) => {

@@ -24,7 +24,9 @@ import { ServerHome } from '../../helpers/servers/server-home.ts';
 const FIXTURES = path.join(REPO_DIR, 'test/fixtures');
 const folders = RELEASES.flatMap(({ version }) => {
   const names = fs.readdirSync(path.join(FIXTURES, `released-${version}`));
-  return names.filter((name) => name !== 'README.md').map((name) => `released-${version}/${name}`);
+  // released-boards.slow.ts covers `boards`.
+  const dataNames = names.filter((name) => name !== 'README.md' && name !== 'boards');
+  return dataNames.map((name) => `released-${version}/${name}`);
 });
 
 function readExpected(folder: string): ServerContent {

@@ -5,7 +5,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import {
+  buildReleased,
+  RELEASES_TO_RUN,
+  releaseSkipReason,
+} from '../../helpers/apache/released.ts';
 import { picketSpare, spareJson } from '../../helpers/commands/status-command.ts';
 import { interopTest, onApache, withEnsemble } from '../../helpers/interop/harness.ts';
 import { awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
@@ -56,7 +60,7 @@ if (!onApache) {
   );
 }
 
-for (const release of RELEASES) {
+for (const release of RELEASES_TO_RUN) {
   test(`picket spare with servers of ${release.version}, one of which is the leader`, {
     skip: releaseSkipReason(release) ?? false,
   }, async () => {

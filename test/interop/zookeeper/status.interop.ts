@@ -5,7 +5,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
-import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import {
+  buildReleased,
+  RELEASES_TO_RUN,
+  releaseSkipReason,
+} from '../../helpers/apache/released.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
 import { interopTest, onApache, withEnsemble } from '../../helpers/interop/harness.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
@@ -52,7 +56,7 @@ if (!onApache) {
   );
 }
 
-for (const release of RELEASES) {
+for (const release of RELEASES_TO_RUN) {
   test(`picket status with a ${release.version} server in the ensemble`, {
     skip: releaseSkipReason(release) ?? false,
   }, async () => {

@@ -29,7 +29,9 @@ async function install(playbook: string, version: string): Promise<void> {
 
 // 0.1.0 had no Debian package. The `takeover` trial covers it.
 for (const release of RELEASES.filter(({ version }) => version !== '0.1.0')) {
-  test(`upgrades from ${release.version} and rolls back, under load`, async (t) => {
+  // The release's package would overwrite the current one, and nothing would be upgraded.
+  const skip = release.version === packageVersion() && 'package.json still has this version';
+  test(`upgrades from ${release.version} and rolls back, under load`, { skip }, async (t) => {
     await Promise.all(site.rig.boards.map((board) => board.reflash()));
     await addReleasePackage(release);
     await install('site', release.version);
