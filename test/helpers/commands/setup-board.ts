@@ -29,7 +29,8 @@ export class SetupBoard {
     return board;
   }
 
-  private constructor([clientPort = 0, ...ports]: number[]) {
+  /** Takes the client, quorum and election port. */
+  constructor([clientPort = 0, ...ports]: number[]) {
     this.clientPort = clientPort;
     this.address = ['127.0.0.1', ...ports].join(':');
   }

@@ -6,9 +6,11 @@ import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
+import { until } from '../system/processes.ts';
 
 const PORT_FIRST = 12_000;
 const PORT_LAST = 31_999;
+const FIXED_PORT_WAIT_MS = 300_000;
 const CLAIMS_DIR = path.join(os.tmpdir(), 'picket-test-ports');
 
 /** Claim files of the ports that this process holds. */
@@ -34,6 +36,15 @@ export async function claimPorts(count: number, offsets = [0]): Promise<number[]
     if (await claimAll(offsets.map((offset) => port + offset))) ports.push(port);
   }
   return ports;
+}
+
+/**
+ * Waits for ports that a fixture dictates. They must be below PORT_FIRST, so that only another run
+ * of the same test can hold them.
+ */
+export async function claimFixedPorts(ports: readonly number[]): Promise<void> {
+  fs.mkdirSync(CLAIMS_DIR, { recursive: true });
+  for (const port of ports) await until(`port ${port}`, FIXED_PORT_WAIT_MS, () => claim(port));
 }
 
 async function claimAll(ports: readonly number[]): Promise<boolean> {
