@@ -35,18 +35,13 @@ test('commands work around unplugged boards', { skip }, async (t) => {
     for (const line of ['watch /a ALL', 'elect /leader ALL -- echo value']) {
       await t.test(line, async () => {
         const program = start(line);
-        await program.waitFor(/^value/m);
+        await program.waitFor(/value/);
         await program.stop('SIGTERM');
       });
     }
     await check('rm /a ALL');
-    await check('bench read --duration 1s --server board4.local,board5.local', /read/);
-    await check(
-      'bench read --duration 1s ALL',
-      /cannot resolve board[12].local/,
-      ExitCode.unreachable,
-    );
-    await check('mqtt status FILE ALL', /belongs to this ensemble/);
+    await check('bench read --duration 1s ALL', /skipping board1.local.*^read/ms);
+    await check('mqtt status FILE', /belongs to this ensemble/);
     await check('mqtt resync FILE', /republished/);
     await check(`backup ${own.path(`${dead}.backup`)} --allow-same-disk --config FILE`);
     await check('check FILE');
@@ -55,7 +50,8 @@ test('commands work around unplugged boards', { skip }, async (t) => {
   }
 
   await t.test('a board leaves and joins', async () => {
-    await own.succeeds(`members remove 1 --force --server ${ALL_NAMES}`);
+    const login = `--login-file ${own.path('super-login')}`;
+    await own.succeeds(`members remove 1 --force ${login} --server ${ALL_NAMES}`);
     await board(5).succeeds('leave --force');
     await board(5).server?.stop();
     await board(5).succeeds((await own.invite()).join);

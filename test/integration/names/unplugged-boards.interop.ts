@@ -33,7 +33,7 @@ test('two of five boards are unplugged, and the first ran DNS', { skip }, async 
 
   await t.test('a lock is kept and taken, and the library connects', async () => {
     const script = `const zk = await (await import('${LIBRARY}')).connect('${ALL_NAMES}');
-      console.log(await zk.list('/lock')); await zk.close();`;
+      console.log(await zk.children('/lock')); await zk.close();`;
     const program = own.net.start([process.execPath, '--input-type=module', '-e', script]);
     assert.match(await program.awaitSuccess(), /lock-/);
     holder.closeInput();
