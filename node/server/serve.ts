@@ -27,6 +27,7 @@ import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { AuditLog } from '../sessions/audit-log.ts';
 import { mayWriteHistory, openHistory, writeFinalHistory } from './history-wiring.ts';
 import { type PreviousRun, readPreviousRun } from './previous-run.ts';
+import { monitorRenames } from './renamed-boards.ts';
 import { createParts, type ServerContext, type ServerParts } from './server-parts.ts';
 import {
   exitOnUncaughtError,
@@ -183,7 +184,7 @@ function logStarted({ config, log, version }: ServerContext, runtime: PeerRuntim
 
 /** Returns a function that stops the monitors, except the watchdog. */
 function startMonitors(
-  { manager }: ServerContext,
+  { manager, log }: ServerContext,
   { runtime, flash, sampler }: ServerParts,
 ): () => void {
   manager?.startWatchdog(systemClock, () => runtime.pendingFlushMs < STALLED_MS);
@@ -192,7 +193,7 @@ function startMonitors(
     detailed.jvm_pause_time_ms.record(pauseMs);
     longest.pause.record(pauseMs);
   }, systemClock);
-  const stops = [stopPauseMonitor, flash.start(), sampler.start()];
+  const stops = [stopPauseMonitor, flash.start(), sampler.start(), monitorRenames(runtime, log)];
   return () => {
     for (const stop of stops) stop();
   };

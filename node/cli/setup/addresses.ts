@@ -13,6 +13,7 @@ import { lookUp } from '../../names/resolver.ts';
 import { within } from '../../names/waiting.ts';
 import { systemResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { findOwnRename } from '../../server/renamed-boards.ts';
 import { CommandError } from '../common/command-error.ts';
 import { warn } from '../common/report.ts';
 
@@ -34,7 +35,9 @@ export async function chooseAddress(option: string | undefined): Promise<ServerS
     throw new CommandError(`--address: ${given} is invalid; give ${form}`);
   }
   const { host } = server;
-  const foreign = await findForeignAddress(host);
+  const foreign = await findForeignAddress(host).catch(async (error: unknown) => {
+    throw await explainUnresolved(server, error);
+  });
   if (foreign === host)
     throw new CommandError(`--address: this board does not have ${host}; see ip address`);
   if (foreign !== null)
@@ -45,6 +48,18 @@ export async function chooseAddress(option: string | undefined): Promise<ServerS
   if (net.isIP(host) !== 0 && !isLoopbackHost(host))
     warn(`the other boards lose this one if ${host} changes; reserve it in your DHCP server`);
   return server;
+}
+
+async function explainUnresolved(server: ServerSpec, error: unknown): Promise<unknown> {
+  const rename = await findOwnRename(server);
+  const [own] = listReachableAddresses();
+  if (rename !== null) {
+    const problem = `${server.host} does not resolve, because this board is named ${rename.name}`;
+    const remedy = `Run sudo systemctl restart avahi-daemon, or use --address ${rename.name}`;
+    return new CommandError(problem, ExitCode.unreachable, remedy);
+  }
+  if (own === undefined || !(error instanceof CommandError)) return error;
+  return new CommandError(`${error.message}; this board has ${own.address}`, error.exitCode);
 }
 
 /** Null if `host` is this machine. */

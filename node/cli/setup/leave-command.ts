@@ -12,11 +12,14 @@ import {
   verifierOf,
 } from '../../core/zab/membership/configuration.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
+import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
 import { MY_ID_FILE_NAME } from '../../log/layout.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { lockAndSetAside } from '../../offline/set-aside.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { explainOwnRename, findOwnRename } from '../../server/renamed-boards.ts';
 import { CommandError } from '../common/command-error.ts';
 import { notify } from '../common/report.ts';
 import { findRisks, planChange, reportedDomains, type Step } from '../members/change-plan.ts';
@@ -74,8 +77,8 @@ async function refuseServingMember(board: LocalBoard): Promise<void> {
   const { leaderSid = null, boards = [], askedSid } = view ?? {};
   const own = boards.find(({ sid }) => sid === askedSid);
   if (leaderSid === null || own === undefined || boards.length === 1) return;
-  if (view?.reconfigured?.isMember === false || (await findForeignAddress(own.host)) !== null)
-    return;
+  if (view?.reconfigured?.isMember === false) return;
+  if ((await findForeignAddress(own.host).catch(() => null)) !== null) return;
   throw new CommandError(
     'this server is a serving member; omit --local, or stop it first',
     ExitCode.boardNeeded,
@@ -89,8 +92,8 @@ async function refuseServingMember(board: LocalBoard): Promise<void> {
 async function removeMember(board: LocalBoard, isForced: boolean): Promise<string[]> {
   const { config } = board;
   const own = findServer(config, config.sid);
-  if (own === undefined || (await findForeignAddress(own.host)) !== null)
-    throw cloneError(config.sid);
+  if (own === undefined) throw cloneError(config.sid);
+  await requireOwnHost(board, own);
   const { servers } = storedInForce(config, tryReadStoredMembership(config)) ?? config;
   if (servers.every(({ sid }) => sid === own.sid)) {
     const problem = 'this is the last member, so leaving ends the ensemble';
@@ -133,6 +136,28 @@ async function removeMember(board: LocalBoard, isForced: boolean): Promise<strin
     });
   });
   return await summarize(board, ensemble);
+}
+
+/** A board that has lost its name or address looks like a clone, which must not remove a member. */
+async function requireOwnHost(board: LocalBoard, own: ServerSpec): Promise<void> {
+  const { sid, host } = own;
+  const foreign = await findForeignAddress(host).catch(() => undefined);
+  if (foreign === null) return;
+  const rename = await findOwnRename(own);
+  if (rename !== null) {
+    const { text, remedy } = explainOwnRename(rename);
+    throw new CommandError(text, ExitCode.rejected, `Leaving needs the old name; ${remedy}`);
+  }
+  const doctor = `picket doctor ${shellQuote(board.file)}`;
+  const remedy = `To find the cause, run ${doctor}. ${LOCAL_REMEDY}`;
+  if (foreign === undefined) {
+    const problem = `${host}, the name of server ${sid}, does not resolve`;
+    throw new CommandError(problem, ExitCode.unreachable, remedy);
+  }
+  const problem =
+    `server ${sid} is listed at ${foreign}, which is not this board: the address in zoo.cfg, ` +
+    '/etc/hosts or DNS is outdated, or this disk may be a clone';
+  throw new CommandError(problem, ExitCode.rejected, remedy);
 }
 
 /** A clone's /etc/hosts may resolve the name to itself, but the leader sees the original serve. */
