@@ -14,6 +14,7 @@ import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { packageVersion } from '../package-files.ts';
 import { accessFindings, readableFindings } from './access-findings.ts';
+import { examineAddresses } from './address-findings.ts';
 import {
   clockFindings,
   clusterKeyFindings,
@@ -116,17 +117,19 @@ export async function examine(file: string, options: ExaminationOptions): Promis
   const firewallRules = outputOf('iptables-save') + outputOf('nft', 'list', 'ruleset');
   const { endpoint, extra, notes } = await findEndpoints(local, options);
   const survey = await surveyEnsemble(local, endpoint, extra);
+  const { findings: addressFindings, unexplained } = await examineAddresses(local, survey);
   findings.push(
     ...notes,
-    ...nameFindings(local, survey),
-    ...idFindings(local, survey),
+    ...addressFindings,
+    ...nameFindings(local, unexplained),
+    ...idFindings(local, unexplained),
     ...portFindings(checked, local, survey),
     ...processFindings(local, survey),
     ...catchDiskErrors('the ensemble id', ensembleIdFindings(local, survey)),
     ...(await settingFindings(local, survey)),
     ...clusterKeyFindings(survey),
     ...firewallFindings(local, survey, firewallRules),
-    ...reachabilityFindings(local, survey),
+    ...reachabilityFindings(local, unexplained, survey.members.length),
     ...(await mtuFindings(local, survey)),
     ...(await brokerFindings(local, survey)),
     ...reportedFindings(local, survey),

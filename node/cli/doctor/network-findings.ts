@@ -115,9 +115,14 @@ export function* idFindings(local: LocalServer, survey: Survey): Findings {
   }
 }
 
-export function* reachabilityFindings(local: LocalServer, survey: Survey): Findings {
+/** `memberCount` includes the members that were taken out of `survey`. */
+export function* reachabilityFindings(
+  local: LocalServer,
+  survey: Survey,
+  memberCount: number,
+): Findings {
   const peers = survey.members.filter(({ sid }) => sid !== local.sid);
-  if (peers.length > 1 && peers.every(isSilent)) {
+  if (survey.members.length === memberCount && peers.length > 1 && peers.every(isSilent)) {
     const hosts = peers.map(({ host }) => host).join(', ');
     const text = `this board cannot reach any other server (${hosts})`;
     const remedy = 'check its cable, address and firewall, and whether the other boards are on';
@@ -255,7 +260,7 @@ function* clientPortFindings(member: Member, survey: Survey): Findings {
   }
 }
 
-function isSilent({ ports, contact }: Member): boolean {
+export function isSilent({ ports, contact }: Member): boolean {
   const isClientSilent = (contact?.port ?? 'silent') === 'silent';
   return ports?.election === 'silent' && ports.quorum === 'silent' && isClientSilent;
 }

@@ -27,6 +27,7 @@ export interface Listener {
   readonly pid: number | undefined;
 }
 
+const ESTABLISHED_STATE = '01';
 const LISTEN_STATE = '0A';
 
 export function readProcess(pid: number): ProcessInfo | undefined {
@@ -49,10 +50,7 @@ export function readProcess(pid: number): ProcessInfo | undefined {
 
 /** The TCP ports on which something listens in this network namespace. */
 export function listListeners(): Listener[] {
-  const sockets = ['tcp', 'tcp6']
-    .flatMap((table) => readOrEmpty(`/proc/net/${table}`).split('\n'))
-    .map((line) => line.trim().split(/\s+/))
-    .filter((fields) => fields[3] === LISTEN_STATE);
+  const sockets = listSockets(LISTEN_STATE);
   const pidsBySocket = new Map<string, number>();
   for (const pid of listOrEmpty('/proc').filter((name) => /^\d+$/.test(name))) {
     for (const fd of listOrEmpty(`/proc/${pid}/fd`)) {
@@ -60,9 +58,19 @@ export function listListeners(): Listener[] {
     }
   }
   return sockets.map((fields) => ({
-    port: Number.parseInt(fields[1]?.split(':')[1] ?? '', 16),
+    port: portOf(fields[1]),
     pid: pidsBySocket.get(`socket:[${fields[9]}]`),
   }));
+}
+
+/** The remote IPv4 addresses of the connections that have one of `ports` at either end. */
+export function listConnectedAddresses(ports: readonly number[]): string[] {
+  const addresses = listSockets(ESTABLISHED_STATE).flatMap(([, local, remote = '']) => {
+    const [, hex] = /^(?:0{16}FFFF0000)?(\w{8}):/.exec(remote) ?? [];
+    const isWanted = [local, remote].some((it) => ports.includes(portOf(it)));
+    return hex && isWanted ? Buffer.from(hex, 'hex').reverse().join('.') : [];
+  });
+  return [...new Set(addresses)];
 }
 
 /** The configuration of the Picket server on a port, if it is the only process listening there. */
@@ -82,6 +90,17 @@ export function describeProcess(pid: number | undefined): string {
   if (info === undefined) return 'another process';
   const kind = info.configFile === undefined ? info.name : `picket server ${info.configFile}`;
   return `process ${pid} (${kind})`;
+}
+
+function listSockets(state: string): string[][] {
+  return ['tcp', 'tcp6']
+    .flatMap((table) => readOrEmpty(`/proc/net/${table}`).split('\n'))
+    .map((line) => line.trim().split(/\s+/))
+    .filter((fields) => fields[3] === state);
+}
+
+function portOf(field = ''): number {
+  return Number.parseInt(field.split(':')[1] ?? '', 16);
 }
 
 function readLink(file: string): string {
