@@ -7,7 +7,7 @@ import { askAvahi } from './avahi.ts';
 import { readSystemFile } from './hosts-file.ts';
 import { LocalZone } from './local-zone.ts';
 import { LookupError, NO_DNS_RESPONSE } from './lookup-error.ts';
-import { queryMdns } from './mdns.ts';
+import { queryMdns, queryMdnsName } from './mdns.ts';
 import { systemLookup } from './system-lookup.ts';
 import { withFallback, within } from './waiting.ts';
 
@@ -26,6 +26,8 @@ const MDNS_TIMEOUT_MS = 3000;
 const HEAD_START_MS = 500;
 /** How long to wait for an answer that could only improve on another. */
 const BRIEF_WAIT_MS = 100;
+/** How long to wait for a board's primary address. Allows for a busy board, or a lost packet. */
+const PRIMARY_TIMEOUT_MS = 400;
 const NO_MDNS_RESPONSE = 'no host responds to mDNS';
 
 const localZone = new LocalZone(HEAD_START_MS);
@@ -78,7 +80,10 @@ async function askLink(
   const fail = (): never => {
     throw new LookupError(name, 'ENOTFOUND', NO_MDNS_RESPONSE);
   };
-  const fromAvahi = avahi.then((address) => findPrimary(name, address ?? fail()), fail);
+  const fromAvahi = avahi.then(async (address) => {
+    const found = await findPrimary(name, address ?? fail(), sources.mdns);
+    return found.length > 0 ? found : fail();
+  }, fail);
   sources.mdns = await withFallback(fromAvahi, HEAD_START_MS, async () => {
     const timeoutMs = MDNS_TIMEOUT_MS - HEAD_START_MS;
     const hints = sources.mdns?.slice(0, 1) ?? [];
@@ -88,9 +93,22 @@ async function askLink(
   return sources.mdns;
 }
 
-/** Avahi returns any one address of a board, which may be a floating one. The board knows all. */
-async function findPrimary(name: string, address: string): Promise<readonly string[]> {
-  const options = { timeoutMs: BRIEF_WAIT_MS, isUnicast: true, isBackground: true };
+/**
+ * Avahi returns any one address of a board, which may be a floating one. The board knows all.
+ * Empty if the address has moved to another board, which Avahi's cache misses after a power cut.
+ */
+async function findPrimary(
+  name: string,
+  address: string,
+  known: readonly string[] = [],
+): Promise<readonly string[]> {
+  const isKnown = known.includes(address);
+  const timeoutMs = isKnown ? BRIEF_WAIT_MS : PRIMARY_TIMEOUT_MS;
+  const options = { timeoutMs, isUnicast: true, isBackground: true };
   const found = await queryMdns(name, { ...options, hints: [address] });
-  return found.includes(address) ? found : [address];
+  if (found.includes(address)) return found;
+  // A board with two interfaces on one network may reply with the address of the other.
+  const holder = found.length > 0 ? null : await queryMdnsName(address, BRIEF_WAIT_MS);
+  if (holder !== null && holder.toLowerCase() !== name.toLowerCase().replace(/\.$/, '')) return [];
+  return isKnown ? known : [address];
 }

@@ -146,9 +146,11 @@ async function update(name: string, entry: Entry): Promise<readonly string[]> {
   try {
     const found = await query(name, entry);
     entry.failure = undefined;
-    entry.lastKnown = [...new Set(found)];
-    entry.expiresAtMs = Date.now() + (found === entry.mdns ? MDNS_LIFETIME_MS : DNS_LIFETIME_MS);
-    return entry.lastKnown;
+    const [addresses, isMdns] = [[...new Set(found)], found === entry.mdns];
+    // A board's further addresses may be floating ones, which move on when it fails.
+    entry.lastKnown = isMdns ? addresses.slice(0, 1) : addresses;
+    entry.expiresAtMs = Date.now() + (isMdns ? MDNS_LIFETIME_MS : DNS_LIFETIME_MS);
+    return addresses;
   } catch (error) {
     if (errorCode(error) === 'ENOTFOUND') entry.expiresAtMs = 0;
     throw error;
