@@ -2,7 +2,7 @@
  * One virtual board: systemd in a container, with a network namespace and an ext4 image as its SD
  * card. Commands run over ssh, so they have no more access to the host than the board has.
  * Like a stock Raspberry Pi, it runs Avahi, maps its own name to 127.0.1.1, asks for the sudo
- * password, and is on the network with both eth0 and wlan0.
+ * password, and is on the network with both eth0 and wlan0. Like many, it also has a docker0.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -48,6 +48,7 @@ export class Board extends BoardShell {
     this.mountPoint = path.join(options.dir, `${this.name}.mount`);
     this.cgroup = path.join(cgroupOfLab(options.labPid), this.name);
     this.addWifi();
+    this.addDockerBridge();
   }
 
   /** Connects or disconnects both interfaces. The board keeps running. */
@@ -112,6 +113,16 @@ export class Board extends BoardShell {
       nsenter --net=${namespace} ip address add ${this.wifiAddress}/24 dev wlan0 metric 600
       nsenter --net=${namespace} ip link set wlan0 up`;
     runCommand('sh', '-ec', script);
+  }
+
+  /** As Docker leaves it without containers: up, but without a carrier, which takes a lost port. */
+  private addDockerBridge(): void {
+    const script = `ip link show docker0 >/dev/null 2>&1 && exit
+      ip link add docker0 up type bridge
+      ip address add 172.17.0.1/16 broadcast + dev docker0
+      ip link add port master docker0 up type veth peer name container
+      ip link delete port`;
+    runCommand(...wrapInBoardNamespace(this.number, ['sh', '-ec', script]));
   }
 
   /** The network namespace outlives a power cut, but a floating address must not. */

@@ -76,6 +76,18 @@ export class Rig {
     throw new Error(`there is no board ${number}: this rig has 1 to ${this.boards.length}`);
   }
 
+  /**
+   * Makes `server` the only DNS server of all boards, until they are reflashed. It knows no names,
+   * and falls silent with its board.
+   */
+  async serveDns(server: Board): Promise<void> {
+    await server.sh(`mkdir -p /etc/dnsmasq.d
+      printf '%s\\n' no-resolv no-hosts 'address=/#/' >/etc/dnsmasq.d/rig.conf
+      apt-get install -y --no-install-recommends dnsmasq`);
+    const script = `echo nameserver ${server.address} >/etc/resolv.conf; sync -f /`;
+    await Promise.all(this.boards.map((board) => board.sh(script)));
+  }
+
   /** `playbook` is a path, or a name such as `picket.cluster.site`. */
   play(playbook: string, options: PlayOptions): Play {
     const play = startPlay(playbook, options, ansibleEnvironment(this.dir, this.ssh));

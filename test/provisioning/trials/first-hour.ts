@@ -1,11 +1,12 @@
 /**
  * Follows docs/first-hour.md on three boards, and then takes five new boards through the tasks of
  * docs/joining.md while a client writes. In each suite, a test continues from the previous one.
+ * In the first hour, the board that is unplugged is also the network's DNS server.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { after, describe, it, type TestContext } from 'node:test';
+import { after, before, describe, it, type TestContext } from 'node:test';
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { blocksOf, patternOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
@@ -15,6 +16,9 @@ import { Site, WAIT_MS } from '../site.ts';
 
 const BLOCKS = blocksOf(readFile('docs/first-hour.md'));
 const CTRL_C = '\x03';
+const NAMES = 'board1.local,board2.local,board3.local';
+/** Runs until it reads a line. */
+const HOLD = `sh -c 'echo held; read line'`;
 const WRITE_INTERVAL_MS = 100;
 
 const site = await Site.start({ boards: 5 });
@@ -27,6 +31,7 @@ after(() => rig.stop());
 
 describe('the first hour', () => {
   const boards = [first, second, third];
+  before(() => rig.serveDns(first));
 
   it('installs the package', async () => {
     // `Site` has built the package, and this machine knows the boards only through ssh's file.
@@ -49,22 +54,60 @@ describe('the first hour', () => {
       assertPrinted('picket join', await join(t, third, command));
     });
     assertPrinted('picket init', printed);
+    await assertNoResolver(boards);
   });
 
   it('passes the lock on when its holder is unplugged', async (t) => {
-    const holder = first.openTerminal(typed('picket lock'));
-    t.after(() => holder.stop());
+    const open = (board: Board, script: string): Program => {
+      const terminal = board.openTerminal(script);
+      t.after(() => terminal.stop());
+      return terminal;
+    };
+    const holder = open(first, typed('picket lock'));
     await holder.waitFor(/pump\r\n/);
     assertPrinted('picket lock', holder.output);
-    const waiter = second.openTerminal(typed('picket lock'));
-    t.after(() => waiter.stop());
+    const waiter = open(second, typed('picket lock'));
     await awaitOutput(third, 'picket ls /locks/pump | wc -l', /^2$/m);
+    // Its server is about to be unplugged, so it has to resolve another name without DNS.
+    const healthy = open(third, `picket lock --server board1.local /locks/fan -- ${HOLD}`);
+    await healthy.waitFor(/held/);
     assert.doesNotMatch(waiter.output, /runs the pump/);
     await timed(t, 'the takeover', async () => {
       await first.cutPower();
       await waiter.waitFor(/board2 runs the pump/);
     });
     const status = await third.openTerminal(typed('picket status')).awaitExit(WAIT_MS);
+
+    await t.test('the system resolver is stalled', async () => {
+      assert.equal(await third.sh('timeout 2 getent hosts board2.local || echo $?'), '124\n');
+    });
+    await t.test('a healthy holder keeps its lock, and another takes it next', async () => {
+      const next = open(second, `picket lock --server ${NAMES} /locks/fan -- echo taken`);
+      await awaitOutput(third, 'picket ls /locks/fan | wc -l', /^2$/m);
+      healthy.write('\n');
+      await healthy.awaitSuccess();
+      assert.match(await next.awaitSuccess(), /taken/);
+    });
+    await t.test('the services restart, and need no resolver process', async () => {
+      await assertNoResolver([second, third]);
+      await third.sh('systemctl restart picket picket-host');
+      await timed(t, 'the restart without DNS', () => site.leader([second, third]));
+      await assertNoResolver([second, third]);
+    });
+    await t.test('the host agent resolves a name too', async () => {
+      const ups = open(
+        second,
+        `python3 -uc 'import socket; server = socket.create_server(("", 3493)); print("ready")
+print(server.accept()[0].recv(99))'`,
+      );
+      await ups.waitFor(/ready/);
+      const config = '/etc/picket/zoo.cfg';
+      await third.sh(`echo picket.ups=ups@board2.local >>${config}; systemctl restart picket-host`);
+      await ups.waitFor(/GET VAR ups/);
+      await assertNoResolver([third]);
+      await third.sh(`sed -i /^picket.ups=/d ${config}; systemctl restart picket-host`);
+    });
+
     await first.powerOn();
     await awaitOutput(first, 'picket status', /^Healthy/);
     await interrupt(waiter);
@@ -274,6 +317,13 @@ async function awaitOutput(board: Board, script: string, pattern: RegExp): Promi
     return pattern.test(output);
   };
   await until(script, WAIT_MS, isMatch, 1000).catch(() => assert.match(output, pattern));
+}
+
+/** A resolver process would also show that the units' sandbox keeps them from Avahi. */
+async function assertNoResolver(boards: readonly Board[]): Promise<void> {
+  const script = 'systemctl is-active picket picket-host; pgrep -a picket-resolver || true';
+  for (const output of await site.runOnAll(script, boards))
+    assert.equal(output, 'active\nactive\n');
 }
 
 async function assertNoFindings(boards: readonly Board[]): Promise<void> {

@@ -30,6 +30,10 @@ test('a board has the names, interfaces and sudo password of a stock Raspberry P
   await board.sh(`exec 3<>/dev/tcp/${rig.board(2).wifiAddress}/22`);
 });
 
+test('a board has an idle docker0', async () => {
+  assert.match(await board.sh('ip address show docker0'), /NO-CARRIER.*172\.17\.0\.1\/16/s);
+});
+
 test('ZooKeeper is installed but not running', async () => {
   await board.sh('java -version; test -x /usr/share/zookeeper/bin/zkServer.sh');
   await assert.rejects(board.sh('systemctl is-active zookeeper'), /inactive/);
