@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, type TestContext, test } from 'node:test';
+import { queryMdns } from '../../../node/names/mdns.ts';
 import { blocksOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { until } from '../../helpers/system/processes.ts';
@@ -11,6 +12,7 @@ import { FLOATING_ADDRESS, FloatingAddress, type Holder } from '../broker/floati
 import { MqttLoad } from '../broker/mqtt-load.ts';
 import { runBlocks } from '../manual-installs.ts';
 import type { Board } from '../rig/board.ts';
+import { waitForOutput } from '../service.ts';
 import { Site, WAIT_MS } from '../site.ts';
 
 const UNPLUGS = 10;
@@ -44,6 +46,16 @@ test('site.yml sets up the brokers, and a second run changes nothing', async () 
   const { changed, output } = await site.play('site');
   assert.equal(changed, 0, output);
   assert.deepEqual(address.holders, [holder]);
+});
+
+test('site.yml gives a global address link scope, without moving it', async () => {
+  const { board } = await address.holder();
+  await makeAddressGlobal();
+  await awaitPublished(board, true);
+  await site.play('site');
+  await awaitPublished(board, false);
+  await awaitHealthy();
+  assert.equal((await address.holder()).board, board);
 });
 
 test('subscribers miss nothing in ten unplugs and a partition', async (t) => {
@@ -127,9 +139,47 @@ test("the manual's steps set up failover by hand", async (t) => {
   const { board } = await address.holder();
   await unplug(board);
   await plugIn(board);
+  await awaitPublished((await address.holder()).board, false);
   await killMosquitto();
   t.diagnostic(await load.verify());
 });
+
+test('a global address, which Avahi publishes, moves without breaking a link', async (t) => {
+  await makeAddressGlobal();
+  const holder = await moveAddressTo([rig.board(3)]);
+  await awaitPublished(holder, true);
+  // The links must open while the name has the address.
+  await site.runOnAll('systemctl restart picket');
+  await awaitHealthy();
+  const lock = `picket lock --server ${holder.name}.local /lock -- sh -c 'echo held; read line'`;
+  const client = rig.board(1).openTerminal(lock);
+  t.after(() => client.stop());
+  await client.waitFor(/held/);
+  const listLinks = () =>
+    site.runOnAll(`ss -Htn state established '( dport 2181 or dport 2888 or dport 3888 )' |
+      awk '{ print $3, $4 }' | sort`);
+  const links = await listLinks();
+  assert.ok(!links.join().includes(FLOATING_ADDRESS), links.join());
+  await moveAddressTo(othersThan(holder));
+  assert.deepEqual(await listLinks(), links);
+});
+
+/** Gives all boards the keepalived.conf of Picket 0.4.0. */
+async function makeAddressGlobal(): Promise<void> {
+  await site.runOnAll(`sed -i '/Avahi/d; s/ scope link//' /etc/keepalived/keepalived.conf
+    systemctl reload keepalived`);
+}
+
+/** Waits until Avahi on `holder` does or does not publish the floating address. */
+async function awaitPublished(holder: Board, isPublished: boolean): Promise<void> {
+  const script = `ip -oneline address show to ${FLOATING_ADDRESS}`;
+  await waitForOutput(holder, script, isPublished ? /scope global/ : /scope link/);
+  await until(`the addresses of ${holder.name}.local`, WAIT_MS, async () => {
+    const options = { timeoutMs: 1000, hints: [holder.address], isUnicast: true };
+    const found = await queryMdns(`${holder.name}.local`, options);
+    return found.length > 0 && found.includes(FLOATING_ADDRESS) === isPublished;
+  });
+}
 
 async function setUpByHand(board: Board): Promise<void> {
   await board.reflash();
@@ -144,7 +194,7 @@ async function setUpByHand(board: Board): Promise<void> {
     blocks.map((block) => ({ ...block, note: block.note || board.name })),
   );
   const settings = [
-    ...rig.boards.map((it) => `server.${it.number}=${it.address}:2888:3888`),
+    ...rig.boards.map((it) => `server.${it.number}=${it.name}.local:2888:3888`),
     ...['values=true', 'homeAssistant=true', 'writable=/home'].map((it) => `picket.mqtt.${it}`),
     blocks.find((block) => block.text.includes('picket.mqtt.url'))?.text,
   ];

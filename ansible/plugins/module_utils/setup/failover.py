@@ -48,7 +48,7 @@ class Failover:
 
     def _is_configured(self) -> bool:
         lines = (f' interface {self.interface}\n', f' virtual_router_id {self.router_id}\n',
-                 f' {self.address}/32\n')
+                 f' {self.address}/32')
         return all(line in (durable.read_text(CONFIG) or '') for line in lines)
 
     def _has_holder(self) -> bool:

@@ -64,7 +64,8 @@ vrrp_script picket_broker_replies {{
   higher_prio_send_advert true
   garp_master_refresh 5
   virtual_ipaddress {{
-    {address}/32
+    # The scope keeps Avahi from publishing the address under this host's name.
+    {address}/32 scope link
   }}
   track_script {{
     picket_broker_replies

@@ -38,7 +38,7 @@ def is_wireless(interface: str) -> bool:
 
 
 def holds(address: str) -> bool:
-    return any(str(it.ip) == address for _, it in _own_addresses())
+    return bool(system.run('ip', '-oneline', 'address', 'show', 'to', address).strip())
 
 
 def is_in_use(address: str, interface: str) -> bool:
