@@ -35,12 +35,12 @@ const { connect } = await importLibrary();
 const ensemble = await PicketEnsemble.start(3, { tickTimeMs: 2000, nodeFlags: [] });
 try {
   const rows = [['Time after the server falls silent', '`picket-zk`', 'Curator', 'Ratio']];
-  for (const role of ['follower', 'leader']) {
+  for (const role of ['a follower', 'the leader']) {
     const results = [];
     for (let round = 0; round < ROUNDS; round += 1) results.push(await measure(role, round));
     const [reads, watches] = [results.map((it) => it.read), results.map((it) => it.watch)];
-    rows.push(toRow(`Pending read, on a ${role}`, reads));
-    rows.push(toRow(`Idle watcher, on a ${role}`, watches));
+    rows.push(toRow(`Pending read, on ${role}`, reads));
+    rows.push(toRow(`Idle watcher, on ${role}`, watches));
   }
   process.stdout.write(`${toMarkdown(rows)}\n`);
 } finally {
@@ -49,7 +49,7 @@ try {
 
 async function measure(role: string, round: number): Promise<{ read: Pair; watch: Pair }> {
   const leader = await awaitLeader(ensemble);
-  const victim = role === 'leader' ? leader : (leader % 3) + 1;
+  const victim = role === 'the leader' ? leader : (leader % 3) + 1;
   const writer = await connect(connectStringOf(ensemble, [(victim % 3) + 1]));
   await writer.node(PATH).set('old');
   const proxy = await SteeringProxy.listen(ensemble);
