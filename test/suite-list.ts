@@ -62,6 +62,10 @@ export const SUITES: Suites = {
     about: '`picket init`, `invite`, `join` and `leave` with mistakes and interruptions; root',
     steps: ['--long membership/joining'],
   },
+  'home-network': {
+    about: 'commands with unplugged or renamed boards, and without DNS; root, Avahi, dnsmasq',
+    steps: ['--long integration/names/'],
+  },
   'interrupted-recovery': {
     about: '`picket recover`, killed before each of its file operations',
     steps: ['--long membership/interrupted-recovery'],
