@@ -3,13 +3,13 @@ import fs from 'node:fs';
 import net from 'node:net';
 
 export async function findInHostsFile(name: string): Promise<string[]> {
-  const text = (await readSystemFile('/etc/hosts')).toLowerCase();
-  const wanted = name.toLowerCase();
-  // An ad blocker's file can have a million lines.
-  if (!text.includes(wanted)) return [];
-  return text.split('\n').flatMap((line) => {
-    const [address = '', ...names] = line.includes(wanted) ? line.trim().split(/\s+/) : [];
-    return names.includes(wanted) && net.isIP(address) !== 0 ? address : [];
+  const text = await readSystemFile('/etc/hosts');
+  // An ad blocker's file can have a million lines, so only those with the name are split.
+  const matches = text.matchAll(new RegExp(`[ \\t]${name.replace(/\W/g, '\\$&')}(?!\\S)`, 'gi'));
+  return [...matches].flatMap(({ index }) => {
+    const line = text.slice(text.lastIndexOf('\n', index) + 1, index);
+    const [address = ''] = line.trim().split(/\s/, 1);
+    return net.isIP(address) === 0 ? [] : address;
   });
 }
 

@@ -21,6 +21,7 @@ interface Entry extends Sources {
   lastKnown?: readonly string[];
   /** Until when a client may use `lastKnown`. Wall-clock time, which includes a laptop's sleep. */
   expiresAtMs?: number;
+  lastError?: unknown;
   /** The result of `findLookupError`, which is kept for as long as it took. */
   failure?: { readonly error: LookupError; readonly untilMs: number } | undefined;
 }
@@ -78,6 +79,14 @@ export async function findLookupError(
   const [entry, nowMs] = [entries.get(host), performance.now()];
   if (entry) entry.failure = error && { error, untilMs: nowMs + (nowMs - startMs) };
   return error;
+}
+
+/** For an attempt that has timed out: the error, if it was still waiting for an address. */
+export function explainPendingLookup(name: string): LookupError | undefined {
+  const { pending, lastError, expiresAtMs = 0 } = entries.get(name) ?? {};
+  if (pending === undefined || Date.now() < expiresAtMs) return undefined;
+  if (lastError instanceof LookupError) return lastError;
+  return new LookupError(name, 'EAI_AGAIN', 'the lookup has not finished');
 }
 
 /**
@@ -146,12 +155,14 @@ async function update(name: string, entry: Entry): Promise<readonly string[]> {
   try {
     const found = await query(name, entry);
     entry.failure = undefined;
+    entry.lastError = undefined;
     const [addresses, isMdns] = [[...new Set(found)], found === entry.mdns];
     // A board's further addresses may be floating ones, which move on when it fails.
     entry.lastKnown = isMdns ? addresses.slice(0, 1) : addresses;
     entry.expiresAtMs = Date.now() + (isMdns ? MDNS_LIFETIME_MS : DNS_LIFETIME_MS);
     return addresses;
   } catch (error) {
+    entry.lastError = error;
     if (errorCode(error) === 'ENOTFOUND') entry.expiresAtMs = 0;
     throw error;
   } finally {

@@ -8,10 +8,7 @@ import net from 'node:net';
 import { errorCode } from '../core/system-error.ts';
 import { LookupError, NO_DNS_RESPONSE } from './lookup-error.ts';
 import { createChildLookup, type Lookup } from './resolver-process.ts';
-import { within } from './waiting.ts';
 
-/** How long a lookup in an application waits for the one before it. */
-const QUEUE_MS = 100;
 /** The C library's shortest timeout for a DNS server. */
 const DNS_TIMEOUT_MIN_MS = 1000;
 /** As in `net.connect`. */
@@ -21,7 +18,6 @@ const GETENT_NOT_FOUND = 2;
 
 let method: Lookup = lookUpInCommand;
 let childLookup: Lookup | undefined;
-let running: Promise<unknown> | undefined;
 
 /** The default suits a command. */
 export function setSystemLookup(lookup: Lookup): void {
@@ -54,17 +50,11 @@ export function lookUpInChild(name: string): Promise<readonly string[]> {
   return childLookup(name);
 }
 
-/** Uses `dns.lookup`, which an application may have replaced, but only one of its two threads. */
-export async function lookUpInApplication(name: string): Promise<readonly string[]> {
+/** An application that has replaced `dns.lookup` expects its own names, so it keeps that. */
+export function lookUpInApplication(name: string): Promise<readonly string[]> {
   const inProcess: Lookup = () => lookUpInProcess(name, CONNECT_HINTS);
-  while (running !== undefined) {
-    if (!(await within(QUEUE_MS, running))) return await lookUpWithGetent(name, inProcess);
-  }
-  const result = inProcess(name);
-  running = Promise.allSettled([result]).finally(() => {
-    running = undefined;
-  });
-  return await result;
+  const isReplaced = !String(dns.lookup).includes('getaddrinfo(');
+  return isReplaced ? inProcess(name) : lookUpWithGetent(name, inProcess);
 }
 
 function lookUpInCommand(name: string): Promise<readonly string[]> {

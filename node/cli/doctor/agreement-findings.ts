@@ -117,7 +117,7 @@ async function memberFindings(
   }
   const hosts = new Set([...lists.values()].flat().map(({ host }) => host));
   const addresses = new Map(
-    await Promise.all([...hosts].map(async (host) => [host, (await lookUp(host))[0]] as const)),
+    await Promise.all([...hosts].map(async (host) => [host, (await lookUp(host))?.[0]] as const)),
   );
   return survey.members.flatMap(({ sid }) => {
     const lines = new Map<number, string>();

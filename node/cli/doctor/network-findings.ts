@@ -43,8 +43,11 @@ export function* nameFindings({ sid: ownSid }: LocalServer, { members }: Survey)
     } else if (addresses.length === 0) {
       const remedy = host.endsWith('.local')
         ? `a .local name resolves only while its board is up; check the board, or server.${sid}`
-        : `correct server.${sid} in zoo.cfg, or add the name to DNS or /etc/hosts`;
-      yield finding('error', 'name', `the name ${subject} does not resolve`, remedy);
+        : member.isLookupUnfinished
+          ? 'repair the DNS server, or add the name to /etc/hosts'
+          : `correct server.${sid} in zoo.cfg, or add the name to DNS or /etc/hosts`;
+      const dns = member.isLookupUnfinished ? ', and the DNS server does not respond' : '';
+      yield finding('error', 'name', `the name ${subject} does not resolve${dns}`, remedy);
     } else if (isMultiHost && isOnLoopback(member) && member.ports?.election !== 'open') {
       const text = `${subject} resolves to the loopback address ${addresses[0]} on this board`;
       yield finding('error', 'name', text, `correct /etc/hosts, or server.${sid} in zoo.cfg`);

@@ -4,15 +4,16 @@
  * Picket neither logs nor counts as a refusal.
  */
 import { isIP } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { Endpoint } from '../../client/transport.ts';
 import type { ServerSpec } from '../../config/peer-config.ts';
 import { type BoardView, isServingRole } from '../../core/boards/board-report.ts';
+import { errorCode } from '../../core/system-error.ts';
 import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
 import { parseServerLine } from '../../core/zab/membership/server-line.ts';
 import { type PortState, probePort } from '../../ensemble/probe-port.ts';
 import { queryServer, type StatusResponse } from '../../ensemble/query-server.ts';
+import { within } from '../../names/waiting.ts';
 import { systemResolver } from '../../net/names.ts';
 import type { LocalServer } from './local-server.ts';
 import { findServerOn } from './processes.ts';
@@ -29,6 +30,8 @@ export interface Contact {
 export interface Member extends ServerSpec {
   /** Empty if the name does not resolve. */
   readonly addresses: readonly string[];
+  /** There are no addresses because the lookup failed, which says nothing about the board. */
+  readonly isLookupUnfinished?: boolean;
   /** One of the addresses belongs to this machine. */
   readonly isOnThisMachine: boolean;
   /** Undefined if the name does not resolve, and for the local server while it is stopped. */
@@ -49,7 +52,8 @@ export interface Survey {
 }
 
 export const QUERY_TIMEOUT_MS = 2000;
-const LOOKUP_TIMEOUT_MS = 3000;
+/** Longer than mDNS takes to find that nothing has a name. */
+const LOOKUP_TIMEOUT_MS = 4000;
 
 /** `endpoint` is the local server's client port. `extra` lists client ports of other servers. */
 export async function surveyEnsemble(
@@ -135,10 +139,11 @@ export function serversOf(settings: NonNullable<BrdsResponse['settings']>): Serv
   });
 }
 
-/** Empty if the name does not resolve in time. */
-export function lookUp(host: string): Promise<readonly string[]> {
-  const timeout = delay(LOOKUP_TIMEOUT_MS, [], { ref: false });
-  return Promise.race([systemResolver.lookUp(host).catch(() => []), timeout]);
+/** Empty if the name is unknown, and undefined if the lookup does not finish in time. */
+export function lookUp(host: string): Promise<readonly string[] | undefined> {
+  return within(LOOKUP_TIMEOUT_MS, systemResolver.lookUp(host)).catch((error: unknown) =>
+    errorCode(error) === 'ENOTFOUND' ? [] : undefined,
+  );
 }
 
 interface SurveyContext {
@@ -154,13 +159,15 @@ async function surveyMember(
   { local, endpoint, own, extraContacts }: SurveyContext,
 ): Promise<Member> {
   const { sid, host } = server;
-  const addresses = await lookUp(host);
+  const found = await lookUp(host);
+  const addresses = found ?? [];
   const isOnThisMachine = (await Promise.all(addresses.map(systemResolver.isOwn))).includes(true);
   const known = extraContacts.find((it) => viewOf(it)?.askedSid === sid);
   const isSelf = sid === local.sid;
   const member = {
     ...server,
     addresses,
+    isLookupUnfinished: found === undefined,
     isOnThisMachine,
     ports: undefined,
     contact: isSelf ? own : known,

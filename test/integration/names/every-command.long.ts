@@ -45,7 +45,11 @@ test('commands work around unplugged boards', { skip }, async (t) => {
     await check('mqtt resync FILE', /republished/);
     await check(`backup ${own.path(`${dead}.backup`)} --allow-same-disk --config FILE`);
     await check('check FILE');
-    await check('doctor FILE', new RegExp(`board${dead}.local`), ExitCode.problemFound);
+    await check(
+      'doctor FILE',
+      new RegExp(`board${dead}.local.*DNS\\s+server`, 's'),
+      ExitCode.problemFound,
+    );
     await check('recover FILE', /the ensemble has a leader/, notRecovered);
   }
 

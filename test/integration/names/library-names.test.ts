@@ -35,3 +35,9 @@ test("a client knows the other servers' addresses before it needs them", async (
   await zk.sync();
   assert.notEqual(zk.server, server);
 });
+
+test('a connection that times out during a lookup blames the lookup', async (t) => {
+  t.mock.method(dns, 'lookup', () => undefined);
+  const options = { sessionTimeoutMs: 300, timeoutMs: 1500 };
+  await assert.rejects(connect('127.0.0.01', options), /cannot resolve .*has not finished/);
+});

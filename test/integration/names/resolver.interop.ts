@@ -94,7 +94,6 @@ describe('name resolution', { skip, concurrency: 2 }, () => {
     for (const kind of ['Application', 'Child', 'Command']) {
       const { first, program } = start(board(2), kind);
       assert.equal(await first('a.slow b.slow c.slow zk'), '10.99.0.7', kind);
-      if (kind === 'Application') continue;
       assert.equal(await first('unknown'), 'ENOTFOUND');
       program.closeInput();
       await program.awaitSuccess(25_000);
