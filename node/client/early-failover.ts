@@ -38,9 +38,16 @@ export interface SilenceMonitorOptions extends EarlyFailoverOptions {
 const SILENCE_LIMIT_MS = 1500;
 /** The same while connecting, when moving costs nothing. */
 const CONNECT_LIMIT_MS = 600;
-/** The limit is at least this many times the longest recent delay. Probing starts at that delay. */
-const DELAYS_PER_LIMIT = 4;
-const DELAY_HALF_LIFE_MS = 60_000;
+/** The first step only waits, the second probes this server, and the third probes the others. */
+const STEPS_PER_LIMIT = 4;
+/** The limit is at least this many times the longest recent delay. */
+const DELAYS_PER_LIMIT = 2;
+const DELAY_HALF_LIFE_MS = 30_000;
+/** And this many typical round trips: Wi-Fi with a median of 140 ms also pauses for 3 s. */
+const ROUND_TRIPS_PER_LIMIT = 40;
+/** Shorter round trips count as this, so that the average rises within a few slow ones. */
+const ROUND_TRIP_MS_MIN = 10;
+const ROUND_TRIP_WEIGHT = 1 / 3;
 /** A probe needs up to four round trips with TLS, and their times vary. */
 const ROUND_TRIPS_PER_PROBE = 8;
 const PROBE_INTERVAL_MS_MIN = 1000;
@@ -59,6 +66,8 @@ export class SilenceMonitor {
   private nextProbeAtMs = 0;
   /** The longest recent time without any sign of life from a server that was alive. */
   private longestDelay = { ms: 0, atMs: 0 };
+  /** A moving geometric mean, on which one stall has little effect. */
+  private typicalRoundTripMs = ROUND_TRIP_MS_MIN;
 
   constructor(options: SilenceMonitorOptions) {
     this.options = options;
@@ -67,11 +76,16 @@ export class SilenceMonitor {
   /** Call when a response becomes due. */
   watch(connection: MonitoredConnection): void {
     this.connection = connection;
-    if (this.timer === undefined) this.checkIn(this.limitMs(connection) / DELAYS_PER_LIMIT);
+    if (this.timer === undefined) this.checkIn(this.limitMs(connection) / STEPS_PER_LIMIT);
   }
 
-  onData(): void {
+  /** `roundTripMs` is given for the first data after a request on an idle connection. */
+  onData(roundTripMs: number | undefined): void {
     this.probes?.onData();
+    // The time of a write would measure the disks.
+    if (roundTripMs === undefined || !this.options.mayDropRequests()) return;
+    const ratio = Math.max(roundTripMs, ROUND_TRIP_MS_MIN) / this.typicalRoundTripMs;
+    this.typicalRoundTripMs *= ratio ** ROUND_TRIP_WEIGHT;
   }
 
   /** Call when the connection has ended. */
@@ -99,7 +113,7 @@ export class SilenceMonitor {
     if (connection === undefined || sinceMs === undefined || this.probes !== undefined) return;
     const server = formatHostPort(connection.host);
     const others = this.options.hosts().filter((it) => formatHostPort(it) !== server);
-    const stepMs = this.limitMs(connection) / DELAYS_PER_LIMIT;
+    const stepMs = this.limitMs(connection) / STEPS_PER_LIMIT;
     const waitMs = Math.max(sinceMs + stepMs, this.nextProbeAtMs) - performance.now();
     if (waitMs > 0) this.checkIn(waitMs);
     else if (others.length === 0 || !this.mayLeave(connection)) this.checkIn(stepMs);
@@ -135,12 +149,20 @@ export class SilenceMonitor {
     try {
       void probeOwn();
       await pause(stepMs, signal);
-      const other = await Promise.any(others.map((host) => awaitServing(host, dial, signal)));
+      const serving = new Set<HostPort>();
+      const roundTripMs = await Promise.any(
+        others.map(async (host) => {
+          const ms = await awaitServing(host, dial, signal);
+          serving.add(host);
+          return ms;
+        }),
+      );
       // This client's own link may have been down until now. Only a new probe shows that it was not.
       void probeOwn();
-      const remainingMs = sinceMs + stepMs * DELAYS_PER_LIMIT - performance.now();
-      await pause(Math.max(remainingMs, stepMs, other.roundTripMs * ROUND_TRIPS_PER_PROBE), signal);
-      replacement = other.host;
+      const remainingMs = sinceMs + stepMs * STEPS_PER_LIMIT - performance.now();
+      await pause(Math.max(remainingMs, stepMs, roundTripMs * ROUND_TRIPS_PER_PROBE), signal);
+      // Each client has its own order, so they do not all move to the server that responded first.
+      replacement = others.find((host) => serving.has(host));
     } catch (error) {
       if (!signal.aborted) throw error;
     }
@@ -161,9 +183,12 @@ export class SilenceMonitor {
 
   private limitMs({ phase }: MonitoredConnection): number {
     const { connectTimeoutMs = Number.POSITIVE_INFINITY } = this.options;
-    const leastMs =
-      phase === 'connecting' ? Math.min(CONNECT_LIMIT_MS, connectTimeoutMs / 4) : SILENCE_LIMIT_MS;
-    return Math.max(leastMs, this.recentDelayMs() * DELAYS_PER_LIMIT);
+    if (phase === 'connecting') return Math.min(CONNECT_LIMIT_MS, connectTimeoutMs / 4);
+    return Math.max(
+      SILENCE_LIMIT_MS,
+      this.recentDelayMs() * DELAYS_PER_LIMIT,
+      this.typicalRoundTripMs * ROUND_TRIPS_PER_LIMIT,
+    );
   }
 
   private recentDelayMs(): number {
@@ -182,12 +207,8 @@ async function responds(host: HostPort, dial: Dial, signal: AbortSignal): Promis
   return !isUnreachable;
 }
 
-/** Rejects once `signal` aborts. */
-async function awaitServing(
-  host: HostPort,
-  dial: Dial,
-  signal: AbortSignal,
-): Promise<{ host: HostPort; roundTripMs: number }> {
+/** Resolves to the round-trip time. Rejects once `signal` aborts. */
+async function awaitServing(host: HostPort, dial: Dial, signal: AbortSignal): Promise<number> {
   let sentAtMs = 0;
   const onConnect = (): void => {
     sentAtMs = performance.now();
@@ -195,7 +216,7 @@ async function awaitServing(
   const request = { ...host, dial, signal, onConnect, timeoutMs: PROBE_TIMEOUT_MS };
   for (let retryMs = FIRST_RETRY_MS; ; retryMs *= 1.5) {
     const { role } = parseSrvr(await sendFourLetterWord('srvr', request));
-    if (isServingRole(role)) return { host, roundTripMs: performance.now() - sentAtMs };
+    if (isServingRole(role)) return performance.now() - sentAtMs;
     await delay(retryMs, undefined, { signal });
   }
 }

@@ -15,6 +15,7 @@ import { FrameParser } from '../jute/frame-parser.ts';
 import { encodeRequestFrame } from '../jute/requests.ts';
 import { JuteWriter } from '../jute/writer.ts';
 import { Xid } from '../jute/xids.ts';
+import { explainPendingLookup } from '../names/resolver.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
 import type { MonitoredConnection, SilenceMonitor } from './early-failover.ts';
 import type { Dial, Transport } from './transport.ts';
@@ -82,10 +83,10 @@ export class ServerConnection implements MonitoredConnection {
     this.socket.on('data', (chunk) => this.onData(chunk));
     this.socket.on('error', (error) => this.end(error));
     this.socket.on('close', () => this.end(new Error(`${this.server} closed the connection`)));
-    this.timer = setTimeout(
-      () => this.end(new Error(`${this.server} did not answer within ${connectTimeoutMs} ms`)),
-      connectTimeoutMs,
-    );
+    this.timer = setTimeout(() => {
+      const silence = new Error(`${this.server} did not answer within ${connectTimeoutMs} ms`);
+      this.end(explainPendingLookup(host.host) ?? silence);
+    }, connectTimeoutMs);
     monitor?.watch(this);
   }
 
@@ -125,8 +126,9 @@ export class ServerConnection implements MonitoredConnection {
   }
 
   private onData(chunk: Buffer): void {
+    const isRoundTrip = this.phase === 'open' && this.awaitingSinceMs > this.receivedAtMs;
     this.receivedAtMs = performance.now();
-    this.monitor?.onData();
+    this.monitor?.onData(isRoundTrip ? this.receivedAtMs - this.awaitingSinceMs : undefined);
     if (this.phase !== 'open' && chunk.toString('latin1', 0, 5) === 'HTTP/') {
       return this.end(new Error(`${this.server} is an HTTP port, not a client port such as 2181`));
     }

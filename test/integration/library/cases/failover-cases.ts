@@ -85,7 +85,21 @@ export const FAILOVER_CASES: Cases = {
     assert.deepEqual([zk.server, own.connectionCount], [own.connectString, 1]);
 
     own.silence();
-    await fails(zk.sync({ timeoutMs: 4000 }), 'Timeout');
+    await fails(zk.sync({ timeoutMs: 2500 }), 'Timeout');
+    assert.equal(zk.server, own.connectString);
+  },
+
+  async 'allows longer pauses on a link with slow round trips'(bench) {
+    const { zk, own } = await openOnThree(bench);
+    for (let round = 0; round < 8; round++) {
+      const resume = own.hold('all');
+      const read = zk.get('/');
+      await fails(zk.get('/', { timeoutMs: 200 }), 'Timeout');
+      resume();
+      await Promise.all([read, zk.get('/')]);
+    }
+    own.silence();
+    await fails(zk.sync({ timeoutMs: 2500 }), 'Timeout');
     assert.equal(zk.server, own.connectString);
   },
 
