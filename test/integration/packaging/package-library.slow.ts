@@ -23,7 +23,7 @@ const PROGRAMS = ['README.md', 'docs/library.md'].flatMap((page) =>
 );
 /** The folders of `node` that a client needs, and the parts of `core` that only a server does. */
 const CLIENT_SOURCE =
-  /^node\/(?:(?:library|client|jute|formats|core)\/|tls\/(?:explain|names|der))/;
+  /^node\/(?:(?:library|client|names|jute|formats|core)\/|tls\/(?:explain|names|der))/;
 const SERVER_SOURCE = /zab|data-tree|prepare|\btable/;
 /** A client parses the config znode with the same functions as a server. */
 const CONFIG_PARSER =
