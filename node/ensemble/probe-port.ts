@@ -1,5 +1,6 @@
 /** Finds out whether something listens on a port. */
 import type { HostPort } from '../client/connect-string.ts';
+import { formatServers } from '../core/boards/domains.ts';
 import { errorCode } from '../core/system-error.ts';
 import type { LookupError } from '../names/lookup-error.ts';
 import { findLookupError } from '../names/resolver.ts';
@@ -22,11 +23,14 @@ export async function probeNamedPort(address: HostPort): Promise<PortState | Loo
   return (await findLookupError(address.host)) ?? (await connectOnce(address));
 }
 
-/** Why a missing server may be running after all, for the first one whose lookup did not finish. */
+/** Why missing servers may be running after all: their lookups did not finish. */
 export function explainUnchecked(lookupErrors: Iterable<[number, LookupError]>): string | null {
-  const [sid, error] = [...lookupErrors].find(([, it]) => it.isUnfinished) ?? [];
-  const remedy = 'Repair name resolution, or add the name to /etc/hosts';
-  return error ? `server ${sid} may be running: ${error.message}. ${remedy}` : null;
+  const unchecked = [...lookupErrors].filter(([, it]) => it.isUnfinished).sort(([a], [b]) => a - b);
+  const error = unchecked[0]?.[1];
+  if (error === undefined) return null;
+  const servers = formatServers(unchecked.map(([sid]) => sid));
+  const remedy = 'Repair name resolution, or add each name to /etc/hosts';
+  return `${servers} may be running: ${error.message}. ${remedy}`;
 }
 
 function connectOnce(address: HostPort): Promise<PortState> {

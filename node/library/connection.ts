@@ -12,7 +12,7 @@ import type { Dial } from '../client/transport.ts';
 import type { SessionEvent } from '../client/zookeeper-session.ts';
 import { errorMessage } from '../core/system-error.ts';
 import type { AclList } from '../core/tree/acl/acl.ts';
-import { keepResolved } from '../names/resolver.ts';
+import { explainPendingLookup, keepResolved } from '../names/resolver.ts';
 import type { Acl, CallOptions, ClientState, ConnectOptions, Login, TlsOptions } from './api.ts';
 import {
   badArguments,
@@ -258,7 +258,11 @@ export class Connection {
   }
 
   private describeOutage(): string {
-    const reasons = [...this.connectFailures.values()].map(errorMessage).join('; ');
+    const lookups = this.serverList
+      .ordered()
+      .flatMap(({ host }) => explainPendingLookup(host) ?? []);
+    const errors = this.connectFailures.size > 0 ? [...this.connectFailures.values()] : lookups;
+    const reasons = errors.map(errorMessage).join('; ');
     return `no connection to ${this.servers}${reasons === '' ? '' : ` (${reasons})`}`;
   }
 }

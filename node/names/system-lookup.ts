@@ -27,6 +27,7 @@ export function setSystemLookup(lookup: Lookup): void {
 /** Rejects with a LookupError. */
 export function systemLookup(name: string, lookup = method): Promise<readonly string[]> {
   return lookup(name).catch((error: unknown) => {
+    if (error instanceof LookupError) throw error;
     const code = errorCode(error);
     if (code === 'ENOTFOUND' || code === 'EINVAL')
       throw new LookupError(name, 'ENOTFOUND', 'the name is unknown');
@@ -70,7 +71,8 @@ async function lookUpWithGetent(name: string, otherwise: Lookup): Promise<readon
   if (status !== GETENT_NOT_FOUND) return await otherwise(name);
   // getent gives no reason. A quick failure is safe to repeat in this process, which gives one.
   if (performance.now() - startMs < DNS_TIMEOUT_MIN_MS) return await lookUpInProcess(name);
-  throw new LookupError(name, 'EAI_AGAIN', NO_DNS_RESPONSE);
+  const reason = /\.local\.?$/i.test(name) ? 'mDNS or DNS has timed out' : NO_DNS_RESPONSE;
+  throw new LookupError(name, 'EAI_AGAIN', reason);
 }
 
 function runGetent(name: string): Promise<{ status: number | null; output: string }> {

@@ -189,7 +189,7 @@ function decideIfChecked(situation: Situation, newId: string, flags: RecoverOpti
   const sids = findUnconfirmed(decision.missing, flags.off).map(({ sid }) => sid);
   const problem = explainUnchecked([...situation.lookupErrors].filter(([it]) => sids.includes(it)));
   if (problem === null) return decision;
-  const reason = `${problem}. If you have seen that its board is off, name it with --off.`;
+  const reason = `${problem}. Use --off for the boards that you have seen to be off.`;
   return { kind: 'refuse', reason };
 }
 

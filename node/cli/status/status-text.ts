@@ -180,7 +180,9 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
     const end = /: picket [^;]*$/.test(waitsFor) ? '' : '.';
     yield `Server ${askedSid} is not serving: ${waitsFor}${end}`;
   }
-  const unreported = boards.filter(({ role, health }) => health === null && role !== 'offline');
+  const unreported = boards.filter(
+    (it) => it.health === null && it.role !== 'offline' && !it.lookupProblem,
+  );
   for (const isServing of [true, false]) {
     const sids = unreported
       .filter(({ role }) => isServingRole(role) === isServing)

@@ -147,9 +147,12 @@ export function formatIdConflict({ sid, configured, from, isDuplicate }: IdConfl
       'dataDir'
     );
   }
+  const rename = /\.local:/.test(configured)
+    ? 'run picket doctor to see whether its board was renamed; '
+    : '';
   return (
     `a server at ${from} has the id ${sid}, but server ${sid} does not respond at ` +
-    `${configured}, so it cannot lead; if it is a clone, stop it or change its myid; otherwise ` +
-    `correct server.${sid} in zoo.cfg, or check the firewall`
+    `${configured}, so it cannot lead; ${rename}if it is a clone, stop it or change its myid; ` +
+    `otherwise correct server.${sid} in zoo.cfg, or check the firewall`
   );
 }

@@ -38,6 +38,7 @@ test("a client knows the other servers' addresses before it needs them", async (
 
 test('a connection that times out during a lookup blames the lookup', async (t) => {
   t.mock.method(dns, 'lookup', () => undefined);
-  const options = { sessionTimeoutMs: 300, timeoutMs: 1500 };
-  await assert.rejects(connect('127.0.0.01', options), /cannot resolve .*has not finished/);
+  // The attempt's own timeout ends before the caller's, or after it.
+  for (const options of [{ sessionTimeoutMs: 300, timeoutMs: 1500 }, { timeoutMs: 500 }])
+    await assert.rejects(connect('127.0.0.01', options), /cannot resolve .*has not finished/);
 });

@@ -58,7 +58,7 @@ test('two of five boards are unplugged, and the first ran DNS', { skip }, async 
     await dropIncoming(own.net, 'udp sport 5353');
     setNameServices(own.net, 'files dns');
     const exit = await own.run('recover --off board1.local,board2.local --yes');
-    assertExit(exit, ExitCode.notRecovered, /board4.local +NOT CHECKED.*server . may be running/s);
+    assertExit(exit, ExitCode.notRecovered, /board4.local +NOT CHECKED.*servers 4 and 5 may be/s);
     assert.doesNotMatch(exit.output, /no answer|--off \S*board/);
     own.net.setHosts(['10.99.0.4 board4.local', '10.99.0.5 board5.local']);
     assertExit(await own.run('recover'), ExitCode.notRecovered, /enough for a quorum/);
