@@ -78,6 +78,9 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
       const config = message.config === '' ? null : Buffer.from(message.config, 'utf8');
       return writePacket(writer, PacketType.newLeader, makeZxid(message.epoch, 0), config);
     }
+    case 'progress':
+      writeHeader(writer, PacketType.progress, NO_ZXID).int(4);
+      return writeNullIds(writer.int(message.storedPercent));
     case 'upToDate':
       return writePacket(writer, PacketType.upToDate, NO_ZXID, null);
     case 'ping':
@@ -89,6 +92,12 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
       // ZooKeeper learners ignore this zxid.
       writeHeader(writer, PacketType.revalidate, message.lastZxid ?? NO_ZXID).int(9);
       return writeNullIds(writer.session(message.session).boolean(message.isValid));
+    case 'renew':
+      writeHeader(writer, PacketType.renew, NO_ZXID).int(12);
+      return writeNullIds(writer.session(message.session).int(message.id));
+    case 'renewed':
+      writeHeader(writer, PacketType.renew, NO_ZXID).int(13);
+      return writeNullIds(writer.session(message.session).int(message.id).boolean(message.isValid));
     case 'request':
       writeHeader(writer, PacketType.request, NO_ZXID).int(
         REQUEST_HEADER_BYTES + message.body.length,
@@ -187,6 +196,15 @@ export function decodeFromLearner(bytes: Buffer, start = 0, end = bytes.length):
       reader.finish('REVALIDATE');
       return { type: 'revalidate', session, timeoutMs };
     }
+    case PacketType.renew: {
+      const reader = dataReader(data, 'RENEW');
+      return { type: 'renew', session: reader.session(), id: reader.int() };
+    }
+    case PacketType.progress: {
+      const storedPercent = dataReader(data, 'PROGRESS').int();
+      if (!isInteger(storedPercent, 0, 100)) throw new JuteError('PROGRESS has no percentage');
+      return { type: 'progress', storedPercent };
+    }
     case PacketType.digest:
       return { type: 'digest', zxid, digest: decodeDigestBody(requireData(data, 'digest packet')) };
     case PacketType.board:
@@ -237,6 +255,11 @@ export function decodeFromLeader(bytes: Buffer, start = 0, end = bytes.length): 
       const isValid = reader.boolean();
       reader.finish('REVALIDATE');
       return { type: 'revalidated', session, isValid, ...(zxid < 0 ? {} : { lastZxid: zxid }) };
+    }
+    case PacketType.renew: {
+      const reader = dataReader(data, 'RENEW');
+      const session = reader.session();
+      return { type: 'renewed', session, id: reader.int(), isValid: reader.boolean() };
     }
     case PacketType.sync:
       return { type: 'sync' };

@@ -101,6 +101,8 @@ export function buildLeaderInfo(
     protocolVersion,
     ...buildTrailer(config),
     ...extra,
+    renewsSessions: true,
+    acceptsProgress: true,
     ...(configurations && { committedConfig: configurations.committed.text }),
   };
 }

@@ -43,6 +43,8 @@ export type Input =
   | { readonly type: 'votersStored'; readonly token: number }
   /** The ensemble id of the `storeId` output with this token is durable. */
   | { readonly type: 'idStored'; readonly token: number }
+  /** More of the snapshot of `installSnapshot` is on disk: `share` of it, from 0 to 1. */
+  | { readonly type: 'snapshotProgress'; readonly token: number; readonly share: number }
   /** The snapshot of `installSnapshot` is durable. */
   | { readonly type: 'snapshotInstalled'; readonly token: number }
   /**
@@ -57,6 +59,8 @@ export type Input =
     }
   /** Leader only: requests a `syncDone`. See leader/pending-syncs.ts. */
   | { readonly type: 'sync'; readonly token: number }
+  /** Like `sync`, but waits only for a quorum's confirmation, and not for earlier proposals. */
+  | { readonly type: 'confirm'; readonly token: number }
   /** Learner only: a message for the leader (request, revalidate). */
   | { readonly type: 'toLeader'; readonly message: ZabMessage }
   /** Leader or learner: give up the role and start an election. */

@@ -45,6 +45,10 @@ export const PacketType = {
   boards: 0x5006,
   /** Picket only: exchanged with learners that sent `Trailer.ensemble`, even if it was null. */
   ensemble: 0x5010,
+  /** Picket only: exchanged with leaders that sent `Trailer.renewsSessions`. */
+  renew: 0x5011,
+  /** Picket only: sent to leaders that sent `Trailer.acceptsProgress`. */
+  progress: 0x5012,
 } as const;
 
 export interface SessionTouch {
@@ -78,6 +82,10 @@ export interface Trailer {
   readonly supportsBoardReports?: boolean;
   /** From a leader: it confirms each sync with a quorum (leader/pending-syncs.ts). */
   readonly confirmsSyncs?: boolean;
+  /** From a leader: it answers `renew`. */
+  readonly renewsSessions?: boolean;
+  /** From a leader: it accepts `progress`. */
+  readonly acceptsProgress?: boolean;
   /** From a learner: the voters in its configuration. */
   readonly voters?: VoterList;
   /** From a learner: the voter lists that it remembers (see membership-memory.ts). */
@@ -164,6 +172,12 @@ export interface NewLeaderMessage {
   /** The leader's quorum configuration, or empty if it sent none. */
   readonly config: string;
 }
+/** A synchronizing learner has received or stored more data. */
+export interface ProgressMessage {
+  readonly type: 'progress';
+  /** How much of a snapshot is on its disk. */
+  readonly storedPercent: number;
+}
 export interface UpToDateMessage {
   readonly type: 'upToDate';
 }
@@ -186,6 +200,19 @@ export interface RevalidatedMessage {
   readonly isValid: boolean;
   /** The leader's last proposed zxid. A ZooKeeper leader does not send it. */
   readonly lastZxid?: Zxid;
+}
+/** Asks the leader to renew a session and to confirm that with a quorum, without any write. */
+export interface RenewMessage {
+  readonly type: 'renew';
+  readonly session: SessionId;
+  /** A 32-bit integer, which the response repeats. */
+  readonly id: number;
+}
+export interface RenewedMessage {
+  readonly type: 'renewed';
+  readonly session: SessionId;
+  readonly id: number;
+  readonly isValid: boolean;
 }
 /** A client request forwarded to the leader. `body` is the unmodified request record. */
 export interface RequestMessage {
@@ -278,10 +305,13 @@ export type ZabMessage =
   | CommitMessage
   | InformMessage
   | NewLeaderMessage
+  | ProgressMessage
   | UpToDateMessage
   | PingMessage
   | RevalidateMessage
   | RevalidatedMessage
+  | RenewMessage
+  | RenewedMessage
   | RequestMessage
   | SyncMessage
   | ActivateMessage

@@ -215,6 +215,11 @@ export class ZabPeer {
     return this.learner?.monitor.confirmsSyncs ?? false;
   }
 
+  /** Learner only: whether its leader answers `renew`. */
+  get leaderRenewsSessions(): boolean {
+    return this.learner?.monitor.renewsSessions ?? false;
+  }
+
   get epoch(): number {
     return this.leader?.establishedEpoch ?? this.learner?.establishedEpoch ?? 0;
   }
@@ -308,12 +313,16 @@ export class ZabPeer {
         return this.ctx.members.stored(input.token);
       case 'idStored':
         return this.ctx.identity.stored(input.token);
+      case 'snapshotProgress':
+        return this.learner?.snapshotProgress(input.token, input.share);
       case 'snapshotInstalled':
         return this.learner?.snapshotInstalled(input.token);
       case 'propose':
         return this.leader?.propose(input);
       case 'sync':
         return this.leader?.sync(input.token);
+      case 'confirm':
+        return this.leader?.confirm(input.token);
       case 'toLeader':
         return this.learner?.toLeader(input.message);
       case 'resign':

@@ -170,6 +170,10 @@ export function messageText(message: ZabMessage): string {
       return `ENSEMBLE ${message.ensemble.id}`;
     case 'activate':
       return `ACTIVATE ${zxidText(message.zxid)}, leader ${message.designatedLeader}`;
+    case 'progress':
+    case 'renew':
+    case 'renewed':
+      return message.type.toUpperCase();
     default:
       return assertNever(message, 'message');
   }

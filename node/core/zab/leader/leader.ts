@@ -162,6 +162,9 @@ export class Leader {
         return this.ackEpoch(handler, message);
       case 'ack':
         return this.ack(handler, message.zxid);
+      case 'progress':
+        handler.storedPercent = message.storedPercent;
+        return;
       case 'ensemble':
         return this.ids.acknowledged(handler, message.ensemble);
       case 'ping':
@@ -173,6 +176,7 @@ export class Leader {
         return;
       case 'request':
       case 'revalidate':
+      case 'renew':
         if (!handler.isUpToDate) return this.drop(handler, `${message.type} before UPTODATE`);
         this.ctx.put({ type: 'fromLearner', link, sid: handler.sid, message });
         return;
@@ -215,6 +219,12 @@ export class Leader {
     // The runtime may have queued this input while the previous epoch ended.
     if (!this.isServing) return;
     this.syncs.add(token, this.lastProposed);
+    this.syncs.release();
+  }
+
+  confirm(token: number): void {
+    if (!this.isServing) return;
+    this.syncs.addConfirmation(token);
     this.syncs.release();
   }
 

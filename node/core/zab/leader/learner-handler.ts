@@ -54,6 +54,8 @@ export class LearnerHandler {
   hasPromised = false;
   ackedZxid: Zxid = 0;
   isUpToDate = false;
+  /** How much of a snapshot the learner has reported as stored. */
+  storedPercent = 0;
   lastReceivedMs: number;
   /** Like `lastReceivedMs`, but ignores pings until the learner is synchronized. */
   lastProgressMs: number;

@@ -31,6 +31,7 @@ export class PendingSyncs {
   private readonly ctx: ZabContext;
   private readonly handlers: ReadonlyMap<number, LearnerHandler>;
   private readonly waiting = new PendingQueue<PendingSync>();
+  private readonly confirmations = new PendingQueue<Omit<PendingSync, 'zxid'>>();
   /** The round of the last ping to any learner. */
   private sentRound: Zxid = 0;
   /** The round of the newest sync, and so of the next ping. */
@@ -61,6 +62,13 @@ export class PendingSyncs {
     this.pingVoters();
   }
 
+  /** Like `add`, but it neither waits for proposals nor delays them. */
+  addConfirmation(token: number): void {
+    this.wantedRound = this.sentRound + 1;
+    this.confirmations.push({ token, round: this.wantedRound });
+    this.pingVoters();
+  }
+
   /** Returns the round for a ping that is sent now. */
   startPing(): Zxid {
     this.sentRound = this.wantedRound;
@@ -69,7 +77,8 @@ export class PendingSyncs {
 
   /** Pings each voter that has not answered the newest round and has no ping in flight. */
   pingVoters(): void {
-    if (this.waiting.length === 0 || this.isConfirmed(this.wantedRound)) return;
+    const isIdle = this.waiting.length === 0 && this.confirmations.length === 0;
+    if (isIdle || this.isConfirmed(this.wantedRound)) return;
     for (const handler of this.handlers.values()) {
       const { isCounted, answeredRound, pingedRound, link } = handler;
       if (!isCounted || pingedRound > answeredRound || answeredRound >= this.wantedRound) continue;
@@ -88,7 +97,11 @@ export class PendingSyncs {
 
   /** Completes the syncs that are committed and confirmed, oldest first. */
   release(): void {
-    const { waiting, ctx } = this;
+    const { waiting, confirmations, ctx } = this;
+    for (let it = confirmations.head; it && this.isConfirmed(it.round); it = confirmations.head) {
+      confirmations.shift();
+      ctx.put({ type: 'syncDone', token: it.token });
+    }
     for (let sync = waiting.head; sync !== undefined; sync = waiting.head) {
       invariant(ctx.history.committed <= sync.zxid, 'no write overtakes a sync');
       if (sync.zxid > ctx.history.committed || !this.isConfirmed(sync.round)) return;

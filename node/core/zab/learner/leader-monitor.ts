@@ -27,6 +27,8 @@ export class LeaderMonitor {
   /** The leader supports cumulative ACKs and COMMITs, which also cover all earlier transactions. */
   supportsCumulativeAcks = false;
   confirmsSyncs = false;
+  renewsSessions = false;
+  private acceptsProgress = false;
   /** True from a leadership transfer until LEADERINFO. The heartbeat timeout applies meanwhile. */
   awaitsSuccessor = false;
   hasTimedOut = false;
@@ -50,6 +52,8 @@ export class LeaderMonitor {
     this.awaitsSuccessor = false;
     this.supportsCumulativeAcks = trailer.supportsCumulativeAcks ?? false;
     this.confirmsSyncs = trailer.confirmsSyncs ?? false;
+    this.renewsSessions = trailer.renewsSessions ?? false;
+    this.acceptsProgress = trailer.acceptsProgress ?? false;
     this.heartbeatMs = heartbeatMs ?? 0;
     this.earlyHeartbeatMs = earlyHeartbeats === true ? this.heartbeatMs : 0;
     this.comparesDigests = digests === DIGESTS_VERSION;
@@ -59,6 +63,8 @@ export class LeaderMonitor {
   /** Whether the leader supports this message. A leader closes the link on an unknown packet. */
   supports({ type }: ZabMessage): boolean {
     if (type === 'digest') return this.comparesDigests;
+    if (type === 'renew') return this.renewsSessions;
+    if (type === 'progress') return this.acceptsProgress;
     return type !== 'board' || this.supportsBoards;
   }
 

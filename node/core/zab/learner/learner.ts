@@ -208,6 +208,7 @@ export class Learner {
         } else this.monitor.respondToEarlyPing(link, message.zxid);
         return;
       case 'revalidated':
+      case 'renewed':
       case 'sync':
       case 'diverged':
       case 'boards':
@@ -485,6 +486,15 @@ export class Learner {
       zxid: sync.committed,
       token: this.installToken,
     });
+  }
+
+  snapshotProgress(token: number, share: number): void {
+    if (token === this.installToken) this.reportProgress(Math.floor(100 * share));
+  }
+
+  private reportProgress(storedPercent: number): void {
+    const message = { type: 'progress', storedPercent } as const;
+    if (this.monitor.supports(message)) this.ctx.send(this.link, message);
   }
 
   snapshotInstalled(token: number): void {
