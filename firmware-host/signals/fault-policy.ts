@@ -1,6 +1,6 @@
 /**
  * Applies the rules of `fault-table.ts` to a board's readings. A rule that triggers produces a
- * finding: a confirmed fault and its action. A rule needs at least three readings to trigger. An
+ * finding: a confirmed fault and its action. A sensor needs three readings to trigger one. An
  * unknown reading neither starts nor clears a finding. The caller supplies the timestamps, so
  * servers, the host agent and simulations can all use it.
  */
@@ -102,6 +102,9 @@ interface Span {
   readonly weightMs: number;
 }
 
+/** An operation that takes this many times the limit is a fault by itself. */
+const STALL_FACTOR = 10;
+
 /** The state of one rule. A signal is assumed to keep its value until the next reading. */
 class RuleState {
   finding: Finding | null = null;
@@ -109,6 +112,7 @@ class RuleState {
   private last: { readonly zone: Zone; readonly atMs: number } = { zone: null, atMs: 0 };
   private badSpans: Span[] = [];
   private badText = '';
+  private badValue = 0;
   private goodMs = 0;
 
   constructor(row: FaultRow) {
@@ -141,8 +145,12 @@ class RuleState {
     this.last = { zone, atMs: nowMs };
     if (zone === null) return;
     if (zone === 'bad') this.badText = textOf(reading);
-    // One reading counts for at most half of `badMs`, even if the next one comes late.
-    if (previousZone === 'bad') {
+    const { stallReason } = this.row;
+    if (stallReason !== undefined) {
+      if (zone === 'bad' && reading.state === 'known')
+        this.countOperation(nowMs, reading.value, previousZone, stallReason);
+    } else if (previousZone === 'bad') {
+      // One reading counts for at most half of `badMs`, even if the next one comes late.
       this.badSpans.push({ fromMs, toMs: nowMs, weightMs: Math.min(nowMs - fromMs, badMs / 2) });
     }
     if (zone !== 'good') this.goodMs = 0;
@@ -156,6 +164,24 @@ class RuleState {
     const totalMs = this.badSpans.reduce((sum, { weightMs }) => sum + weightMs, 0);
     if (this.finding !== null || totalMs < badMs) return;
     this.finding = createFinding(this.row, this.badSpans[0]?.fromMs ?? nowMs, this.badText);
+  }
+
+  private countOperation(
+    nowMs: number,
+    durationMs: number,
+    previousZone: Zone,
+    stallReason: (text: string) => string,
+  ): void {
+    const { row } = this;
+    const fromMs = nowMs - durationMs;
+    const isSame = previousZone === 'bad' && durationMs > this.badValue;
+    this.badValue = durationMs;
+    if (isSame) this.badSpans.pop();
+    this.badSpans.push({ fromMs, toMs: nowMs, weightMs: row.badMs / 2 });
+    const isStall = durationMs >= STALL_FACTOR * row.limit;
+    if (this.finding === null && !isStall) return;
+    const reason = (isStall ? stallReason : row.formatReason)(this.badText);
+    this.finding = { ...(this.finding ?? createFinding(row, fromMs, '')), reason };
   }
 }
 

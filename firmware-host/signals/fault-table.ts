@@ -55,6 +55,11 @@ interface Rule {
   readonly seconds: { readonly bad: number; readonly window: number; readonly good: number };
   /** Describes the last bad reading, without a final period. */
   readonly reason: (text: string, limit: string) => string;
+  /**
+   * For the duration of an operation, which several readings may show while it lasts. Each slow
+   * operation counts once, as half of `seconds.bad`. This describes a single, very long one.
+   */
+  readonly stallReason?: (text: string) => string;
 }
 
 /** Reasons to show when the signal has recovered but its finding has not cleared yet. */
@@ -188,11 +193,12 @@ const RULES: readonly Rule[] = [
     action: 'degrade',
     seconds: { bad: 2, window: 60, good: 120 },
     reason: (text) => `journal flushes are repeatedly slow, most recently ${text}`,
+    stallReason: (text) => `a journal flush stalled for ${text}`,
   },
 ];
 
 /** A rule, resolved for a specific board and its `zoo.cfg`. */
-export interface FaultRow extends Pick<Rule, 'signal' | 'onlyWith' | 'action'> {
+export interface FaultRow extends Pick<Rule, 'signal' | 'onlyWith' | 'action' | 'stallReason'> {
   /** The total time for which the signal must be bad within `windowMs`. */
   readonly badMs: number;
   readonly windowMs: number;
@@ -236,6 +242,7 @@ export function buildFaultTable({ model, rules, criticalCelsius }: PolicyOptions
     rows.push({
       signal,
       ...(onlyWith === undefined ? {} : { onlyWith }),
+      ...(rule.stallReason && { stallReason: rule.stallReason }),
       badMs: seconds.bad * 1000,
       windowMs: seconds.window * 1000,
       goodMs: seconds.good * 1000,

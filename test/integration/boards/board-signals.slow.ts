@@ -129,7 +129,8 @@ const DEGRADING: readonly SignalFault[] = [
         }
       }),
     repair: () => undefined,
-    reason: /^journal flushes are repeatedly slow, most recently \d{4,} ms$/,
+    reason:
+      /^(a journal flush stalled for|journal flushes are repeatedly slow, most recently) \d{4,} ms$/,
   },
   {
     signal: 'pauses',

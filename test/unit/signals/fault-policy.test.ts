@@ -88,6 +88,21 @@ function sampleValues(row: FaultRow): Record<'bad' | 'good' | 'between', Values>
   };
 }
 
+it('reports slow flushes as they happened', () => {
+  const reasonAfter = (...stalls: number[]): string | undefined => {
+    const driver = new PolicyDriver();
+    for (const stallMs of stalls) {
+      for (let ms = 500; ms < stallMs; ms += SAMPLE_MS) driver.feed({ flushes: ms });
+      driver.feed({ flushes: stallMs });
+      driver.feed({ flushes: 5 }, 3);
+    }
+    return driver.findings[0]?.reason;
+  };
+  assert.equal(reasonAfter(2900), undefined);
+  assert.equal(reasonAfter(12_000), 'a journal flush stalled for 12000');
+  assert.equal(reasonAfter(1200, 2900), 'journal flushes are repeatedly slow, most recently 2900');
+});
+
 describe('each policy rule', () => {
   const { rows } = createPolicy();
   const hasFinding = (row: FaultRow) => (findings: readonly Finding[]) =>
@@ -101,7 +116,9 @@ describe('each policy rule', () => {
 
     it(`triggers within its duration plus one sample: ${name}`, () => {
       const seconds = new PolicyDriver().secondsUntil(bad, hasFinding(row));
-      assert.ok(seconds >= row.badMs / 1000 && seconds <= row.badMs / 1000 + 1, `${seconds} s`);
+      // A slow operation counts at once, and a sensor's value only at the next reading.
+      const secondsMin = row.badMs / 1000 - (row.stallReason ? 1 : 0);
+      assert.ok(seconds >= secondsMin && seconds <= row.badMs / 1000 + 1, `${seconds} s`);
     });
 
     it(`does not trigger on one bad reading, however old: ${name}`, () => {
