@@ -84,6 +84,8 @@ export interface HeartbeatConfig {
   /** 0 disables heartbeats. */
   readonly intervalMs: number;
   readonly limitMs: number;
+  /** The timeout may grow, because zoo.cfg does not set it. */
+  readonly isAdaptive: boolean;
   /** A leader steps down if its journal stalls for this long; 0 for no limit. */
   readonly stallLimitMs: number;
 }

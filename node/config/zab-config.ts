@@ -28,6 +28,7 @@ export function buildZabConfig(
     finalizeWaitMs: FINALIZE_WAIT_MS,
     heartbeatMs: config.heartbeats.intervalMs,
     heartbeatLimitMs: config.heartbeats.limitMs,
+    isTimeoutAdaptive: config.heartbeats.isAdaptive,
     stallLimitMs: config.heartbeats.stallLimitMs,
     boot,
     historyWindow,

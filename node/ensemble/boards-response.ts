@@ -64,6 +64,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...decodeRecovery(view),
     ...decodeRefusals(view),
     ...decodeData(view),
+    ...decodeHeartbeat(view),
     ...decodeAutomaticVoters(view),
     ...decodeSettings(view, 'settings'),
     ...decodeSettings(view, 'fingerprints'),
@@ -189,6 +190,12 @@ function decodeData({ data }: JsonObject): Pick<BrdsResponse, 'data'> {
   if (state === undefined) return {};
   const counts = { repairs: integerOf(repairs) ?? 0, scrubs: integerOf(scrubs) ?? 0 };
   return { data: { state, reason: textOf(reason, REASON_MAX), ...counts } };
+}
+
+function decodeHeartbeat({ heartbeat }: JsonObject): Pick<BrdsResponse, 'heartbeat'> {
+  const { timeoutMs: rawMs, reason } = fieldsOf(heartbeat);
+  const timeoutMs = integerOf(rawMs);
+  return timeoutMs === null ? {} : { heartbeat: { timeoutMs, reason: decodeText(reason) } };
 }
 
 function decodeAutomaticVoters({

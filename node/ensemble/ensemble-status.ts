@@ -38,6 +38,7 @@ export interface EnsembleStatus
     | 'splitBrain'
     | 'reconfigured'
     | 'automaticVoters'
+    | 'heartbeat'
   > {
   /** `well`: all healthy. `impaired`: serving, but a board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
@@ -85,7 +86,7 @@ export async function queryEnsembleStatus(
   const isListed = view.boards.some(({ sid }) => sid === askedSid);
   const unlistedBoards = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
   const boards = [...view.boards, ...unlistedBoards].map((board) =>
-    buildBoardStatus(board, view, responses.get(board.sid)),
+    withCatchUp(buildBoardStatus(board, view, responses.get(board.sid)), views),
   );
   const leadingSid = boards.find(({ role }) => role === 'leading')?.sid;
   const leaderSid = view.leaderSid ?? leadingSid ?? null;
@@ -117,6 +118,7 @@ export async function queryEnsembleStatus(
     ...(idConflicts === undefined ? {} : { idConflicts }),
     ...(first.reconfigurable === undefined ? {} : { isReconfigurable: true }),
     ...(reconfigured === undefined ? {} : { reconfigured }),
+    ...(view.heartbeat && { heartbeat: view.heartbeat }),
     ...(view.automaticVoters && { automaticVoters: view.automaticVoters }),
   };
 }
@@ -234,6 +236,13 @@ function buildBoardStatus(
   const [error] = lookupErrorsOf(response);
   if (error === undefined) return { ...reported, role: 'offline' };
   return { ...reported, role: error.isUnfinished ? null : 'offline', lookupProblem: error.message };
+}
+
+/** The leader knows more about a copy than its receiver, even before it serves. */
+function withCatchUp(status: BoardStatus, views: readonly BrdsResponse[]): BoardStatus {
+  const reports = views.flatMap(({ askedSid, boards }) => (askedSid === status.sid ? [] : boards));
+  const catchUp = reports.find((it) => it.sid === status.sid && it.catchUp)?.catchUp;
+  return catchUp === undefined || isServingRole(status.role) ? status : { ...status, catchUp };
 }
 
 function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: number): BoardStatus {

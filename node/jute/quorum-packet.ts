@@ -125,7 +125,8 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
     case 'boards':
       return writePacket(writer, PacketType.boards, NO_ZXID, encodeBoardsBody(message));
     case 'ensemble':
-      return writePacket(writer, PacketType.ensemble, NO_ZXID, encodeTrailer(message));
+    case 'timeout':
+      return writePacket(writer, PacketType[message.type], NO_ZXID, encodeTrailer(message));
     case 'activate': {
       const { txn } = message;
       const type = txn === null ? PacketType.commitAndActivate : PacketType.informAndActivate;
@@ -211,6 +212,8 @@ export function decodeFromLearner(bytes: Buffer, start = 0, end = bytes.length):
       return { type: 'board', report: decodeBoardBody(requireData(data, 'board report')) };
     case PacketType.ensemble:
       return decodeEnsemble(data);
+    case PacketType.timeout:
+      return decodeTimeout(data);
     default:
       throw new JuteError(`a learner does not send packets of type ${type}`);
   }
@@ -289,6 +292,8 @@ export function decodeFromLeader(bytes: Buffer, start = 0, end = bytes.length): 
       return { type: 'boards', ...decodeBoardsBody(requireData(data, 'board summary')) };
     case PacketType.ensemble:
       return decodeEnsemble(data);
+    case PacketType.timeout:
+      return decodeTimeout(data);
     default:
       throw new JuteError(`a leader does not send packets of type ${type}`);
   }
@@ -298,6 +303,12 @@ function decodeEnsemble(data: Buffer | null): ZabMessage {
   const { ensemble } = decodeTrailer(requireData(data, 'ensemble id packet'));
   if (!ensemble) throw new JuteError('ensemble id packet has no valid id');
   return { type: 'ensemble', ensemble };
+}
+
+function decodeTimeout(data: Buffer | null): ZabMessage {
+  const { timeout } = decodeTrailer(requireData(data, 'timeout packet'));
+  if (!timeout) throw new JuteError('timeout packet has no valid timeout');
+  return { type: 'timeout', timeout };
 }
 
 interface Packet {

@@ -25,6 +25,8 @@ export function encodeTrailer(trailer: Trailer): Uint8Array {
     confirmsSyncs: trailer.confirmsSyncs,
     renewsSessions: trailer.renewsSessions,
     acceptsProgress: trailer.acceptsProgress,
+    sharesTimeout: trailer.sharesTimeout,
+    timeout: trailer.timeout,
     voters: trailer.voters,
     remembers: trailer.rememberedVoters,
     keyProof: trailer.keyProof,
@@ -75,6 +77,8 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
     ...(typeof confirmsSyncs === 'boolean' ? { confirmsSyncs } : {}),
     ...(fields.get('renewsSessions') === true ? { renewsSessions: true } : {}),
     ...(fields.get('acceptsProgress') === true ? { acceptsProgress: true } : {}),
+    ...(fields.get('sharesTimeout') === true ? { sharesTimeout: true } : {}),
+    ...parseTimeout(fields.get('timeout')),
     ...(typeof voters === 'string' ? { voters } : {}),
     ...(isStringList(rememberedVoters) ? { rememberedVoters } : {}),
     ...(typeof keyProof === 'string' ? { keyProof } : {}),
@@ -86,6 +90,13 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
     ...(typeof committedConfig === 'string' ? { committedConfig } : {}),
     ...(typeof pendingConfig === 'string' ? { pendingConfig } : {}),
   };
+}
+
+function parseTimeout(value: unknown): Pick<Trailer, 'timeout'> {
+  const { from, to, silenceMs, timeoutMs, agoMs } = fieldsOf(value);
+  if (!isInteger(from) || !isInteger(to) || !isInteger(silenceMs)) return {};
+  if (!isInteger(timeoutMs) || !isInteger(agoMs)) return {};
+  return { timeout: { from, to, silenceMs, timeoutMs, agoMs } };
 }
 
 function parseHistory(value: unknown): Trailer['history'] {

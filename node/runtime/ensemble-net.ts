@@ -59,6 +59,9 @@ export interface EnsembleNetOptions
   readonly onPortFailed: (exitCode: ExitCode, error: Error) => void;
 }
 
+/** What a znode takes in a snapshot, besides its path and data. */
+const ZNODE_WIRE_BYTES = 76;
+
 export class EnsembleNet {
   readonly keys: KeyCheck;
   readonly dialCheck: DialCheck;
@@ -82,6 +85,7 @@ export class EnsembleNet {
   private readonly backlogBytesMax: number;
   /** The last outgoing link that the core accepted. */
   private leaderLink = 0;
+  private pausedLink = -1;
   /** The election port is still waiting to bind, so the other ports have not been started. */
   private isElectionPortPending = false;
 
@@ -186,6 +190,7 @@ export class EnsembleNet {
           this.onInput({ type: 'message', link, message: this.markIfUntrusted(link, message) });
         },
         onActive: (link) => this.onInput({ type: 'linkActive', link }),
+        onSnapshotSent: (link, share) => this.onInput({ type: 'snapshotSent', link, share }),
         onDown: (link, reason) => this.onLinkDown(link, reason),
         onClosed: (closingMs) => options.socketClosing.record(closingMs),
       },
@@ -286,7 +291,11 @@ export class EnsembleNet {
    * server, so nothing else limits its backlog.
    */
   onJournalBacklog(bytes: number): void {
-    this.quorum.setPaused(this.leaderLink, bytes > this.backlogBytesMax);
+    const [link, isPaused] = [this.leaderLink, bytes > this.backlogBytesMax];
+    if (isPaused === (this.pausedLink === link)) return;
+    this.pausedLink = isPaused ? link : -1;
+    this.quorum.setPaused(link, isPaused);
+    this.onInput({ type: 'linkPaused', link, isPaused });
   }
 
   linkStats(link: number): LinkStats | undefined {
@@ -301,6 +310,7 @@ export class EnsembleNet {
     const walk = tree.startWalk();
     this.quorum.sendSnapshot(link, walk.zxid, {
       zxid: walk.zxid,
+      bytes: tree.approximateDataSize + tree.nodeCount * ZNODE_WIRE_BYTES,
       sessions: walk.sessions,
       acls: tree.aclLists(),
       next: (limit) => walk.next(limit),

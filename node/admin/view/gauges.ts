@@ -55,6 +55,7 @@ function* boardGauges({ boards: view }: ServerView): Generator<[name: string, va
   // A timestamp, not the time left, so that an alert does not depend on this board's clock.
   const expiresAtMs = own?.certificates?.[0]?.expiresAtMs;
   if (expiresAtMs !== undefined) yield ['certificate_expiry_timestamp_seconds', expiresAtMs / 1000];
+  if (view.heartbeat !== undefined) yield ['heartbeat_timeout_ms', view.heartbeat.timeoutMs];
   if (view.data !== undefined) {
     yield ['data_damaged', view.data.state === 'intact' ? 0 : 1];
     yield ['data_repairs', view.data.repairs];

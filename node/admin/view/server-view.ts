@@ -148,6 +148,7 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
         ...(context.bridge ? { mqtt: context.bridge.report() } : {}),
         ...recoveryView(runtime, context),
         data: runtime.dataStatus,
+        ...(runtime.config.servers.length > 1 && { heartbeat: runtime.peer.heartbeatTimeout }),
         ...(automaticVoters && { automaticVoters }),
       };
     },

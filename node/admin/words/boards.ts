@@ -9,6 +9,7 @@ import type { BoardView, EnsembleView } from '../../core/boards/board-report.ts'
 import { analyzeDomains, type DomainFindings, type Domains } from '../../core/boards/domains.ts';
 import type { DataStatus, VoterStatus } from '../../core/boards/self-care.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
+import type { TimeoutStatus } from '../../core/zab/heartbeats.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
@@ -26,6 +27,8 @@ export interface BoardsView extends EnsembleView {
   readonly voters: VotersView;
   /** False while this server does not count toward a quorum, as after a disk replacement. */
   readonly hasVote: boolean;
+  /** This server's heartbeat timeout; absent if it has no peers, and up to version 0.4.0. */
+  readonly heartbeat?: TimeoutStatus;
   /** Why this server is not serving; absent if it is. */
   readonly waitsFor?: string;
   /** Why this server's TLS or SASL handshakes with other servers fail; absent if none do. */

@@ -5,6 +5,7 @@ import { ConfigError } from '../../config/config-error.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { BoardRole } from '../../core/boards/board-report.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
+import type { TimeoutStatus } from '../../core/zab/heartbeats.ts';
 import type { PortState } from '../../ensemble/probe-port.ts';
 import { StorageError } from '../../log/errors.ts';
 import { checkConfig } from '../check/check-command.ts';
@@ -57,6 +58,8 @@ export interface DoctorReport {
   /** The most likely cause first. */
   readonly findings: readonly Finding[];
   readonly servers: readonly ServerSummary[];
+  /** Absent unless this server runs, and has peers. */
+  readonly heartbeat?: TimeoutStatus | undefined;
   readonly flush: FlushResult;
   readonly board: Pick<BoardExamination, 'model' | 'isKnown' | 'health' | 'signals' | 'sources'>;
 }
@@ -152,6 +155,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
     user: local.user?.name ?? null,
     findings: rankFindings([...findings, ...flushFindings(flush, config)]),
     servers: summarizeServers(local, survey),
+    heartbeat: survey.views.get(local.sid ?? -1)?.heartbeat,
     flush,
     board: summarizeBoard(board),
   };

@@ -1,4 +1,5 @@
 /** The text output of `picket doctor`: the findings, and then what was measured. */
+import { formatHeartbeatTimeout } from '../../core/boards/board-format.ts';
 import { printable } from '../../core/printable.ts';
 import { formatReading } from '../board/board-text.ts';
 import { formatTable } from '../common/table-lines.ts';
@@ -21,6 +22,7 @@ export function reportLines(report: DoctorReport): string[] {
     [formatHeadline(findings)],
     ...findings.map(findingLines),
     serverLines(report),
+    report.heartbeat ? [formatHeartbeatTimeout(report.heartbeat)] : [],
     [`Flush test: ${formatFlush(report.flush)}.`],
     [`Sensors of this ${board.model}:`, ...formatTable(signals)],
     ['Sensor files and programs:', ...board.sources.map(formatSource)],

@@ -1,7 +1,11 @@
 /** The text output of `picket status`: a headline, a table of the boards, and notes. */
 
 import { parseSrvr } from '../../client/srvr-response.ts';
-import { formatAge, formatVolatileStorage } from '../../core/boards/board-format.ts';
+import {
+  formatAge,
+  formatHeartbeatTimeout,
+  formatVolatileStorage,
+} from '../../core/boards/board-format.ts';
 import { type BoardRole, isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import {
@@ -112,6 +116,7 @@ function describeQuorum({ boards, hasGroups, waitsFor }: EnsembleStatus): string
   if (hasGroups || waitsFor?.includes(AWAITING_ALL_SERVERS)) return `${online}.`;
   if (missingCount > 0) return `${online}; a quorum needs ${missingCount} more.`;
   if (voters.some((it) => it.dataProblem)) return `${online}, but some have damaged data.`;
+  if (voters.some((it) => it.catchUp)) return `${online}, but some are catching up.`;
   return `${online} and electing a leader.`;
 }
 
@@ -148,7 +153,8 @@ function formatCells(board: BoardStatus): readonly string[] {
 }
 
 /** Why a board is unhealthy, and for how long. */
-function reasonLines({ reason, forMs, health, rejoinsInMs }: BoardStatus): string[] {
+function reasonLines({ reason, forMs, health, rejoinsInMs, catchUp }: BoardStatus): string[] {
+  if (catchUp !== undefined) return wrapText(catchUp, INDENT);
   if (health === 'sound' || (reason === '' && forMs === null)) return [];
   const duration = forMs === null ? '' : `for ${formatAge(forMs)}`;
   if (reason === '') return wrapText(`unreachable ${duration}`, INDENT);
@@ -199,6 +205,7 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
       yield `Warning: ${formatVolatileStorage(`the data of server ${sid}`, volatileStorage)}.`;
     if (failoverRisk) yield `Warning: ${formatFailoverRisk(sid, failoverRisk)}.`;
   }
+  if (status.heartbeat) yield formatHeartbeatTimeout(status.heartbeat);
   yield* encryptionNotes(boards);
   if (otherKeySids !== undefined) {
     const serverPair = `between server ${askedSid} and ${formatServers(otherKeySids)}`;

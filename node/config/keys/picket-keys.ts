@@ -69,7 +69,8 @@ export function readHeartbeats(settings: Settings): HeartbeatConfig {
   const stallKey = 'picket.leader.stallLimitMs';
   const stall = { ...ms, fallback: 2000 };
   const stallLimitMs = settings.integer(stallKey, stall, 'milliseconds (0 for no limit)');
-  return { intervalMs, limitMs, stallLimitMs };
+  const isAdaptive = intervalMs > 0 && settings.text(limitKey) === undefined;
+  return { intervalMs, limitMs, isAdaptive, stallLimitMs };
 }
 
 /** How long client connections stay open without a leader. */

@@ -1,4 +1,5 @@
 /** Formatters shared by `picket status` and the web UI. */
+import type { TimeoutStatus } from '../zab/heartbeats.ts';
 
 /** Formats a duration, for example `40 s`, `12 min`, `3 h` or `2 days`. */
 export function formatAge(ms: number): string {
@@ -13,4 +14,8 @@ export function formatAge(ms: number): string {
 export function formatVolatileStorage(subject: string, storage: string): string {
   const remedy = 'move it to a disk: see docs/storage.md, "Volatile storage"';
   return `${subject} is on ${storage}, so a power loss erases what is written there; ${remedy}`;
+}
+
+export function formatHeartbeatTimeout({ timeoutMs, reason }: TimeoutStatus): string {
+  return `Heartbeat timeout: ${timeoutMs} ms (${reason}).`;
 }

@@ -24,6 +24,8 @@ export interface LinkProtection {
   readonly volatileStorage?: string;
   /** What is wrong with its journal or snapshots; absent while they are intact. */
   readonly dataProblem?: string;
+  /** How far it has caught up with the leader, or why that failed; absent once it serves. */
+  readonly catchUp?: string;
 }
 
 /** Copies the valid fields from a report, which may be untrusted. */
@@ -36,6 +38,7 @@ export function pickLinkProtection(report: {
   readonly failoverRisk?: unknown;
   readonly volatileStorage?: unknown;
   readonly dataProblem?: unknown;
+  readonly catchUp?: unknown;
 }): LinkProtection {
   const { secureClientPort: port } = report;
   const isPort = typeof port === 'number' && Number.isInteger(port) && port > 0 && port <= 65_535;
@@ -46,6 +49,7 @@ export function pickLinkProtection(report: {
   const failoverRisk = parseReason(report.failoverRisk);
   const volatileStorage = parseReason(report.volatileStorage);
   const dataProblem = parseReason(report.dataProblem);
+  const catchUp = parseReason(report.catchUp);
   return {
     ...(isPort ? { secureClientPort: port } : {}),
     ...(clusterTls === undefined ? {} : { clusterTls }),
@@ -55,5 +59,6 @@ export function pickLinkProtection(report: {
     ...(failoverRisk === '' ? {} : { failoverRisk }),
     ...(volatileStorage === '' ? {} : { volatileStorage }),
     ...(dataProblem === '' ? {} : { dataProblem }),
+    ...(catchUp === '' ? {} : { catchUp }),
   };
 }

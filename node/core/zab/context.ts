@@ -32,7 +32,7 @@ export interface ZabConfig extends HeartbeatConfig {
   readonly notificationMinMs: number;
   readonly notificationMaxMs: number;
   readonly finalizeWaitMs: number;
-  /** A leader steps down when a journal write has stalled for this long. 0 disables this. */
+  /** A leader may step down when its journal has stalled for this long. 0 disables this. */
   readonly stallLimitMs: number;
   /** A random id for this run of the process (incarnation). If empty, no dying gasp is sent. */
   readonly boot: string;
@@ -74,11 +74,12 @@ export const PROTOCOL_VERSION = 0x10000;
 export const DIGESTS_VERSION = 1;
 
 /** The fields that a Picket peer adds to FOLLOWERINFO and LEADERINFO. */
-export function buildTrailer({ heartbeatMs, boot }: ZabConfig): Trailer {
+export function buildTrailer({ heartbeatMs, boot, isTimeoutAdaptive }: ZabConfig): Trailer {
   const heartbeat = heartbeatMs === 0 ? {} : { heartbeatMs, earlyHeartbeats: true };
   const incarnation = boot === '' ? {} : { boot };
   return {
     ...heartbeat,
+    ...(isTimeoutAdaptive && { sharesTimeout: true }),
     ...incarnation,
     digests: DIGESTS_VERSION,
     supportsCumulativeAcks: true,
@@ -147,6 +148,8 @@ export class ZabContext {
   assumesFirstStart: boolean;
   /** For each voter, the last committed zxid that it acknowledged while this peer was leader. */
   readonly acknowledged = new Map<number, Zxid>();
+  /** Why each learner's last attempt to catch up with this peer failed, until one succeeds. */
+  readonly catchUpFailures = new Map<number, { readonly reason: string; readonly atMs: number }>();
   /** Appends that are not durable yet, oldest first. */
   private readonly appends: { token: number; readonly sinceMs: number }[] = [];
   /** The current role's callbacks for appends that are not durable yet, oldest first. */
@@ -166,7 +169,7 @@ export class ZabContext {
     this.identity = new EnsembleIdentity(ensemble, (id) => this.storeId(id));
     this.isBootstrapping = stored.isBootstrapping ?? false;
     this.config = config;
-    this.heartbeats = new Heartbeats(config);
+    this.heartbeats = new Heartbeats(this);
     const store = config.isStandalone
       ? null
       : (lists: readonly VoterList[]) => this.storeLists(lists);

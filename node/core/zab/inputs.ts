@@ -36,6 +36,10 @@ export type Input =
   | { readonly type: 'linkDown'; readonly link: number; readonly reason: string }
   /** Bytes of a large message (a snapshot) are arriving: the other side is alive. */
   | { readonly type: 'linkActive'; readonly link: number }
+  /** The kernel has accepted `share` of the snapshot for this link, from 0 to 1. */
+  | { readonly type: 'snapshotSent'; readonly link: number; readonly share: number }
+  /** This peer has stopped reading from its leader until its disk catches up, or has resumed. */
+  | { readonly type: 'linkPaused'; readonly link: number; readonly isPaused: boolean }
   | { readonly type: 'message'; readonly link: number; readonly message: ZabMessage }
   /** The append with this token and all earlier ones are durable. */
   | { readonly type: 'durable'; readonly token: number }

@@ -8,6 +8,7 @@ import type { BoardReport, BoardSummary, VoterSummary } from '../boards/board-re
 import type { SessionId } from '../session-id.ts';
 import type { Id } from '../tree/acl/acl.ts';
 import type { Zxid } from '../zxid.ts';
+import type { RaisedTimeout } from './adaptive-timeout.ts';
 import type { HistorySummary } from './election/vote.ts';
 import type { EnsembleId } from './identity.ts';
 import type { TxnRecord } from './journal-record.ts';
@@ -49,6 +50,8 @@ export const PacketType = {
   renew: 0x5011,
   /** Picket only: sent to leaders that sent `Trailer.acceptsProgress`. */
   progress: 0x5012,
+  /** Picket only: sent to peers that sent `Trailer.sharesTimeout`. */
+  timeout: 0x5013,
 } as const;
 
 export interface SessionTouch {
@@ -66,6 +69,10 @@ export interface Trailer {
   readonly heartbeatMs?: number;
   /** The peer also sends heartbeats during discovery and synchronization. */
   readonly earlyHeartbeats?: boolean;
+  /** The peer's heartbeat timeout adapts, and it accepts the `timeout` packet. */
+  readonly sharesTimeout?: boolean;
+  /** Only in that packet and in election notifications. */
+  readonly timeout?: RaisedTimeout;
   /** The peer's incarnation id (`boot` in the wire format). Its dying gasp carries the same id. */
   readonly boot?: string;
   /** The peer's version of the digest comparison protocol. */
@@ -172,7 +179,7 @@ export interface NewLeaderMessage {
   /** The leader's quorum configuration, or empty if it sent none. */
   readonly config: string;
 }
-/** A synchronizing learner has received or stored more data. */
+/** A learner has received or stored more data, but cannot acknowledge it yet. */
 export interface ProgressMessage {
   readonly type: 'progress';
   /** How much of a snapshot is on its disk. */
@@ -187,6 +194,11 @@ export interface PingMessage {
   /** A learner echoes it. A Picket leader uses it to number its pings (leader/pending-syncs.ts). */
   readonly zxid: Zxid;
   readonly sessions: readonly SessionTouch[];
+}
+/** The sender's heartbeat timeout has grown. */
+export interface TimeoutMessage {
+  readonly type: 'timeout';
+  readonly timeout: RaisedTimeout;
 }
 /** A learner's request to validate a session and become its owner. */
 export interface RevalidateMessage {
@@ -308,6 +320,7 @@ export type ZabMessage =
   | ProgressMessage
   | UpToDateMessage
   | PingMessage
+  | TimeoutMessage
   | RevalidateMessage
   | RevalidatedMessage
   | RenewMessage

@@ -32,10 +32,12 @@ import {
   PeerState,
   type Vote,
 } from './election/vote.ts';
+import type { TimeoutStatus } from './heartbeats.ts';
 import { History, type HistoryState } from './history.ts';
 import type { EnsembleId } from './identity.ts';
 import { PeerIncarnations } from './incarnations.ts';
 import type { Input } from './inputs.ts';
+import { describeCatchUp } from './leader/catch-up.ts';
 import { Leader } from './leader/leader.ts';
 import { DialBackoff } from './learner/leader-dial.ts';
 import { Learner } from './learner/learner.ts';
@@ -220,6 +222,17 @@ export class ZabPeer {
     return this.learner?.monitor.renewsSessions ?? false;
   }
 
+  get heartbeatTimeout(): TimeoutStatus {
+    const { learner } = this;
+    return this.ctx.heartbeats.status(learner?.isServing !== true || learner.monitor.hasHeartbeats);
+  }
+
+  /** How server `sid` is catching up, as far as this peer knows; empty if it is not. */
+  describeCatchUp(sid: number): string {
+    if (sid === this.ctx.config.sid) return this.learner?.catchUp ?? '';
+    return this.leader === null ? '' : describeCatchUp(this.ctx, this.leader.learners, sid);
+  }
+
   get epoch(): number {
     return this.leader?.establishedEpoch ?? this.learner?.establishedEpoch ?? 0;
   }
@@ -285,6 +298,7 @@ export class ZabPeer {
       case 'linkAccepted':
         return this.linkAccepted(input.link);
       case 'linkUp':
+        this.ctx.heartbeats.recordConnection(input.attempt);
         if (this.ctx.successorLink?.linkUp(input.attempt, input.link) === true) return;
         if (this.learner !== null) this.learner.linkUp(input.attempt, input.link);
         else this.ctx.close(input.link, 'the connection attempt was abandoned');
@@ -294,13 +308,17 @@ export class ZabPeer {
       case 'linkDown':
         this.earlyLinks.remove(input.link);
         this.ctx.successorLink?.linkDown(input.link);
-        this.leader?.linkDown(input.link);
+        this.leader?.linkDown(input.link, input.reason);
         this.learner?.linkDown(input.link, input.reason);
         return;
       case 'linkActive':
         this.leader?.linkActive(input.link);
         this.learner?.linkActive(input.link);
         return;
+      case 'snapshotSent':
+        return this.leader?.snapshotSent(input.link, input.share);
+      case 'linkPaused':
+        return this.learner?.linkPaused(input.link, input.isPaused);
       case 'message':
         return this.message(input.link, input.message);
       case 'durable':
@@ -497,8 +515,10 @@ export class ZabPeer {
   private readonly notify = (to: number, vote: Notification): void => {
     const ensemble = this.ctx.identity.current;
     const pending = this.ctx.configurations?.pending;
+    const timeout = this.ctx.heartbeats.raised;
     const notification = {
       ...vote,
+      ...(timeout && { timeout }),
       ...(ensemble && { ensemble }),
       ...(pending && { pendingConfig: pending.text }),
     };

@@ -57,6 +57,7 @@ export class DialCheck {
   private checks = new Map<number, Check>();
   private readonly sockets = new Set<Socket>();
   private isClosed = false;
+  private timeoutMs = TIMEOUT_MS;
 
   constructor(options: DialCheckOptions) {
     this.options = options;
@@ -81,7 +82,8 @@ export class DialCheck {
   }
 
   /** Sets the servers to test, and starts the tests that are due. */
-  poll(servers: readonly CheckedServer[]): void {
+  poll(servers: readonly CheckedServer[], heartbeatTimeoutMs = 0): void {
+    this.timeoutMs = Math.max(TIMEOUT_MS, heartbeatTimeoutMs);
     const previous = this.checks;
     const nowMs = this.options.timers.nowMs();
     this.checks = new Map();
@@ -150,7 +152,7 @@ export class DialCheck {
       socket.end();
       finish(null);
     };
-    const cancelDeadline = timers.after(TIMEOUT_MS, () => abort('no response'));
+    const cancelDeadline = timers.after(this.timeoutMs, () => abort('no response'));
     socket.once('connect', () => (port === 'quorum' ? succeed() : socket.write(encodeProbe())));
     const expected = boot === null ? '' : encodeProbeResponse(boot).toString('latin1');
     let response = '';

@@ -53,7 +53,7 @@ export interface ElectionHandlers {
 export interface ElectionLimits {
   /** This server's heartbeat interval as leader; 0 disables pings. */
   readonly heartbeatMs: number;
-  /** Timeout for a response to pings. */
+  /** The shortest timeout for a response to pings. */
   readonly pingTimeoutMs: number;
   /** Timeout for a response to votes, for peers without ping support. */
   readonly syncLimitMs: number;
@@ -142,6 +142,8 @@ export class ElectionPort {
   private voters: ReadonlySet<number> = new Set();
   private cancelMonitor: Cancel | null = null;
   private isClosed = false;
+  /** The heartbeat timeout in this server's last vote; 0 if it was at its minimum. */
+  private raisedTimeoutMs = 0;
 
   constructor(options: ElectionPortOptions) {
     this.options = options;
@@ -224,14 +226,18 @@ export class ElectionPort {
       return;
     }
     const { boot, limits } = this.options;
-    slot.lastNotification = encodeNotification({
+    const { timeout, ...vote } = {
       ...notification,
       ...(boot === undefined ? {} : { boot }),
       ...(limits === undefined || limits.heartbeatMs === 0
         ? {}
         : { heartbeatMs: limits.heartbeatMs }),
-    });
-    if (slot.link !== null) slot.link.send(slot.lastNotification);
+    };
+    this.raisedTimeoutMs = timeout?.timeoutMs ?? 0;
+    // The vote may be resent hours later, when the timeout has long decayed.
+    slot.lastNotification = encodeNotification(vote);
+    if (slot.link !== null)
+      slot.link.send(timeout ? encodeNotification({ ...vote, timeout }) : slot.lastNotification);
     else if (this.options.peers.has(sid)) this.scheduleDial(slot);
   }
 
@@ -324,7 +330,7 @@ export class ElectionPort {
       if (slot.link.hasPonged) slot.hasTimedOut = false;
       // Allow twice as long after a timeout, in case the network is slow but working.
       const pingTimeoutMs = slot.hasTimedOut ? 2 * limits.pingTimeoutMs : limits.pingTimeoutMs;
-      const limitMs = mayPing ? pingTimeoutMs : limits.syncLimitMs;
+      const limitMs = mayPing ? Math.max(pingTimeoutMs, this.raisedTimeoutMs) : limits.syncLimitMs;
       if (slot.link.check(mayPing) <= Math.round(limitMs / intervalMs)) return;
       const text = `election connection to server ${slot.sid} timed out after ${limitMs} ms`;
       const level = slot.hasTimedOut ? 'debug' : 'info';

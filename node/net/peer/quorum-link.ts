@@ -26,6 +26,7 @@ export interface QuorumLinkHandlers {
   onDown(link: QuorumLink, reason: string): void;
   /** Part of a snapshot was transferred or part of a large packet arrived: the peer is alive. */
   onActive(link: QuorumLink): void;
+  onSnapshotSent?(link: QuorumLink, share: number): void;
   /** The link has data to flush at the end of this event-loop iteration. */
   onDirty(link: QuorumLink): void;
   /** The socket of a locally closed link finished closing after `closingMs`. */
@@ -33,6 +34,11 @@ export interface QuorumLinkHandlers {
   /** Runs the action in a later event-loop iteration. */
   afterIteration(action: () => void): void;
   nowMs(): number;
+}
+
+export interface OutgoingSnapshot extends SnapStreamSource {
+  /** Its estimated size, for reports of the progress. */
+  readonly bytes?: number;
 }
 
 export interface QuorumLinkLimits {
@@ -58,6 +64,9 @@ export class QuorumLink {
   private readonly connectedAtMs: number;
   private writer = newWriter();
   private snapshot: Generator<Buffer, void> | null = null;
+  /** From SNAP until UPTODATE. */
+  private isCopying = false;
+  private snapshotBytes = { sent: 0, total: 0 };
   private isDirty = false;
   private isPaused = false;
   /** Until this is set, partial packets are not activity, so a trickle cannot hold a link open. */
@@ -117,13 +126,16 @@ export class QuorumLink {
     if (!this.isUsable) return;
     invariant(message.type !== 'snap', 'a snapshot must be sent with sendSnapshot');
     this.counts.recordSent(message);
+    if (message.type === 'upToDate') this.isCopying = false;
     const startLength = this.writer.length;
     encodeMessage(this.writer, message);
     const { outboundBytesMax, packetBytesMax } = this.limits;
     const bytes = this.writer.length - startLength;
     if (bytes > packetBytesMax) this.oversizeBytes += bytes;
     if (this.outboundBytes - this.oversizeBytes > outboundBytesMax) {
-      this.fail(`slow peer: more than ${outboundBytesMax} bytes are unread`);
+      const duringCopy = `the writes during the copy exceeded its buffer of ${outboundBytesMax} bytes`;
+      const unread = `slow peer: more than ${outboundBytesMax} bytes are unread`;
+      this.fail(this.isCopying ? `${duringCopy}; write less until it ends` : unread);
       return;
     }
     if (this.isDirty) return;
@@ -131,7 +143,7 @@ export class QuorumLink {
     this.handlers.onDirty(this);
   }
 
-  sendSnapshot(zxid: Zxid, source: SnapStreamSource): void {
+  sendSnapshot(zxid: Zxid, source: OutgoingSnapshot): void {
     if (!this.isUsable) {
       source.close();
       return;
@@ -139,6 +151,8 @@ export class QuorumLink {
     invariant(this.snapshot === null, 'a link carries one snapshot at a time', { link: this.id });
     encodeMessage(this.writer, { type: 'snap', zxid, image: null });
     this.flush();
+    this.isCopying = true;
+    this.snapshotBytes = { sent: 0, total: source.bytes ?? Number.POSITIVE_INFINITY };
     this.snapshot = snapshotChunks(source);
     this.writeSnapshotChunk();
   }
@@ -187,6 +201,9 @@ export class QuorumLink {
     if (!this.isUsable || snapshot === null) return;
     this.handlers.onActive(this);
     const step = snapshot.next();
+    const { sent, total } = this.snapshotBytes;
+    this.snapshotBytes.sent += step.value?.length ?? 0;
+    this.handlers.onSnapshotSent?.(this, step.done === true ? 1 : Math.min(1, sent / total));
     if (step.done === true) {
       this.snapshot = null;
       this.flush();

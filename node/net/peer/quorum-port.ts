@@ -12,7 +12,6 @@ import type { Log } from '../../core/log-sink.ts';
 import type { ZabMessage } from '../../core/zab/messages.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { SnapStreamSink } from '../../jute/snapshot-body.ts';
-import type { SnapStreamSource } from '../../jute/snapshot-stream.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { countPeerRefusal, LogLimiter } from '../log-limiter.ts';
 import type { Network, Socket } from '../network.ts';
@@ -20,7 +19,7 @@ import { configureSocket, formatAddress, formatRemote, type NetAddress } from '.
 import { systemTimers } from '../system-clock.ts';
 import { systemNetwork } from '../system-network.ts';
 import type { LinkStats } from './link-stats.ts';
-import { QuorumLink } from './quorum-link.ts';
+import { type OutgoingSnapshot, QuorumLink } from './quorum-link.ts';
 
 export interface QuorumHandlers {
   /** A learner has connected; its link is up. */
@@ -30,6 +29,8 @@ export interface QuorumHandlers {
   onMessage(link: number, message: ZabMessage): void;
   /** Part of a snapshot was sent or received on the link. */
   onActive?(link: number): void;
+  /** `share` of the snapshot, from 0 to 1, has been sent. */
+  onSnapshotSent?(link: number, share: number): void;
   /** A link went down or could not be established. Not called after `close`. */
   onDown(link: number, reason: string): void;
   /** A locally closed connection finished closing after `closingMs`. */
@@ -157,7 +158,7 @@ export class QuorumPort {
   }
 
   /** Streams SNAP and the tree ahead of later messages. Closes `source` when done or on failure. */
-  sendSnapshot(link: number, zxid: Zxid, source: SnapStreamSource): void {
+  sendSnapshot(link: number, zxid: Zxid, source: OutgoingSnapshot): void {
     const target = this.links.get(link);
     if (target === undefined) source.close();
     else target.sendSnapshot(zxid, source);
@@ -255,6 +256,7 @@ export class QuorumPort {
         this.options.handlers.onDown(id, reason);
       },
       onActive: ({ id }) => this.options.handlers.onActive?.(id),
+      onSnapshotSent: ({ id }, share) => this.options.handlers.onSnapshotSent?.(id, share),
       onDirty: (dirty) => this.markDirty(dirty),
       onClosed: (closingMs) => this.options.handlers.onClosed?.(closingMs),
       afterIteration: (action) => this.timers.afterIteration(action),

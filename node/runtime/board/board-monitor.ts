@@ -264,7 +264,8 @@ export class BoardMonitor {
     const nowMs = this.options.clock.nowMs();
     if (nowMs - this.degradedSinceMs < SHARED_FAULT_WINDOW_MS) return;
     const lastMs = this.transferredAtMs.get(signal) ?? Number.NEGATIVE_INFINITY;
-    if (nowMs - lastMs < TRANSFER_INTERVAL_MS || !this.options.boards.hasHealthyCandidate()) return;
+    if (nowMs - lastMs < TRANSFER_INTERVAL_MS) return;
+    if (!this.options.boards.hasHealthyCandidate(signal === 'flushes')) return;
     const pending = this.pendingTransfer;
     if (pending !== null && nowMs - pending.atMs < pending.retryMs) return;
     const retryMs =

@@ -59,11 +59,24 @@ export interface LocalBoardState {
 export interface BoardReportsOptions {
   readonly config: Pick<
     PeerConfig,
-    'sid' | 'servers' | 'isObserver' | 'clientPort' | 'domains' | 'clusterTls' | 'secureClientPort'
+    | 'sid'
+    | 'servers'
+    | 'isObserver'
+    | 'clientPort'
+    | 'domains'
+    | 'clusterTls'
+    | 'secureClientPort'
+    | 'heartbeats'
   >;
   readonly zab: Pick<
     ZabPeer,
-    'configurations' | 'verifier' | 'leading' | 'leaderSid' | 'isServing'
+    | 'configurations'
+    | 'verifier'
+    | 'leading'
+    | 'leaderSid'
+    | 'isServing'
+    | 'heartbeatTimeout'
+    | 'describeCatchUp'
   >;
   /** The id of this incarnation. */
   readonly boot: string;
@@ -98,6 +111,8 @@ const LOOKING_TIMEOUT_MS = 10_000;
 const LOCKOUT_MS = 7000;
 /** The maximum assumed delay of a message. */
 const MESSAGE_DELAY_MS_MAX = 1000;
+/** Outlasts this board's own finding of slow flushes, if the disks were busy together. */
+const SLOW_DISK_MEMORY_MS = 180_000;
 /** Exceeds any count of shared failure domains, so that degraded boards rank last. */
 const DEGRADED_PENALTY = 1000;
 
@@ -206,11 +221,19 @@ export class BoardReports {
     this.setLocalState({ health, reason, sinceMs: this.nowMs, celsius: null, asksToGo: false });
   }
 
-  /** As leader: whether a healthy, synchronized voter could take over. */
-  hasHealthyCandidate(): boolean {
-    const { verifier } = this.options.zab;
-    return this.learners().some(
-      ({ sid, isCounted }) => isCounted && verifier.weightOf(sid) > 0 && this.isHealthy(sid),
+  /**
+   * As leader: whether a healthy, synchronized voter could take over. A stalled disk would block
+   * the transfer. With `needsFastDisk`, neither does a voter count whose disk was slow recently.
+   */
+  hasHealthyCandidate(needsFastDisk = false): boolean {
+    const { config, zab } = this.options;
+    const nowMs = this.options.voters.clock.nowMs();
+    const ready = this.learners()
+      .filter((it) => it.isCounted && !it.isSlow(nowMs, needsFastDisk ? SLOW_DISK_MEMORY_MS : 0))
+      .map(({ sid }) => sid);
+    return (
+      zab.verifier.containsQuorum(new Set(needsFastDisk ? ready : [config.sid, ...ready])) &&
+      ready.some((sid) => zab.verifier.weightOf(sid) > 0 && this.isHealthy(sid))
     );
   }
 
@@ -409,7 +432,7 @@ export class BoardReports {
       .filter(({ sid, stats }) => sid !== config.sid && stats !== undefined)
       .map(({ sid, boot }) => ({ sid, boot, isVoter: zab.verifier.isParticipant(sid) }))
       .filter(({ isVoter }) => !config.isObserver && (isVoter || this.testsKeys));
-    dialCheck?.()?.poll(servers);
+    dialCheck?.()?.poll(servers, config.heartbeats.isAdaptive ? zab.heartbeatTimeout.timeoutMs : 0);
   }
 
   /** The leader also tests whether servers that may become voters accept its key. */
@@ -534,6 +557,7 @@ export class BoardReports {
       failedDials: this.failedDials,
       volatileStorage,
       dataProblem: this.options.dataProblem?.(),
+      catchUp: this.options.zab.describeCatchUp(config.sid),
     });
   }
 
@@ -619,9 +643,11 @@ export class BoardReports {
   /** Summarizes an offline board. Durations are relative to `atMs`, the time of the view. */
   private summarizeMissing(sid: number, atMs = this.nowMs): ReportedSummary {
     const entry = this.haltNotices.get(sid);
+    const catchUp = this.options.zab.describeCatchUp(sid);
     const lastOnlineMs = entry?.atMs ?? this.lastOnlineMs.get(sid);
     return {
       sid,
+      ...(catchUp !== '' && { catchUp }),
       role: this.lookingRole(sid) ?? 'offline',
       health: entry === undefined ? null : 'failed',
       reason: entry?.reason ?? '',
@@ -634,6 +660,10 @@ export class BoardReports {
   }
 
   private lookingRole(sid: number): BoardRole | null {
+    // A server sends no votes while it catches up.
+    const { leading } = this.options.zab;
+    for (const it of leading?.learners ?? [])
+      if (it.sid === sid && it.phase === 'syncing' && leading?.isResponsive(it)) return 'looking';
     const entry = this.looking.get(sid);
     return entry === undefined || this.nowMs - entry.atMs > LOOKING_TIMEOUT_MS ? null : entry.role;
   }
@@ -764,6 +794,7 @@ export class BoardReports {
         isEncrypted,
         failoverRisk,
         board.dataProblem,
+        board.catchUp,
       ];
     });
     // A quick restart may change nothing but the incarnation, which the host agent must learn.

@@ -19,6 +19,7 @@ export type WaitingPeer = Pick<
   | 'ensembleId'
   | 'foreignServers'
   | 'isOutvoted'
+  | 'describeCatchUp'
 >;
 export type WaitingConfig = Pick<PeerConfig, 'sid' | 'servers' | 'file' | 'configVersion'> & {
   readonly voters: Pick<PeerConfig['voters'], 'max'>;
@@ -37,6 +38,9 @@ export function explainWait(
 ): string {
   const { sid, servers } = config;
   const { participants } = zab.verifier;
+  const behind = [sid, ...participants].find((it) => zab.describeCatchUp(it) !== '');
+  if (behind === sid) return `catching up with leader ${zab.leaderSid}`;
+  if (behind !== undefined) return `elected leader, waiting for server ${behind} to catch up`;
   const reachableVoters = [...participants].filter(
     (voter) => voter === sid || lastVotes.has(voter),
   );

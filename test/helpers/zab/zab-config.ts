@@ -45,6 +45,7 @@ export function zabConfig(options: ZabConfigOptions): ZabConfig {
     finalizeWaitMs: 200,
     heartbeatMs: 0,
     heartbeatLimitMs: 600,
+    isTimeoutAdaptive: false,
     stallLimitMs: 0,
     boot: '',
     historyWindow: DEFAULT_WINDOW_LIMITS,

@@ -170,6 +170,8 @@ export function messageText(message: ZabMessage): string {
       return `ENSEMBLE ${message.ensemble.id}`;
     case 'activate':
       return `ACTIVATE ${zxidText(message.zxid)}, leader ${message.designatedLeader}`;
+    case 'timeout':
+      return `TIMEOUT ${message.timeout.timeoutMs}`;
     case 'progress':
     case 'renew':
     case 'renewed':

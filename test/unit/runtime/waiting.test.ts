@@ -49,6 +49,7 @@ function startWaiting(
       assumesFirstStart: false,
       mayVote: true,
       ...NO_CONFLICT,
+      describeCatchUp: () => '',
       ...overrides,
     },
     blockedBy: () => obstacle ?? null,

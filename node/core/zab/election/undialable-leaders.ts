@@ -39,6 +39,7 @@ export class UndialableLeaders {
   private readonly failures = new Map<number, Failures>();
   /** Null while looking, and once the leader has proved that it can be dialed. */
   private attempt: Attempt | null = null;
+  private timeoutVersion = 0;
 
   constructor(ctx: ZabContext) {
     this.ctx = ctx;
@@ -84,7 +85,9 @@ export class UndialableLeaders {
   endAttempt(hasTried: boolean, hasServed: boolean): void {
     const { attempt, ctx } = this;
     this.attempt = null;
-    if (hasServed) this.failures.clear();
+    // If the timeout has grown, a slow network explains the failures so far.
+    if (hasServed || this.timeoutVersion !== ctx.heartbeats.version) this.failures.clear();
+    this.timeoutVersion = ctx.heartbeats.version;
     if (attempt === null || !hasTried) return;
     const durationMs = ctx.nowMs - attempt.sinceMs;
     if (durationMs < ATTEMPT_MIN_MS) return;
@@ -96,7 +99,8 @@ export class UndialableLeaders {
     this.failures.set(attempt.leader, failures);
     failures.count += 1;
     failures.totalMs += durationMs;
-    const isConclusive = durationMs >= LONG_ATTEMPT_MS && !attempt.hasLostPeer;
+    const longMs = Math.max(LONG_ATTEMPT_MS, ctx.heartbeats.raised?.timeoutMs ?? 0);
+    const isConclusive = durationMs >= longMs && !attempt.hasLostPeer;
     if (failures.count >= FAILURES_MIN || isConclusive) this.suspend(attempt.leader, failures);
   }
 
@@ -111,6 +115,7 @@ export class UndialableLeaders {
         ? 'this server stops being a candidate: too few servers connected to its quorum port'
         : `not voting for server ${sid}: its quorum port cannot be reached`;
     const remedy = `check the firewall, the server.${sid} lines, and its key or certificate`;
-    ctx.log('warn', `${problem}; ${remedy}`);
+    const caveat = ctx.heartbeats.raised === null ? '' : 'the network is slow, but if this lasts, ';
+    ctx.log('warn', `${problem}; ${caveat}${remedy}`);
   }
 }

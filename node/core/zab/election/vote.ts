@@ -1,5 +1,6 @@
 /** Votes and the notifications that carry them on the election port (fast leader election). */
 import { counterOf, type Zxid } from '../../zxid.ts';
+import type { RaisedTimeout } from '../adaptive-timeout.ts';
 import type { EnsembleId } from '../identity.ts';
 
 export const PeerState = { looking: 0, following: 1, leading: 2, observing: 3 } as const;
@@ -29,6 +30,8 @@ export interface Notification extends Vote {
   readonly ensemble?: EnsembleId;
   /** Set if the sender answers pings on the election port and sends heartbeats once elected. */
   readonly heartbeatMs?: number;
+  /** The sender's heartbeat timeout, if it is above the minimum. */
+  readonly timeout?: RaisedTimeout;
   /** Identifies the current run of the sender's process (its incarnation). */
   readonly boot?: string;
 }

@@ -6,7 +6,6 @@
  */
 import type { ZabContext } from '../context.ts';
 import type { Notification } from '../election/vote.ts';
-import { heartbeatTimeoutMs } from '../heartbeats.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
 export class LeaderHeartbeat {
@@ -37,7 +36,23 @@ export class LeaderHeartbeat {
 
   /** Starts a grace period: after a transfer, this peer leads before its followers connect. */
   awaitFollowers(): void {
-    this.graceEndMs = this.ctx.nowMs + this.ctx.config.heartbeatLimitMs;
+    const { nowMs, heartbeats, config } = this.ctx;
+    this.graceEndMs = nowMs + (heartbeats.raised?.timeoutMs ?? config.heartbeatLimitMs);
+  }
+
+  heardFrom(handler: LearnerHandler, isPing: boolean): void {
+    const { sid, lastReceivedMs, upToDateAtMs, heartbeatMs } = handler;
+    if (handler.isCounted && heartbeatMs > 0)
+      this.ctx.heartbeats.recordGap(sid, lastReceivedMs, upToDateAtMs, this.intervalMs(handler));
+    handler.touch(this.ctx.nowMs, isPing);
+  }
+
+  /** Call when this leader gives up for lack of a quorum. */
+  suspectSilent(handlers: Iterable<LearnerHandler>): void {
+    for (const it of handlers) {
+      if (it.isCounted && !this.isResponsive(it))
+        this.ctx.heartbeats.suspect(it.sid, it.boot, it.lastReceivedMs);
+    }
   }
 
   /** A new learner may need a ping before the next scheduled heartbeat. */
@@ -66,7 +81,7 @@ export class LeaderHeartbeat {
     const { config, heartbeats, nowMs } = this.ctx;
     if (this.looking.size === 0) return false;
     this.checkSoon();
-    if (nowMs - this.electedMs <= heartbeatTimeoutMs(config, config.heartbeatMs)) return false;
+    if (nowMs - this.electedMs <= heartbeats.timeoutMs()) return false;
     const possibleSupporters = new Set([config.sid]);
     for (const sid of config.verifier.participants) {
       if (heartbeats.intervalOf(sid) === 0 && !this.looking.has(sid)) possibleSupporters.add(sid);
@@ -88,6 +103,7 @@ export class LeaderHeartbeat {
     this.nextMs = nowMs + this.maxIntervalMs;
     for (const handler of handlers) {
       if (!handler.isForwarding && !handler.hasEarlyHeartbeats) continue;
+      if (handler.timeoutVersion < this.ctx.heartbeats.version) this.sendTimeout(handler);
       if (nowMs >= handler.nextPingMs) {
         handler.nextPingMs = nowMs + this.intervalMs(handler);
         this.ctx.send(handler.link, { type: 'ping', zxid, sessions: [] });
@@ -102,15 +118,20 @@ export class LeaderHeartbeat {
   /** The reason to close the link to a learner, or null. */
   findFault(handler: LearnerHandler): string | null {
     const { nowMs, syncLimitMs, initLimitMs } = this.ctx;
+    if (handler.waitingZxid > this.ctx.history.committed) handler.excusedAtMs = nowMs;
     const silenceMs = nowMs - handler.lastProgressMs;
     const isSynced = handler.phase === 'synced';
     if (silenceMs > (isSynced ? syncLimitMs : initLimitMs)) {
-      return `no response for ${Math.round(silenceMs)} ms`;
+      const isAlive = handler.lastReceivedMs > handler.lastProgressMs && this.isResponsive(handler);
+      return `no ${isAlive ? 'progress' : 'response'} for ${Math.round(silenceMs)} ms`;
     }
+    // A ping waits behind the proposals on a slow link.
+    if (nowMs - handler.advancedAtMs < syncLimitMs) return null;
     if (handler.pingedRound > handler.answeredRound && nowMs - handler.pingedAtMs > syncLimitMs) {
       return 'a ping was not answered within syncLimit';
     }
-    if (!isSynced || nowMs < handler.ackDeadlineMs(syncLimitMs)) return null;
+    const waitMs = Math.min(handler.ackWaitMs(nowMs), nowMs - handler.excusedAtMs);
+    if (!isSynced || waitMs < syncLimitMs) return null;
     return 'a proposal was not acknowledged within syncLimit';
   }
 
@@ -129,6 +150,12 @@ export class LeaderHeartbeat {
   /** Whether the learner responded recently, not counting stalls of this process. */
   isResponsive(handler: LearnerHandler): boolean {
     return this.ctx.nowMs <= this.responsiveUntilMs(handler);
+  }
+
+  private sendTimeout(handler: LearnerHandler): void {
+    const { version, raised: timeout } = this.ctx.heartbeats;
+    handler.timeoutVersion = version;
+    if (timeout !== null) this.ctx.send(handler.link, { type: 'timeout', timeout });
   }
 
   private responsiveUntilMs(handler: LearnerHandler): number {
@@ -153,6 +180,6 @@ export class LeaderHeartbeat {
   private limitMs({ heartbeatMs }: LearnerHandler): number {
     const { syncLimitMs, config } = this.ctx;
     if (config.heartbeatMs === 0 || heartbeatMs === 0) return syncLimitMs;
-    return heartbeatTimeoutMs(config, config.heartbeatMs);
+    return this.ctx.heartbeats.timeoutMs();
   }
 }

@@ -24,8 +24,10 @@ import type {
 } from '../messages.ts';
 import { TxnsInFlight } from '../txns-in-flight.ts';
 import { AckCount } from './ack-count.ts';
+import { BRIEF_SYNC_MS } from './catch-up.ts';
 import { chooseEpoch, startEpoch } from './epoch-choice.ts';
 import { IdAgreement } from './id-agreement.ts';
+import { JournalStall } from './journal-stall.ts';
 import { LeaderHeartbeat } from './leader-heartbeat.ts';
 import { chooseSuccessor, LeadershipTransfer } from './leadership-transfer.ts';
 import {
@@ -57,6 +59,7 @@ export class Leader {
   private readonly acks: AckCount;
   private phaseDeadlineMs: number;
   readonly heartbeat: LeaderHeartbeat;
+  private readonly stall: JournalStall;
   private transfer: LeadershipTransfer | null = null;
   private lastProposed: Zxid = 0;
   private readonly syncs: PendingSyncs;
@@ -76,6 +79,7 @@ export class Leader {
     this.phaseDeadlineMs = ctx.nowMs + ctx.initLimitMs;
     this.acks = new AckCount(ctx, this.handlers);
     this.heartbeat = new LeaderHeartbeat(ctx);
+    this.stall = new JournalStall(ctx, this.heartbeat);
     this.syncs = new PendingSyncs(ctx, this.handlers);
     this.ids = new IdAgreement(ctx, this.handlers);
     this.isElectedByMembers = ctx.affiliations.hasQuorumWithSameId;
@@ -102,7 +106,7 @@ export class Leader {
     const { deadlineMs } = this.heartbeat;
     if (this.phase !== 'broadcast') return Math.min(deadlineMs, this.phaseDeadlineMs);
     const transferMs = this.transfer?.deadlineMs ?? Number.POSITIVE_INFINITY;
-    return Math.min(deadlineMs, this.ctx.stalledAtMs, transferMs);
+    return Math.min(deadlineMs, this.stall.resignAtMs, transferMs);
   }
 
   /** The next proposal's zxid, or null if the epoch is exhausted and the leader must resign. */
@@ -142,19 +146,35 @@ export class Leader {
     this.handlers.set(link, new LearnerHandler(link, this.ctx.nowMs));
   }
 
-  linkDown(link: number): void {
+  linkDown(link: number, reason: string): void {
     const handler = this.handlers.get(link);
-    if (handler !== undefined) this.remove(handler);
+    if (handler !== undefined) this.remove(handler, reason);
   }
 
   linkActive(link: number): void {
-    this.handlers.get(link)?.touch(this.ctx.nowMs);
+    const handler = this.handlers.get(link);
+    if (handler !== undefined) this.heartbeat.heardFrom(handler, false);
+  }
+
+  snapshotSent(link: number, share: number): void {
+    const handler = this.handlers.get(link);
+    if (handler === undefined) return;
+    handler.sentPercent = Math.floor(100 * share);
+    this.progressed(handler);
+  }
+
+  /** The quorum may need this learner, so wait for as long as it advances. */
+  private progressed(handler: LearnerHandler): void {
+    const { nowMs, initLimitMs } = this.ctx;
+    handler.advancedAtMs = nowMs;
+    const mayCount = handler.phase === 'syncing' && (!handler.isObserver || handler.wasVoter);
+    if (mayCount && this.isOwnEpochDurable) this.phaseDeadlineMs = nowMs + initLimitMs;
   }
 
   message(link: number, message: ZabMessage): void {
     const handler = this.handlers.get(link);
     if (handler === undefined) return;
-    handler.touch(this.ctx.nowMs, message.type === 'ping');
+    this.heartbeat.heardFrom(handler, message.type === 'ping' || message.type === 'timeout');
     switch (message.type) {
       case 'learnerInfo':
         return this.learnerInfo(handler, message);
@@ -164,6 +184,9 @@ export class Leader {
         return this.ack(handler, message.zxid);
       case 'progress':
         handler.storedPercent = message.storedPercent;
+        return this.progressed(handler);
+      case 'timeout':
+        if (handler.isCounted) this.ctx.heartbeats.adopt(message.timeout);
         return;
       case 'ensemble':
         return this.ids.acknowledged(handler, message.ensemble);
@@ -234,10 +257,7 @@ export class Leader {
       this.abandonReason = `no quorum of learners within initLimit during ${this.phase}`;
       return;
     }
-    if (this.phase === 'broadcast' && nowMs >= this.ctx.stalledAtMs) {
-      this.abandonReason = `the journal has been stalled for ${this.ctx.config.stallLimitMs} ms`;
-      return;
-    }
+    if (this.phase === 'broadcast') this.abandonReason ??= this.stall.check(this.handlers.values());
     this.advanceTransfer();
     if (this.abandonReason !== null || !this.heartbeat.isDue) return;
     this.agreeOnId();
@@ -285,12 +305,13 @@ export class Leader {
     }
     if (this.phase !== 'broadcast' || this.heartbeat.hasQuorum(this.handlers.values())) return;
     this.abandonReason ??= 'lost contact with a quorum of learners';
+    this.heartbeat.suspectSilent(this.handlers.values());
   }
 
   close(reason: string): void {
     for (const handler of this.handlers.values()) {
       if (!handler.hasMovedToSuccessor) this.ctx.close(handler.link, reason);
-      this.remove(handler);
+      this.remove(handler, reason);
     }
   }
 
@@ -458,6 +479,7 @@ export class Leader {
     if (!handler.isForwarding) return this.drop(handler, 'unexpected ACK');
     if (handler.phase === 'syncing' && zxid === makeZxid(this.epoch, 0)) {
       handler.synchronized(this.ctx.nowMs);
+      this.ctx.catchUpFailures.delete(handler.sid);
       if (this.phase === 'broadcast') this.sendUpToDate(handler);
       else this.tryEstablish();
       this.syncs.pingVoters();
@@ -519,6 +541,7 @@ export class Leader {
     invariant(this.isServing, 'only an established leader sends UPTODATE');
     invariant(handler.isForwarding, 'UPTODATE follows NEWLEADER');
     handler.isUpToDate = true;
+    handler.upToDateAtMs = this.ctx.nowMs;
     this.ctx.send(handler.link, { type: 'upToDate' });
   }
 
@@ -608,11 +631,14 @@ export class Leader {
     const { sid } = handler;
     if (sid !== -1) this.ctx.log('warn', `closing the link to learner ${sid}: ${reason}`);
     this.ctx.close(handler.link, reason);
-    this.remove(handler);
+    this.remove(handler, reason);
   }
 
   /** Records the learner's last ACK, so that any data loss is detected when it reconnects. */
-  private remove(handler: LearnerHandler): void {
+  private remove(handler: LearnerHandler, reason: string): void {
+    const { nowMs, catchUpFailures } = this.ctx;
+    if (handler.phase === 'syncing' && nowMs - handler.connectedAtMs >= BRIEF_SYNC_MS)
+      catchUpFailures.set(handler.sid, { reason, atMs: nowMs });
     this.handlers.delete(handler.link);
     if (handler.isCounted) recordAcknowledged(this.ctx, handler, this.epoch);
   }

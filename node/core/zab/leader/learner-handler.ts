@@ -28,6 +28,8 @@ export type LearnerPhase =
   /** NEWLEADER acknowledged: the learner's ACKs count. */
   | 'synced';
 
+const SLOW_ACK_MS = 1000;
+
 export class LearnerHandler {
   readonly link: number;
   sid = -1;
@@ -54,7 +56,10 @@ export class LearnerHandler {
   hasPromised = false;
   ackedZxid: Zxid = 0;
   isUpToDate = false;
-  /** How much of a snapshot the learner has reported as stored. */
+  readonly connectedAtMs: number;
+  upToDateAtMs = Number.POSITIVE_INFINITY;
+  /** How much of a snapshot has been sent, if any, and how much the learner has stored. */
+  sentPercent: number | null = null;
   storedPercent = 0;
   lastReceivedMs: number;
   /** Like `lastReceivedMs`, but ignores pings until the learner is synchronized. */
@@ -63,6 +68,8 @@ export class LearnerHandler {
   hasEarlyHeartbeats = false;
   /** 0 if the learner does not support heartbeats. */
   heartbeatMs = 0;
+  /** The `Heartbeats.version` that it has been told; Infinity if its timeout does not adapt. */
+  timeoutVersion = Number.POSITIVE_INFINITY;
   /** The learner supports cumulative COMMITs, which also cover all earlier transactions. */
   supportsCumulativeAcks = false;
   /** The learner joined through a leadership transfer and is synchronized without an ACKEPOCH. */
@@ -86,13 +93,19 @@ export class LearnerHandler {
   pingedAtMs = 0;
   /** The last ping round that the learner answered while `isCounted` was true. */
   answeredRound: Zxid = 0;
-  /** The proposal whose ACK is being timed. `waitingSinceMs` is Infinity if there is none. */
-  private waitingZxid: Zxid = 0;
+  /** When it last acknowledged a proposal, or reported progress toward that. */
+  advancedAtMs = Number.NEGATIVE_INFINITY;
+  /** When no quorum had the oldest proposal that it lacks, so that it was no worse than others. */
+  excusedAtMs = Number.NEGATIVE_INFINITY;
+  /** The oldest proposal without an ACK. `waitingSinceMs` is Infinity if there is none. */
+  waitingZxid: Zxid = 0;
   private waitingSinceMs = Number.POSITIVE_INFINITY;
   private lastSentZxid: Zxid = 0;
+  private slowAckAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(link: number, nowMs: number) {
     this.link = link;
+    this.connectedAtMs = nowMs;
     this.lastReceivedMs = nowMs;
     this.lastProgressMs = nowMs;
   }
@@ -107,6 +120,7 @@ export class LearnerHandler {
     this.hasVote = info.hasVote ?? true;
     this.acceptedEpoch = info.acceptedEpoch;
     this.heartbeatMs = info.heartbeatMs ?? 0;
+    if (info.sharesTimeout === true) this.timeoutVersion = 0;
     this.hasEarlyHeartbeats = info.earlyHeartbeats ?? false;
     this.supportsCumulativeAcks = info.supportsCumulativeAcks ?? false;
     this.supportsTransfer = info.supportsTransfer ?? false;
@@ -146,7 +160,7 @@ export class LearnerHandler {
     return this.phase === 'synced' && !this.isObserver && this.hasVote;
   }
 
-  touch(nowMs: number, isPing = false): void {
+  touch(nowMs: number, isPing: boolean): void {
     this.lastReceivedMs = nowMs;
     if (!isPing || this.phase === 'synced') this.lastProgressMs = nowMs;
   }
@@ -171,18 +185,25 @@ export class LearnerHandler {
   }
 
   acked(zxid: Zxid, nowMs: number): void {
-    this.ackedZxid = Math.max(this.ackedZxid, zxid);
     // Only a learner with a vote acknowledges proposals, so it has regained its vote.
     this.hasVote = true;
-    if (this.ackedZxid < this.waitingZxid) return;
-    const hasAll = this.ackedZxid >= this.lastSentZxid;
-    this.waitingZxid = this.lastSentZxid;
-    this.waitingSinceMs = hasAll ? Number.POSITIVE_INFINITY : nowMs;
+    if (zxid <= this.ackedZxid) return;
+    this.ackedZxid = zxid;
+    this.advancedAtMs = nowMs;
+    if (zxid < this.waitingZxid) return;
+    if (this.ackWaitMs(nowMs) >= SLOW_ACK_MS) this.slowAckAtMs = nowMs;
+    this.waitingZxid = zxid + 1;
+    this.waitingSinceMs = zxid >= this.lastSentZxid ? Number.POSITIVE_INFINITY : nowMs;
   }
 
-  /** When the awaited ACK will be `limitMs` overdue; Infinity if none is awaited. */
-  ackDeadlineMs(limitMs: number): number {
-    return this.waitingSinceMs + limitMs;
+  /** For how long an ACK has been due without any arriving. */
+  ackWaitMs(nowMs: number): number {
+    return Math.max(0, nowMs - this.waitingSinceMs);
+  }
+
+  /** Whether an ACK is slow now, or was within the last `windowMs`. */
+  isSlow(nowMs: number, windowMs: number): boolean {
+    return this.ackWaitMs(nowMs) >= SLOW_ACK_MS || nowMs - this.slowAckAtMs < windowMs;
   }
 
   private advance(from: LearnerPhase, to: LearnerPhase): void {

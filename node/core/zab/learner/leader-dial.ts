@@ -18,9 +18,10 @@ export class LeaderDial {
   private readonly leader: number;
   private attempt = 0;
   private dials = 0;
+  /** Infinity unless a dial is in progress. */
+  private dialedAtMs = Number.POSITIVE_INFINITY;
   private retryAtMs = Number.POSITIVE_INFINITY;
   private giveUpAtMs: number;
-  private responseDeadlineMs = Number.POSITIVE_INFINITY;
 
   constructor(ctx: ZabContext, leader: number) {
     this.ctx = ctx;
@@ -43,6 +44,12 @@ export class LeaderDial {
     return Math.min(this.retryAtMs, this.giveUpAtMs, this.responseDeadlineMs);
   }
 
+  private get responseDeadlineMs(): number {
+    const { heartbeats } = this.ctx;
+    const intervalMs = heartbeats.intervalOf(this.leader) || ASSUMED_HEARTBEAT_MS;
+    return this.dialedAtMs + heartbeats.joinTimeoutMs(this.leader, intervalMs);
+  }
+
   private get connectDeadlineMs(): number {
     const { connectLimitTicks, tickTimeMs } = this.ctx.config;
     return this.ctx.nowMs + connectLimitTicks * tickTimeMs;
@@ -57,15 +64,13 @@ export class LeaderDial {
     this.attempt = this.ctx.nextAttempt();
     this.dials += 1;
     this.retryAtMs = Number.POSITIVE_INFINITY;
-    const { heartbeats, nowMs } = this.ctx;
-    const intervalMs = heartbeats.intervalOf(this.leader) || ASSUMED_HEARTBEAT_MS;
-    this.responseDeadlineMs = nowMs + heartbeats.joinTimeoutMs(this.leader, intervalMs);
+    this.dialedAtMs = this.ctx.nowMs;
     this.ctx.put({ type: 'dial', sid: this.leader, attempt: this.attempt });
   }
 
   /** Schedules a retry. Returns the reason for giving up, or null. */
   retry(reason: string): string | null {
-    this.responseDeadlineMs = Number.POSITIVE_INFINITY;
+    this.dialedAtMs = Number.POSITIVE_INFINITY;
     if (this.dials >= DIALS_MAX) return `leader ${this.leader} could not be reached: ${reason}`;
     this.retryAtMs = this.ctx.nowMs + RETRY_MS;
     return null;
@@ -82,6 +87,7 @@ export class LeaderDial {
     if (nowMs >= this.giveUpAtMs) return 'the leader could not be reached in time';
     if (nowMs >= this.responseDeadlineMs) {
       this.ctx.heartbeats.recordTimeout(this.leader);
+      this.ctx.heartbeats.suspectDial(this.attempt, this.leader, this.dialedAtMs);
       return `leader ${this.leader} does not respond on its quorum port`;
     }
     if (nowMs >= this.retryAtMs) this.dial();

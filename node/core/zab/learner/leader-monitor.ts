@@ -9,8 +9,10 @@
  */
 import type { Zxid } from '../../zxid.ts';
 import { DIGESTS_VERSION, type ZabContext } from '../context.ts';
-import { heartbeatTimeoutMs } from '../heartbeats.ts';
 import type { Trailer, ZabMessage } from '../messages.ts';
+
+/** A join may pause for this share of the time that it has taken, which a retry would lose. */
+const JOIN_PATIENCE = 1 / 4;
 
 export class LeaderMonitor {
   private readonly ctx: ZabContext;
@@ -32,6 +34,14 @@ export class LeaderMonitor {
   /** True from a leadership transfer until LEADERINFO. The heartbeat timeout applies meanwhile. */
   awaitsSuccessor = false;
   hasTimedOut = false;
+  servingSinceMs = Number.POSITIVE_INFINITY;
+  /** This peer is not reading, so the leader's silence means nothing. */
+  isPaused = false;
+  private boot: string | null = null;
+  private informedAtMs = Number.POSITIVE_INFINITY;
+  /** The `Heartbeats.version` that the leader has been told; Infinity if it does not adapt. */
+  private timeoutVersion = Number.POSITIVE_INFINITY;
+  private pingAnsweredAtMs = 0;
 
   constructor(ctx: ZabContext, leader: number) {
     this.ctx = ctx;
@@ -42,6 +52,9 @@ export class LeaderMonitor {
   }
 
   touch(): void {
+    const { leader, lastReceivedMs, servingSinceMs, heartbeatMs } = this;
+    if (!this.isPaused)
+      this.ctx.heartbeats.recordGap(leader, lastReceivedMs, servingSinceMs, heartbeatMs);
     this.lastReceivedMs = this.ctx.nowMs;
     this.sinceMs = this.ctx.nowMs;
   }
@@ -50,6 +63,10 @@ export class LeaderMonitor {
   applyLeaderInfo(trailer: Trailer): void {
     const { heartbeatMs, earlyHeartbeats, digests, supportsBoardReports } = trailer;
     this.awaitsSuccessor = false;
+    this.boot = trailer.boot ?? null;
+    this.informedAtMs = this.ctx.nowMs;
+    this.pingAnsweredAtMs = this.ctx.nowMs;
+    if (trailer.sharesTimeout === true) this.timeoutVersion = 0;
     this.supportsCumulativeAcks = trailer.supportsCumulativeAcks ?? false;
     this.confirmsSyncs = trailer.confirmsSyncs ?? false;
     this.renewsSessions = trailer.renewsSessions ?? false;
@@ -73,13 +90,35 @@ export class LeaderMonitor {
     return this.heartbeatMs > 0;
   }
 
-  /** Answers a ping that arrives before this peer has acknowledged NEWLEADER. */
-  respondToEarlyPing(link: number, zxid: Zxid): void {
-    if (this.earlyHeartbeatMs > 0) this.ctx.send(link, { type: 'ping', zxid, sessions: [] });
+  /** `hasJoined`: this peer has acknowledged NEWLEADER. */
+  answerPing(link: number, zxid: Zxid, hasJoined: boolean): void {
+    const { ctx } = this;
+    this.pingAnsweredAtMs = ctx.nowMs;
+    if (hasJoined) ctx.put({ type: 'answerPing', link, zxid });
+    else if (this.earlyHeartbeatMs > 0) ctx.send(link, { type: 'ping', zxid, sessions: [] });
+    if (!hasJoined || this.timeoutVersion >= ctx.heartbeats.version) return;
+    const { version, raised: timeout } = ctx.heartbeats;
+    this.timeoutVersion = version;
+    if (timeout !== null) ctx.send(link, { type: 'timeout', timeout });
+  }
+
+  /** The time since LEADERINFO; negative before it. */
+  get joiningMs(): number {
+    return this.lastReceivedMs - this.informedAtMs;
+  }
+
+  /**
+   * When to respond without a ping. Pings wait behind other data, on a slow link or while this peer
+   * is not reading, and the leader must still hear from it and from its sessions.
+   */
+  get unaskedResponseAtMs(): number {
+    if (!this.acceptsProgress || !this.hasHeartbeats) return Number.POSITIVE_INFINITY;
+    return this.pingAnsweredAtMs + 1.5 * this.heartbeatMs;
   }
 
   deadlineMs(isServing: boolean): number {
-    return this.sinceMs + this.limitMs(isServing) + 1;
+    const timeoutAtMs = this.sinceMs + this.limitMs(isServing) + 1;
+    return this.isPaused ? Math.min(timeoutAtMs, this.unaskedResponseAtMs) : timeoutAtMs;
   }
 
   /** The reason to abandon the leader, or null. */
@@ -95,17 +134,20 @@ export class LeaderMonitor {
       return null;
     }
     this.hasTimedOut = true;
+    this.ctx.heartbeats.suspect(this.leader, this.boot, this.lastReceivedMs);
     if (!isServing) this.ctx.heartbeats.recordTimeout(this.leader);
     return `did not respond for ${Math.round(silenceMs)} ms`;
   }
 
   private limitMs(isServing: boolean): number {
     const { heartbeatMs, awaitsSuccessor } = this;
-    if (!isServing && !awaitsSuccessor)
-      return this.ctx.heartbeats.joinTimeoutMs(this.leader, this.earlyHeartbeatMs);
-    const { config } = this.ctx;
-    if (config.heartbeatMs === 0 || (heartbeatMs === 0 && !awaitsSuccessor))
-      return this.ctx.syncLimitMs;
-    return heartbeatTimeoutMs(config, heartbeatMs);
+    const { config, heartbeats, syncLimitMs, initLimitMs } = this.ctx;
+    if (this.isPaused) return isServing ? syncLimitMs : initLimitMs;
+    if (!isServing && !awaitsSuccessor) {
+      const patienceMs = Math.min(JOIN_PATIENCE * this.joiningMs, syncLimitMs);
+      return Math.max(patienceMs, heartbeats.joinTimeoutMs(this.leader, this.earlyHeartbeatMs));
+    }
+    if (config.heartbeatMs === 0 || (heartbeatMs === 0 && !awaitsSuccessor)) return syncLimitMs;
+    return heartbeats.timeoutMs(heartbeatMs);
   }
 }

@@ -14,6 +14,7 @@ import type { ZabContext } from '../context.ts';
 import { isNext } from '../history.ts';
 import type { EnsembleId } from '../identity.ts';
 import { type TxnRecord, toTxnRecord } from '../journal-record.ts';
+import { BRIEF_SYNC_MS } from '../leader/catch-up.ts';
 import { haltIfTruncatingConfirmed } from '../lost-writes.ts';
 import { parseConfiguration } from '../membership/parse-membership.ts';
 import { configurationIn, isReconfigTxn } from '../membership/reconfig-txn.ts';
@@ -59,6 +60,7 @@ export class Learner {
   readonly monitor: LeaderMonitor;
   private sync: Synchronization | null = null;
   private installToken = -1;
+  private storedPercent = 0;
   private readonly acks: LearnerAcks;
   /** The last zxid that the leader reported as committed. */
   private commitZxid: Zxid = 0;
@@ -103,6 +105,14 @@ export class Learner {
   }
   get establishedEpoch(): number {
     return this.epoch;
+  }
+
+  /** What this peer is doing to catch up; empty unless that takes a while. */
+  get catchUp(): string {
+    if (this.monitor.joiningMs < BRIEF_SYNC_MS) return '';
+    if (this.phase === 'synchronization') return `receiving data from server ${this.leader}`;
+    if (this.phase === 'logging') return 'storing the latest transactions';
+    return this.sync?.mode === 'snap' ? `copying a snapshot: ${this.storedPercent} % stored` : '';
   }
 
   get deadlineMs(): number {
@@ -152,7 +162,34 @@ export class Learner {
   }
 
   linkActive(link: number): void {
-    if (link === this.link) this.monitor.touch();
+    if (link !== this.link) return;
+    this.monitor.touch();
+    this.respondUnasked();
+  }
+
+  linkPaused(link: number, isPaused: boolean): void {
+    if (link !== this.link) return;
+    this.monitor.touch();
+    this.monitor.isPaused = isPaused;
+  }
+
+  private answerPing(zxid: Zxid): void {
+    this.monitor.answerPing(this.link, zxid, this.isServing || this.phase === 'joining');
+  }
+
+  /** The response has round 0, which confirms no sync. */
+  private respondUnasked(): void {
+    const { ctx, monitor } = this;
+    if (ctx.nowMs < monitor.unaskedResponseAtMs) return;
+    this.answerPing(0);
+    // Arriving data is progress only while this peer waits for the link, and not for its disk.
+    const isIdle = this.isServing && ctx.flushPendingSinceMs === null;
+    if (!monitor.isPaused && (isIdle || this.phase === 'synchronization')) this.reportProgress();
+  }
+
+  private reportProgress(): void {
+    const message = { type: 'progress', storedPercent: this.storedPercent } as const;
+    if (this.monitor.supports(message)) this.ctx.send(this.link, message);
   }
 
   tick(): void {
@@ -160,6 +197,7 @@ export class Learner {
       this.abandonReason = this.dial.tick();
       return;
     }
+    if (this.monitor.isPaused) this.respondUnasked();
     const fault = this.monitor.check(this.isServing);
     if (fault !== null) this.abandonReason = `leader ${this.leader} ${fault}`;
   }
@@ -190,10 +228,12 @@ export class Learner {
       case 'snap':
         return this.beginSync(message);
       case 'proposal':
+        this.respondUnasked();
         return this.proposed(message.batch ?? [toTxnRecord(message)]);
       case 'commit':
         return this.commit(message.zxid);
       case 'inform':
+        this.respondUnasked();
         this.proposed([toTxnRecord(message)]);
         if (this.abandonReason === null && link === this.link) this.commit(message.zxid);
         return;
@@ -203,10 +243,9 @@ export class Learner {
       case 'upToDate':
         return this.upToDate();
       case 'ping':
-        if (this.phase === 'broadcast' || this.phase === 'joining') {
-          this.ctx.put({ type: 'answerPing', link, zxid: message.zxid });
-        } else this.monitor.respondToEarlyPing(link, message.zxid);
-        return;
+        return this.answerPing(message.zxid);
+      case 'timeout':
+        return this.ctx.heartbeats.adopt(message.timeout);
       case 'revalidated':
       case 'renewed':
       case 'sync':
@@ -229,6 +268,7 @@ export class Learner {
   }
 
   durable(token: number): void {
+    if (this.monitor.isPaused) this.monitor.touch();
     this.acks.durable(token, this.link, this.monitor.supportsCumulativeAcks);
   }
 
@@ -342,6 +382,7 @@ export class Learner {
     this.sync = null;
     this.offeredId = null;
     this.installToken = -1;
+    this.monitor.isPaused = false;
     this.commitZxid = 0;
     this.isFromTransfer = false;
     this.abandonReason = this.dial.restart(reason);
@@ -489,12 +530,10 @@ export class Learner {
   }
 
   snapshotProgress(token: number, share: number): void {
-    if (token === this.installToken) this.reportProgress(Math.floor(100 * share));
-  }
-
-  private reportProgress(storedPercent: number): void {
-    const message = { type: 'progress', storedPercent } as const;
-    if (this.monitor.supports(message)) this.ctx.send(this.link, message);
+    if (token !== this.installToken) return;
+    if (this.monitor.isPaused) this.monitor.touch();
+    this.storedPercent = Math.floor(100 * share);
+    this.reportProgress();
   }
 
   snapshotInstalled(token: number): void {
@@ -534,6 +573,7 @@ export class Learner {
     }
     const { config, history } = this.ctx;
     this.advance('joining', 'broadcast');
+    this.monitor.servingSinceMs = this.ctx.nowMs;
     this.ctx.send(this.link, { type: 'ack', zxid: makeZxid(this.epoch, 0) });
     this.wantsSnapshot = false;
     this.ctx.mustResync = false;

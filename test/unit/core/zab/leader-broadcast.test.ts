@@ -211,15 +211,17 @@ describe('a follower', () => {
     ]);
   });
 
-  it('is disconnected if it sends no ACK within syncLimit, even if it answers pings', () => {
+  it('is disconnected if it lacks a committed proposal for syncLimit, although it answers pings', () => {
     const driver = startLeader({ participants: 5 });
+    driver.joinLearner(40, 4, parseZxid('1.2'));
     driver.propose('2.1');
-    driver.ack(30, '2.1');
+    driver.durable();
+    for (const link of [30, 40]) driver.ack(link, '2.1');
     const closed: string[] = [];
     for (let ms = 0; ms < 1000; ms += 100) {
       closed.push(...driver.advance(100).filter((line) => line.startsWith('close 20')));
       if (ms < 900) assert.deepEqual(closed, []);
-      for (const link of [20, 30]) driver.message(link, ping);
+      for (const link of [20, 30, 40]) driver.message(link, ping);
     }
     assert.deepEqual(closed, ['close 20: a proposal was not acknowledged within syncLimit']);
   });

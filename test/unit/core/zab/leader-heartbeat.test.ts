@@ -137,6 +137,8 @@ it('LEADERINFO announces the heartbeat interval only if heartbeats are enabled',
       supportsTransfer: true,
       supportsBoardReports: true,
       confirmsSyncs: true,
+      renewsSessions: true,
+      acceptsProgress: true,
     };
     const info = { type: 'leaderInfo', epoch: 2, protocolVersion: 0x10000, ...features };
     assert.deepEqual(sent, [

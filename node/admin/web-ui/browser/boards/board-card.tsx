@@ -87,6 +87,7 @@ function Problem({ board, view }: Omit<Props, 'groupKind'>): VNode | null {
   const isHaltReason = health === 'failed' && sid !== view.askedSid && reason !== '';
   const isLost = stateOf(board, view).tone === 'bad';
   const explanation =
+    board.catchUp ||
     (isHaltReason ? `halt reason: ${reason}` : reason) ||
     board.dataProblem ||
     (failoverRisk && formatFailoverRisk(sid, failoverRisk)) ||

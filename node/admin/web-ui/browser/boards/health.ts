@@ -23,9 +23,10 @@ export function isNonMember({ isSpare }: BoardView, view: BoardsResponse): boole
 
 /** Unknown health is not a fault: a ZooKeeper leader does not report on other servers. */
 export function stateOf(
-  { role, health, failoverRisk, dataProblem }: BoardView,
+  { role, health, failoverRisk, dataProblem, catchUp }: BoardView,
   { leaderSid }: BoardsResponse,
 ): State {
+  if (catchUp && role === 'looking') return { tone: 'warn', title: 'Catching up' };
   if (health === 'failed') return { tone: 'bad', title: 'Stopped' };
   if (role === 'offline') return { tone: 'bad', title: 'Offline' };
   if (role === null && leaderSid === null) return { tone: 'bad', title: 'Unreachable' };
