@@ -10,6 +10,7 @@ import { SimClient } from './world/sim-client.ts';
 
 export interface BoardsOptions {
   readonly seed?: number;
+  readonly observers?: number;
   /** The servers have no cluster key, so they cannot send dying gasp datagrams. */
   readonly isWithoutKey?: boolean;
   /** Each board has a host agent; the test must start `ensemble.hosts`. */
@@ -30,7 +31,7 @@ export class Boards {
         ...generatePlan(1),
         seed: options.seed ?? 1,
         participants,
-        observers: 0,
+        observers: options.observers ?? 0,
         tickTimeMs: 2000,
         delayMaxMs: 2,
         lateMaxMs: 2,

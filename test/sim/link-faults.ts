@@ -217,7 +217,12 @@ export class LinkFaults {
   }
 
   private addDeadline(withinMs: number, deadline: Omit<Deadline, 'atMs'>): void {
-    if (this.isStopped) return;
+    // The limits are for the shortest heartbeat timeout, which earlier faults may have raised.
+    const isRaised = this.ensemble.boards.some(
+      ({ peer, config }) =>
+        peer && peer.peer.heartbeatTimeout.timeoutMs > config.heartbeats.limitMs,
+    );
+    if (this.isStopped || isRaised) return;
     const atMs = this.ensemble.time.nowMs + withinMs;
     this.deadlines.push({
       ...deadline,

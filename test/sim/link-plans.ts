@@ -1,4 +1,4 @@
-/** Plans with the faults of link-faults.ts. */
+/** Plans with the faults of link-faults.ts and slow-faults.ts. */
 
 import { Prng } from '../../node/core/prng.ts';
 import { addForeignDataFaults } from './foreign-data.ts';
@@ -6,6 +6,12 @@ import { BLOCKED_PORT_LIMIT_MS, type LinkFault, PHASES } from './link-faults.ts'
 import { generateLeaderPlan, generatePlan, type Plan, type TimedFault } from './plan.ts';
 import { generateSelfCarePlan } from './self-care/scenarios.ts';
 import { generateSharedFaultPlan } from './shared-plans.ts';
+import {
+  ADAPTATION_MS,
+  generateSlowFault,
+  needsAdaptation,
+  type SlowFault,
+} from './slow-faults.ts';
 import { generateSyncPlan } from './sync-plans.ts';
 
 export const LINK_KINDS = [
@@ -42,16 +48,33 @@ export function generateLinkPlan(
   return { ...plan, ...lightLoad, faults };
 }
 
+/** One fault with default timeouts, so that checkers/stays-serving.ts applies. */
+export function generateSlowPlan(
+  seed: number,
+  durationMs = 30_000,
+  kind?: SlowFault['kind'],
+): Plan {
+  const prng = new Prng(seed ^ 0x510f);
+  const fault = generateSlowFault(prng, kind);
+  // Some ensembles also start on a slow network.
+  const atMs = needsAdaptation(fault) && prng.oneIn(3) ? 0 : 3000 + prng.below(1000);
+  const forMs = durationMs + (needsAdaptation(fault) ? ADAPTATION_MS : 0);
+  const faults: TimedFault[] = [{ ...fault, atMs, forMs }];
+  const lightLoad = { tickTimeMs: 2000, clients: 2, thinkMaxMs: 800, window: 1, publishes: false };
+  return { ...generateLeaderPlan(seed, atMs + forMs + 1000), ...lightLoad, faults };
+}
+
 /**
  * The plans of a default soak. One in eight is a `generateLinkPlan`, and two in eight add outages,
  * blocked ports and frozen leaders to the other faults. Those never include a duplicate server,
  * which could form a second quorum across a partition. Two in eight have foreign data, and a few
- * long ones have faults that hit all boards at once. One in sixteen is a `generateSyncPlan`, and
- * three are a `generateSelfCarePlan`.
+ * long ones have faults that hit all boards at once. One in sixteen is a `generateSyncPlan`, one
+ * a `generateSlowPlan`, and three a `generateSelfCarePlan`. One in eight adds slow links and cards.
  */
 export function generateSoakPlan(seed: number, durationMs: number): Plan {
   if (seed % 8 === 0) return generateLinkPlan(seed, durationMs);
   if (seed % 64 === 1) return generateSharedFaultPlan(seed);
+  if (seed % 16 === 9) return generateSlowPlan(seed, durationMs);
   if (seed % 16 === 5) return generateSyncPlan(seed, durationMs);
   if (seed % 8 === 4 || seed % 16 === 13) return generateSelfCarePlan(seed, durationMs);
   const plan = generatePlan(seed, durationMs);
@@ -64,6 +87,8 @@ export function generateSoakPlan(seed: number, durationMs: number): Plan {
     const fault = generateLinkFault(kind, prng, plan.participants);
     faults.push({ ...fault, atMs, forMs: 1 + prng.below(3000) });
   }
+  for (let atMs = 1000; seed % 8 === 6 && atMs < durationMs; atMs += 1000 + prng.below(12_000))
+    faults.push({ ...generateSlowFault(prng), atMs, forMs: 1 + prng.below(8000) });
   return { ...plan, faults };
 }
 

@@ -15,7 +15,7 @@ import { shrink } from './campaign/shrink.ts';
 import { asVerdict, runToVerdict, type Verdict } from './campaign/verdict.ts';
 import { generateIdentityPlan } from './foreign-data.ts';
 import { generateDyingGaspPlan, generateHostAgentPlan } from './host-plans.ts';
-import { generateLinkPlan, generateSoakPlan } from './link-plans.ts';
+import { generateLinkPlan, generateSlowPlan, generateSoakPlan } from './link-plans.ts';
 import {
   generateBoardFaultPlan,
   generateCorruptionPlan,
@@ -57,6 +57,7 @@ const HELP = `usage: npm run soak -- [options]
   --hosts         servers, host agents and the supervisor fail
   --words         dying gasps are forged, replayed, late, repeated or lost
   --links         silent connections, frozen leaders and duplicate servers, with time limits
+  --slow          slow links or cards, on which the ensemble must keep its leader
   --syncs         a deposed leader does not know it, and its clients call sync
   --cards         all default faults, and voters get empty SD cards
   --seed S        run only this seed
@@ -84,6 +85,7 @@ const { values } = parseArgs({
     words: { type: 'boolean', default: false },
     hosts: { type: 'boolean', default: false },
     links: { type: 'boolean', default: false },
+    slow: { type: 'boolean', default: false },
     syncs: { type: 'boolean', default: false },
     cards: { type: 'boolean', default: false },
     identity: { type: 'boolean', default: false },
@@ -119,6 +121,7 @@ const CAMPAIGNS = [
   ['words', generateDyingGaspPlan],
   ['hosts', generateHostAgentPlan],
   ['links', generateLinkPlan],
+  ['slow', generateSlowPlan],
   ['syncs', generateSyncPlan],
   ['cards', generateDataLossPlan],
   ['members', generateMembershipPlan],

@@ -10,6 +10,7 @@ import type { Strike } from './reconfig-faults.ts';
 import { Reconfigurer } from './reconfigurer.ts';
 import { injectRelapse } from './relapse.ts';
 import { SelfCareFaults } from './self-care/faults.ts';
+import { injectSlowFault } from './slow-faults.ts';
 import { injectBitRot } from './world/bit-rot.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import type { SimClient } from './world/sim-client.ts';
@@ -29,6 +30,7 @@ export class Nemesis implements Checker {
   private readonly ensemble: SimEnsemble;
   private readonly plan: Plan;
   private readonly clients: readonly SimClient[];
+  private readonly slowFaultHeals: (() => void)[] = [];
   private isStopped = false;
 
   constructor(ensemble: SimEnsemble, plan: Plan, clients: readonly SimClient[]) {
@@ -63,6 +65,7 @@ export class Nemesis implements Checker {
     if (broker !== null) broker.breaksConnections = false;
     network.settings = this.plan;
     this.ensemble.linkFaults.end();
+    for (const heal of this.slowFaultHeals) heal();
     network.healAll();
     falseGasps.end();
     this.selfCare.end();
@@ -136,6 +139,15 @@ export class Nemesis implements Checker {
       case 'blockPort':
       case 'clone':
         return this.ensemble.linkFaults.begin(fault, fault.forMs) ? () => undefined : null;
+      case 'jitter':
+      case 'bandwidth':
+      case 'pauses':
+      case 'busyCards':
+      case 'slowCards': {
+        const heal = injectSlowFault(this.ensemble, fault, fault.forMs);
+        this.slowFaultHeals.push(heal);
+        return heal;
+      }
       case 'reconnectStorm':
         return this.injectReconnectStorm(fault.rounds, fault.forMs);
       case 'relist':

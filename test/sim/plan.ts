@@ -8,6 +8,7 @@ import { Prng } from '../../node/core/prng.ts';
 import type { LinkFault } from './link-faults.ts';
 import type { ReconfigFault, ReconfigSetup } from './reconfig-faults.ts';
 import type { SelfCareFault, SelfCareSetup } from './self-care/setup.ts';
+import type { SlowFault } from './slow-faults.ts';
 import type { GaspFault } from './world/false-gasps.ts';
 import type { CableFault } from './world/serial-cable.ts';
 import type { HostAgentFault } from './world/sim-host-agent.ts';
@@ -20,6 +21,7 @@ export type Fault =
   | LinkFault
   | ReconfigFault
   | SelfCareFault
+  | SlowFault
   /** Kills the server with SIGKILL, and restarts it after `forMs`. */
   | { readonly kind: 'kill'; readonly target: Target }
   /** Leader failure: it is killed, loses power or is stopped while all other boards are serving. */
@@ -450,7 +452,7 @@ function brokerOf(seed: number): Plan['broker'] {
 
 /** The fault kinds that `generateFault` can produce. The others occur only in dedicated plans. */
 type CommonKind = Exclude<
-  Exclude<Exclude<Fault, LinkFault | ReconfigFault | SelfCareFault>['kind'], 'upsAll'>,
+  Exclude<Exclude<Fault, LinkFault | ReconfigFault | SelfCareFault | SlowFault>['kind'], 'upsAll'>,
   'heat' | 'heatAll' | 'lastWords' | 'busy' | 'host' | 'cable' | 'supervisor' | 'relist' | 'oldFile'
 >;
 

@@ -35,6 +35,7 @@ import { Results } from './checkers/results.ts';
 import { idlePhaseMs, Sessions, TIMEOUT_TICKS_MAX } from './checkers/sessions.ts';
 import { Silence } from './checkers/silence.ts';
 import { SoftFaults } from './checkers/soft-faults.ts';
+import { StaysServing } from './checkers/stays-serving.ts';
 import { SyncedReads } from './checkers/synced-reads.ts';
 import { Transients } from './checkers/transients.ts';
 import { VoterChanges } from './checkers/voter-changes.ts';
@@ -43,6 +44,7 @@ import { createForeignCards } from './foreign-data.ts';
 import { Nemesis, SLOW } from './nemesis.ts';
 import type { Plan } from './plan.ts';
 import { CREDENTIALS } from './regions.ts';
+import { LINK_DELAY_MS_MAX, needsAdaptation } from './slow-faults.ts';
 import { Workload } from './workload.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import { SimClient } from './world/sim-client.ts';
@@ -153,6 +155,7 @@ class Run {
       new CriticalReadings(scene),
       new GaspRecovery(scene),
       new Recovery(scene),
+      new StaysServing(scene),
       new HostAgentChecker(),
       amnesia,
       ...(this.repairs ? [this.repairs] : []),
@@ -291,7 +294,8 @@ class Run {
     if (!this.plan.vanishes) return;
     // A request that a slow network has delayed still renews the session when it arrives.
     const lateMs = this.plan.faults.some(({ kind }) => kind === 'slow') ? SLOW.lateMaxMs : 0;
-    const endMs = this.ensemble.time.nowMs + lateMs + idlePhaseMs(this.plan);
+    const linkMs = this.plan.faults.some(needsAdaptation) ? LINK_DELAY_MS_MAX : 0;
+    const endMs = this.ensemble.time.nowMs + lateMs + linkMs + idlePhaseMs(this.plan);
     await this.runUntil(endMs, () => false);
   }
 

@@ -26,7 +26,7 @@ export type Fault =
 export interface SimDiskOptions {
   readonly capacityBytes?: number;
   /** Called when an asynchronous operation is queued. */
-  readonly onSubmit?: () => void;
+  readonly onSubmit?: (writtenBytes: number) => void;
 }
 
 interface QueuedOperation {
@@ -56,7 +56,7 @@ export class SimDisk implements Disk {
   private readonly corruption = new SimCorruption();
   private readonly directories = new Map<string, SimDirectory>([['/', new SimDirectory()]]);
   private readonly capacityBytes: number;
-  private readonly onSubmit: () => void;
+  private readonly onSubmit: (writtenBytes: number) => void;
   private readonly faults = new Map<number, Fault>();
   private queue: QueuedOperation[] = [];
   private isDead = false;
@@ -296,6 +296,7 @@ export class SimDisk implements Disk {
     action: () => T,
     done: (error: Error | null, value?: T) => void,
     begin: () => void = () => {},
+    writtenBytes = 0,
   ): void {
     const { incarnation } = this;
     const run = (): void => {
@@ -312,7 +313,7 @@ export class SimDisk implements Disk {
       done(null, value);
     };
     this.queue.push({ run, begin });
-    this.onSubmit();
+    this.onSubmit(writtenBytes);
   }
 
   /**

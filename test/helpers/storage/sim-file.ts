@@ -12,6 +12,7 @@ interface FileDisk {
     action: () => T,
     done: (error: Error | null, value?: T) => void,
     begin?: () => void,
+    writtenBytes?: number,
   ): void;
   operate<T>(operation: string, action: () => T, onError?: () => void): T;
   growthLimit(inode: Inode): number;
@@ -41,7 +42,8 @@ export class SimFile implements DiskFile {
       // A write that extends the file may not have taken effect yet.
       if (offset + bytes.length <= this.inode.size) this.inode.write(bytes, offset);
     };
-    this.disk.submit(() => this.writeSync(buffers, offset), done, begin);
+    const writtenBytes = buffers.reduce((sum, { length }) => sum + length, 0);
+    this.disk.submit(() => this.writeSync(buffers, offset), done, begin, writtenBytes);
   }
 
   datasync(done: Done): void {

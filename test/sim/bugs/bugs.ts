@@ -20,6 +20,7 @@ import { REPAIR_BUGS } from './repair-bugs.ts';
 import { REQUEST_BUGS } from './request-bugs.ts';
 import { SCRUB_BUGS } from './scrub-bugs.ts';
 import { SIGNAL_BUGS } from './signal-bugs.ts';
+import { SLOW_BUGS } from './slow-bugs.ts';
 import { SYNC_REQUEST_BUGS } from './sync-request-bugs.ts';
 import { SYNCHRONIZATION_BUGS } from './synchronization-bugs.ts';
 import { TRANSFER_BUGS } from './transfer-bugs.ts';
@@ -40,6 +41,7 @@ export const BUGS: readonly Bug[] = [
   ...DIVERGENCE_BUGS,
   ...AMNESIA_BUGS,
   ...LINK_BUGS,
+  ...SLOW_BUGS,
   ...MEMBERS_BUGS,
   ...RECONFIG_BUGS,
   ...REPAIR_BUGS,

@@ -16,6 +16,7 @@ export class SimDrive {
   readonly disk: SimDisk;
   /** How often corruption was injected. */
   damages = 0;
+  bytesPerMs = Number.POSITIVE_INFINITY;
   /** Asked before each operation. From the first yes until the power cut, none takes effect. */
   losesPowerAt: ((operation: string) => boolean) | null = null;
   /** Called before each operation of a server that takes effect. */
@@ -34,7 +35,7 @@ export class SimDrive {
     this.settings = settings;
     this.disk = new SimDisk({
       capacityBytes: settings.capacityBytes,
-      onSubmit: () => this.onSubmit(),
+      onSubmit: (writtenBytes) => this.onSubmit(writtenBytes),
     });
     this.disk.onOperation = (operation) => this.beforeOperation(operation);
   }
@@ -99,9 +100,10 @@ export class SimDrive {
     else this.onOperation?.(operation);
   }
 
-  private onSubmit(): void {
+  private onSubmit(writtenBytes: number): void {
     const { nowMs } = this.host.time;
-    const latencyMs = this.prng.below(this.settings.latencyMaxMs * 16) / 16;
+    const latencyMs =
+      this.prng.below(this.settings.latencyMaxMs * 16) / 16 + writtenBytes / this.bytesPerMs;
     this.busyUntilMs = Math.max(nowMs, this.busyUntilMs, this.stalledUntilMs) + latencyMs;
     // Freezing a process also freezes its I/O threads.
     this.host.schedule(this.busyUntilMs - nowMs, () => this.complete());

@@ -13,6 +13,7 @@ import type {
   Socket,
 } from '../../../node/net/network.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
+import { SimLink } from './sim-link.ts';
 import type { SimMachine } from './sim-machine.ts';
 import { SimSocket, type Wire } from './sim-socket.ts';
 
@@ -69,12 +70,14 @@ export class SimNetwork {
   /** A reset may overtake the handshake. Unlike with TCP, probes of a port then fail at random. */
   resetsHandshakes = true;
   private readonly blockedPorts = new Map<string, PortBlock>();
+  private readonly links = new Map<SimMachine | undefined, SimLink>();
   private waiting: QueuedPacket[] = [];
   /** Datagram listeners, by address and port. */
   private readonly datagrams = new Map<string, DatagramListener>();
   private nextPort = EPHEMERAL_PORT_MIN;
   private readonly wire: Wire = {
-    delayMs: () => this.delayMs(),
+    delayMs: (from, to) => this.delayMs(from, to),
+    bytesPerMs: (from, to) => Math.min(this.bytesPerMs(from), this.bytesPerMs(to)),
     whenUp: (from, to, action) => this.whenUp(from, to, action),
     splitAt: (length) => (length > 1 && this.prng.oneIn(16) ? 1 + this.prng.below(length - 1) : 0),
     dropsInFlight: (isPeerConnecting) =>
@@ -107,6 +110,12 @@ export class SimNetwork {
       bindDatagrams: (at, _peers, onDatagram) =>
         hasExited() ? new Promise(() => undefined) : this.bindDatagrams(host, at.port, onDatagram),
     };
+  }
+
+  linkOf(host: SimMachine): SimLink {
+    const link = this.links.get(host) ?? new SimLink(this.time, this.prng);
+    this.links.set(host, link);
+    return link;
   }
 
   /** Cuts the link in one direction. */
@@ -214,7 +223,8 @@ export class SimNetwork {
     const socket = new SimSocket(host, this.wire, false);
     this.sockets.add(socket);
     this.onSent?.(host, socket.process);
-    this.time.at(this.time.nowMs + this.delayMs(), () => this.syn(socket, to, 0));
+    const delayMs = this.delayMs(host, this.hosts.get(to.host));
+    this.time.at(this.time.nowMs + delayMs, () => this.syn(socket, to, 0));
     return socket;
   }
 
@@ -252,7 +262,7 @@ export class SimNetwork {
     server.host.run(accepted.process, () => {
       if (!accepted.destroyed) server.onConnection(accepted);
     });
-    this.time.at(this.time.nowMs + this.delayMs(), () => {
+    this.time.at(this.time.nowMs + this.delayMs(server.host, socket.host), () => {
       // The dialer may have given up or exited since it sent the SYN.
       if (socket.destroyed) {
         server.host.run(accepted.process, () => accepted.fail('ECONNRESET'));
@@ -284,7 +294,18 @@ export class SimNetwork {
     this.waiting = [...stillQueued, ...this.waiting];
   }
 
-  private delayMs(): number {
+  private bytesPerMs(host: SimMachine | undefined): number {
+    return this.links.get(host)?.bytesPerMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  private delayMs(from?: SimMachine, to?: SimMachine): number {
+    if (this.links.size === 0) return this.switchDelayMs();
+    const { nowMs } = this.time;
+    const sentMs = this.links.get(from)?.pass('out', nowMs) ?? nowMs;
+    return (this.links.get(to)?.pass('in', sentMs) ?? sentMs) - nowMs + this.switchDelayMs();
+  }
+
+  private switchDelayMs(): number {
     const { delayMaxMs, lateOneIn, lateMaxMs } = this.settings;
     if (lateOneIn > 0 && this.prng.oneIn(lateOneIn)) return this.prng.below(lateMaxMs * 16) / 16;
     return this.prng.below(delayMaxMs * 16) / 16;

@@ -11,10 +11,14 @@ import type { SimMachine } from './sim-machine.ts';
 /** Bytes that the kernels buffer before a write must wait. */
 export const WINDOW_BYTES = 64 * 1024;
 
+/** On a slow link, a large write arrives in pieces of this size. */
+const SLOW_SEGMENT_BYTES = 4096;
+
 /** The part of the network that a socket needs. */
 export interface Wire {
   /** The minimum latency of a packet sent now. */
-  delayMs(): number;
+  delayMs(from: SimMachine, to: SimMachine | undefined): number;
+  bytesPerMs(from: SimMachine, to: SimMachine | undefined): number;
   /** Runs `action` when the link from one machine to the other is up: now, or when it heals. */
   whenUp(from: SimMachine, to: SimMachine, action: () => void): void;
   /** The offset at which to split a chunk of this length; 0 for no split. */
@@ -236,6 +240,11 @@ export class SimSocket extends EventEmitter implements Socket {
   }
 
   private sendBytes(bytes: Buffer): void {
+    if (Number.isFinite(this.wire.bytesPerMs(this.host, this.peer?.host))) {
+      for (let at = 0; at < bytes.length; at += SLOW_SEGMENT_BYTES)
+        this.send({ bytes: bytes.subarray(at, at + SLOW_SEGMENT_BYTES) });
+      return;
+    }
     const at = this.wire.splitAt(bytes.length);
     if (at > 0) this.send({ bytes: bytes.subarray(0, at) });
     this.send({ bytes: bytes.subarray(at) });
@@ -245,7 +254,8 @@ export class SimSocket extends EventEmitter implements Socket {
     const { peer, host, wire } = this;
     if (peer === null) return;
     const { time } = host;
-    const atMs = Math.max(this.lastArrivalMs, time.nowMs + wire.delayMs());
+    const sendMs = 'bytes' in segment ? segment.bytes.length / wire.bytesPerMs(host, peer.host) : 0;
+    const atMs = Math.max(this.lastArrivalMs, time.nowMs + wire.delayMs(host, peer.host)) + sendMs;
     this.lastArrivalMs = atMs;
     time.at(atMs, () => wire.whenUp(host, peer.host, () => this.arriveAt(peer, segment)));
   }
@@ -269,7 +279,7 @@ export class SimSocket extends EventEmitter implements Socket {
 
   private reset(): void {
     const { time } = this.host;
-    time.at(time.nowMs + this.wire.delayMs(), () => {
+    time.at(time.nowMs + this.wire.delayMs(this.host, this.peer?.host), () => {
       this.host.run(this.process, () => this.fail('ECONNRESET'));
     });
   }
@@ -309,9 +319,8 @@ export class SimSocket extends EventEmitter implements Socket {
     if (peer === null || peer.destroyed || this.hasSentEnd) return;
     const { time } = host;
     const dropsData = wire.dropsInFlight(peer.state === 'connecting');
-    const atMs = dropsData
-      ? time.nowMs + wire.delayMs()
-      : Math.max(this.lastArrivalMs, time.nowMs + wire.delayMs());
+    const arrivalMs = time.nowMs + wire.delayMs(host, peer.host);
+    const atMs = dropsData ? arrivalMs : Math.max(this.lastArrivalMs, arrivalMs);
     time.at(atMs, () => {
       wire.whenUp(host, peer.host, () => {
         if (peer.destroyed || !peer.host.isOn || this.isSilenced) return;

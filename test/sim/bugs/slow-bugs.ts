@@ -1,0 +1,43 @@
+/** Bugs that take a slow link or card for a dead one. */
+import { generateSlowPlan } from '../link-plans.ts';
+import type { SlowFault } from '../slow-faults.ts';
+import type { Bug } from './bug.ts';
+
+function only(kind: SlowFault['kind']): Pick<Bug, 'narrow' | 'seedsMax'> {
+  return { seedsMax: 5, narrow: ({ seed }) => generateSlowPlan(seed, 30_000, kind) };
+}
+
+export const SLOW_BUGS: readonly Bug[] = [
+  {
+    name: 'timeout-never-grows',
+    description: 'jitter causes one election after another',
+    file: 'core/zab/adaptive-timeout',
+    from: 'if (silenceMs > this.limits.maxMs)',
+    to: 'if (true)',
+    ...only('jitter'),
+  },
+  {
+    name: 'false-alarms-ignored',
+    description: 'every pause of the leader causes an election',
+    file: 'core/zab/heartbeats',
+    from: 'suspect !== undefined && suspect.boot === boot',
+    to: 'false',
+    ...only('pauses'),
+  },
+  {
+    name: 'leader-resigns-for-nobody',
+    description: 'a leader resigns although the cards of its followers are stalled too',
+    file: 'core/zab/leader/journal-stall',
+    from: 'this.neededAtMs = nowMs;',
+    to: ';',
+    ...only('busyCards'),
+  },
+  {
+    name: 'needed-followers-dropped',
+    description: 'a leader drops all its followers while all cards are stalled',
+    file: 'core/zab/leader/leader-heartbeat',
+    from: 'handler.excusedAtMs = nowMs;',
+    to: ';',
+    ...only('busyCards'),
+  },
+];

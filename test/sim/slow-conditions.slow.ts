@@ -1,0 +1,211 @@
+/** Slow links and cards, in virtual time with default timeouts. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { describe, it } from 'node:test';
+import { OpCode } from '../../node/core/request/op-code.ts';
+import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
+import { Boards } from './boards.ts';
+import { generateSlowPlan } from './link-plans.ts';
+import { run } from './run.ts';
+import { SLOW_KINDS } from './slow-faults.ts';
+import type { SimBoard } from './world/sim-board.ts';
+import type { SimClient } from './world/sim-client.ts';
+
+const MB = 1_000_000;
+
+class Trial extends Boards {
+  readonly one = this.ensemble.board(1);
+  readonly two = this.ensemble.board(2);
+  readonly three = this.ensemble.board(3);
+  private znodes = 0;
+
+  /** Server 3 leads. */
+  static async start(config: readonly string[] = [], observers = 0): Promise<Trial> {
+    const trial = new Trial(3, config, { observers });
+    for (const board of trial.ensemble.boards) board.start();
+    await trial.runFor(2000);
+    assert.equal(trial.leader.sid, 3);
+    return trial;
+  }
+
+  get leader(): SimBoard {
+    return this.ensemble.leader ?? assert.fail('there is no leader');
+  }
+
+  get elections(): number {
+    return (this.leader.peer?.peer.epoch ?? 0) - 1;
+  }
+
+  get timeouts(): number[] {
+    return this.ensemble.boards.map((it) => it.peer?.peer.heartbeatTimeout.timeoutMs ?? 0);
+  }
+
+  link({ host }: SimBoard) {
+    return this.ensemble.network.linkOf(host);
+  }
+
+  /** Returns the time that it took. */
+  async until(condition: () => boolean, limitMs: number): Promise<number> {
+    for (let ms = 0; ms <= limitMs; ms += 50) {
+      if (condition()) return ms;
+      await this.runFor(50);
+    }
+    return assert.fail(`not within ${limitMs} ms: ${condition}`);
+  }
+
+  async connect(): Promise<SimClient> {
+    const client = this.client(this.leader.sid);
+    await this.until(() => client.isConnected, 1000);
+    return client;
+  }
+
+  write(client: SimClient, count: number, bytes: number): void {
+    for (let index = 0; index < count; index += 1) {
+      this.znodes += 1;
+      const znode = { path: `/${this.znodes}`, data: randomBytes(bytes), acl: OPEN_ACL_UNSAFE };
+      client.request({ type: OpCode.create, ...znode, flags: 0, ttlMs: 0 });
+    }
+  }
+
+  /** Stops server 1, and writes `count` znodes with 8 MB in total. */
+  async leaveBehind(count: number): Promise<void> {
+    this.one.kill();
+    const client = await this.connect();
+    this.write(client, count, Math.floor((8 * MB) / count));
+    await this.until(() => client.pending === 0, 20_000);
+    client.stop();
+  }
+
+  /** What the leader reports about server 1. */
+  get catchUp(): string {
+    return this.three.peer?.boards.view().boards[0]?.catchUp ?? '';
+  }
+}
+
+for (const kind of SLOW_KINDS) {
+  it(`an ensemble keeps its leader under ${kind}`, async () => {
+    const result = await run(generateSlowPlan(1, 15_000, kind), { linesMax: 60 });
+    assert.equal(result.violation, null, result.trace.join('\n'));
+    assert.equal(result.faults.get(kind), 1);
+  });
+}
+
+describe('the heartbeat timeout', () => {
+  async function pauseLeader(trial: Trial, how: 'link' | 'process'): Promise<void> {
+    for (let round = 0; round < 4; round += 1) {
+      const { leader } = trial;
+      if (how === 'link') trial.link(leader).pause(1400);
+      else leader.freeze(true);
+      await trial.runFor(1400);
+      leader.thaw();
+      await trial.runFor(10_000);
+    }
+  }
+
+  for (const how of ['link', 'process'] as const) {
+    it(`outgrows recurring pauses of the leader's ${how} after one election`, async () => {
+      const trial = await Trial.start();
+      await pauseLeader(trial, how);
+      assert.equal(trial.elections, 1);
+    });
+  }
+
+  it('stays as zoo.cfg sets it', async () => {
+    const trial = await Trial.start(['picket.heartbeat.limitMs=600']);
+    await pauseLeader(trial, 'link');
+    assert.deepEqual([trial.elections, trial.timeouts], [4, [600, 600, 600]]);
+  });
+
+  for (const fault of ['cutPower', 'kill'] as const) {
+    it(`does not grow in five failovers: ${fault}`, async () => {
+      const trial = await Trial.start();
+      for (let round = 0; round < 5; round += 1) {
+        const { leader } = trial;
+        leader[fault]();
+        await trial.until(() => trial.ensemble.leader !== undefined, 750);
+        leader.start();
+        await trial.runFor(5000);
+      }
+      assert.deepEqual([trial.elections, trial.timeouts], [5, [600, 600, 600]]);
+    });
+  }
+
+  it('spreads from a voter to all servers, but not from an observer', async () => {
+    const trial = await Trial.start([], 1);
+    const raisedAfterPause = async (sid: number): Promise<boolean[]> => {
+      trial.link(trial.ensemble.board(sid)).pause(1000);
+      await trial.runFor(3000);
+      return trial.timeouts.map((ms) => ms > 2000);
+    };
+    assert.deepEqual(await raisedAfterPause(4), [false, false, false, true]);
+    assert.deepEqual(await raisedAfterPause(1), [true, true, true, true]);
+  });
+
+  it('still replaces a dead leader on Wi-Fi', async () => {
+    const trial = await Trial.start();
+    for (const board of trial.ensemble.boards) trial.link(board).medianMs = 45;
+    await trial.runFor(60_000);
+    trial.leader.cutPower();
+    await trial.until(() => trial.ensemble.leader !== undefined, 15_000);
+  });
+});
+
+describe('a leader with a stalled card', () => {
+  it('resigns only once the others can commit without it', async () => {
+    const trial = await Trial.start();
+    const client = await trial.connect();
+    trial.one.kill();
+    trial.three.drive.stall(100_000);
+    trial.write(client, 1, 10);
+    await trial.runFor(15_000);
+    assert.deepEqual([trial.leader.sid, trial.elections], [3, 0]);
+    trial.one.start();
+    await trial.until(() => (trial.ensemble.leader?.sid ?? 3) !== 3, 12_000);
+  });
+});
+
+it('large writes on slow links cause no election', async () => {
+  const trial = await Trial.start();
+  const client = await trial.connect();
+  for (const board of [trial.one, trial.two]) trial.link(board).bytesPerMs = 80 * board.sid;
+  trial.write(client, 3, MB);
+  client.request({ type: OpCode.sync, path: '/' });
+  await trial.until(() => trial.one.peer?.replica.tree.get('/3') !== undefined, 45_000);
+  assert.deepEqual([trial.elections, trial.timeouts], [0, [600, 600, 600]]);
+  assert.ok((trial.one.peer?.roleMs ?? 0) > 37_000, 'the slower follower was dropped');
+});
+
+describe('catching up for twice initLimit', () => {
+  /** More than the leader keeps for a DIFF. */
+  const MANY = 1100;
+
+  for (const device of ['link', 'card'] as const) {
+    for (const isNeeded of [false, true]) {
+      it(`takes one copy with a slow ${device}${isNeeded ? ', if the quorum needs it' : ''}`, async () => {
+        const trial = await Trial.start();
+        const { one, two } = trial;
+        await trial.leaveBehind(MANY);
+        if (isNeeded) two.cutPower();
+        (device === 'link' ? trial.link(one) : one.drive).bytesPerMs = 200;
+        await trial.runFor(1000);
+        one.start();
+        await trial.runFor(22_000);
+        const progress = device === 'link' ? /[45]\d % sent, 0 %/ : /100 % sent, [3-6]\d % stored/;
+        assert.match(trial.catchUp, progress);
+        trial.link(one).pause(2000);
+        await trial.until(() => one.isServing, 28_000);
+        assert.equal(trial.catchUp, '');
+      });
+    }
+  }
+
+  it('ends if the card stops, and says so', async () => {
+    const trial = await Trial.start();
+    await trial.leaveBehind(MANY);
+    trial.one.drive.bytesPerMs = 200;
+    trial.one.start();
+    await trial.runFor(10_000);
+    trial.one.drive.stall(100_000);
+    await trial.until(() => /failed: no progress for 20\d{3} ms/.test(trial.catchUp), 21_000);
+  });
+});
