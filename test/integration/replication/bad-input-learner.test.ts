@@ -7,79 +7,15 @@ import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
-import { TreeImage } from '../../../node/core/tree/tree-image.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { QuorumPort } from '../../../node/net/peer/quorum-port.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
+import { Impostor } from '../../helpers/servers/impostor.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
-import { until } from '../../helpers/system/processes.ts';
-import { RecordingLog } from '../../helpers/system/recording-log.ts';
 
-const WAIT_MS = 20_000;
 const IMPOSTORS = 20;
 const MESSAGES = 100;
-
-/** A fake learner that implements only the handshake. */
-class Impostor {
-  readonly received: ZabMessage[] = [];
-  isDown = false;
-  private readonly port: QuorumPort;
-  private readonly link: number;
-
-  constructor(sid: number, leader: { readonly sid: number; readonly quorumPort: number }) {
-    this.port = new QuorumPort({
-      sid,
-      listenHost: '127.0.0.1',
-      listenPort: 0,
-      peers: new Map([[leader.sid, { host: '127.0.0.1', port: leader.quorumPort }]]),
-      cnxTimeoutMs: WAIT_MS,
-      packetBytesMax: 16 * 1024 * 1024,
-      outboundBytesMax: 64 * 1024 * 1024,
-      learnersMax: 1,
-      newImage: () => new TreeImage(),
-      handlers: {
-        onAccept: () => undefined,
-        onUp: () => undefined,
-        onMessage: (_, message) => this.received.push(message),
-        onDown: () => {
-          this.isDown = true;
-        },
-      },
-      log: new RecordingLog(),
-    });
-    this.link = this.port.dial(leader.sid);
-  }
-
-  send(message: ZabMessage): void {
-    this.port.send(this.link, message);
-  }
-
-  /** Waits for a message of this type; null if the leader disconnects instead. */
-  async receive(type: ZabMessage['type']): Promise<ZabMessage | null> {
-    return await until(`${type} from the leader`, WAIT_MS, () => {
-      const message = this.received.find((it) => it.type === type);
-      return message ?? (this.isDown ? null : undefined);
-    });
-  }
-
-  /** Runs the handshake up to UPTODATE; false if the leader refuses. */
-  async join(sid: number, lastZxid: number): Promise<boolean> {
-    const info = { acceptedEpoch: 0, sid, protocolVersion: 0x10000, configVersion: 0 };
-    this.send({ type: 'learnerInfo', isObserver: false, ...info });
-    const leaderInfo = await this.receive('leaderInfo');
-    if (leaderInfo?.type !== 'leaderInfo') return false;
-    this.send({ type: 'ackEpoch', lastZxid, currentEpoch: 0 });
-    if ((await this.receive('newLeader')) === null) return false;
-    this.send({ type: 'ack', zxid: makeZxid(leaderInfo.epoch, 0) });
-    return (await this.receive('upToDate')) !== null;
-  }
-
-  async close(): Promise<void> {
-    await this.port.closeAll();
-  }
-}
 
 const OP_CODES = [...Object.values(OpCode), 99, 500, -3];
 
@@ -93,6 +29,11 @@ function randomMessage(prng: Prng): ZabMessage {
       return { type: 'ping', zxid: 0, sessions: [{ session, timeoutMs: prng.next() | 0 }] };
     case 2:
       return { type: 'revalidate', session, timeoutMs: prng.next() | 0 };
+    case 3:
+      return prng.pick<ZabMessage>([
+        { type: 'renew', session, id: prng.next() | 0 },
+        { type: 'progress', storedPercent: prng.below(101) },
+      ]);
     default:
       return {
         type: 'request',

@@ -33,8 +33,8 @@ def _stop_at_once(changes: Changes, name: str) -> None:
         try:
             changes.run('iw', 'dev', name, 'set', 'power_save', 'off')
         except system.Failure as error:
-            changes.warn('keeps Wi-Fi power saving on: use a cable, or raise '
-                         f'picket.heartbeat.limitMs. {error}')
+            changes.warn('keeps Wi-Fi power saving on: use a cable, or expect '
+                         f'slower writes and failovers. {error}')
 
 
 def _configure(changes: Changes, is_wanted: bool) -> None:
