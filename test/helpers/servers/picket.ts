@@ -13,7 +13,10 @@ import { type EnsembleServer, ProcessEnsemble, type ProcessEnsembleOptions } fro
 /** The repository root, resolved from the compiled file in dist. */
 export const REPO_DIR = path.resolve(import.meta.dirname, '../../../..');
 
-/** zoo.cfg lines with which a busy machine causes no election, unless it exceeds syncLimit. */
+/**
+ * zoo.cfg lines with which a busy machine causes no election, unless it exceeds syncLimit. The
+ * default timeout may need one election to adapt, so use these where even that would fail a test.
+ */
 export const STABLE_LEADER: readonly string[] = [
   'picket.heartbeat.limitMs=60000',
   'picket.leader.stallLimitMs=0',

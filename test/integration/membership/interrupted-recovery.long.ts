@@ -20,12 +20,12 @@ import {
   startAll,
   writeTo,
 } from '../../helpers/commands/recover-command.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 
 const FLAGS = ['--off', 'server.3,server.4', '--yes'];
 
 test('a recovery can be finished after a kill at any step', async (t) => {
-  const config = [...STABLE_LEADER, 'picket.journal.segmentBytes=65536'];
+  const config = ['picket.journal.segmentBytes=65536'];
   const ensemble = await PicketEnsemble.start(4, { clientAddresses: true, config });
   t.after(() => ensemble.stop());
   await writeTo(ensemble, [1, 2, 3, 4], '/all');

@@ -7,12 +7,12 @@ import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { awaitExit, ServerHome } from '../../helpers/servers/server-home.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 test('a former ensemble member refuses to serve alone until it forgets its voters', async (t) => {
-  const ensemble = await PicketEnsemble.start(3, { config: STABLE_LEADER });
+  const ensemble = await PicketEnsemble.start(3);
   const home = new ServerHome();
   t.after(async () => {
     await ensemble.stop();

@@ -4,7 +4,6 @@ import fs from 'node:fs';
 import { after, before, describe, it } from 'node:test';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { LateBoard, namespacesSkipReason } from '../../helpers/net/late-boards.ts';
-import { STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { RECONFIG_LINES, SUPER_LOGIN } from '../../helpers/servers/reconfigurable.ts';
 import { type Program, until } from '../../helpers/system/processes.ts';
 
@@ -23,7 +22,7 @@ describe('moved boards', { skip: namespacesSkipReason(), timeout: 300_000 }, () 
   function configure(numbers: number[], sids = ALL): void {
     const lines = numbers.map((number, index) => lineOf(index + 1, number));
     for (const sid of sids)
-      board(sid).configure(sid, [...RECONFIG_LINES, ...STABLE_LEADER, 'syncLimit=20', ...lines]);
+      board(sid).configure(sid, [...RECONFIG_LINES, 'syncLimit=20', ...lines]);
   }
 
   function start(sids: number[]): void {

@@ -18,7 +18,7 @@ import {
   writeTo,
 } from '../../helpers/commands/recover-command.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import {
   connectSuperUser,
   linesOf,
@@ -30,7 +30,7 @@ import {
 import { Program, until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
-const OPTIONS = { clientAddresses: true, config: STABLE_LEADER, syncLimit: 60 };
+const OPTIONS = { clientAddresses: true, syncLimit: 60 };
 
 function rootOfCopy(directory: string): string[] {
   const { tree } = readPicketData({ dataDir: directory, dataLogDir: directory });
@@ -85,7 +85,7 @@ test('two of five survive: the one that is ahead leads the recovery, and a lost 
 });
 
 test('the only survivor of a reconfigured ensemble serves, refuses a lost server, and grows', async (t) => {
-  const config = [...RECONFIG_LINES, ...STABLE_LEADER];
+  const config = RECONFIG_LINES;
   const ensemble = await PicketEnsemble.start(4, { ...OPTIONS, config });
   t.after(() => ensemble.stop());
   await writeTo(ensemble, [1, 2, 3, 4], '/all');
@@ -144,7 +144,7 @@ test('two of three disks are replaced, and the members stay', async (t) => {
 });
 
 test('a server that missed reconfigurations finds the quorum through its zoo.cfg', async (t) => {
-  const options = { ...OPTIONS, config: [...RECONFIG_LINES, ...STABLE_LEADER] };
+  const options = { ...OPTIONS, config: RECONFIG_LINES };
   const ensemble = await PicketEnsemble.start(5, options);
   t.after(() => ensemble.stop());
   const change = async (request: Parameters<typeof reconfigureWhenReady>[1]): Promise<void> => {

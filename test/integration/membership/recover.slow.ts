@@ -15,11 +15,11 @@ import {
   recover,
   writeTo,
 } from '../../helpers/commands/recover-command.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 test('the only survivor of three serves its data, and refuses a lost server', async (t) => {
-  const options = { clientAddresses: true, config: STABLE_LEADER, syncLimit: 60 };
+  const options = { clientAddresses: true, syncLimit: 60 };
   const ensemble = await PicketEnsemble.start(3, options);
   t.after(() => ensemble.stop());
   const file = fileOf(ensemble, 1);
@@ -40,7 +40,7 @@ test('the only survivor of three serves its data, and refuses a lost server', as
 });
 
 test('a session does not outlive the loss of its lock', async (t) => {
-  const config = [...STABLE_LEADER, 'maxSessionTimeout=120000'];
+  const config = ['maxSessionTimeout=120000'];
   const ensemble = await PicketEnsemble.start(3, { clientAddresses: true, config, syncLimit: 60 });
   t.after(() => ensemble.stop());
   const connectString = ensemble.connectString;

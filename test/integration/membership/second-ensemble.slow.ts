@@ -19,7 +19,7 @@ import {
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus } from '../../helpers/commands/status-command.ts';
 import { serverLines } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import {
   connectSuperUser,
   linesOf,
@@ -33,7 +33,7 @@ const WAIT_MS = 30_000;
 const { ok, invalidInvocation, notRecovered } = ExitCode;
 
 async function start(t: TestContext, lines: readonly string[] = [], count = 3) {
-  const options = { clientAddresses: true, config: [...STABLE_LEADER, ...lines], syncLimit: 60 };
+  const options = { clientAddresses: true, config: lines, syncLimit: 60 };
   const ensemble = await PicketEnsemble.start(count, options);
   t.after(() => ensemble.stop());
   await writeTo(

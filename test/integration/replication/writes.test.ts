@@ -12,7 +12,7 @@ import {
 } from '../../helpers/clients/client-tree.ts';
 import { LOAD, Writer } from '../../helpers/clients/writer.ts';
 import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WRITES_DEFAULT = 2000;
@@ -31,7 +31,7 @@ const writes = parseWriteCount();
 
 test(`${writes} writes by ${CLIENTS} clients survive ${KILLS} leader kills`, async (context) => {
   // Only the writers survive a lost connection, so a stalled server must not cause one.
-  const config = [...STABLE_LEADER, 'maxSessionTimeout=30000'];
+  const config = ['maxSessionTimeout=30000'];
   const ensemble = await PicketEnsemble.start(3, { syncLimit: 60, config });
   context.after(() => ensemble.stop());
   const first = await connectClient(ensemble, [1, 2, 3]);

@@ -16,7 +16,7 @@ import { fourLetter, parseMntr } from '../../helpers/admin/four-letter.ts';
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
 import { until } from '../../helpers/system/processes.ts';
 import {
@@ -329,7 +329,6 @@ describe('expiry on a running server', () => {
   it('is shown for every board by picket status, and as a metric', async (t) => {
     const securePorts = await claimPorts(3);
     const ensemble = await PicketEnsemble.start(3, {
-      config: STABLE_LEADER,
       configOf: (sid) => [
         ...certificates.storeLines(sid === 3 ? certificates.board : expiring),
         `secureClientPort=${securePorts[sid - 1]}`,

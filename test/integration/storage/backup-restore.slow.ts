@@ -20,7 +20,7 @@ import { fourLetter, parseMntr, serverReport } from '../../helpers/admin/four-le
 import { runPicket } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { awaitEqualZxids, hostPort } from '../../helpers/servers/ensemble.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import {
   flipByte,
   mountSkipReason,
@@ -96,7 +96,7 @@ describe('picket backup and restore', () => {
     fs.mkdirSync(backups);
     ensemble = await PicketEnsemble.start(3, {
       clientAddresses: true,
-      config: [...ADMIN_CONFIG, ...STABLE_LEADER, 'admin.rateLimiterIntervalInMS=0'],
+      config: [...ADMIN_CONFIG, 'admin.rateLimiterIntervalInMS=0'],
       env: { PICKET_BACKUP_TIMER: timerLink },
     });
     await withClient((client) => client.create('/data', DATA));

@@ -12,7 +12,7 @@ import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { isBefore, RELEASES } from '../../helpers/apache/released.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { PicketEnsemble, REPO_DIR, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import {
   asSeenByClients,
   extractContent,
@@ -70,7 +70,7 @@ for (const release of RELEASES) {
     fs.writeFileSync(path.join(first, 'initialize'), '');
     const ensemble = await PicketEnsemble.start(3, {
       dataDirs,
-      config: [...STABLE_LEADER, 'maxSessionTimeout=86400000'],
+      config: ['maxSessionTimeout=86400000'],
     });
     context.after(async () => {
       await ensemble.stop();

@@ -13,7 +13,7 @@ import { OsDisk } from '../../../node/log/os-disk.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import {
   awaitExit,
   flipByte,
@@ -197,7 +197,7 @@ test('a disk that fills up stops the server without losing data', {
 test('with one of three disks full, the others keep serving and the server rejoins', {
   skip: mountSkip,
 }, async () => {
-  const config = [`picket.journal.segmentBytes=${SEGMENT_BYTES}`, ...STABLE_LEADER];
+  const config = [`picket.journal.segmentBytes=${SEGMENT_BYTES}`];
   const ensemble = await PicketEnsemble.start(3, { config });
   const mounted: string[] = [];
   try {
