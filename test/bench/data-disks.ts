@@ -8,12 +8,14 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { errorMessage } from '../../node/core/system-error.ts';
+import { programFile } from '../../node/lab/boards/commands.ts';
+import { publishCardSpeed } from '../../node/lab/boards/speed/card-speed.ts';
+import { mountTimedImage } from '../../node/lab/boards/virtual/card.ts';
 import { removeDisks, runCommand, tryCommand } from '../helpers/system/system-commands.ts';
 
 /** ZooKeeper preallocates 64 MiB for each log file. */
 const IMAGE_BYTES = 768 * 1024 * 1024;
 const SECTOR_BYTES = 512;
-const SLOW_IMAGE = path.join(import.meta.dirname, 'slow-image.js');
 
 export interface DiskTraffic {
   readonly bytes: number;
@@ -98,17 +100,17 @@ export class DataDisks {
 /** Returns a file with the contents of `image`, whose flushes take `flushMs`. */
 function mountSlowImage(image: string, flushMs: number): string {
   const file = `${image}.slow`;
-  fs.writeFileSync(file, '');
+  const speedFile = `${image}.speed`;
+  publishCardSpeed(speedFile, { flushDelayMs: flushMs });
   const fuse = fs.openSync('/dev/fuse', 'r+');
   try {
-    const options = 'fd=3,rootmode=100000,user_id=0,group_id=0';
-    const args = ['-i', '-n', '-c', '-t', 'fuse', '-o', options, 'slow-image', file];
-    const { status, stderr } = spawnSync('mount', args, {
+    const [program, ...args] = mountTimedImage(file);
+    const { status, stderr } = spawnSync(program, args, {
       stdio: ['ignore', 'ignore', 'pipe', fuse],
     });
     if (status !== 0) throw new Error(`cannot mount a FUSE file system: ${stderr}`);
     // Detached, because it must outlive Ctrl-C: unmounting the disk still writes to the image.
-    spawn(process.execPath, [SLOW_IMAGE, image, String(flushMs)], {
+    spawn(process.execPath, [programFile('slow-image'), image, speedFile], {
       stdio: ['ignore', 'ignore', 'inherit', fuse],
       detached: true,
     }).unref();

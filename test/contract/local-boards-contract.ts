@@ -1,9 +1,13 @@
 /** Additional contract tests for the two kinds of local boards. */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import type { BoardEvent, CapturedVote } from '../../node/lab/boards/boards.ts';
+import type { Fault } from '../../node/lab/boards/faults.ts';
 import type { LocalBoards } from '../../node/lab/boards/local/local-boards.ts';
 import { openLocal } from '../../node/lab/boards/local/open-local.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
@@ -11,6 +15,7 @@ import {
   awaitLeader,
   boardOf,
   otherSids,
+  sendFourLetterWord,
   unwrap,
   WAIT_MS,
   withClient,
@@ -30,6 +35,7 @@ const METRICS_PORT = 'metricsProvider.httpPort';
 export function localBoardsContract(kind: Kind): void {
   describe(`three boards: ${kind}`, { concurrency: false }, () => ensembleContract(kind));
   describe(`one board: ${kind}`, { concurrency: false }, () => boardContract(kind));
+  describe(`a slow board: ${kind}`, { concurrency: false }, () => speedContract(kind));
 }
 
 function ensembleContract(kind: Kind): void {
@@ -172,5 +178,59 @@ function boardContract(kind: Kind): void {
     await boards.close();
     assert.equal(fs.existsSync(path.dirname(boards.board(1).files.dir)), false);
     await assert.rejects(boards.start(), /the run is over/);
+  });
+}
+
+/** Asserts only minimum times, which hold on a busy machine too. */
+function speedContract(kind: Kind): void {
+  let boards: LocalBoards;
+  const sids = [1];
+  const value = randomBytes(200_000);
+  const write = (client: ZooKeeperClient) => client.setData('/', value);
+  const read = (client: ZooKeeperClient) => client.getData('/');
+  const assertSlowed = (fault: Fault, work: (client: ZooKeeperClient) => Promise<unknown>) =>
+    withClient(boards.board(1), (client) =>
+      withFault(boards, fault, async () => {
+        const startMs = performance.now();
+        await work(client);
+        assert.ok(performance.now() - startMs > 300);
+      }),
+    );
+  before(async () => {
+    const layout = { boards: [{}], hasTimedCards: true, config: { tickTime: '2000' } };
+    boards = await openLocal({ kind, layout });
+    await boards.start();
+    await until('the server', WAIT_MS, async () =>
+      /Mode/.test(await sendFourLetterWord(boards, 1)),
+    );
+  });
+  after(() => boards.close());
+
+  it('limits both directions of a link', async () => {
+    for (const work of [write, read])
+      await assertSlowed({ kind: 'linkRate', sids, bytesPerSecond: 400_000 }, work);
+  });
+
+  it('adds jitter to an open connection', async () => {
+    await assertSlowed({ kind: 'jitter', sids, medianMs: 8 }, async (client) => {
+      for (let trip = 0; trip < 30; trip += 1) await client.exists('/');
+    });
+  });
+
+  it('limits a card, which keeps its data through a power cut', async () => {
+    await assertSlowed({ kind: 'cardRate', sids, bytesPerSecond: 500_000 }, write);
+    await withFault(boards, { kind: 'power', sids }, () => undefined);
+    assert.deepEqual((await withClient(boards.board(1), read)).data, value);
+  });
+
+  it('holds writes on a busy card, and leaves nothing behind if closed meanwhile', async () => {
+    const board = boards.board(1);
+    await withClient(board, async (client) => {
+      await boards.inject({ kind: 'busyCard', sids });
+      const timeout = once(AbortSignal.timeout(500), 'abort').then(() => 'waiting');
+      assert.equal(await Promise.race([write(client), timeout]), 'waiting');
+      await boards.close();
+    });
+    assert.ok(!fs.existsSync(board.files.dir));
   });
 }

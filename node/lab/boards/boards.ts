@@ -8,6 +8,7 @@ import type { Notification } from '../../core/zab/election/vote.ts';
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { NetAddress } from '../../net/sockets.ts';
+import type { Command } from './commands.ts';
 import type { Fault, Program } from './faults.ts';
 
 export interface Boards {
@@ -58,6 +59,10 @@ export interface Layout {
   readonly config?: Readonly<Record<string, string>>;
   /** `zoo.cfg` keys that open an additional TCP port for clients. The lab assigns the ports. */
   readonly portKeys?: readonly string[];
+  /** Virtual boards get cards whose speed is set below the file system. This needs FUSE. */
+  readonly hasTimedCards?: boolean;
+  /** The memory that Picket servers detect and size their limits for. It is not enforced. */
+  readonly memoryBytes?: number;
 }
 
 export interface BoardSpec {
@@ -123,6 +128,8 @@ export interface BoardsOptions {
   readonly layout: Layout;
   /** The `--other` version of Picket: a directory or tarball. Ignored if no board runs it. */
   readonly other?: string | undefined;
+  /** Starts another ZooKeeper than Debian's. */
+  readonly apacheCommand?: ((configFile: string) => Command) | undefined;
   /** Required for real boards. */
   readonly real?: RealOptions | undefined;
   readonly onEvent?: ((event: BoardEvent) => void) | undefined;

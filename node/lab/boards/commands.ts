@@ -11,7 +11,9 @@ const COMPILED_DIR = import.meta.url.slice(0, import.meta.url.lastIndexOf('/node
 
 export const PICKET_MAIN = fileURLToPath(`${COMPILED_DIR}cli/main.js`);
 
-export function programFile(name: 'guardian' | 'gateway' | 'preload'): string {
+export function programFile(
+  name: 'guardian' | 'gateway' | 'preload' | 'radio' | 'slow-image',
+): string {
   return fileURLToPath(`${COMPILED_DIR}lab/boards/programs/${name}.js`);
 }
 

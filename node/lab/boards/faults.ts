@@ -24,6 +24,14 @@ export type Fault =
   | { readonly kind: 'damage'; readonly sids: readonly number[] }
   /** Each flush takes `delayMs` longer. */
   | { readonly kind: 'slowCard'; readonly sids: readonly number[]; readonly delayMs: number }
+  /** Limits how fast the SD card writes. */
+  | { readonly kind: 'cardRate'; readonly sids: readonly number[]; readonly bytesPerSecond: number }
+  /** No flush completes. Undo it before stopping the server, which may be unable to exit. */
+  | { readonly kind: 'busyCard'; readonly sids: readonly number[] }
+  /** Limits each direction of a board's link, which servers and clients share. */
+  | { readonly kind: 'linkRate'; readonly sids: readonly number[]; readonly bytesPerSecond: number }
+  /** Delays each direction of a board's link at random. */
+  | { readonly kind: 'jitter'; readonly sids: readonly number[]; readonly medianMs: number }
   /**
    * The SD card acknowledges writes without persisting them. If a `power` fault occurs while this
    * fault is active, the card reverts to its contents at the start of this fault.

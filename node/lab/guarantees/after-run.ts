@@ -1,4 +1,5 @@
 /** Guarantees checked once all faults are repaired, from the boards' trees, journals and logs. */
+import { createHash } from 'node:crypto';
 import type { DataAndStat } from '../../client/zookeeper-client.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -23,6 +24,7 @@ import {
 } from './findings.ts';
 
 const READ_ATTEMPTS_MAX = 3;
+const QUOTED_BYTES_MAX = 1000;
 
 /** The exit codes that are expected for each fault. */
 const EXPECTED_EXITS: Partial<Record<FaultKind, readonly (number | string)[]>> = {
@@ -168,10 +170,12 @@ export function findTreeDifferences(trees: FinalState['trees']): string[] {
 
 function znodeText(znode: DataAndStat | undefined): string {
   if (znode === undefined) return 'missing';
-  return (
-    `${JSON.stringify(znode.data?.toString('latin1') ?? '')} (version ` +
-    `${znode.stat.version}, zxid ${formatZxid(znode.stat.mzxid)})`
-  );
+  const { data, stat } = znode;
+  const value =
+    data !== null && data.length > QUOTED_BYTES_MAX
+      ? `a value with SHA-256 ${createHash('sha256').update(data).digest('hex')}`
+      : JSON.stringify(data?.toString('latin1') ?? '');
+  return `${value} (version ${stat.version}, zxid ${formatZxid(stat.mzxid)})`;
 }
 
 export function checkNoCrash(

@@ -13,6 +13,7 @@ export const Guarantee = {
   newLeader: 'another board takes the lead',
   minority: 'a minority acknowledges no write',
   sessions: 'no session expires',
+  noElection: 'no election takes place',
   powerCut: 'acknowledged writes survive a power cut',
   standby: 'a standby replaces each failed voter',
 } as const;
@@ -42,19 +43,26 @@ export function expandGuarantees(
   if (sentence === DEFAULT_GUARANTEES)
     return isModel ? defaults : [...defaults, ...BASE_GUARANTEES];
   const isPauseLimit = !isModel && parseLimit(sentence, TimedGuarantee.pause) !== undefined;
+  const isElectionLimit = !isModel && parseElectionLimit(sentence) !== undefined;
   if (
     writesRarely &&
-    (isPauseLimit || sentence === Guarantee.writesContinue || sentence === Guarantee.minority)
+    (isPauseLimit ||
+      isElectionLimit ||
+      sentence === Guarantee.writesContinue ||
+      sentence === Guarantee.minority)
   )
     throw new ScenarioValueError(
       `this workload does not write continuously; remove ${quote(sentence)}, or use ` +
         '"workload: mixed"',
     );
-  if (isPauseLimit) return [sentence];
+  if (isPauseLimit || isElectionLimit) return [sentence];
   if (!isModel && parseLimit(sentence, TimedGuarantee.repair) !== undefined) return [sentence];
   const limit = /\d[\d.]* ?[a-z]+$/.exec(sentence)?.[0] ?? '2s';
   const timed = Object.values(TimedGuarantee).map((start) => `${start} ${limit}`);
-  const candidates = isModel ? guarantees : [...guarantees, ...Object.values(Guarantee), ...timed];
+  const elections = `at most ${/\d+/.exec(sentence)?.[0] ?? 2} elections take place`;
+  const candidates = isModel
+    ? guarantees
+    : [...guarantees, ...Object.values(Guarantee), ...timed, elections];
   const guarantee = candidates.find((it) => it.toLowerCase() === sentence);
   if (guarantee !== undefined) return [guarantee];
   throw new ScenarioValueError(
@@ -68,4 +76,15 @@ export function parseLimit(guarantee: string, start: string): number | undefined
   return guarantee.startsWith(`${start} `)
     ? parseTime(guarantee.slice(start.length + 1))
     : undefined;
+}
+
+/** The number of elections that a guarantee allows; undefined for other guarantees. */
+export function parseElectionLimit(guarantee: string): number | undefined {
+  if (guarantee === Guarantee.noElection) return 0;
+  const [, count] = /^at most (\S+) elections? takes? place$/.exec(guarantee) ?? [];
+  if (count === undefined) return undefined;
+  if (/^\d+$/.test(count)) return Number(count);
+  throw new ScenarioValueError(
+    `the number of elections is ${quote(count)}; write a whole number, such as 2`,
+  );
 }

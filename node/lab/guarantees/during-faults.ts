@@ -5,7 +5,8 @@ import type { Finding, RunEvent, TimedRequest } from '../record.ts';
 import { formatElapsed, formatRunTime, pluralize } from '../report/format.ts';
 import { boardsText } from '../run/fault-text.ts';
 import type { InjectedFault } from '../run/run-state.ts';
-import { Guarantee, parseLimit, TimedGuarantee } from './catalog.ts';
+import { Guarantee, parseElectionLimit, parseLimit, TimedGuarantee } from './catalog.ts';
+import { checkElections } from './elections.ts';
 import { brokenFinding, heldFinding, untestedFinding } from './findings.ts';
 import { type RunObservations, votersOf } from './observations.ts';
 import { checkRepairTime, checkVotersReplaced, isReplacementPending } from './self-care.ts';
@@ -18,7 +19,13 @@ const STALL_LOOKBACK_MS = 15_000;
 /** The time to the first write is reported only if the fault was confirmed this quickly. */
 const CONFIRMATION_MS_MAX = 20;
 /** These faults do not require a new leader. */
-const NON_FAILOVER_FAULTS: readonly FaultKind[] = ['clock', 'forgetfulCard'];
+const NON_FAILOVER_FAULTS: readonly FaultKind[] = [
+  'clock',
+  'forgetfulCard',
+  'cardRate',
+  'linkRate',
+  'jitter',
+];
 /** These faults take a server down although its network works. */
 const SERVER_DOWN_FAULTS: readonly FaultKind[] = ['kill', 'stop', 'hang', 'readOnlyCard', 'damage'];
 
@@ -36,6 +43,8 @@ export function checkFaultGuarantees(run: RunObservations): Record<string, Findi
     if (pauseMs !== undefined) findings[promise] = checkLongestPause(run, pauseMs);
     const repairMs = parseLimit(promise, TimedGuarantee.repair);
     if (repairMs !== undefined) findings[promise] = checkRepairTime(run, repairMs);
+    const elections = parseElectionLimit(promise);
+    if (elections !== undefined) findings[promise] = checkElections(run, elections);
   }
   return findings;
 }

@@ -57,6 +57,12 @@ export class BoardStates {
     return leaders[0]?.[0];
   }
 
+  /** The current leader's epoch, once it has been seen to commit. */
+  leaderEpoch(sinceMs: number): number | undefined {
+    const leader = this.leader(sinceMs);
+    return leader === undefined ? undefined : this.statuses.get(leader)?.event.epoch;
+  }
+
   /** The highest zxid that any serving board has applied. */
   lastZxid(): Zxid {
     return Math.max(0, ...[...this.statuses.values()].map(({ zxid = 0 }) => zxid));

@@ -131,6 +131,31 @@ function describeFault(
         `${part('SD card', subject)} slowed by ${formatElapsed(fault.delayMs)} per flush`,
         `${part('SD card', subjectWithoutRole)} back to normal speed`,
       ];
+    case 'cardRate':
+      return [
+        'slow card',
+        `${part('SD card', subject)} limited to ${fault.bytesPerSecond / 1e6} MB/s`,
+        `${part('SD card', subjectWithoutRole)} no longer limited`,
+      ];
+    case 'busyCard':
+      return [
+        'busy card',
+        `${part('SD card', subject)} too busy to complete a flush`,
+        `${part('SD card', subjectWithoutRole)} no longer busy`,
+      ];
+    case 'linkRate':
+      return [
+        'slow link',
+        `${part('link', subject)} limited to ${fault.bytesPerSecond / 125_000} Mbit/s`,
+        `${part('link', subjectWithoutRole)} no longer limited`,
+      ];
+    case 'jitter':
+      return [
+        'jitter',
+        `${part('link', subject)} delayed at random, ` +
+          `by a median of ${formatElapsed(fault.medianMs)}`,
+        `${part('link', subjectWithoutRole)} no longer delayed`,
+      ];
     case 'forgetfulCard':
       return [
         'forgetful card',

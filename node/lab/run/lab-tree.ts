@@ -1,8 +1,10 @@
-/** Reads and removes the subtree that the lab's clients write to. */
+/** Reads and removes the subtree that the lab's clients write to, and grows the tree. */
+import { randomBytes } from 'node:crypto';
 import { hasCode, ZooKeeperError } from '../../client/client-error.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { type DataAndStat, ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
+import { CreateMode } from '../../core/request/requests.ts';
 import type { Board } from '../boards/boards.ts';
 
 /** On real boards, the lab writes only under this znode. */
@@ -10,6 +12,9 @@ export const LAB_ZNODE = '/picket-lab';
 
 const SESSION_TIMEOUT_MS = 10_000;
 const IN_FLIGHT_MAX = 200;
+const FILLER_ZNODE = '/picket-lab-filler';
+const FILLER_BYTES = 20_000;
+const FILLERS_IN_FLIGHT = 10;
 
 /** Indexed by path, with parents before their children. */
 export type Znodes = ReadonlyMap<string, DataAndStat>;
@@ -38,6 +43,33 @@ export function resetLabTree(
     const paths = [...(await readZnodes(client, LAB_ZNODE)).keys()].reverse();
     await forEachPath(paths, (path) => client.delete(path));
     if (to === 'empty') await client.create(LAB_ZNODE, '');
+    return true as const;
+  });
+}
+
+/**
+ * Adds znodes with incompressible values until they hold `bytes`. Null if the boards do not respond
+ * or refuse a write; another call continues the work.
+ */
+export function growTree(
+  boards: readonly Board[],
+  bytes: number,
+  signal: AbortSignal,
+): Promise<true | null> {
+  return withClient(boards, signal, async (client) => {
+    await client.sync('/');
+    const parent = await client.exists(FILLER_ZNODE);
+    if (parent === null) await client.create(FILLER_ZNODE, '');
+    let count = parent?.numChildren ?? 0;
+    const fill = async (): Promise<void> => {
+      while (count * FILLER_BYTES < bytes) {
+        count += 1;
+        await client.create(`${FILLER_ZNODE}/n`, randomBytes(FILLER_BYTES), {
+          flags: CreateMode.persistentSequential,
+        });
+      }
+    };
+    await Promise.all(Array.from({ length: FILLERS_IN_FLIGHT }, fill));
     return true as const;
   });
 }

@@ -17,6 +17,7 @@ import { openBoards } from '../boards/open-boards.ts';
 import { checkBoardGuarantees, checkNoCrash, checkRecovery } from '../guarantees/after-run.ts';
 import { Guarantee } from '../guarantees/catalog.ts';
 import { conclude, type RunFindings } from '../guarantees/conclusion.ts';
+import { awaitEpoch } from '../guarantees/elections.ts';
 import { logLines } from '../guarantees/findings.ts';
 import type { Phase, RunListener, RunMetadata, RunRecord } from '../record.ts';
 import { formatCount, formatElapsed, toSentence } from '../report/format.ts';
@@ -207,12 +208,14 @@ class Run {
       );
     });
 
+    await awaitEpoch(run);
     this.enterPhase('running');
     await this.executePlan(plan, executor, workload);
     await executor.repairAll();
 
     this.enterPhase('settling');
     const recovery = await checkRecovery(run);
+    await awaitEpoch(run);
     const result = await workload.finish();
 
     this.enterPhase('judging');

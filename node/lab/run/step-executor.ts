@@ -15,6 +15,7 @@ import type { PlannedStep } from '../scenario/plan.ts';
 import type { Action, FaultStep, ReplaceStep } from '../scenario/scenario.ts';
 import { type EnsembleState, findAbsentTarget, resolveTarget } from '../scenario/targets.ts';
 import { boardsText, faultText, repairText } from './fault-text.ts';
+import { growTree } from './lab-tree.ts';
 import { awaitAllBoards, type InjectedFault, type RunState } from './run-state.ts';
 
 /** If `awaitGuarantees` delays a repair by more than this, it records a note with the reason. */
@@ -44,6 +45,8 @@ export class StepExecutor {
         this.abortAt(action.sentence, 'the lab does not change the members of real boards');
       if (action.type === 'wait for a voter change' && boards.kind === 'real')
         this.abortAt(action.sentence, 'the lab does not track the voters of real boards');
+      if (action.type === 'grow' && boards.kind === 'real')
+        this.abortAt(action.sentence, 'the lab does not grow the tree of real boards');
       if (action.type !== 'fault') continue;
       const absent = findAbsentTarget([...action.target, ...action.other], boards.all);
       if (absent !== undefined) this.abortAt(action.sentence, `there is no ${absent}`);
@@ -62,8 +65,10 @@ export class StepExecutor {
     const { action } = step;
     if (action.type === 'fault') await this.runFaultStep(action, step);
     else if (action.type === 'replace') await this.runReplaceStep(action, step);
+    else if (action.type === 'grow') await this.runGrowStep(action.sentence, action.bytes);
     else if (action.type === 'repair everything') await this.repairAll();
-    else if (action.type === 'repair any fault') await this.repairAny(step);
+    else if (action.type === 'repair any fault' || action.type === 'repair the last fault')
+      await this.repairOne(step);
     else if (action.type === 'correct the server lists')
       await this.correctServerLists(action.sentence);
     else await this.runWaitStep(action);
@@ -103,11 +108,27 @@ export class StepExecutor {
     }
   }
 
-  private async repairAny({ action, seed }: PlannedStep): Promise<void> {
+  private async runGrowStep(step: string, bytes: number): Promise<void> {
+    const { boards, clock, recorder, states, waitTimeoutMs } = this.run;
+    const isGrown = await clock.until(waitTimeoutMs, () => {
+      const serving = boards.all.filter(({ sid }) => states.isServing(sid));
+      return serving.length > 0 && growTree(serving, bytes, clock.signal);
+    });
+    if (isGrown) recorder.add({ type: 'note', text: `The tree has grown to ${bytes / 1e6} MB.` });
+    else {
+      const remedy = 'they need a leader, and limits that allow this size';
+      const timeout = formatElapsed(waitTimeoutMs);
+      this.abortAt(step, `the boards did not accept the data within ${timeout}; ${remedy}`);
+    }
+  }
+
+  private async repairOne({ action, seed }: PlannedStep): Promise<void> {
     const active = [...this.active.keys()];
     if (active.length === 0) return this.abortAt(action.sentence, 'no fault is active');
+    const chosen =
+      action.type === 'repair any fault' ? [new Prng(seed).pick(active)] : active.slice(-1);
     // Wait for all faults, or a write after this repair would count for the others.
-    await this.repair([new Prng(seed).pick(active)], active);
+    await this.repair(chosen, active);
   }
 
   private async runFaultStep(action: FaultStep, { ms, seed, board }: PlannedStep): Promise<void> {

@@ -6,6 +6,7 @@ import { BOARDS_MAX, findInvalidSettings } from '../boards/local/zoo-cfg.ts';
 import { DOMAIN, parseTarget } from './targets.ts';
 import { formatSuggestion, quote, ScenarioValueError } from './value-error.ts';
 import {
+  isText,
   parseCount,
   readSentence,
   readText,
@@ -106,7 +107,7 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, YamlValue
       });
     });
   }
-  forEachEntry('software', 'board 1: apache', (target, value) => {
+  const readSoftware = (target: string, value: YamlValue): void => {
     const name = readSentence(value);
     const program = PROGRAMS.find((known) => known === name);
     if (program === undefined)
@@ -114,7 +115,11 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, YamlValue
         `the lab cannot run ${quote(name)}; ${formatSuggestion(name, PROGRAMS)}`,
       );
     updateBoards(parseSids(target, boards), () => ({ program }));
-  });
+  };
+  const software = keys.get('software');
+  if (software !== undefined && isText(software))
+    yaml.read(software, (value) => readSoftware('all boards', value));
+  else forEachEntry('software', 'board 1: apache', readSoftware);
   forEachEntry('server lists', 'boards 1 and 2: boards 1, 2 and 3', (target, value) => {
     const servers = [...new Set(readSids(value))];
     updateBoards(parseSids(target, boards), (_, sid) => {

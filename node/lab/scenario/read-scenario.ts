@@ -4,6 +4,7 @@ import path from 'node:path';
 import { detectTemplate } from '../../config/near-misses.ts';
 import { readTextFile } from '../../config/text-file.ts';
 import type { BoardSpec } from '../boards/boards.ts';
+import type { FaultKind } from '../boards/faults.ts';
 import { BUSY, MIXED } from '../clients/mixed-workload.ts';
 import { DIGESTS } from '../course/digests.ts';
 import { ELECTED_COMMAND } from '../course/elected-command.ts';
@@ -144,12 +145,17 @@ function buildScenario(yaml: YamlValues, name: string, text: string): Scenario {
     if (ms > MINUTES_MAX * 60_000)
       throw new ScenarioValueError(`the steps take more than ${MINUTES_MAX} minutes; shorten them`);
   });
+  const { faultKinds } = reader;
+  const hasTimedCards =
+    faultKinds.has('busyCard') ||
+    faultKinds.has('cardRate') ||
+    (faultKinds.has('slowCard') && boards.some(({ program }) => program === 'apache'));
   return {
     name,
     title: yaml.read(keys.get('title'), readText) ?? name,
     lesson: yaml.read(keys.get('lesson'), readText) ?? '',
     text,
-    layout: { boards, config, portKeys: workload.portKeys ?? [] },
+    layout: { boards, config, portKeys: workload.portKeys ?? [], hasTimedCards },
     clients:
       yaml.read(keys.get('clients'), (value) =>
         parseCount(readSentence(value), '"clients"', CLIENTS_MAX),
@@ -157,7 +163,7 @@ function buildScenario(yaml: YamlValues, name: string, text: string): Scenario {
     workload,
     initialFaults,
     steps,
-    guarantees: readGuarantees(yaml, keys, workload, reader.hasPowerCut),
+    guarantees: readGuarantees(yaml, keys, workload, faultKinds.has('power')),
   };
 }
 
@@ -210,7 +216,7 @@ function readGuarantees(
 }
 
 class StepReader {
-  hasPowerCut = false;
+  readonly faultKinds = new Set<FaultKind>();
   private readonly yaml: YamlValues;
   private readonly boards: readonly BoardSpec[];
   private readonly workload: Workload;
@@ -275,7 +281,7 @@ class StepReader {
       );
     }
     this.isBoardNamed = true;
-    this.hasPowerCut ||= step.type === 'fault' && step.createFault([], []).kind === 'power';
+    if (step.type === 'fault') this.faultKinds.add(step.createFault([], []).kind);
     return step;
   }
 }

@@ -34,6 +34,7 @@ export type Step =
 export type Action =
   | FaultStep
   | ReplaceStep
+  | { readonly type: 'grow'; readonly sentence: string; readonly bytes: number }
   | { readonly type: 'wait'; readonly sentence: string; readonly time: TimeRange }
   | { readonly type: FixedSentence | 'workload'; readonly sentence: string };
 
@@ -44,6 +45,7 @@ export const FIXED_SENTENCES = [
   'wait for the data repair',
   'repair everything',
   'repair any fault',
+  'repair the last fault',
   'correct the server lists',
 ] as const;
 export type FixedSentence = (typeof FIXED_SENTENCES)[number];

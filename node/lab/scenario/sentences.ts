@@ -1,6 +1,7 @@
 /** Parses the step sentences of a scenario and maps them to faults. */
 import { isTypo } from '../../config/spelling.ts';
 import type { BoardSpec } from '../boards/boards.ts';
+import { parseAmount } from './amounts.ts';
 import { type Action, type FaultStep, FIXED_SENTENCES, type ReplaceStep } from './scenario.ts';
 import { parseTarget } from './targets.ts';
 import { parseTime, parseTimeRange } from './times.ts';
@@ -8,9 +9,11 @@ import { didYouMean, formatSuggestion, quote, ScenarioValueError } from './value
 
 const CELSIUS_MAX = 125;
 const CARD_DELAY_MS_MAX = 10_000;
+const JITTER_MS_MAX = 1000;
 const CLOCK_JUMP_MS_MAX = 3650 * 86_400_000;
 const WORDS_MAX = 30;
 const WAIT = /^wait (?:for )?([\d.-].*)$/;
+const GROW = /^grow the tree to (.+)$/;
 const REPLACE = /^replace (.+) with (.+)$/;
 /** Matches unsupported repair steps, to give a specific error. */
 const REPAIR = /^(?:plug|replug|reconnect|start|resume|unfreeze|thaw|heal|restore|repair) /;
@@ -22,6 +25,8 @@ interface FaultSentence {
   readonly read: (amount: string, boards: readonly BoardSpec[]) => FaultStep['createFault'];
   /** Repaired immediately, unless the sentence gives a duration. */
   readonly isMomentary?: true;
+  /** Later steps could wait forever if the fault were still active. */
+  readonly needsDuration?: true;
 }
 
 const FAULT_SENTENCES: readonly FaultSentence[] = [
@@ -132,12 +137,43 @@ const FAULT_SENTENCES: readonly FaultSentence[] = [
       return (sids) => ({ kind: 'slowCard', sids, delayMs });
     },
   },
+  {
+    example: 'limit the card of the leader to 4MB/s',
+    pattern: /^limit the cards? of (?<who>.+) to (?<amount>.+)$/,
+    read: (amount) => {
+      const bytesPerSecond = parseAmount(amount, 'card speed');
+      return (sids) => ({ kind: 'cardRate', sids, bytesPerSecond });
+    },
+  },
+  {
+    example: 'keep the card of the leader busy for 7s',
+    pattern: /^keep the cards? of (?<who>.+) busy$/,
+    read: () => (sids) => ({ kind: 'busyCard', sids }),
+    needsDuration: true,
+  },
+  {
+    example: 'limit the link of the leader to 10Mbit/s',
+    pattern: /^limit the links? of (?<who>.+) to (?<amount>.+)$/,
+    read: (amount) => {
+      const bytesPerSecond = parseAmount(amount, 'bandwidth');
+      return (sids) => ({ kind: 'linkRate', sids, bytesPerSecond });
+    },
+  },
+  {
+    example: 'add 45ms of jitter to the link of the leader',
+    pattern: /^add (?<amount>.+?)(?: of)? jitter to the links? of (?<who>.+)$/,
+    read: (amount) => {
+      const medianMs = requireAtMost(parseTime(amount), JITTER_MS_MAX, '1s');
+      return (sids) => ({ kind: 'jitter', sids, medianMs });
+    },
+  },
 ];
 
 export const STEP_EXAMPLES: readonly string[] = [
   'wait 2s',
   ...FIXED_SENTENCES,
   'replace the leader with board 4',
+  'grow the tree to 20MB',
   ...FAULT_SENTENCES.map(({ example }) => example),
 ];
 
@@ -158,6 +194,8 @@ export function parseAction(
     );
   }
   if (REPLACE.test(sentence)) return parseReplacement(sentence, boards);
+  const [, size] = GROW.exec(sentence) ?? [];
+  if (size !== undefined) return { type: 'grow', sentence, bytes: parseAmount(size, 'tree size') };
   const type = FIXED_SENTENCES.find((fixed) => fixed === sentence);
   return type === undefined ? parseFault(sentence, boards, workloadSteps) : { type, sentence };
 }
@@ -180,9 +218,11 @@ function parseFault(
   workloadSteps: readonly string[],
 ): FaultStep {
   const [, clause = sentence, duration] = /^(?!wait )(.+) for (.+)$/.exec(sentence) ?? [];
-  for (const { pattern, read, isMomentary } of FAULT_SENTENCES) {
+  for (const { pattern, read, isMomentary, needsDuration } of FAULT_SENTENCES) {
     const { who, other, amount = '' } = pattern.exec(clause)?.groups ?? {};
     if (who === undefined) continue;
+    if (needsDuration && duration === undefined)
+      throw new ScenarioValueError(`${quote(clause)} needs a duration; add one such as "for 7s"`);
     const time = duration ?? (isMomentary ? '0s' : undefined);
     const step: FaultStep = {
       type: 'fault',
@@ -230,6 +270,7 @@ function correctStep(text: string): string | undefined {
     (step) =>
       WAIT.test(step) ||
       REPLACE.test(step) ||
+      GROW.test(step) ||
       FIXED_SENTENCES.some((fixed) => fixed === step) ||
       FAULT_SENTENCES.some(({ pattern }) => pattern.test(step)),
   );

@@ -111,6 +111,10 @@ export function hasEntries({ node }: YamlValue): boolean {
   return isMap(node);
 }
 
+export function isText({ node }: YamlValue): boolean {
+  return isScalar(node);
+}
+
 /** The scalar as text, with whitespace collapsed. */
 export function readText({ node }: YamlValue): string {
   if (isMap(node) || isSeq(node))

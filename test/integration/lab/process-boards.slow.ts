@@ -56,6 +56,20 @@ describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
     assert.ok(sent.equals(await received));
   });
 
+  it('keep the order of data and FIN on a slow link with jitter', async (t) => {
+    const hardware = await buildRelays(t);
+    const { near, far } = await connectThroughRelay(hardware, 'quorumPort');
+    await hardware.connect(
+      computeWiring([
+        { kind: 'linkRate', sids: [2], bytesPerSecond: 5e6 },
+        { kind: 'jitter', sids: [1, 2], medianMs: 3 },
+      ]),
+    );
+    const sent = randomBytes(1_000_000);
+    near.end(sent);
+    assert.ok(sent.equals(await buffer(far)));
+  });
+
   it('rewrite the election callback address to a relay', async (t) => {
     const hardware = await buildRelays(t);
     const { near: clientSocket, far: serverSocket } = await connectThroughRelay(

@@ -258,12 +258,12 @@ export class Board {
 
   private launch() {
     const { run, main, log } = this.env;
-    const { config, dataDir, sensors, slowMark, runtimeDir } = this.files;
-    const condition = { clockAheadMs: 0, flushDelayMs: 0, isReadOnly: false };
+    const { config, dataDir, sensors, preloadSpeed, runtimeDir } = this.files;
+    const condition = { clockAheadMs: 0, isReadOnly: false };
     const setup: PreloadSetup = {
       dataDir,
       sensors,
-      slowMark,
+      speedFile: preloadSpeed,
       condition,
       relays: {},
       election: null,

@@ -104,6 +104,24 @@ test('a write counts only if it is sent and acknowledged during the fault', () =
   assert.equal(verdict(Guarantee.minority, [write(2000, 3)]), 'broken');
 });
 
+test('elections are counted by epoch, from the first step on', () => {
+  const { noElection } = Guarantee;
+  const start: RunEvent[] = [
+    leaderEvent(100, 1, 1),
+    leaderEvent(200, 3, 2),
+    { type: 'phase', phase: 'running', atMs: 500 },
+  ];
+  assert.equal(verdict(noElection, []), 'not tried');
+  assert.equal(verdict(noElection, [...start, leaderEvent(2000, 3, 2)]), 'held');
+  assert.equal(verdict(noElection, [...start, leaderEvent(2000, 3, 3)]), 'broken');
+  assert.equal(verdict(noElection, [...start, leaderEvent(2000, 3, 3)], 900), 'not tried');
+  const twoElections = [...start, leaderEvent(2000, 2, 4)];
+  assert.equal(verdict('at most 2 elections take place', twoElections), 'held');
+  assert.equal(verdict('at most 1 election takes place', twoElections), 'broken');
+  const resignation: RunEvent = { type: 'board', state: 'looking', board: 3, atMs: 2000 };
+  assert.equal(verdict(noElection, [...start.slice(1), resignation]), 'not tried');
+});
+
 test('a new leader must be another board during the fault, in its own epoch', () => {
   assert.equal(verdict(Guarantee.newLeader, [leaderEvent(2000, 2, 2)]), 'held');
   assert.equal(

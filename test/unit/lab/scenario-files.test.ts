@@ -48,6 +48,14 @@ test('a sentence is parsed into a fault and a duration', () => {
     'drop what board 1 sends to board 2': { kind: 'oneWay', from: [1], to: [2] },
     'drop what board 1 receives from board 2': { kind: 'oneWay', from: [2], to: [1] },
     'slow the card of board 1 by 20 ms for 1s': { kind: 'slowCard', sids: [1], delayMs: 20 },
+    'limit the card of board 1 to 0.5 MB/s': { kind: 'cardRate', sids: [1], bytesPerSecond: 5e5 },
+    'limit the link of board 1 to 8Mbit/s for 1s to 2s': {
+      kind: 'linkRate',
+      sids: [1],
+      bytesPerSecond: 1e6,
+    },
+    'keep the card of board 1 busy for 7s': { kind: 'busyCard', sids: [1] },
+    'add 45ms of jitter to the link of board 1': { kind: 'jitter', sids: [1], medianMs: 45 },
   };
   for (const [sentence, fault] of Object.entries(faults))
     assert.deepEqual(faultStep(sentence).createFault([1], [2]), fault);
@@ -103,7 +111,14 @@ test('all errors in a file are reported together, each with line and remedy', ()
     ['  - unplug rack a', /under "racks"/],
     ['  - cut board 1 from boards 1 and 2', /one side only/],
     ['  - replace board 1 with board 3', /not a spare.*under "spares"/],
+    ['  - limit the link of board 1 to 10MB/s', /bandwidth is "10mb\/s".*to 1000Mbit\/s/],
+    ['  - limit the card of board 1 to 0MB/s', /card speed.*from 0.1MB\/s/],
+    ['  - keep the card of board 1 busy', /needs a duration/],
+    ['  - add 2s of jitter to the link of board 1', /maximum is 1s/],
+    ['  - grow the tree to 41MB', /tree size.*to 40MB/],
     ['  - wait: 2s', /takes no colon/],
+    ['must break: at most two elections take place', /write a whole number/],
+    ['software: apachee', /did you mean "apache"/],
     ['must hold: no write is lost', /did you mean "no acknowledged write is lost"/],
   ];
   const errors = parseErrors(lines.map(([line]) => line).join('\n'));
@@ -137,6 +152,7 @@ test('boards and guarantees that do not fit the workload are errors', () => {
     'workload: election\nmust hold: writes go on during the fault': /does not write continuously/,
     'workload: registry\nmust hold: a minority acknowledges no write':
       /does not write continuously/,
+    'workload: quorum\nmust hold: no election takes place': /does not write continuously/,
     'workload: digests\nmust hold: writes pause for at most 5s': /does not write continuously/,
   };
   for (const [text, remedy] of Object.entries(remedies))
@@ -144,6 +160,15 @@ test('boards and guarantees that do not fit the workload are errors', () => {
       parseErrors(`${text}\nsteps: wait 1s`).join(),
       new RegExp(`^f:2: .*${remedy.source}`),
     );
+});
+
+test('only scenarios that need timed cards depend on FUSE', () => {
+  const slow = 'steps: slow the card of board 3 by 1s';
+  const texts = [slow, `software: apache\n${slow}`, 'steps: keep the card of board 1 busy for 1s'];
+  assert.deepEqual(
+    texts.map((text) => parseScenario('f', text).layout.hasTimedCards),
+    [false, true, true],
+  );
 });
 
 test('a scenario pasted from a web page is accepted', () => {
@@ -221,6 +246,7 @@ test('the manual lists every key, step, guarantee and scenario, and its examples
     [
       ...Object.values({ ...Guarantee, ...ClientGuarantee }),
       'writes pause for at most 2s',
+      'at most 2 elections take place',
       'damaged data is repaired within 10s',
     ].sort(),
   );

@@ -60,9 +60,14 @@ export class GuardedRun {
     });
   }
 
-  /** Runs a command. On failure, rejects with "cannot <description>" and the program's stderr. */
-  async execute(description: string, command: Command): Promise<void> {
-    const { isOk, stderr } = await waitForExit(this.spawn(command, ['ignore', 'pipe', 'pipe']));
+  /**
+   * Runs a command, which inherits `fds` from descriptor 3 on. On failure, rejects with
+   * "cannot <description>" and the program's stderr.
+   */
+  async execute(description: string, command: Command, ...fds: number[]): Promise<void> {
+    const { isOk, stderr } = await waitForExit(
+      this.spawn(command, ['ignore', 'pipe', 'pipe', ...fds]),
+    );
     if (!isOk) throw new BoardsError(`cannot ${description}: ${stderr.trim()}`);
   }
 

@@ -15,8 +15,11 @@ export interface BoardFiles {
   readonly dataDir: string;
   /** The data that really reached the disk during a `forgetfulCard` fault. */
   readonly persistedDataDir: string;
-  /** Marker file that exists while the card is slow. */
-  readonly slowMark: string;
+  /** With `Layout.hasTimedCards`, the view of `image` that is mounted in its place. */
+  readonly timedImage: string;
+  /** While the card is slow, its speed is in one of these: for the server, or for `timedImage`. */
+  readonly preloadSpeed: string;
+  readonly imageSpeed: string;
   /** The board's `/run`, cleared by a power cut. */
   readonly runtimeDir: string;
   /** The root of the board's fake `/sys`. */
@@ -35,7 +38,9 @@ export function boardFiles(runDir: string, sid: number): BoardFiles {
     card: path.join(dir, 'card'),
     dataDir: path.join(dir, 'card', 'data'),
     persistedDataDir: path.join(dir, 'kept'),
-    slowMark: path.join(dir, 'slow'),
+    timedImage: path.join(dir, 'timed.img'),
+    preloadSpeed: path.join(dir, 'preload-speed'),
+    imageSpeed: path.join(dir, 'image-speed'),
     runtimeDir: path.join(dir, 'run'),
     sensors: path.join(dir, 'sensors'),
   };

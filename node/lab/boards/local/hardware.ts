@@ -27,6 +27,8 @@ export interface Hardware {
 }
 
 export interface Cards {
+  /** See `Layout.hasTimedCards`. */
+  readonly areTimed: boolean;
   flush(sid: number): Promise<void>;
   makeReadOnly(sid: number): Promise<void>;
   /** The server must have exited. */

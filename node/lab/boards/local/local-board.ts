@@ -25,6 +25,7 @@ import {
   SETUP_ENV,
   type VoteMessage,
 } from '../preload/messages.ts';
+import { type CardSpeed, publishCardSpeed } from '../speed/card-speed.ts';
 import { apacheCommand } from './apache-server.ts';
 import { type BoardFiles, boardFiles } from './board-files.ts';
 import type { Hardware } from './hardware.ts';
@@ -61,7 +62,7 @@ export class LocalBoard implements Board {
   hasCooled = false;
   private readonly localEnv: LocalEnvironment;
   private spec: BoardSpec;
-  private condition: BoardCondition = { clockAheadMs: 0, flushDelayMs: 0, isReadOnly: false };
+  private condition: BoardCondition = { clockAheadMs: 0, isReadOnly: false };
 
   constructor(sid: number, spec: BoardSpec, localEnv: LocalEnvironment) {
     const { run, hardware, options } = localEnv;
@@ -109,9 +110,12 @@ export class LocalBoard implements Board {
     this.spec = { ...this.spec, ...change };
   }
 
+  setCardSpeed(speed: CardSpeed | undefined): void {
+    const { imageSpeed, preloadSpeed } = this.files;
+    publishCardSpeed(this.localEnv.hardware.cards?.areTimed ? imageSpeed : preloadSpeed, speed);
+  }
+
   setCondition(condition: BoardCondition): void {
-    if (condition.flushDelayMs === 0) fs.rmSync(this.files.slowMark, { force: true });
-    else if (this.condition.flushDelayMs === 0) fs.writeFileSync(this.files.slowMark, '');
     this.condition = condition;
     this.server.sendCondition(condition);
   }
@@ -149,7 +153,8 @@ export class LocalBoard implements Board {
   }
 
   private command(): Command {
-    if (this.program === 'apache') return apacheCommand(this.files.config);
+    if (this.program === 'apache')
+      return (this.localEnv.options.apacheCommand ?? apacheCommand)(this.files.config);
     const main = this.program === 'other' ? this.localEnv.otherMain : PICKET_MAIN;
     if (main === undefined) throw new Error(`board ${this.sid} has no other version to run`);
     const preload = pathToFileURL(programFile('preload')).href;
@@ -157,11 +162,20 @@ export class LocalBoard implements Board {
   }
 
   private environment(): NodeJS.ProcessEnv {
-    const { dataDir, sensors, slowMark, runtimeDir } = this.files;
+    const { dataDir, sensors, preloadSpeed: speedFile, runtimeDir } = this.files;
     const election = this.localEnv.options.onVote === undefined ? null : this.electionPorts();
     const relays = this.localEnv.hardware.hiddenRelays?.(this.sid) ?? {};
     const { condition } = this;
-    const setup: PreloadSetup = { dataDir, sensors, slowMark, condition, relays, election };
+    const { memoryBytes } = this.localEnv.options.layout;
+    const setup: PreloadSetup = {
+      dataDir,
+      sensors,
+      speedFile,
+      memoryBytes,
+      condition,
+      relays,
+      election,
+    };
     return {
       PICKET_LOG: 'json',
       PICKET_LOG_LEVEL: 'info',

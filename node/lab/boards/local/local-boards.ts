@@ -23,6 +23,7 @@ import {
 import { PICKET_MAIN } from '../commands.ts';
 import { type Fault, type FaultKind, sidsOf } from '../faults.ts';
 import { OperationQueue } from '../operation-queue.ts';
+import { computeCardSpeed } from '../speed/card-speed.ts';
 import { damageJournal } from './damage-journal.ts';
 import { checkDiskSpace } from './disk-space.ts';
 import { checkFaultSupport } from './fault-support.ts';
@@ -112,6 +113,8 @@ export class LocalBoards implements Boards {
 
   async close(): Promise<void> {
     await this.queue.close();
+    // A process cannot exit while the kernel waits for its card.
+    for (const board of this.all) board.setCardSpeed(undefined);
     await this.killServers();
     this.localEnv.hardware.close();
     await this.localEnv.run.close();
@@ -189,6 +192,7 @@ export class LocalBoards implements Boards {
   private async applyActiveFaults(changedFault: Fault): Promise<void> {
     checkDiskSpace(this.all.length, 'running');
     for (const board of this.boardsOf(changedFault)) {
+      this.updateCardSpeed(board);
       this.updateBoard(board);
       if (changedFault.kind !== 'heat') continue;
       const heat = this.faultsOf(board).findLast((fault) => fault.kind === 'heat');
@@ -199,14 +203,19 @@ export class LocalBoards implements Boards {
 
   private updateBoard(board: LocalBoard): void {
     board.server.freeze(this.hasFault(board, 'hang') || this.hasFault(board, 'power'));
-    let [clockAheadMs, flushDelayMs] = [0, 0];
+    let clockAheadMs = 0;
     for (const fault of this.faultsOf(board)) {
       if (fault.kind === 'clock') clockAheadMs += fault.byMs;
-      if (fault.kind === 'slowCard') flushDelayMs += fault.delayMs;
     }
     const isReadOnly =
       this.localEnv.hardware.cards === undefined && this.hasFault(board, 'readOnlyCard');
-    board.setCondition({ clockAheadMs, flushDelayMs, isReadOnly });
+    board.setCondition({ clockAheadMs, isReadOnly });
+  }
+
+  private updateCardSpeed(board: LocalBoard): void {
+    // Without power, only the lab uses the card, to remount it.
+    const faults = this.hasFault(board, 'power') ? [] : this.faultsOf(board);
+    board.setCardSpeed(computeCardSpeed(faults));
   }
 
   private startServer(board: LocalBoard): void {

@@ -10,7 +10,7 @@ import {
 } from '../boards.ts';
 import { GuardedRun } from '../cleanup/guarded-run.ts';
 import { RelayedHardware } from '../processes/relayed-hardware.ts';
-import { virtualUnavailableReason } from '../virtual/requirements.ts';
+import { deviceUnavailableReason, virtualUnavailableReason } from '../virtual/requirements.ts';
 import { VirtualHardware } from '../virtual/virtual-hardware.ts';
 import { boardFiles } from './board-files.ts';
 import { checkDiskSpace } from './disk-space.ts';
@@ -39,7 +39,9 @@ export async function openLocal(requestedOptions: BoardsOptions): Promise<LocalB
     if (hasSpares(layout)) fs.writeFileSync(boardFiles(run.dir, 1).login, login, { mode: 0o600 });
     const isReconfigurable = hasSpares(layout) || hasAutomaticVoters(layout);
     hardware =
-      kind === 'virtual' ? new VirtualHardware(run) : new RelayedHardware(isReconfigurable);
+      kind === 'virtual'
+        ? new VirtualHardware(run, layout.hasTimedCards === true)
+        : new RelayedHardware(isReconfigurable);
     await hardware.build(sids, portKeys);
     const boards = new LocalBoards({ options, run, hardware, otherMain: main, login });
     await Promise.all(boards.all.map((board) => board.install()));
@@ -56,6 +58,8 @@ function checkPreconditions(options: BoardsOptions): void {
   checkLayout(layout);
   const unavailableReason = kind === 'virtual' ? virtualUnavailableReason() : undefined;
   if (unavailableReason !== undefined) throw new BoardsError(unavailableReason);
+  const cardProblem = kind === 'virtual' && layout.hasTimedCards && deviceUnavailableReason('fuse');
+  if (cardProblem) throw new LayoutError(cardProblem);
   for (const { program } of layout.boards) {
     const programProblem = programUnavailableReason(program, options);
     if (programProblem !== undefined) throw new LayoutError(programProblem);

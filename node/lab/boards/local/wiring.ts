@@ -1,5 +1,6 @@
-/** Computes network reachability from all active faults, which may overlap. */
+/** Computes network reachability and speed from all active faults, which may overlap. */
 import type { Fault } from '../faults.ts';
+import { computeLinkSpeeds, type LinkSpeed } from '../speed/link-speed.ts';
 
 /** Pseudo-sid that represents the clients. */
 export const CLIENTS = 0;
@@ -11,13 +12,18 @@ export interface Wiring {
   /** Boards without power or without a network cable. */
   readonly unplugged: ReadonlySet<number>;
   readonly cuts: readonly Cut[];
+  readonly speeds: ReadonlyMap<number, LinkSpeed>;
 }
 
 export function computeWiring(faults: readonly Fault[]): Wiring {
   const unplugged = faults.flatMap((fault) => {
     return fault.kind === 'power' || fault.kind === 'cable' ? fault.sids : [];
   });
-  return { unplugged: new Set(unplugged), cuts: faults.flatMap(cutsOf) };
+  return {
+    unplugged: new Set(unplugged),
+    cuts: faults.flatMap(cutsOf),
+    speeds: computeLinkSpeeds(faults),
+  };
 }
 
 export function isLinkUp({ unplugged, cuts }: Wiring, from: number, to: number): boolean {

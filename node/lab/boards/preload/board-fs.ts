@@ -3,12 +3,12 @@
  * code runs unmodified, so this works with any version.
  */
 import fs from 'node:fs';
+import { CardTimer } from '../speed/card-speed.ts';
 import type { BoardCondition, PreloadSetup } from './messages.ts';
 
 type Call = (...args: unknown[]) => unknown;
 type Interceptor = (original: Call, args: unknown[]) => unknown;
 
-const POLL_MS = 100;
 const SENSOR_FILES = /^\/(sys\/(class|firmware)|proc\/(device-tree|pressure))\//;
 
 /** Redirects reads of the local machine's sensor files to the files under `root`. */
@@ -21,54 +21,57 @@ export function redirectSensors(root: string): void {
   wrap(fs.promises, 'readdir', redirect);
 }
 
-/** Delays or fails writes and flushes under `dataDir`, according to the current `condition`. */
-export function impairCard(setup: PreloadSetup, condition: () => BoardCondition): void {
-  const { dataDir, slowMark } = setup;
-  const files = trackOpenFiles(dataDir);
+/** Delays or fails writes and flushes under `dataDir`. A buffered write costs time at its flush. */
+export function impairCard(
+  setup: Pick<PreloadSetup, 'dataDir' | 'speedFile'>,
+  condition: () => BoardCondition,
+): void {
+  const files = trackOpenFiles(setup.dataDir);
+  const timer = new CardTimer(setup.speedFile);
   for (const name of ['write', 'writev', 'fsync', 'fdatasync']) {
-    const impairmentOf = (fd: unknown): Error | number => {
+    /** The call's error, or the number of bytes that it flushes. Null if it is not impaired. */
+    const impairmentOf = ([fd, data, , length]: unknown[]): Error | number | null => {
       const file = files.get(fd);
-      if (file === undefined) return 0;
-      const { isReadOnly, flushDelayMs } = condition();
-      const isSlowed = flushDelayMs > 0 && (file.flushesEachWrite || name.endsWith('sync'));
-      if (!isReadOnly) return isSlowed && fs.existsSync(slowMark) ? flushDelayMs : 0;
-      return Object.assign(new Error(`EROFS: read-only file system, ${name}`), { code: 'EROFS' });
+      if (file === undefined) return null;
+      if (condition().isReadOnly)
+        return Object.assign(new Error(`EROFS: read-only file system, ${name}`), { code: 'EROFS' });
+      const bytes = file.unflushedBytes + (typeof length === 'number' ? length : sizeOf(data));
+      const isFlush = file.flushesEachWrite || name.endsWith('sync');
+      file.unflushedBytes = isFlush ? 0 : bytes;
+      return isFlush ? bytes : null;
     };
     // Delay before writing: data that is still pending at a power cut must not reach the disk.
     wrap(fs, name, (original, args) => {
-      const impairment = impairmentOf(args[0]);
+      const impairment = impairmentOf(args);
       const done = args.at(-1);
-      if (impairment === 0 || typeof done !== 'function') original(...args);
+      if (impairment === null || typeof done !== 'function') original(...args);
       else if (impairment instanceof Error) setImmediate(() => done(impairment));
-      else setTimeout(original, impairment, ...args);
+      else timer.afterFlush(impairment, () => original(...args));
     });
     wrap(fs, `${name}Sync`, (original, args) => {
-      const impairment = impairmentOf(args[0]);
+      const impairment = impairmentOf(args);
       if (impairment instanceof Error) throw impairment;
-      if (impairment > 0) block(impairment, slowMark);
+      if (impairment !== null) timer.block(impairment, true);
       return original(...args);
     });
   }
 }
 
-/**
- * Blocks for `ms`, or until the lab repairs the card. The lab signals the repair by deleting the
- * file `slowMark`, because a blocked server cannot receive IPC messages.
- */
-function block(ms: number, slowMark: string): void {
-  for (let remainingMs = ms; remainingMs > 0 && fs.existsSync(slowMark); remainingMs -= POLL_MS)
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Math.min(remainingMs, POLL_MS));
+function sizeOf(data: unknown): number {
+  if (Array.isArray(data)) return data.reduce((sum, part) => sum + sizeOf(part), 0);
+  return typeof data === 'string' || data instanceof Uint8Array ? Buffer.byteLength(data) : 0;
 }
 
 interface OpenFile {
   readonly flushesEachWrite: boolean;
+  unflushedBytes: number;
 }
 
 function trackOpenFiles(dataDir: string): ReadonlyMap<unknown, OpenFile> {
   const files = new Map<unknown, OpenFile>();
   const trackOpen = (fd: unknown, [file, flags]: unknown[]): unknown => {
     const flushesEachWrite = typeof flags === 'number' && (flags & fs.constants.O_DSYNC) !== 0;
-    if (String(file).startsWith(dataDir)) files.set(fd, { flushesEachWrite });
+    if (String(file).startsWith(dataDir)) files.set(fd, { flushesEachWrite, unflushedBytes: 0 });
     else files.delete(fd);
     return fd;
   };

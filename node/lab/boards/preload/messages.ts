@@ -8,8 +8,9 @@ export interface PreloadSetup {
   readonly dataDir: string;
   /** The directory with the board's fake sensor files. */
   readonly sensors: string;
-  /** The path of a marker file that exists while the board's disk is slowed down. */
-  readonly slowMark: string;
+  /** See ../speed/card-speed.ts. */
+  readonly speedFile: string;
+  readonly memoryBytes?: number | undefined;
   readonly condition: BoardCondition;
   /** Maps other servers' ports to the lab's socket proxies: see `Hardware.hiddenRelays`. */
   readonly relays: Readonly<Record<number, number>>;
@@ -20,7 +21,6 @@ export interface PreloadSetup {
 /** The lab resends the condition whenever it changes. */
 export interface BoardCondition {
   readonly clockAheadMs: number;
-  readonly flushDelayMs: number;
   readonly isReadOnly: boolean;
 }
 

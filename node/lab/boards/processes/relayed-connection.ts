@@ -9,11 +9,18 @@ import type { NetAddress } from '../../../net/sockets.ts';
 const BUFFERED_BYTES_MAX = 256 * 1024;
 /** Grace period after a half-close, because `nc` half-closes and still expects a response. */
 const HALF_CLOSE_GRACE_MS = 1000;
+/** Connections take turns on a slow link, so that a large transfer does not block the others. */
+const SLICE_BYTES = 8192;
+
+/** Calls `onArrival` once the bytes have crossed a link. Returns when the sender may continue. */
+export type Transmit = (bytes: number, onArrival: () => void) => number;
 
 export interface Route {
   readonly target: NetAddress;
   readonly isForwardOpen: () => boolean;
   readonly isReverseOpen: () => boolean;
+  readonly transmitForward?: Transmit;
+  readonly transmitReverse?: Transmit;
   /** Rewrites the first bytes from the client. Returns null if it needs more bytes. */
   readonly rewrite?: ((head: Buffer) => Buffer | null) | undefined;
 }
@@ -31,8 +38,14 @@ export class RelayedConnection {
     this.client = client;
     this.route = route;
     this.onClosed = onClosed;
-    this.forward = new Direction(client, this.upstream, () => this.flow(), route.rewrite);
-    this.reverse = new Direction(this.upstream, client, () => this.flow());
+    this.forward = new Direction(
+      client,
+      this.upstream,
+      () => this.flow(),
+      route.transmitForward,
+      route.rewrite,
+    );
+    this.reverse = new Direction(this.upstream, client, () => this.flow(), route.transmitReverse);
     client.allowHalfOpen = true;
     client.once('end', () => {
       if (this.state !== 'connecting') return;
@@ -88,27 +101,42 @@ export class RelayedConnection {
 class Direction {
   private readonly from: net.Socket;
   private readonly to: net.Socket;
+  private readonly onChange: () => void;
+  private readonly transmit: Transmit | undefined;
   private rewrite: Route['rewrite'];
+  /** Chunks wait here for the link, and in `buffered` for the receiver. */
+  private readonly unsent: Buffer[] = [];
+  private sendTimer: NodeJS.Timeout | undefined;
+  /** Read from the sender, but not yet in `buffered`. */
+  private transitBytes = 0;
   private buffered: Buffer[] = [];
   private bufferedBytes = 0;
   private isClosing = false;
 
-  constructor(from: net.Socket, to: net.Socket, onChange: () => void, rewrite?: Route['rewrite']) {
+  constructor(
+    from: net.Socket,
+    to: net.Socket,
+    onChange: () => void,
+    transmit?: Transmit,
+    rewrite?: Route['rewrite'],
+  ) {
     this.from = from;
     this.to = to;
+    this.onChange = onChange;
+    this.transmit = transmit;
     this.rewrite = rewrite;
     from.setNoDelay(true);
     from.on('data', (chunk: Buffer) => {
-      this.buffered.push(chunk);
-      this.bufferedBytes += chunk.length;
-      if (this.bufferedBytes > BUFFERED_BYTES_MAX) from.pause();
-      onChange();
+      this.unsent.push(chunk);
+      this.transitBytes += chunk.length;
+      if (this.transitBytes + this.bufferedBytes > BUFFERED_BYTES_MAX) from.pause();
+      if (this.sendTimer === undefined) this.send();
     });
     for (const event of ['end', 'error', 'close', 'drain']) from.on(event, onChange);
   }
 
   get hasEnded(): boolean {
-    return this.from.readableEnded || this.from.destroyed;
+    return (this.from.readableEnded || this.from.destroyed) && this.transitBytes === 0;
   }
 
   deliver(): void {
@@ -122,11 +150,35 @@ class Direction {
     }
     for (const chunk of this.buffered.splice(0)) if (to.writable) to.write(chunk);
     this.bufferedBytes = 0;
-    from.resume();
+    if (this.transitBytes <= BUFFERED_BYTES_MAX) from.resume();
     if (this.hasEnded && to.writable) to.end();
-    if (from.destroyed && !to.destroyed && !this.isClosing) {
+    if (this.hasEnded && from.destroyed && !to.destroyed && !this.isClosing) {
       this.isClosing = true;
       to.destroySoon();
     }
+  }
+
+  private send(): void {
+    this.sendTimer = undefined;
+    for (let chunk = this.unsent.shift(); chunk !== undefined; chunk = this.unsent.shift()) {
+      // Data for a closed socket must not take bandwidth from other connections.
+      if (this.transmit === undefined || this.to.destroyed) {
+        this.receive(chunk);
+        continue;
+      }
+      const slice = chunk.subarray(0, SLICE_BYTES);
+      if (chunk.length > SLICE_BYTES) this.unsent.unshift(chunk.subarray(SLICE_BYTES));
+      const waitMs = this.transmit(slice.length, () => this.receive(slice)) - performance.now();
+      if (waitMs <= 0) continue;
+      this.sendTimer = setTimeout(() => this.send(), waitMs).unref();
+      return;
+    }
+  }
+
+  private receive(chunk: Buffer): void {
+    this.transitBytes -= chunk.length;
+    this.buffered.push(chunk);
+    this.bufferedBytes += chunk.length;
+    this.onChange();
   }
 }

@@ -1,6 +1,7 @@
 /**
  * The network for boards that are local processes. Each `zoo.cfg` lists socket proxies (relays) in
- * place of the other servers. A relay serves one pair of boards and can block either direction.
+ * place of the other servers. A relay serves one pair of boards and can block or slow either
+ * direction.
  */
 import { JuteError } from '../../../jute/errors.ts';
 import {
@@ -11,10 +12,18 @@ import {
 import type { Command } from '../commands.ts';
 import type { ClientPort, Hardware, PeerAddress } from '../local/hardware.ts';
 import { CLIENTS, computeWiring, isLinkUp, type Wiring } from '../local/wiring.ts';
+import { DelayLine } from '../speed/link-speed.ts';
+import { Pacer } from '../speed/pacer.ts';
 import { type Listener, LOOPBACK, listen, listenWithDatagrams, reservePort } from './loopback.ts';
-import { RelayedConnection, type Route } from './relayed-connection.ts';
+import { RelayedConnection, type Route, type Transmit } from './relayed-connection.ts';
 
 type Link = readonly [from: number, to: number];
+
+/** One direction of a board's link, which all its connections share. */
+interface Lane {
+  readonly pacer: Pacer;
+  readonly line: DelayLine;
+}
 
 export class RelayedHardware implements Hardware {
   private readonly peerAddresses = new Map<string, PeerAddress>();
@@ -22,6 +31,7 @@ export class RelayedHardware implements Hardware {
   private readonly connections = new Map<RelayedConnection, Link>();
   private readonly listeners: { close(): unknown }[] = [];
   private readonly relayPorts = new Map<number, Record<number, number>>();
+  private readonly lanes = new Map<string, Lane>();
   private readonly hidesRelays: boolean;
   private wiring = computeWiring([]);
 
@@ -102,8 +112,12 @@ export class RelayedHardware implements Hardware {
     const { udp, ...listener } = await listenWithDatagrams();
     this.listeners.push(udp);
     udp.on('error', () => undefined);
+    const transmit = this.transmitter(...ends);
     udp.on('message', (bytes) => {
-      if (isLinkUp(this.wiring, ...ends)) udp.send(bytes, target.electionPort, LOOPBACK);
+      transmit(bytes.length, () => {
+        const isOpen = this.listeners.includes(udp) && isLinkUp(this.wiring, ...ends);
+        if (isOpen) udp.send(bytes, target.electionPort, LOOPBACK);
+      });
     });
     const rewrite = (head: Buffer): Buffer | null => this.rewriteCallbackAddress(head, ends);
     const electionPort = this.relay(listener, ends, target.electionPort, rewrite);
@@ -117,6 +131,8 @@ export class RelayedHardware implements Hardware {
       target: { host: LOOPBACK, port },
       isForwardOpen: () => isLinkUp(this.wiring, from, to),
       isReverseOpen: () => isLinkUp(this.wiring, to, from),
+      transmitForward: this.transmitter(from, to),
+      transmitReverse: this.transmitter(to, from),
       rewrite,
     };
     this.listeners.push(listener.server);
@@ -127,6 +143,25 @@ export class RelayedHardware implements Hardware {
       this.connections.set(connection, ends);
     });
     return listener.port;
+  }
+
+  /** Data crosses the sender's link and then the receiver's. */
+  private transmitter(from: number, to: number): Transmit {
+    const [outbound, inbound] = [this.getLane(`from ${from}`), this.getLane(`to ${to}`)];
+    return (bytes, onArrival) => {
+      const [sender, receiver] = [this.wiring.speeds.get(from), this.wiring.speeds.get(to)];
+      const sentMs = outbound.pacer.reserve(bytes, sender?.bytesPerSecond);
+      const receivedMs = inbound.pacer.reserve(bytes, receiver?.bytesPerSecond);
+      const onSent = (): void => inbound.line.push(onArrival, receiver?.jitterMs, receivedMs);
+      outbound.line.push(onSent, sender?.jitterMs, sentMs);
+      return Math.max(sentMs, receivedMs);
+    };
+  }
+
+  private getLane(name: string): Lane {
+    const lane = this.lanes.get(name) ?? { pacer: new Pacer(), line: new DelayLine() };
+    this.lanes.set(name, lane);
+    return lane;
   }
 
   /** Puts a relay's address in the initial message, because ZooKeeper connects back to it. */

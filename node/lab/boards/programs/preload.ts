@@ -3,6 +3,7 @@
  * clock, fake sensors, and an SD card that can be slow or read-only.
  */
 import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
 import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 import { impairCard, redirectSensors } from '../preload/board-fs.ts';
@@ -21,6 +22,8 @@ function install(setup: PreloadSetup): void {
   process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
   process.channel?.unref();
   shiftDate(() => condition.clockAheadMs);
+  const { memoryBytes } = setup;
+  if (memoryBytes !== undefined) os.totalmem = () => memoryBytes;
   redirectSensors(setup.sensors);
   impairCard(setup, () => condition);
   if (Object.keys(setup.relays).length > 0) redirectPeers(setup.relays);

@@ -9,6 +9,8 @@ import type { BoardFiles } from '../local/board-files.ts';
 type Card = Pick<BoardFiles, 'image' | 'card'>;
 
 const SIZE = '256M';
+/** Leaves space for several copies of a large tree. The image is sparse. */
+const TIMED_SIZE = '1G';
 /** Unmounting also frees the loop device. */
 const MOUNT = 'mount -o loop,errors=remount-ro "$1" "$2"';
 const UNMOUNT = 'umount "$2"';
@@ -21,8 +23,22 @@ const SHUTDOWN =
   'ioctl($root, 0x8004587d, $how) or die $!;';
 
 export function makeCard({ image, card }: Card): Command {
-  const lines = ['mkdir -p "$2"', `truncate -s ${SIZE} "$1"`, 'mkfs.ext4 -q -m 0 "$1"', MOUNT];
-  return shellCommand(lines, image, card);
+  return shellCommand([...formatLines(SIZE), MOUNT], image, card);
+}
+
+/** Creates the image of a timed card, without mounting it. */
+export function formatTimedCard({ image, card }: Card): Command {
+  return shellCommand(formatLines(TIMED_SIZE), image, card);
+}
+
+/** Mounts the file that programs/slow-image.ts serves. Both need /dev/fuse as descriptor 3. */
+export function mountTimedImage(file: string): Command {
+  const options = 'fd=3,rootmode=100000,user_id=0,group_id=0';
+  return shellCommand([': >"$1"', `mount -i -n -c -t fuse -o ${options} slow-image "$1"`], file);
+}
+
+export function mountCard({ image, card }: Card): Command {
+  return shellCommand([MOUNT], image, card);
 }
 
 export function flushCard({ card }: Card): Command {
@@ -49,4 +65,8 @@ export function makeCardReadOnly({ card }: Card): Command {
 export function repairCard({ image, card }: Card): Command {
   // Exit code 1 means that errors were corrected.
   return shellCommand([UNMOUNT, 'e2fsck -y "$1" >&2 || [ $? = 1 ]', MOUNT], image, card);
+}
+
+function formatLines(size: string): string[] {
+  return ['mkdir -p "$2"', `truncate -s ${size} "$1"`, 'mkfs.ext4 -q -m 0 "$1"'];
 }

@@ -8,6 +8,11 @@ import { type Command, shellCommand } from '../commands.ts';
 import type { Cut } from '../local/wiring.ts';
 
 const CLIENTS_ADDRESS = '10.77.0.2';
+/** TUNSETIFF with IFF_TAP and IFF_NO_PI. Raising `$^F` keeps the descriptors open across exec. */
+const OPEN_TAPS =
+  '$^F = 255; my @taps = map { my $request = pack("Z16 S x22", $_, 0x1002); ' +
+  'open(my $tap, "+<", "/dev/net/tun") or die $!; ioctl($tap, 0x400454ca, $request) or die $!; ' +
+  '$tap } splice(@ARGV, 0, 2); exec(@ARGV, map { fileno $_ } @taps) or die $!;';
 
 export function addressOf(sid: number): string {
   return `10.77.0.${10 + sid}`;
@@ -58,6 +63,37 @@ export function setCuts(cuts: readonly Cut[]): Command {
     }),
   ];
   return ['nft', rules.join('; ')];
+}
+
+/** Limits both directions of a board's link, or removes an existing limit. */
+export function setBandwidth(sid: number, bytesPerSecond: number | undefined): Command {
+  const change = (device: string): string => {
+    if (bytesPerSecond === undefined) return `tc qdisc delete dev ${device} root`;
+    const limit = `rate ${Math.round(8 * bytesPerSecond)}bit burst 32k latency 50ms`;
+    return `tc qdisc replace dev ${device} root tbf ${limit}`;
+  };
+  return shellCommand([change(`v${sid}`), `nsenter --net=${namespaceFile(sid)} ${change('eth0')}`]);
+}
+
+/** Selects Linux's usual congestion control if available, since others treat delay differently. */
+export function preferCubic(sid: number): Command {
+  const line = 'ip route replace 10.77.0.0/24 dev eth0 congctl cubic || true';
+  return wrapInBoardNamespace(sid, shellCommand([line]));
+}
+
+/** Creates two tap devices for a board, and appends their descriptors to `command`. */
+export function wrapWithTaps(sid: number, command: Command): Command {
+  return ['perl', '-e', OPEN_TAPS, `near${sid}`, `far${sid}`, ...command];
+}
+
+/** Inserts the taps between a board and the bridge. Its connections stay open. */
+export function insertTaps(sid: number): Command {
+  return shellCommand([
+    `ip link add name air${sid} up type bridge forward_delay 0 stp_state 0`,
+    `ip link set near${sid} master air${sid} up`,
+    `ip link set far${sid} master boards up`,
+    `ip link set v${sid} master air${sid}`,
+  ]);
 }
 
 function boardSetupLines(sid: number): string[] {

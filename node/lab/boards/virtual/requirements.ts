@@ -1,5 +1,6 @@
 /** Checks the system requirements for virtual boards. */
 import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
 import process from 'node:process';
 import { runsDirectory } from '../cleanup/trust.ts';
 import { isInstalled, shellCommand } from '../commands.ts';
@@ -9,6 +10,7 @@ import { setCuts, wrapInNewNetwork } from './network.ts';
 const PACKAGES = {
   ip: 'iproute2',
   nft: 'nftables',
+  tc: 'iproute2',
   unshare: 'util-linux',
   nsenter: 'util-linux',
   findmnt: 'util-linux',
@@ -18,6 +20,8 @@ const PACKAGES = {
   e2fsck: 'e2fsprogs',
   perl: 'perl-base',
 };
+/** The device of each kernel module that only some faults need. */
+export const DEVICES = { fuse: '/dev/fuse', tun: '/dev/net/tun' };
 const FALLBACK_REMEDY = 'use --boards processes';
 
 /** Why virtual boards cannot run here, with a remedy. Undefined if they can. */
@@ -38,4 +42,9 @@ export function virtualUnavailableReason(): string | undefined {
   const { status, stderr } = spawnSync(program, args, { encoding: 'utf8' });
   if (status === 0) return undefined;
   return `this machine does not support virtual boards (${stderr.trim()}): ${FALLBACK_REMEDY}`;
+}
+
+export function deviceUnavailableReason(module: keyof typeof DEVICES): string | undefined {
+  if (fs.existsSync(DEVICES[module])) return undefined;
+  return `this scenario needs ${DEVICES[module]}: run modprobe ${module}, or ${FALLBACK_REMEDY}`;
 }

@@ -10,6 +10,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { after, afterEach, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
+import { publishCardSpeed } from '../../../../node/lab/boards/speed/card-speed.ts';
 import { MountedBoard, mountedBoardsSkipReason } from '../../../helpers/boards/mounted-board.ts';
 import { connectClient } from '../../../helpers/clients/client-tree.ts';
 import { picketOutput } from '../../../helpers/commands/run-picket.ts';
@@ -130,7 +131,7 @@ test('a hot board', async () => {
 });
 
 test('a slow disk', async () => {
-  fs.writeFileSync(fileOf(1, 'slow'), '');
+  publishCardSpeed(fileOf(1, 'slow'), { flushDelayMs: 600 });
   await whileWriting(() => expectAlerts('PicketDiskSlow 1'));
   fs.rmSync(fileOf(1, 'slow'));
 });

@@ -1,13 +1,16 @@
 /**
- * `slow-image IMAGE FLUSH_MS`: serves a disk image as a FUSE file system of one file, in which each
- * flush takes FLUSH_MS. Below a loop device it delays the flushes of any program, however that is
- * linked. Like an SD card, it serves one request at a time. It exits when the file is unmounted.
+ * `slow-image.js IMAGE SPEED_FILE`: serves a disk image as a FUSE file system of one file, at the
+ * speed in SPEED_FILE. Below a loop device it delays the writes and flushes of any program. Like an
+ * SD card, it serves one request at a time. It exits when the file is unmounted.
  *
  * Descriptor 3 is the mounted /dev/fuse. The messages are defined in the kernel's linux/fuse.h;
  * the few that a loop device needs do not justify a native binding of libfuse.
  */
 import fs from 'node:fs';
 import os from 'node:os';
+import process from 'node:process';
+import { errorCode } from '../../../core/system-error.ts';
+import { CardTimer } from '../speed/card-speed.ts';
 
 const FUSE_FD = 3;
 const Op = { getattr: 3, open: 14, read: 15, write: 16, release: 18, fsync: 20, init: 26 };
@@ -23,18 +26,18 @@ const DATA_BYTES_MAX = 32 * 65_536;
 const FUSE_BIG_WRITES = 1 << 5;
 const FOPEN_DIRECT_IO = 1;
 
-const [imageFile = '', flushMs] = process.argv.slice(2);
+const [imageFile = '', speedFile = ''] = process.argv.slice(2);
 const image = fs.openSync(imageFile, 'r+');
 const request = Buffer.alloc(DATA_BYTES_MAX + 4096);
 const reply = Buffer.alloc(OUT_HEADER_BYTES + DATA_BYTES_MAX);
 const input = request.subarray(IN_HEADER_BYTES);
 const output = reply.subarray(OUT_HEADER_BYTES);
-const neverSignaled = new Int32Array(new SharedArrayBuffer(4));
+const timer = new CardTimer(speedFile);
 
 try {
   for (;;) serveRequest();
 } catch (error) {
-  if (!UNMOUNTED.has((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  if (!UNMOUNTED.has(errorCode(error))) throw error;
 }
 
 function serveRequest(): void {
@@ -68,10 +71,11 @@ function handle(opcode: number): number | undefined {
     case Op.read:
       return fs.readSync(image, output, 0, size, offset);
     case Op.write:
+      timer.block(size, false);
       return fill(8, { 0: fs.writeSync(image, input, WRITE_IN_BYTES, size, offset) });
     case Op.fsync:
       // The image itself is not flushed: that would add the latency of this machine's disk.
-      Atomics.wait(neverSignaled, 0, 0, Number(flushMs));
+      timer.block(0, true);
       return 0;
     case Op.release:
       return 0;

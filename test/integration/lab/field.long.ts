@@ -1,0 +1,53 @@
+/** The scenarios for slow cards and weak links, with Picket, ZooKeeper and a release that fails. */
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { describe, test } from 'node:test';
+import { listOrEmpty, statOf } from '../../../node/formats/optional-files.ts';
+import { apacheUnavailableReason } from '../../../node/lab/boards/local/apache-server.ts';
+import { boardFiles } from '../../../node/lab/boards/local/board-files.ts';
+import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
+import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { runCourse, withVerdict } from '../../helpers/lab/lab-course.ts';
+import { defineKillTests, localSubject, type Subject } from './killed/killed-runs.ts';
+
+const VIRTUAL = ['--boards', 'virtual'];
+/** It takes slow servers for dead, which shows that the scenarios can fail. */
+const RELEASE = RELEASES.find(({ version }) => version === '0.4.0') ?? assert.fail();
+const virtualMissing = virtualUnavailableReason();
+
+function using(software: string): (text: string) => string {
+  return (text) => `${text}software: ${software}\n`;
+}
+
+for (const name of ['busy-cards', 'wi-fi', 'slow-return']) {
+  test(`${name} passes on process boards`, async () => {
+    await runCourse(name, 'as expected');
+  });
+
+  test(`${name} passes on virtual boards`, { skip: virtualMissing ?? false }, async () => {
+    await runCourse(name, 'as expected', undefined, VIRTUAL);
+  });
+
+  test(`${name} passes with ZooKeeper`, {
+    skip: virtualMissing ?? apacheUnavailableReason() ?? false,
+  }, async () => {
+    await runCourse(name, 'as expected', using('apache'), VIRTUAL);
+  });
+}
+
+test('busy-cards fails with 0.4.0', { skip: releaseSkipReason(RELEASE) ?? false }, async () => {
+  const flags = ['--other', buildReleased(RELEASE).directory];
+  const run = await runCourse('busy-cards', 'broken', using('other'), flags);
+  assert.ok(withVerdict(run, 'broken').includes('no election takes place'));
+  assert.match(run.html, /too busy to complete a flush/);
+});
+
+describe('the cleanup of busy virtual cards', { skip: virtualMissing ?? false }, () => {
+  const subject: Subject = {
+    ...localSubject('virtual'),
+    lastingFault: 'keep the cards of all boards busy',
+    isFaultActive: ({ runsDir }) =>
+      listOrEmpty(runsDir).some((run) => statOf(boardFiles(path.join(runsDir, run), 3).imageSpeed)),
+  };
+  defineKillTests(subject, 'few');
+});
