@@ -124,6 +124,10 @@ export const SUITES: Suites = {
     about: 'the lab scenarios for repair and automatic voters, also with their keys off',
     steps: ['--long lab/self-care'],
   },
+  'lab-field': {
+    about: 'the lab scenarios for slow cards and weak links, also with ZooKeeper; root',
+    steps: [`${INSTALL} zookeeper`, '--long lab/field'],
+  },
   'lab-kills': {
     about: 'kills `picket lab` at every step and checks that it leaves nothing behind; root',
     steps: ['--long lab/killed/kills', 'integration/boards/supervised/lab --all'],
@@ -234,6 +238,10 @@ export const BENCHMARKS: Suites = {
   'bench-client-failover': {
     about: 'how fast the library and Curator leave a silent server',
     steps: ['bench/client-failover'],
+  },
+  'bench-field': {
+    about: 'slow cards and weak links, beside ZooKeeper; root [CONDITION... --rounds N --help]',
+    steps: ['bench/field/main'],
   },
   'bench-page': { about: 'load time and cost of the web UI', steps: ['bench/page'] },
   'bench-mqtt': { about: 'speed and cost of the MQTT bridge', steps: ['bench/mqtt'] },
