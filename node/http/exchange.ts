@@ -29,6 +29,7 @@ const HEADERS = {
 const INGRESS_HEADERS = { ...HEADERS, 'Content-Security-Policy': `${POLICY} 'self'` };
 /** Smaller responses fit in the kernel's buffer, so they are exempt from the memory limit. */
 const SMALL_BYTES = 16 * 1024;
+const PIECE_BYTES = 128 * 1024;
 const RETRY = { 'Retry-After': '1' };
 
 export class Exchange {
@@ -131,7 +132,8 @@ export class Exchange {
     const bytes = Buffer.byteLength(body);
     if (status < 400 && bytes > SMALL_BYTES && !this.reserve(bytes)) throw busyError();
     this.writeHead(status, { 'Content-Type': type, 'Content-Length': bytes, ...headers });
-    this.response.end(body);
+    if (bytes <= PIECE_BYTES) this.response.end(body);
+    else this.writePieces(body, () => this.response.end());
   }
 
   empty(status: number, headers: OutgoingHttpHeaders = {}): void {
@@ -151,7 +153,7 @@ export class Exchange {
       const bytes = Buffer.byteLength(chunk);
       if (!this.reserve(bytes)) return reject(busyError());
       const unregister = this.onClose(() => reject(new HttpError(400, 'The client disconnected.')));
-      this.response.write(chunk, () => {
+      this.writePieces(chunk, () => {
         unregister();
         this.release(bytes);
         setImmediate(resolve);
@@ -203,6 +205,15 @@ export class Exchange {
     this.isClosed = true;
     for (const action of this.closeListeners) action();
     this.closeListeners.clear();
+  }
+
+  /** Each piece restarts the idle timeout, which sees no progress within one write over TLS. */
+  private writePieces(data: string | Uint8Array, done: () => void): void {
+    const bytes = typeof data === 'string' ? Buffer.from(data) : data;
+    this.response.write(bytes.subarray(0, PIECE_BYTES), (error) => {
+      if (error || bytes.length <= PIECE_BYTES) done();
+      else this.writePieces(bytes.subarray(PIECE_BYTES), done);
+    });
   }
 }
 

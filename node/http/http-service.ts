@@ -40,6 +40,8 @@ interface Connection {
   readonly exchanges: Set<Exchange>;
 }
 
+const REQUEST_TIMEOUT = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n';
+
 export class HttpService {
   private readonly options: HttpServiceOptions;
   private readonly server: http.Server;
@@ -55,7 +57,8 @@ export class HttpService {
       {
         maxHeaderSize: limits.headerBytesMax,
         headersTimeout: limits.headersTimeoutMs,
-        requestTimeout: limits.requestTimeoutMs,
+        // Node's limit is absolute: see `watchBody`.
+        requestTimeout: 0,
         keepAliveTimeout: limits.idleTimeoutMs,
         connectionsCheckingInterval: limits.headersTimeoutMs,
       },
@@ -99,7 +102,26 @@ export class HttpService {
     response.on('timeout', () => {
       if (response.headersSent || !request.complete) request.socket.destroy();
     });
+    this.watchBody(request, response);
     void this.handle(exchange);
+  }
+
+  /** Closes a connection whose request body stops or only trickles, even after the response. */
+  private watchBody(request: http.IncomingMessage, response: http.ServerResponse): void {
+    const { socket, headers } = request;
+    if ((headers['content-length'] ?? headers['transfer-encoding']) === undefined) return;
+    const { bodyTimeoutMs, bodyProgressBytesMin } = this.port.limits;
+    let { bytesRead } = socket;
+    const timer = setTimeout(() => {
+      if (request.complete || socket.destroyed) return;
+      if (socket.bytesRead - bytesRead >= bodyProgressBytesMin) {
+        bytesRead = socket.bytesRead;
+        return void timer.refresh();
+      }
+      if (!response.headersSent) socket.write(REQUEST_TIMEOUT);
+      socket.destroy();
+    }, bodyTimeoutMs).unref();
+    request.once('close', () => clearTimeout(timer));
   }
 
   private async handle(exchange: Exchange): Promise<void> {

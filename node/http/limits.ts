@@ -9,8 +9,9 @@ export const HTTP_LIMITS = {
   /** The request line and all headers. */
   headerBytesMax: 32 * 1024,
   headersTimeoutMs: 10_000,
-  /** For receiving the whole request, including its body. */
-  requestTimeoutMs: 60_000,
+  /** An incomplete request body must grow by `bodyProgressBytesMin` within this time. */
+  bodyTimeoutMs: 60_000,
+  bodyProgressBytesMin: 16 * 1024,
   idleTimeoutMs: 30_000,
   /** Total size of buffered request bodies and unsent responses. */
   heldBytesMax: 64 * MIB,

@@ -218,6 +218,22 @@ describe('an HTTP port', () => {
     assert.match(String(socket.received), /^HTTP\/1.1 408/);
   });
 
+  it('closes a connection whose body stops, but not one whose body keeps arriving', async (t) => {
+    const { port } = await start(t, { bodyTimeoutMs: 1000, bodyProgressBytesMin: 1 });
+    const head = 'PUT / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n';
+    const [slow, stopped] = [await RawSocket.connect(port), await RawSocket.connect(port)];
+    slow.write(head);
+    const timer = setInterval(() => slow.write('1\r\n \r\n'), 100);
+    t.after(() => clearInterval(timer));
+    stopped.write(head);
+    await stopped.awaitClosed();
+    assert.match(String(stopped.received), /^HTTP\/1.1 408/);
+    clearInterval(timer);
+    slow.write('1\r\n7\r\n0\r\n\r\n');
+    await eventually('the response', () => slow.received.length > 0);
+    assert.match(String(slow.received), /^HTTP\/1.1 200/);
+  });
+
   it('closes an idle connection, but not one that is waiting for its response', async (t) => {
     const { port, status } = await start(t, { idleTimeoutMs: 1000, headersTimeoutMs: 60_000 });
     const idleSocket = await RawSocket.connect(port);
