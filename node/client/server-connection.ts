@@ -63,6 +63,7 @@ export class ServerConnection implements MonitoredConnection {
   private sentAtMs = 0;
   /** The frames that have no reply yet, including the handshake. */
   private unanswered = 1;
+  private unansweredPings = 0;
   private awaitingSinceMs = performance.now();
 
   /** Connects immediately. */
@@ -146,8 +147,11 @@ export class ServerConnection implements MonitoredConnection {
   }
 
   private handleFrame(frame: Buffer): void {
-    const isReply = frame.length >= XID_BYTES && frame.readInt32BE(0) !== Xid.notification;
+    const xid = frame.length >= XID_BYTES ? frame.readInt32BE(0) : Xid.notification;
+    // A server that delays requests also sends ping replies that were not requested.
+    const isReply = xid === Xid.ping ? this.unansweredPings > 0 : xid !== Xid.notification;
     if (isReply) this.unanswered -= 1;
+    if (isReply && xid === Xid.ping) this.unansweredPings -= 1;
     this.events.onFrame(frame);
   }
 
@@ -170,7 +174,10 @@ export class ServerConnection implements MonitoredConnection {
       this.end(new Error(`no data from ${this.server} for ${Math.round(sinceReceivedMs)} ms`));
       return;
     }
-    if (this.pingInMs(nowMs) <= 0) this.send(PING);
+    if (this.pingInMs(nowMs) <= 0) {
+      this.unansweredPings += 1;
+      this.send(PING);
+    }
     const nextMs = Math.min(this.readTimeoutMs - sinceReceivedMs, this.pingInMs(nowMs));
     this.timer = setTimeout(() => this.checkLiveness(), Math.max(1, Math.ceil(nextMs)));
     // The socket keeps the process alive, not this timer.

@@ -52,7 +52,12 @@ import { createDial } from './dial.ts';
 import { shuffleItems } from './host-rotation.ts';
 import { CONFIG_PATH } from './member-watch.ts';
 import type { Watcher, WatchGroup } from './watch-registry.ts';
-import { type ClientState, type SessionEvent, ZooKeeperSession } from './zookeeper-session.ts';
+import {
+  type ClientState,
+  RENEWAL,
+  type SessionEvent,
+  ZooKeeperSession,
+} from './zookeeper-session.ts';
 
 export type { Watch } from './client-calls.ts';
 
@@ -271,9 +276,12 @@ export class ZooKeeperClient {
     );
   }
 
-  /** Like `sync`, and resolves to whether the leader has confirmed it with a quorum. */
-  syncWithQuorum(): Promise<boolean> {
-    const request = { type: OpCode.sync, path: SYNC_PROBE_PATH } as const;
+  /**
+   * Like `sync`, and resolves to whether the leader has confirmed it with a quorum. A renewal only
+   * renews the session: it may overtake earlier requests, and guarantees nothing about later reads.
+   */
+  syncWithQuorum(isRenewal = false): Promise<boolean> {
+    const request = isRenewal ? RENEWAL : ({ type: OpCode.sync, path: SYNC_PROBE_PATH } as const);
     return this.calls.call(
       request,
       undefined,

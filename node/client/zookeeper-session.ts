@@ -10,6 +10,7 @@
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import type { Request } from '../core/request/requests.ts';
+import { SYNC_PROBE_PATH } from '../core/request/sync-probe.ts';
 import { NO_SESSION, type SessionId } from '../core/session-id.ts';
 import { type ConnectResponse, PASSWORD_BYTES } from '../jute/connect.ts';
 import { JuteError } from '../jute/errors.ts';
@@ -84,6 +85,9 @@ interface Authentication {
   readonly onFailure: (error: ZooKeeperError) => void;
 }
 
+/** This request is sent with `Xid.renewal`, unless another one is in flight. */
+export const RENEWAL: Request = { type: OpCode.sync, path: SYNC_PROBE_PATH };
+
 /** Limit on queued and in-flight requests. */
 const CALLS_MAX = 10_000;
 const LENGTH_PREFIX_BYTES = 4;
@@ -131,6 +135,8 @@ export class ZooKeeperSession {
   private currentState: ClientState = 'NOT_CONNECTED';
   /** Requests that were sent, in order of their xids. */
   private readonly inFlight: Call[] = [];
+  /** Not part of `inFlight`, because its reply may arrive out of order. */
+  private renewal: Call | undefined;
   private queuedCalls: Call[] = [];
   private readonly auths: Authentication[] = [];
   /** Authentications sent on this connection and not answered yet. */
@@ -198,7 +204,7 @@ export class ZooKeeperSession {
 
   /** Whether any request is queued or in flight. */
   get isBusy(): boolean {
-    return this.queuedCalls.length + this.inFlight.length > 0;
+    return this.queuedCalls.length + this.inFlight.length > 0 || this.renewal !== undefined;
   }
 
   /** Starts connecting. Later calls do nothing. */
@@ -393,13 +399,14 @@ export class ZooKeeperSession {
   }
 
   private onReply(xid: number, err: number, body: JuteReader): void {
-    const call = this.inFlight[0];
+    const call = xid === Xid.renewal ? this.renewal : this.inFlight[0];
     if (call === undefined || call.xid !== xid) {
       throw new JuteError(`received reply ${xid}, expected ${call?.xid ?? 'none'}`);
     }
     // Remove the call last, so that it fails with the connection if its reply is malformed.
     call.onReply(err, body);
-    this.inFlight.shift();
+    if (call === this.renewal) this.renewal = undefined;
+    else this.inFlight.shift();
     if (call.request.type === OpCode.removeWatches)
       this.memberWatch?.onWatchGone(call.request.path);
   }
@@ -470,6 +477,8 @@ export class ZooKeeperSession {
   }
 
   private failInFlight(code: ErrorCode): void {
+    if (this.renewal !== undefined) this.inFlight.push(this.renewal);
+    this.renewal = undefined;
     for (const { onFailure, path } of this.inFlight.splice(0))
       onFailure(new ZooKeeperError(code, path));
   }
@@ -491,6 +500,11 @@ export class ZooKeeperSession {
 
   private sendCall(call: Call): void {
     clearTimeout(call.timer);
+    if (call.request === RENEWAL && this.renewal === undefined) {
+      call.xid = Xid.renewal;
+      this.renewal = call;
+      return this.sendFrame(call.xid, call.request);
+    }
     this.lastXid = this.lastXid === XID_MAX ? 1 : this.lastXid + 1;
     call.xid = this.lastXid;
     encodeRequestFrame(this.writer, call.xid, call.request);

@@ -3,7 +3,7 @@
  * expire. Being connected proves nothing: a server that is cut off from the leader still answers
  * pings, and a deposed ZooKeeper leader still answers `sync`. Only a request that reached a quorum
  * proves that the session is alive. With T the session timeout, the lease lasts T/2 from the time
- * that request was sent, and is renewed every T/6.
+ * that request was sent, and is renewed every T/6, or every T/12 on a slow link.
  */
 import { hasCode, MultiError } from '../client/client-error.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
@@ -11,6 +11,9 @@ import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
 
 export const PROBES_PER_TIMEOUT = 6;
+/** The link is slow if the last two renewals each took this share of T, and at least `SLOW_MS`. */
+const SLOW_FRACTION = 1 / 100;
+const SLOW_MS = 100;
 
 export class Lease {
   /** When any request of the session was last answered. */
@@ -19,6 +22,9 @@ export class Lease {
   private readonly holders = new Set<() => void>();
   private confirmedAtMs = Number.NEGATIVE_INFINITY;
   private probing: Promise<void> | undefined;
+  private isRenewing = false;
+  /** The durations of the last two renewals that needed no write. */
+  private renewalsMs: number[] = [];
   private timer: NodeJS.Timeout | undefined;
 
   constructor(client: ZooKeeperClient) {
@@ -59,14 +65,9 @@ export class Lease {
    * every write of the session that will ever take effect. Concurrent callers share the request.
    */
   probe(): Promise<void> {
-    this.probing ??= this.sendProbe().then(
-      () => this.onProbeSettled(true),
-      (error) => {
-        // Retry at once only after a connection loss. Other errors would recur: wait for the timer.
-        this.onProbeSettled(hasCode(error, ErrorCode.connectionLoss));
-        throw error;
-      },
-    );
+    this.probing ??= this.sendProbe(false).finally(() => {
+      this.probing = undefined;
+    });
     return this.probing;
   }
 
@@ -84,14 +85,34 @@ export class Lease {
     return sentAtMs - this.client.resumedAtMs < this.client.sessionTimeoutMs / 4;
   }
 
-  private onProbeSettled(mayProbeAgain: boolean): void {
-    this.probing = undefined;
-    if (mayProbeAgain) this.maintain();
+  private get isLinkSlow(): boolean {
+    const slowMs = Math.max(SLOW_MS, this.client.sessionTimeoutMs * SLOW_FRACTION);
+    return this.renewalsMs.length > 0 && Math.min(...this.renewalsMs) >= slowMs;
   }
 
-  private async sendProbe(): Promise<void> {
+  /** Unlike `probe`, this does not wait for earlier writes, and so works while the disks stall. */
+  private async renew(): Promise<void> {
+    this.isRenewing = true;
+    try {
+      await this.sendProbe(true);
+      this.repliedAtMs = performance.now();
+    } catch (error) {
+      // Retry at once only after a connection loss. Other errors would recur: wait for the timer.
+      if (!hasCode(error, ErrorCode.connectionLoss)) return;
+    } finally {
+      this.isRenewing = false;
+    }
+    this.maintain();
+  }
+
+  private async sendProbe(isRenewal: boolean): Promise<void> {
     const syncedAtMs = performance.now();
-    if (await this.client.syncWithQuorum()) return this.confirm(syncedAtMs);
+    if (await this.client.syncWithQuorum(isRenewal)) {
+      if (isRenewal)
+        this.renewalsMs = [...this.renewalsMs.slice(-1), performance.now() - syncedAtMs];
+      return this.confirm(syncedAtMs);
+    }
+    this.renewalsMs = [];
     // After a pause, a write does not prove that the session is renewed, but a reconnect renews it.
     if (this.followsPause(performance.now())) this.client.reconnect();
     // Fall back to a multi, which needs a quorum even if it changes nothing or its check fails.
@@ -109,17 +130,20 @@ export class Lease {
     clearTimeout(this.timer);
     this.expireIfDue();
     if (this.holders.size === 0) return;
-    const intervalMs = this.client.sessionTimeoutMs / PROBES_PER_TIMEOUT;
+    const { isLinkSlow } = this;
+    const intervalMs = this.client.sessionTimeoutMs / PROBES_PER_TIMEOUT / (isLinkSlow ? 2 : 1);
     const nowMs = performance.now();
     const ageMs = nowMs - this.confirmedAtMs;
     // Early failover stays with a server that is alive but cut off from the leader, or that has an
     // unanswered write. The connection would then time out only after the lease has run out.
     const isServerSilent = ageMs >= 2 * intervalMs && nowMs - this.repliedAtMs >= intervalMs;
-    if (this.probing !== undefined && isServerSilent) {
+    // On a slow link, a late reply is more likely to arrive in time than one on a new connection,
+    // which needs twice the round trips.
+    if (this.isRenewing && isServerSilent && !isLinkSlow) {
       this.repliedAtMs = nowMs;
       this.client.reconnect();
     }
-    if (ageMs >= intervalMs) this.probe().catch(() => undefined);
+    if (ageMs >= intervalMs && !this.isRenewing) void this.renew();
     this.timer = setTimeout(() => this.maintain(), Math.ceil(intervalMs - (ageMs % intervalMs)));
   }
 }

@@ -74,6 +74,10 @@ export class BatchProposer implements Proposer {
     this.options.step({ type: 'sync', token });
   }
 
+  confirm(token: number): void {
+    this.options.step({ type: 'confirm', token });
+  }
+
   send(link: number, message: ZabMessage): void {
     this.options.net?.send(link, message);
   }

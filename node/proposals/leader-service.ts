@@ -53,6 +53,8 @@ export interface Proposer {
   nextZxid(): Zxid | null;
   propose(zxid: Zxid, txn: Uint8Array): void;
   sync(token: number): void;
+  /** Like `sync`, but does not wait for earlier proposals. */
+  confirm(token: number): void;
   send(link: number, message: ZabMessage): void;
   /** Closes a learner's link. */
   disconnect(link: number, reason: string): void;
@@ -107,7 +109,7 @@ export class LeaderService implements Upstream {
   /** What to do when a quorum has confirmed the sync with this token. */
   private readonly syncs = new Map<number, () => void>();
   private lastSyncToken = 0;
-  /** Revalidation callbacks that wait for a closing session's closeSession to be applied. */
+  /** The sessions whose closeSession is in flight, with the revalidations that wait for it. */
   private readonly awaitingClose = new SessionMap<((isValid: boolean) => void)[]>();
   private cancelExpiry: Cancel | null = null;
   private cancelScan: Cancel | null = null;
@@ -230,6 +232,11 @@ export class LeaderService implements Upstream {
     });
   }
 
+  renew(session: SessionId, id: number): boolean {
+    this.renewFor(session, (isValid) => this.options.clients.renewed(session, id, isValid));
+    return true;
+  }
+
   touch(session: SessionId, timeoutMs: number): void {
     this.tracker.touch(session, timeoutMs, this.nowMs());
   }
@@ -249,6 +256,10 @@ export class LeaderService implements Upstream {
         });
         return;
       }
+      case 'renew':
+        return this.renewFor(message.session, (isValid) => {
+          this.options.proposer.send(link, { ...message, type: 'renewed', isValid });
+        });
       case 'request':
         for (const request of message.batch ?? [message]) {
           // After one request has been dropped, no later one may take effect.
@@ -389,6 +400,8 @@ export class LeaderService implements Upstream {
     this.proposalBytes.record(bytes.length);
     this.options.replica.metrics.counters.proposal_count += 1;
     this.window.recordProposed(zxid, bytes.length);
+    if (closesSession && this.tracker.has(session) && !this.awaitingClose.has(session))
+      this.awaitingClose.set(session, []);
     proposer.propose(zxid, bytes);
     this.prepMetrics.recordProposed(builtAtMs);
     if (closesSession) this.tracker.setClosing(session);
@@ -434,6 +447,23 @@ export class LeaderService implements Upstream {
     const waiters = this.awaitingClose.get(session);
     if (waiters === undefined) this.awaitingClose.set(session, [respond]);
     else waiters.push(respond);
+  }
+
+  /**
+   * Grants a full timeout, and responds once a quorum has confirmed that no later leader had begun.
+   * It overtakes all proposals, so it must refuse a session whose end is already decided.
+   */
+  private renewFor(session: SessionId, respond: (isValid: boolean) => void): void {
+    // The session's server repeats the renewal with the next leader.
+    if (this.isStopped) return;
+    const { replica, proposer } = this.options;
+    const isEnding = this.tracker.awaitsClose(session) || this.awaitingClose.has(session);
+    const isFull = this.syncs.size >= LIMITS.pendingSyncsMax;
+    if (isEnding || isFull || !replica.tree.sessions.has(session)) return respond(false);
+    this.tracker.renew(session, this.nowMs());
+    this.lastSyncToken += 1;
+    this.syncs.set(this.lastSyncToken, () => respond(true));
+    proposer.confirm(this.lastSyncToken);
   }
 
   /**

@@ -11,19 +11,23 @@ import { JuteWriter } from '../jute/writer.ts';
 import type { Downstream, Upstream } from '../sessions/upstream.ts';
 
 export class LearnerService implements Upstream {
+  leaderPings = 0;
   private readonly toLeader: (message: ZabMessage) => void;
   private readonly clients: Downstream;
   private readonly leaderConfirmsSyncs: boolean;
+  private readonly leaderRenewsSessions: boolean;
   private readonly touched = new SessionMap<number>();
 
   constructor(
     toLeader: (message: ZabMessage) => void,
     clients: Downstream,
     leaderConfirmsSyncs: boolean,
+    leaderRenewsSessions = false,
   ) {
     this.toLeader = toLeader;
     this.clients = clients;
     this.leaderConfirmsSyncs = leaderConfirmsSyncs;
+    this.leaderRenewsSessions = leaderRenewsSessions;
   }
 
   request(session: SessionId, cxid: number, opCode: number, body: Uint8Array, ids: Ids): void {
@@ -38,6 +42,11 @@ export class LearnerService implements Upstream {
     this.toLeader({ type: 'revalidate', session, timeoutMs });
   }
 
+  renew(session: SessionId, id: number): boolean {
+    if (this.leaderRenewsSessions) this.toLeader({ type: 'renew', session, id });
+    return this.leaderRenewsSessions;
+  }
+
   touch(session: SessionId, timeoutMs: number): void {
     this.touched.set(session, timeoutMs);
   }
@@ -46,6 +55,8 @@ export class LearnerService implements Upstream {
     if (message.type === 'sync') this.clients.syncDone(this.leaderConfirmsSyncs);
     else if (message.type === 'revalidated') {
       this.clients.revalidated(message.session, message.isValid, message.lastZxid);
+    } else if (message.type === 'renewed') {
+      this.clients.renewed(message.session, message.id, message.isValid);
     }
   }
 
@@ -62,6 +73,7 @@ export class LearnerService implements Upstream {
 
   /** Returns and clears the active sessions, for the response to the leader's ping. */
   takeTouched(): SessionTouch[] {
+    this.leaderPings += 1;
     const touches = Array.from(this.touched.entries(), ([session, timeoutMs]) => ({
       session,
       timeoutMs,

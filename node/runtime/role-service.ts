@@ -95,7 +95,12 @@ export class RoleService {
   private startLearning(isVoter: boolean, epoch: number): void {
     const { zab, clients, step } = this.parts;
     const toLeader = (message: ZabMessage): void => step({ type: 'toLeader', message });
-    const service = new LearnerService(toLeader, clients, zab.leaderConfirmsSyncs);
+    const service = new LearnerService(
+      toLeader,
+      clients,
+      zab.leaderConfirmsSyncs,
+      zab.leaderRenewsSessions,
+    );
     this.learnerService = service;
     clients.begin(service, epoch, zab.isOldLinkClosed);
     // An observer needs its vote only to become a standby, or to complete a repair.

@@ -10,7 +10,7 @@
  * It must never reply to a session out of order, or show a client an older state than it has seen.
  */
 import type { LoginConfig } from '../config/keys/login-keys.ts';
-import { WallTime } from '../core/clock.ts';
+import { type Timers, WallTime } from '../core/clock.ts';
 import { countRefusal, type Log } from '../core/log-sink.ts';
 import { PendingQueue } from '../core/pending-queue.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -36,6 +36,7 @@ import { opNameOf, ReadLimits } from './limits/read-limits.ts';
 import { LocalSessions } from './local-sessions.ts';
 import { ChildListCache } from './reads/child-list-cache.ts';
 import { ReadOnlyService } from './reads/read-only-service.ts';
+import { Renewals } from './renewals.ts';
 import type { SaslUserTable } from './sasl-users.ts';
 import type { HostedSession, SessionHost } from './session-host.ts';
 import { admitLocalWrite, type LocalSessionRules } from './session-upgrade.ts';
@@ -53,6 +54,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   readonly digestAlgorithm: string | null;
   readonly superDigest: string | undefined;
   readonly log: Log;
+  readonly timers: Timers;
   readonly frameBytesMax: number;
   readonly replyBytesMax: number;
   readonly slices: SlicedWork;
@@ -80,6 +82,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   readonly admission: Admission;
   readonly readLimits: ReadLimits;
   private readonly handshake: Handshake;
+  private readonly renewals = new Renewals(this);
   private readonly pause: ElectionPause;
   /** Null if local sessions are disabled and there has been no in-process connection. */
   private ownSessions: LocalSessions | null;
@@ -88,6 +91,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   constructor(options: ClientServiceOptions) {
     const { clock, limits } = options;
     this.options = options;
+    this.timers = clock;
     this.wallTime = new WallTime(clock);
     this.replica = options.replica;
     this.metrics = options.replica.metrics;
@@ -255,6 +259,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
       if (session.id.isNone) continue;
       this.touch(session);
       resentCount += resend(session, this);
+      this.renewals.forward(session);
     }
     this.audit?.onResumed();
     this.admission.resume();
@@ -298,8 +303,9 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
       connection.close('this server is not serving');
       return;
     }
-    if (!client.session.id.isNone) this.admission.submit(client.session, frame);
-    else if (this.pause.isActive) this.pause.hold(client, frame);
+    if (!client.session.id.isNone) {
+      if (!this.renewals.accept(client.session, frame)) client.session.receive(frame);
+    } else if (this.pause.isActive) this.pause.hold(client, frame);
     else this.handshake.connect(client, frame);
   }
 
@@ -373,6 +379,11 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     if (client === undefined || client.connect === null) return;
     if (isValid) this.handshake.accept(client, session, lastZxid);
     else this.handshake.refuse(client);
+  }
+
+  renewed(sessionId: SessionId, id: number, isConfirmed: boolean): void {
+    const session = this.connectedSession(sessionId);
+    if (session !== undefined) this.renewals.complete(session, id, isConfirmed);
   }
 
   syncDone(isConfirmed: boolean): void {

@@ -2,9 +2,10 @@
  * Processes one client's requests in order. Writes are sent upstream immediately, a read waits
  * until the session's earlier writes are applied locally, and replies are sent in request order.
  *
- * It must never reply out of order. A malformed request closes this connection and never stops the
- * server.
+ * It must never reply out of order, except to pings (keep-alive.ts) and renewals (renewals.ts). A
+ * malformed request closes this connection and never stops the server.
  */
+import { int32At } from '../core/int32.ts';
 import { invariant } from '../core/invariant.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -36,26 +37,26 @@ import { Xid } from '../jute/xids.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
 import { ClientLogin } from './client-login.ts';
 import type { WriteInFlight } from './in-flight.ts';
+import { KeepAlive } from './keep-alive.ts';
 import type { Pending } from './pending-request.ts';
 import { isRefusedReadOnly } from './reads/read-only-service.ts';
 import { READS } from './reads/read-request.ts';
 import { SessionReads } from './reads/session-reads.ts';
 import type { HostedSession, SessionHost } from './session-host.ts';
 import { SessionQueue } from './session-queue.ts';
-import { SessionReplies } from './session-replies.ts';
-
-const NO_ZXID: Zxid = -1;
+import { NO_ZXID, SessionReplies } from './session-replies.ts';
 
 export class ClientSession implements HostedSession {
   readonly connection: ClientConnection;
+  lastRequestAtMs = 0;
   private readonly host: SessionHost;
   private sessionId: SessionId = NO_SESSION;
   private sessionTimeoutMs = 0;
-  private lastRequestAtMs = 0;
   private readonly login: ClientLogin;
   private readonly pending: SessionQueue;
   private readonly replies: SessionReplies;
   private readonly reads: SessionReads;
+  private readonly keepAlive: KeepAlive;
   /** Set after closeSession or a request that closes the connection; later frames are ignored. */
   private isClosing = false;
   private isPausedForLimit = false;
@@ -69,6 +70,7 @@ export class ClientSession implements HostedSession {
     const { pending, replies } = this;
     const onSlicedDone = (): void => this.drain(true);
     this.reads = new SessionReads({ session: this, host, pending, replies, onSlicedDone });
+    this.keepAlive = new KeepAlive({ session: this, host, pending, replies });
   }
 
   get id(): SessionId {
@@ -98,6 +100,7 @@ export class ClientSession implements HostedSession {
 
   onDisconnected(): void {
     this.pending.onDisconnected();
+    this.keepAlive.stop();
   }
 
   /** All requests without a reply, oldest first. */
@@ -126,6 +129,27 @@ export class ClientSession implements HostedSession {
     this.replies.lastAtMs = this.lastRequestAtMs;
     this.connection.completeHandshake();
     this.connection.resume();
+  }
+
+  get mayRenew(): boolean {
+    return !this.isClosing && !this.login.isRejected && this.login.isAdmitted;
+  }
+
+  confirmRenewal(startMs: number): void {
+    this.replies.send(
+      OpCode.sync,
+      Xid.renewal,
+      this.host.replica.tree.lastZxid,
+      startMs,
+      (writer) => writePathReply(writer, Xid.renewal, NO_ZXID, SYNC_CONFIRMED_PATH),
+    );
+  }
+
+  /** Passes a frame to admission control, unless it would overtake a read that waits for memory. */
+  receive(frame: Buffer): void {
+    if (this.connection.awaitsTurn && !isReadOrPing(frame)) this.connection.holdBack(frame);
+    else this.host.admission.submit(this, frame);
+    this.keepAlive.watch();
   }
 
   /** Handles one request frame. With `isThrottled`, the request waited too long and is rejected. */
@@ -288,6 +312,7 @@ export class ClientSession implements HostedSession {
   private sendEvent(type: WatchEventType, path: string, zxid: Zxid): void {
     const bytes = this.connection.write((writer) => writeWatcherEvent(writer, zxid, type, path));
     this.host.replica.metrics.counters.watch_bytes += bytes ?? 0;
+    this.keepAlive.watch();
   }
 
   /** Pauses or resumes reading, for backpressure. */
@@ -301,18 +326,26 @@ export class ClientSession implements HostedSession {
   private enqueue(item: Pending): void {
     this.pending.push(item);
     this.connection.stats.outstanding = this.pending.length;
-    if (this.pending.length === 1) this.drain(false);
-    if (this.pending.length > 0) this.host.admission.enqueued(this);
+    const endsWait = this.connection.awaitsTurn && this.pending.hasWrites;
+    if (this.pending.length === 1 || endsWait) this.drain(false);
+    if (this.pending.length === 0) return;
+    this.host.admission.enqueued(this);
+    this.keepAlive.watch();
   }
 
   /**
    * Replies to requests from the head of the queue, up to an unfinished write, sync or large read.
+   * With `hasTurn`, the first read does not wait for memory.
    */
-  private drain(isAfterWrite: boolean): void {
+  private drain(isAfterWrite: boolean, hasTurn = false): void {
     let reads = 0;
     while (!this.reads.isBusy) {
       const { head } = this.pending;
       if (head === undefined || head.kind === 'write' || head.kind === 'sync') break;
+      if (head.kind === 'read' && !(hasTurn && reads === 0) && this.reads.mustWait(head)) {
+        this.connection.awaitTurn(() => this.drain(true, true));
+        break;
+      }
       if (head.kind === 'read' && this.reads.sliceIfLarge(head, isAfterWrite)) break;
       this.pending.shift();
       this.reply(head, isAfterWrite);
@@ -331,6 +364,7 @@ export class ClientSession implements HostedSession {
     const zxid = replica.tree.lastZxid;
     switch (item.kind) {
       case 'ping':
+        if (item.isAnswered === true) return;
         this.replies.send(OpCode.ping, item.xid, zxid, item.startMs, (writer) =>
           writeHeaderReply(writer, Xid.ping, zxid, ErrorCode.ok),
         );
@@ -368,4 +402,9 @@ export class ClientSession implements HostedSession {
     if (token === null) throw new JuteError('SASL token is null');
     this.login.onSaslToken(xid, token);
   }
+}
+
+function isReadOrPing(frame: Buffer): boolean {
+  const opCode = frame.length < 8 ? 0 : int32At(frame, 4);
+  return opCode === OpCode.ping || READS.has(opCode);
 }

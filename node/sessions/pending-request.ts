@@ -30,7 +30,7 @@ export type Pending =
       /** How many requests this read counts as. Set by the queue: see `readWeight`. */
       weight?: number;
     }
-  | { readonly kind: 'ping'; readonly xid: number; readonly startMs: number }
+  | { readonly kind: 'ping'; readonly xid: number; readonly startMs: number; isAnswered?: true }
   /** A write whose result is known locally, so it was not sent to the leader. */
   | {
       readonly kind: 'unsent';

@@ -1,6 +1,7 @@
 /** The interfaces between `ClientService` and a `ClientSession`. */
 
 import type { LoginConfig } from '../config/keys/login-keys.ts';
+import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { Ids } from '../core/request/requests.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
@@ -28,6 +29,7 @@ export interface SessionHost extends AuthenticationOptions {
   readonly saslUsers: SaslUserTable | null;
 
   readonly log: Log;
+  readonly timers: Timers;
   readonly audit: AuditLog | null;
   /** jute.maxbuffer. */
   readonly frameBytesMax: number;

@@ -6,11 +6,15 @@ import { ErrorCode } from '../core/request/error-code.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { writeHeaderReply } from '../jute/replies.ts';
 import type { JuteWriter } from '../jute/writer.ts';
+import { Xid } from '../jute/xids.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
 import type { SessionHost } from './session-host.ts';
 
 /** One of: a function that appends the frame; a large frame in parts; null for an oversized one. */
 export type ReplyContent = ((writer: JuteWriter) => void) | readonly Uint8Array[] | null;
+
+/** Clients ignore this zxid. A reply out of order has it, as watch events may still be held. */
+export const NO_ZXID: Zxid = -1;
 
 export class SessionReplies {
   lastAtMs = 0;
@@ -43,6 +47,12 @@ export class SessionReplies {
     this.connection.stats.recordReply(opCode, xid, zxid, latencyMs, wallMs);
     this.host.recordReply(latencyMs, bytes ?? 0, isUpdate);
     return bytes;
+  }
+
+  /** Sends a ping reply ahead of the pending requests: see keep-alive.ts. */
+  sendEarlyPing(): void {
+    this.connection.write((writer) => writeHeaderReply(writer, Xid.ping, NO_ZXID, ErrorCode.ok));
+    this.lastAtMs = this.host.nowMs();
   }
 
   private write(content: ReplyContent): number | null {

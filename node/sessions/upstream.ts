@@ -8,6 +8,8 @@ import type { SessionId } from '../core/session-id.ts';
 import type { Zxid } from '../core/zxid.ts';
 
 export interface Upstream {
+  /** Learner only: the number of pings from the leader so far. */
+  readonly leaderPings?: number;
   /**
    * Sends a write; `body` is its request record. It completes when the transaction with this
    * session and cxid is applied locally.
@@ -17,6 +19,8 @@ export interface Upstream {
   sync(session: SessionId, cxid: number, body: Uint8Array, ids: Ids): void;
   /** Checks whether the session can resume on this server. Completed by `revalidated`. */
   revalidate(session: SessionId, timeoutMs: number): void;
+  /** Completed by `renewed`. False if the leader does not support it. See renewals.ts. */
+  renew?(session: SessionId, id: number): boolean;
   touch(session: SessionId, timeoutMs: number): void;
 }
 
@@ -25,4 +29,5 @@ export interface Downstream {
   syncDone(isConfirmed: boolean): void;
   /** `lastZxid` is the leader's last proposed transaction, if the leader reports it. */
   revalidated(session: SessionId, isValid: boolean, lastZxid?: Zxid): void;
+  renewed(session: SessionId, id: number, isConfirmed: boolean): void;
 }

@@ -105,9 +105,10 @@ export class LightClient {
     // The connect response has a different layout.
     const isEvent = this.hasSession && head.readInt32BE(4) === Xid.notification;
     const err = this.hasSession ? head.readInt32BE(ERROR_OFFSET) : 0;
+    const isPing = this.hasSession && head.readInt32BE(4) === Xid.ping;
     this.hasSession = true;
     if (isEvent) this.events += 1;
-    else this.pending = { err, bytes };
+    else if (!isPing) this.pending = { err, bytes };
   }
 
   /** Completes the pending response, which has now fully arrived. */

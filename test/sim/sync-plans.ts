@@ -3,7 +3,7 @@ import { Prng } from '../../node/core/prng.ts';
 import { generatePlan, type Plan, type TimedFault } from './plan.ts';
 
 /** The leader's clock runs this slowly, so it notices a partition long after its followers. */
-const SLOW_CLOCK = 0.1;
+export const SLOW_CLOCK = 0.1;
 
 export function generateSyncPlan(seed: number, durationMs = 30_000): Plan {
   const prng = new Prng(seed ^ 0x5c);

@@ -10,6 +10,7 @@ import { RandomRequests } from '../../node/lab/clients/random-requests.ts';
 import type { RecordingClient } from '../../node/lab/clients/recording-client.ts';
 import type { Plan } from './plan.ts';
 import { RACE_PATHS, RaceRequests } from './regions.ts';
+import { SimClient } from './world/sim-client.ts';
 
 /** Number of keys in use at a time, and requests per key. */
 const REGISTERS = 3;
@@ -30,6 +31,7 @@ export class Workload extends RandomRequests {
   private readonly kind: Plan['workload'];
   private readonly publishes: boolean;
   private readonly raceRequests = new RaceRequests(() => this.data());
+  private readonly clients = new Map<Prng, SimClient>();
   private registerRequests = 0;
   private largeMultis = 0;
   /** Identifies the first client. In the `syncs` workload only it writes. */
@@ -43,6 +45,7 @@ export class Workload extends RandomRequests {
 
   override startClient(client: RecordingClient): void {
     this.writerPrng ??= client.prng;
+    if (client instanceof SimClient) this.clients.set(client.prng, client);
     super.startClient(client);
   }
 
@@ -53,6 +56,7 @@ export class Workload extends RandomRequests {
   protected override requests(prng: Prng): readonly Request[] {
     if (this.kind === 'registers') return [this.register(prng)];
     if (this.kind === 'syncs') {
+      this.clients.get(prng)?.renew();
       // A large window lets a client keep sending while its syncs wait, but few requests suffice.
       if (!prng.oneIn(32)) return [];
       return prng === this.writerPrng ? [this.setData('/', -1)] : SYNCED_READ;

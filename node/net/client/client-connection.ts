@@ -4,8 +4,8 @@
  * the handshake has completed.
  *
  * Reading stops between `pause` and `resume`, and also while the client is not reading its replies;
- * frames already received stay buffered. The connection is closed when its outbound backlog exceeds
- * the limit.
+ * frames already received stay buffered. A reply that can wait does so while the connection or the
+ * port is congested (`awaitTurn`). Other frames close a connection at the backlog limits.
  */
 
 import type { Cancel, Timers } from '../../core/clock.ts';
@@ -13,9 +13,9 @@ import { JuteError, WriterFullError } from '../../jute/errors.ts';
 import { FrameParser } from '../../jute/frame-parser.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import type { Socket } from '../network.ts';
-import { writeParts } from '../sockets.ts';
 import type { CloseCause, ConnectionStats, PortStats } from './connection-stats.ts';
-import type { OutboundBacklog } from './outbound-backlog.ts';
+import { DRAIN_TIMEOUT_MS, type OutboundBacklog } from './outbound-backlog.ts';
+import { OutboundQueue } from './outbound-queue.ts';
 import type { ReadScheduler } from './read-scheduler.ts';
 
 export interface ClientConnectionHandlers {
@@ -66,7 +66,7 @@ const WORD_BYTES = 4;
 const LENGTH_BYTES = 4;
 /** The start of a TLS ClientHello. As a frame length, it would exceed any jute.maxbuffer. */
 const TLS_HELLO = '\x16\x03';
-/** How long a client has to close its side after `end`. */
+/** How long a client has to close its side after `end`, once the kernel has all data. */
 const LINGER_MS = 2000;
 /** A writer that has grown past this size is not reused. */
 const REUSED_WRITER_BYTES_MAX = 16 * 1024;
@@ -80,7 +80,12 @@ export class ClientConnection {
   private readonly options: ClientConnectionOptions;
   private readonly socket: Socket;
   private readonly parser: FrameParser;
+  private readonly outbound: OutboundQueue;
   private writer: JuteWriter;
+  private reservedBytes = 0;
+  private onTurn: (() => void) | null = null;
+  /** A frame that is delivered again once no reply awaits its turn. */
+  private heldFrame: Buffer | null = null;
   private mode: 'opening' | 'frames' | 'word' = 'opening';
   private initialBytes: Buffer = Buffer.alloc(0);
   private isOpen = true;
@@ -104,6 +109,7 @@ export class ClientConnection {
     this.stats = options.stats;
     this.options = options;
     this.socket = socket;
+    this.outbound = new OutboundQueue(socket, () => this.onWritten());
     this.writer = this.newWriter();
     this.parser = new FrameParser(options.frameBytesMax);
     this.cancelDeadline = timers.after(handshakeTimeoutMs, () => {
@@ -115,7 +121,8 @@ export class ClientConnection {
     socket.on('close', () => {
       this.isOpen = false;
       this.cancelDeadline();
-      options.portBacklog.update(this, 0);
+      this.outbound.clear();
+      options.portBacklog.remove(this);
       options.handlers.onClose(this, this.closeReason);
     });
     socket.on('data', (chunk) => this.read(chunk));
@@ -154,12 +161,52 @@ export class ClientConnection {
 
   /** False while frame delivery is suspended. */
   get isReading(): boolean {
-    return this.mode !== 'word' && !this.isPaused && !this.isBackpressured;
+    return this.mode !== 'word' && !this.isSuspended;
   }
 
   /** Bytes sent but not yet accepted by the kernel. */
   get outboundBytes(): number {
-    return this.socket.writableLength + this.writer.length;
+    return this.outbound.bytes + this.writer.length;
+  }
+
+  /** Changes whenever the kernel accepts data. */
+  get progress(): number {
+    return this.outbound.progress;
+  }
+
+  get isCongested(): boolean {
+    return this.isOpen && (this.isBackpressured || this.options.portBacklog.isCongested);
+  }
+
+  get awaitsTurn(): boolean {
+    return this.onTurn !== null;
+  }
+
+  /** Calls `onTurn` when there is space for one reply. */
+  awaitTurn(onTurn: () => void): void {
+    this.onTurn = onTurn;
+    if (!this.isBackpressured) this.options.portBacklog.enqueue(this);
+  }
+
+  takeTurn(): void {
+    const { onTurn } = this;
+    if (this.isBackpressured || !this.isOpen) return;
+    this.onTurn = null;
+    onTurn?.();
+    if (this.heldFrame !== null && !this.awaitsTurn)
+      this.options.timers.afterIteration(() => this.continueReading());
+  }
+
+  /** Takes back the frame that is being delivered, and stops reading while `awaitsTurn`. */
+  holdBack(frame: Buffer): void {
+    this.heldFrame = frame;
+    this.socket.pause();
+  }
+
+  /** Counts a reply that is still being built toward the port's backlog, until the next call. */
+  reserve(bytes: number): void {
+    this.reservedBytes = bytes;
+    if (!this.socket.destroyed) this.reportBacklog();
   }
 
   completeHandshake(): void {
@@ -199,12 +246,12 @@ export class ClientConnection {
     if (!this.isOpen) return 0;
     // Earlier replies must be written first.
     this.flush();
-    for (const part of parts) this.socket.write(part, this.onWritten);
+    this.outbound.write(parts);
     const bytes = parts.reduce((sum, { length }) => sum + length, 0) - LENGTH_BYTES;
     return this.recordSent(bytes) ? bytes : 0;
   }
 
-  /** Closes this connection, which has the largest backlog, when the port's total is too large. */
+  /** Closes this connection because the port needs the memory of its backlog. */
   evict(): void {
     const bytes = this.outboundBytes;
     const reason = `slow client: ${bytes} bytes are unread, and the total backlog is too large`;
@@ -225,7 +272,7 @@ export class ClientConnection {
     const { writer } = this;
     if (writer.capacity > REUSED_WRITER_BYTES_MAX) this.writer = this.newWriter();
     if (this.options.isTls === true && this.mode === 'frames') this.writeEachFrame(writer.take());
-    else writeParts(this.socket, writer.takeParts(), this.onWritten);
+    else this.outbound.write(writer.takeParts());
   }
 
   /** No frame is delivered until `resume`. */
@@ -248,9 +295,8 @@ export class ClientConnection {
     this.isOpen = false;
     this.closeReason = 'closed by this server';
     this.closedBy = 'server';
-    this.cancelDeadline();
-    this.cancelDeadline = this.options.timers.after(LINGER_MS, () => this.socket.destroy());
-    this.socket.end();
+    this.linger();
+    this.outbound.end();
     // Drain the input: unread bytes make the kernel reset the connection, losing the last reply.
     this.socket.resume();
   }
@@ -262,8 +308,22 @@ export class ClientConnection {
       this.closedBy = cause;
     }
     this.isOpen = false;
-    this.options.portBacklog.update(this, 0);
+    this.options.portBacklog.remove(this);
     this.socket.destroy();
+  }
+
+  private get isSuspended(): boolean {
+    return this.isPaused || this.isBackpressured || (this.heldFrame !== null && this.awaitsTurn);
+  }
+
+  private linger(): void {
+    const timeoutMs = this.outboundBytes > 0 ? DRAIN_TIMEOUT_MS : LINGER_MS;
+    this.cancelDeadline();
+    this.cancelDeadline = this.options.timers.after(timeoutMs, () => this.socket.destroy());
+  }
+
+  private reportBacklog(): void {
+    this.options.portBacklog.update(this, this.outboundBytes + this.reservedBytes);
   }
 
   private newWriter(): JuteWriter {
@@ -277,14 +337,14 @@ export class ClientConnection {
   private writeEachFrame(frames: Buffer): void {
     for (let start = 0; start < frames.length; ) {
       const end = start + LENGTH_BYTES + frames.readUInt32BE(start);
-      this.socket.write(frames.subarray(start, end), this.onWritten);
+      this.outbound.write([frames.subarray(start, end)]);
       start = end;
     }
   }
 
   /** Closes the connection and returns false if the backlog exceeds the limit. */
   private recordSent(bytes: number): boolean {
-    const { outboundBytesMax, portStats, portBacklog } = this.options;
+    const { outboundBytesMax, portStats } = this.options;
     this.largestFrameBytes = Math.max(this.largestFrameBytes, bytes);
     const backlogBytes = this.outboundBytes;
     // Exclude the largest frame, because one valid reply can be as large as the limit.
@@ -295,7 +355,7 @@ export class ClientConnection {
     }
     this.stats.sent += 1;
     portStats.sent += 1;
-    portBacklog.update(this, backlogBytes);
+    this.reportBacklog();
     if (backlogBytes > outboundBytesMax * BACKPRESSURE_FRACTION) this.applyBackpressure();
     return true;
   }
@@ -347,14 +407,17 @@ export class ClientConnection {
   }
 
   private deliver(): void {
-    while (this.isOpen && !this.isPaused && !this.isBackpressured && !this.isDeferred) {
+    while (this.isOpen && !this.isSuspended && !this.isDeferred) {
       if (this.options.readScheduler.mustDefer) return this.deferReading();
-      const frame = this.parse();
+      const frame = this.heldFrame ?? this.parse();
       if (frame === null) return;
       const { handlers, portStats } = this.options;
-      this.stats.received += 1;
-      portStats.received += 1;
-      portStats.bytesReceived += frame.length + LENGTH_BYTES;
+      if (this.heldFrame === null) {
+        this.stats.received += 1;
+        portStats.received += 1;
+        portStats.bytesReceived += frame.length + LENGTH_BYTES;
+      }
+      this.heldFrame = null;
       handlers.onFrame(this, frame);
     }
   }
@@ -378,16 +441,17 @@ export class ClientConnection {
     }
   }
 
-  private readonly onWritten = (): void => {
+  private onWritten(): void {
     const { outboundBytesMax, portBacklog } = this.options;
-    if (this.socket.destroyed) return;
-    portBacklog.update(this, this.outboundBytes);
+    this.reportBacklog();
+    if (!this.isOpen) return this.linger();
     if (!this.isBackpressured || this.outboundBytes > outboundBytesMax * BACKPRESSURE_FRACTION)
       return;
     this.largestFrameBytes = 0;
     this.isBackpressured = false;
+    if (this.awaitsTurn) portBacklog.enqueue(this);
     this.continueReading();
-  };
+  }
 
   private applyBackpressure(): void {
     if (this.isBackpressured) return;
@@ -396,9 +460,9 @@ export class ClientConnection {
   }
 
   private continueReading(): void {
-    if (!this.isOpen || this.isPaused || this.isBackpressured) return;
+    if (!this.isOpen || this.isSuspended) return;
     this.deliver();
-    if (this.isPaused || this.isBackpressured || this.isDeferred) return;
+    if (this.isSuspended || this.isDeferred) return;
     if (this.isHalfClosed) this.handleHalfClose();
     else this.socket.resume();
   }
@@ -406,8 +470,8 @@ export class ClientConnection {
   /** Delivers buffered frames first, because many clients disconnect right after closeSession. */
   private handleHalfClose(): void {
     if (!this.isOpen || this.mode === 'word') return;
-    const isSuspended = this.isPaused || this.isBackpressured || this.isDeferred;
-    this.isHalfClosed = isSuspended && this.parser.buffered > 0;
+    const hasFrames = (this.isSuspended || this.isDeferred) && this.parser.buffered > 0;
+    this.isHalfClosed = hasFrames || this.heldFrame !== null;
     if (!this.isHalfClosed) this.close(this.closeReason, 'client');
   }
 

@@ -102,7 +102,11 @@ export class ClientPort {
     this.options = options;
     this.timers = options.timers ?? systemTimers;
     this.logLimiter = new LogLimiter(this.timers);
-    this.portBacklog = new OutboundBacklog(options.outboundTotalBytesMax);
+    this.portBacklog = new OutboundBacklog(
+      options.outboundTotalBytesMax,
+      options.replyBytesMax,
+      this.timers,
+    );
     this.readScheduler = new ReadScheduler(this.timers);
     this.flushes = new FlushScheduler(this.timers);
     this.listener = this.newListener('clientPort', options);

@@ -69,6 +69,11 @@ export class Admission {
     return this.inFlight.count;
   }
 
+  /** Whether a request of the session has not started yet. */
+  hasQueued(session: AdmittedSession): boolean {
+    return this.gate.length > 0 && this.gate.has(session);
+  }
+
   /** Starts or queues a session's request, or closes its connection. */
   submit(session: AdmittedSession, frame: Buffer): void {
     if (!this.admitLarge(session, frame)) return;

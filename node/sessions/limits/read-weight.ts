@@ -25,7 +25,8 @@ export function readWeight(tree: DataTree, request: ReadRequest, writeBytes: num
   return 1 + Math.floor(replyBytes(tree, request, writeBytes) / BYTES_PER_WEIGHT);
 }
 
-function replyBytes(tree: DataTree, request: ReadRequest, writeBytes: number): number {
+/** The approximate size of the data or names in the reply. */
+export function replyBytes(tree: DataTree, request: ReadRequest, writeBytes: number): number {
   switch (request.type) {
     case OpCode.getData:
     case OpCode.getChildren:

@@ -60,6 +60,10 @@ export class RequestGate<C extends Requester> {
     return this.bytes;
   }
 
+  has(client: C): boolean {
+    return this.queuedByClient.has(client);
+  }
+
   /** The total size of the queued requests whose length satisfies `isCounted`. */
   sumBytes(isCounted: (bytes: number) => boolean): number {
     let sum = 0;

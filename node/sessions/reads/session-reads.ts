@@ -3,7 +3,9 @@
  * time-sliced reply shows an earlier state of the tree, so watch events for later changes are held
  * until it is sent.
  */
+import { OpCode } from '../../core/request/op-code.ts';
 import type { Zxid } from '../../core/zxid.ts';
+import { replyBytes } from '../limits/read-weight.ts';
 import type { PendingRead } from '../pending-request.ts';
 import type { HostedSession, SessionHost } from '../session-host.ts';
 import type { SessionQueue } from '../session-queue.ts';
@@ -11,6 +13,11 @@ import type { ReplyContent, SessionReplies } from '../session-replies.ts';
 import { type Reader, serveRead } from './read-request.ts';
 import { estimateReadCost } from './sliced-read.ts';
 import { SlicedReadJob } from './sliced-read-job.ts';
+
+/** A connection may have this backlog even on a congested port, so that small reads do not wait. */
+const SMALL_BYTES = 4096;
+/** The assumed reply size for each work unit of a time-sliced read: a long child name. */
+const BYTES_PER_UNIT = 64;
 
 export interface SessionReadsOptions {
   readonly session: HostedSession;
@@ -36,6 +43,18 @@ export class SessionReads {
 
   get isBusy(): boolean {
     return this.job !== null;
+  }
+
+  /**
+   * Whether the read at the head of the queue must wait until there is memory for its reply. It
+   * cannot if a later write of the session has been sent, which it must not see.
+   */
+  mustWait({ request }: PendingRead): boolean {
+    const { session, host, pending } = this.options;
+    const { connection } = session;
+    if (!connection.isCongested || pending.hasWrites) return false;
+    if (request.type === OpCode.getEphemerals) return true;
+    return connection.outboundBytes + replyBytes(host.replica.tree, request, 0) > SMALL_BYTES;
   }
 
   /** Serves a read from the current tree. `hasWaited` means that it was queued behind a write. */
@@ -68,6 +87,7 @@ export class SessionReads {
       isDisconnected: () => session.isDisconnected,
       onDone: (zxid, buildReply) => {
         this.job = null;
+        session.connection.reserve(0);
         pending.shift();
         this.reply(item, hasWaited, zxid, buildReply(this.reader));
         for (const send of this.deferredEvents.splice(0)) send();
@@ -75,6 +95,11 @@ export class SessionReads {
       },
     });
     this.job = job;
+    const bytes = replyBytes(replica.tree, request, 0);
+    if (bytes > SMALL_BYTES || request.type === OpCode.getEphemerals)
+      session.connection.reserve(
+        Math.min(Math.max(bytes, size * BYTES_PER_UNIT), host.replyBytesMax),
+      );
     slices.add(job);
     host.admission.enqueued(session);
     return true;

@@ -43,14 +43,26 @@ const SERVERS = [1, 2, 3].map((sid) => `server.${sid}=10.0.0.${sid}:2888:3888`);
 
 /** A socket that only records the frames written to it. */
 export class FakeSocket extends EventEmitter implements Socket {
-  readonly writableLength = 0;
+  writableLength = 0;
+  /** If set, each write waits for `acceptWrite`. */
+  isSlow = false;
+  private readonly writes: (() => void)[] = [];
   destroyed = false;
   readonly parser = new FrameParser(MB);
 
   write(bytes: Uint8Array, done?: () => void): boolean {
-    this.parser.push(Buffer.from(bytes));
-    done?.();
-    return true;
+    this.writableLength += bytes.length;
+    this.writes.push(() => {
+      this.writableLength -= bytes.length;
+      this.parser.push(Buffer.from(bytes));
+      done?.();
+    });
+    if (!this.isSlow) this.acceptWrite();
+    return !this.isSlow;
+  }
+
+  acceptWrite(): void {
+    this.writes.shift()?.();
   }
 
   destroy(): void {
@@ -90,7 +102,7 @@ export class TestClient {
       frameBytesMax: MB,
       outboundBytesMax: MB,
       replyBytesMax: MB,
-      portBacklog: new OutboundBacklog(MB),
+      portBacklog: bench.backlog,
       readScheduler: new ReadScheduler(clock),
       handshakeTimeoutMs: 60_000,
       handlers: {
@@ -152,12 +164,15 @@ export class TestClient {
 
 export class ClientServiceHarness {
   readonly clock = new VirtualClock(1_000_000);
+  readonly backlog = new OutboundBacklog<ClientConnection>(4 * MB, MB, this.clock);
   readonly clients: ClientService;
   readonly replica = new Replica(new DataTree(), null);
   /** Requests sent to the current leader: `cxid:op`, `sync cxid`, `revalidate`. */
   forwarded: string[] = [];
   /** Sessions that the leader was asked to create. */
   readonly sessions: SessionId[] = [];
+  readonly touchedAtMs = new Map<string, number>();
+  leaderRenewsSessions = true;
   epoch = 1;
   /** The last zxid that this server has logged, possibly not yet applied. */
   lastLogged = 0;
@@ -174,7 +189,11 @@ export class ClientServiceHarness {
     revalidate: () => {
       this.forwarded.push('revalidate');
     },
-    touch: () => undefined,
+    renew: (_session, id) => {
+      if (this.leaderRenewsSessions) this.forwarded.push(`renew ${id}`);
+      return this.leaderRenewsSessions;
+    },
+    touch: (session) => this.touchedAtMs.set(`${session}`, this.clock.nowMs()),
   };
 
   constructor(lines: readonly string[] = [], clusterKey?: ClusterKey) {

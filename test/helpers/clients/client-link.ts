@@ -142,6 +142,8 @@ export class ClientLink extends TcpProxy {
       }
       const xid = frame.readInt32BE(0);
       const mishap = mishaps.get(xid);
+      // All renewals have the same xid.
+      mishaps.delete(xid);
       if (xid === Xid.notification) this.eventCount += 1;
       if (mishap === undefined) client.write(framed(frame));
       else if (typeof mishap !== 'number') link.destroy();

@@ -94,11 +94,16 @@ export class LeaderHarness {
           service.applied(header, txn);
         },
         sync: () => this.syncs.push(this.proposed.length),
+        confirm: () => undefined,
         send: (_link, message) => this.sent.push(message),
         disconnect: (link) => this.disconnected.push(link),
         resign: () => assert.fail(),
       },
-      clients: { syncDone: () => undefined, revalidated: () => undefined },
+      clients: {
+        syncDone: () => undefined,
+        revalidated: () => undefined,
+        renewed: () => undefined,
+      },
       localSessions: this.hasLocalSessions ? local : null,
       clock,
       log: quietLog,

@@ -115,14 +115,14 @@ test('an oversized reply is rolled back, and earlier replies are still sent', as
 test('the client with the largest backlog is closed when the total exceeds the limit', async () => {
   const port = await startPort({ outboundTotalBytesMax: 20 * MIB });
   const stalled = [await stalledClient(port), await stalledClient(port), await stalledClient(port)];
+  const [raw, reader] = await stalledClient(port);
+  raw.socket.resume();
   const sizes = [7, 9, 8];
   for (const [i, [, connection]] of stalled.entries()) {
     connection.send(framed(Buffer.alloc((sizes[i] ?? 0) * MIB)));
-    // The sizes exceed the kernel's buffers, so the backlog stays in the server.
+    // The kernel takes nothing before the end of this event-loop iteration.
     assert.equal(connection.isUsable, true);
   }
-  const [raw, reader] = await stalledClient(port);
-  raw.socket.resume();
   reader.send(framed(Buffer.from('hello')));
   await eventually('the reply', () => raw.received.length === 9);
   assert.deepEqual(

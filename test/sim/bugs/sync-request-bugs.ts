@@ -1,4 +1,6 @@
-/** Bugs in the confirmation of a client's sync. */
+/** Bugs in the confirmation of a client's sync or renewal. */
+
+import { generateLeasePlan } from '../lease-plans.ts';
 import type { Plan } from '../plan.ts';
 import { generateSyncPlan } from '../sync-plans.ts';
 import type { Bug } from './bug.ts';
@@ -43,6 +45,24 @@ export const SYNC_REQUEST_BUGS: readonly Bug[] = [
     from: 'this.closeIfExpired(session);\n',
     to: '\n',
     test: 'scenario/sessions.test',
+    seedsMax: 0,
+  },
+  {
+    name: 'renewal-not-confirmed',
+    description: 'the leader confirms a renewal without asking a quorum',
+    file: 'core/zab/leader/pending-syncs',
+    from: 'it && this.isConfirmed(it.round)',
+    to: 'it',
+    narrow: ({ seed }) => generateLeasePlan(seed, 18_000),
+    seedsMax: 20,
+  },
+  {
+    name: 'renewal-overtakes-expiry',
+    description: 'a session is renewed while its expiry waits for the disks',
+    file: 'proposals/leader-service',
+    from: 'isEnding || isFull',
+    to: 'isFull',
+    test: 'unit/proposals/leader-sessions.test',
     seedsMax: 0,
   },
   {

@@ -2,15 +2,17 @@
  * Rules for sync:
  * - A read after a sync is linearizable: the sync and the session's later requests are answered as
  *   of a zxid no older than any that a server had applied when the sync was sent.
- * - A session does not expire within two thirds of its timeout after it sent a confirmed probe.
+ * - A session does not expire within two thirds of its timeout after it sent a confirmed probe
+ *   or renewal.
  */
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SYNC_CONFIRMED_PATH } from '../../../node/core/request/sync-probe.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { Operation, SessionRecord } from '../../../node/lab/clients/history.ts';
+import type { SessionRecord } from '../../../node/lab/clients/history.ts';
 import type { AppliedTxn } from '../../../node/replica/replica.ts';
 import type { SimBoard } from '../world/sim-board.ts';
+import type { Renewal } from '../world/sim-client.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 
 /** A client gives up after two thirds of the timeout, so a server's clock may be this fast. */
@@ -38,6 +40,8 @@ export class SyncedReads implements Checker {
   finish(): void {
     const { history, plan } = this.scene;
     const hasFastClock = plan.faults.some((it) => 'factor' in it && it.factor > CLOCK_RATE_MAX);
+    for (const { confirmedRenewals } of hasFastClock ? [] : this.scene.clients)
+      for (const renewal of confirmedRenewals) this.checkLease(renewal);
     const floors = new Map<SessionRecord, Zxid>();
     let count = 0;
     // Operations are in send order.
@@ -56,7 +60,7 @@ export class SyncedReads implements Checker {
     }
   }
 
-  private checkLease({ session, invokedMs, client, xid }: Operation): void {
+  private checkLease({ session, invokedMs, client, xid }: Renewal): void {
     const afterMs = (this.expiries.get(`${session.id}`) ?? Infinity) - invokedMs;
     if (afterMs >= session.timeoutMs / CLOCK_RATE_MAX) return;
     const text = `${session.id} expired ${afterMs.toFixed(1)} ms after ${client} sent probe ${xid}`;

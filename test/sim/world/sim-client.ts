@@ -1,4 +1,15 @@
-/** The lab's recording client on a simulated machine. */
+/** The lab's recording client on a simulated machine. It can also renew a lease. */
+import { EventEmitter } from 'node:events';
+import type { Transport } from '../../../node/client/transport.ts';
+import { RENEWAL } from '../../../node/client/zookeeper-session.ts';
+import { LIMITS } from '../../../node/core/limits.ts';
+import { SYNC_CONFIRMED_PATH } from '../../../node/core/request/sync-probe.ts';
+import { encodeLengthPrefixed } from '../../../node/formats/frames.ts';
+import { FrameParser } from '../../../node/jute/frame-parser.ts';
+import { encodeRequestFrame } from '../../../node/jute/requests.ts';
+import { JuteWriter } from '../../../node/jute/writer.ts';
+import { Xid } from '../../../node/jute/xids.ts';
+import type { Operation } from '../../../node/lab/clients/history.ts';
 import {
   RecordingClient,
   type RecordingClientOptions,
@@ -22,8 +33,13 @@ export interface SimClientOptions extends Omit<RecordingClientOptions, 'environm
   readonly onIdle: (client: SimClient) => void;
 }
 
+export type Renewal = Pick<Operation, 'client' | 'session' | 'xid' | 'invokedMs'>;
+
 export class SimClient extends RecordingClient {
   readonly host: SimMachine;
+  readonly confirmedRenewals: Renewal[] = [];
+  private transport: Transport | null = null;
+  private renewal: Renewal | null = null;
 
   constructor({ time, network, onIdle, ...options }: SimClientOptions) {
     const host = new SimMachine(time, options.address);
@@ -32,12 +48,51 @@ export class SimClient extends RecordingClient {
       environment: {
         nowMs: () => time.nowMs,
         schedule: (delayMs, action) => host.schedule(delayMs, action),
-        connect: (server) => network.of(host).connect({ host: server, port: CLIENT_PORT }),
+        connect: (server) =>
+          this.intercept(network.of(host).connect({ host: server, port: CLIENT_PORT })),
       },
       onIdle: () => onIdle(this),
     });
     this.host = host;
     host.startProcess();
     network.add(host);
+  }
+
+  /** Sends a renewal, unless one is in flight. */
+  renew(): void {
+    const { name: client, sessionRecord: session } = this;
+    if (!this.isConnected || session === null || this.renewal !== null) return;
+    this.renewal = { client, session, xid: Xid.renewal, invokedMs: this.environment.nowMs() };
+    const writer = new JuteWriter();
+    encodeRequestFrame(writer, Xid.renewal, RENEWAL);
+    this.transport?.write(writer.take());
+  }
+
+  /** Shows the recording client the reply to a renewal as a ping reply, which has no order. */
+  private intercept(socket: Transport): Transport {
+    this.transport = socket;
+    this.renewal = null;
+    const proxy = Object.assign(new EventEmitter(), {
+      write: (bytes: Uint8Array) => socket.write(bytes),
+      destroy: () => socket.destroy(),
+    });
+    const parser = new FrameParser(LIMITS.replyBytesMax);
+    socket.on('data', (chunk) => {
+      parser.push(chunk);
+      const frames: Buffer[] = [];
+      for (let frame = parser.next(); frame !== null; frame = parser.next()) {
+        if (frame.readInt32BE(0) === Xid.renewal && this.renewal !== null) {
+          if (frame.includes(SYNC_CONFIRMED_PATH)) this.confirmedRenewals.push(this.renewal);
+          this.renewal = null;
+          frame.writeInt32BE(Xid.ping);
+        }
+        frames.push(encodeLengthPrefixed(frame));
+      }
+      proxy.emit('data', Buffer.concat(frames));
+    });
+    socket.on('error', (error) => proxy.emit('error', error));
+    socket.on('close', () => proxy.emit('close'));
+    socket.once('connect', () => proxy.emit('connect'));
+    return proxy;
   }
 }

@@ -111,3 +111,29 @@ test('a session can move while its upgrade is in flight', () => {
   assert.equal(harness.tree.sessions.has(UNKNOWN_SESSION), false);
   assert.equal(harness.revalidate(2, UNKNOWN_SESSION, 3000), true);
 });
+
+test('a renewal grants a full timeout, and is answered once a quorum has confirmed it', () => {
+  const harness = new LeaderHarness();
+  harness.restoreSession(SHORT, 2000);
+  const service = harness.lead(true);
+  harness.clock.time.runFor(2500);
+  service.fromLearner(2, 2, { type: 'renew', session: SHORT, id: 7 });
+  assert.deepEqual([harness.sent, harness.syncs], [[], []]);
+  service.syncDone(1);
+  assert.deepEqual(harness.sent, [{ type: 'renewed', session: SHORT, id: 7, isValid: true }]);
+  harness.clock.time.runFor(10_000);
+  assert.deepEqual(harness.closedSessions(), [`${SHORT} at 5000`]);
+});
+
+test('a session is not renewed if it is unknown, or if its expiry waits for the disks', () => {
+  const harness = new LeaderHarness();
+  harness.restoreSession(SHORT, 2000);
+  harness.restoreSession(LONG, 5000);
+  const service = harness.lead(true);
+  harness.clock.time.runFor(10_000);
+  assert.deepEqual(harness.closedSessions(), [`${SHORT} at 3000`], 'the other expiry is queued');
+  for (const session of [SHORT, LONG, UNKNOWN_SESSION]) {
+    service.fromLearner(2, 2, { type: 'renew', session, id: 7 });
+    assert.deepEqual(harness.sent.pop(), { type: 'renewed', session, id: 7, isValid: false });
+  }
+});

@@ -223,6 +223,20 @@ export const LOCK_CASES: Cases = {
     assert.equal(link.count(OpCode.multi) > 0, bench.isApache);
   },
 
+  async 'waits for a late renewal on a slow link, instead of reconnecting'(bench) {
+    if (bench.isApache) return;
+    const [holder, link] = await bench.openLinked({ sessionTimeoutMs: 18_000 });
+    const lock = await holder.lock('/l');
+    // Renewals are due with 6 s left. On a fast link, the client would reconnect with 3 s left.
+    for (const remainingMs of [5000, 2800]) {
+      const deliver = link.hold('sessions');
+      await eventually('the lease to run down', () => lock.remainingMs < remainingMs);
+      deliver();
+      await eventually('the renewal', () => lock.remainingMs > remainingMs);
+    }
+    assert.equal(link.connectionCount, 1);
+  },
+
   async 'admits as many holders as a semaphore has permits'({ zk, open }) {
     const options = { permits: 2 };
     const held = await Promise.all([1, 2].map(() => zk.semaphore('/s', { ...options, ...NOW })));

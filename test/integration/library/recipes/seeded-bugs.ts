@@ -157,7 +157,7 @@ export const RUNS: readonly Run[] = [
     bugs: [
       bug('any-sync-is-trusted', forEachLock('signal'), [
         'lease',
-        'this.client.syncWithQuorum()',
+        'this.client.syncWithQuorum(isRenewal)',
         "this.client.sync('/')",
       ]),
     ],

@@ -1,0 +1,85 @@
+/**
+ * Keeps a session and its connection alive while this server delays the client's requests. Clients
+ * leave a server that is silent for two thirds of the session timeout, which gains them nothing if
+ * all disks are stalled. They match a ping reply by its reserved xid, so it may overtake other
+ * replies, and needs no request: the C client does not ping while a request is outstanding, nor
+ * does any client that keeps sending requests.
+ *
+ * A learner that no longer hears from its leader stays silent, so that the client can move.
+ */
+import type { Cancel } from '../core/clock.ts';
+import type { HostedSession, SessionHost } from './session-host.ts';
+import type { SessionQueue } from './session-queue.ts';
+import type { SessionReplies } from './session-replies.ts';
+
+/** A ping waits for two checks at most. kazoo allows a third of the timeout, less 0.4 s. */
+const CHECKS_PER_TIMEOUT = 10;
+/** A client that has not pinged gets a ping reply after this fraction of its timeout. */
+const SILENCE_FRACTION = 1 / 3;
+
+export interface KeepAliveOptions {
+  readonly session: HostedSession & { lastRequestAtMs: number };
+  readonly host: SessionHost;
+  readonly pending: SessionQueue;
+  readonly replies: SessionReplies;
+}
+
+export class KeepAlive {
+  private readonly options: KeepAliveOptions;
+  private cancel: Cancel | null = null;
+
+  constructor(options: KeepAliveOptions) {
+    this.options = options;
+  }
+
+  /** Call when a delay may have begun. The checks end with the delay. */
+  watch(): void {
+    const { session, host, pending } = this.options;
+    if (this.cancel !== null || session.isDisconnected) return;
+    if (pending.length === 0 && !this.isUnheard) return;
+    const { connection } = session;
+    const { progress } = connection;
+    const pings = host.upstream?.leaderPings;
+    const sinceMs = host.nowMs();
+    this.cancel = host.timers.after(Math.ceil(session.timeoutMs / CHECKS_PER_TIMEOUT), () => {
+      this.cancel = null;
+      const { upstream } = host;
+      const isDraining = connection.outboundBytes === 0 || connection.progress !== progress;
+      if (upstream !== null && isDraining && this.isDelayedSince(sinceMs)) {
+        session.lastRequestAtMs = host.nowMs();
+        host.touch(session);
+        if (pings === undefined || pings !== upstream.leaderPings) this.breakSilence(sinceMs);
+      }
+      this.watch();
+    });
+  }
+
+  stop(): void {
+    this.cancel?.();
+  }
+
+  /** Whether a ping from the client would not reach its session now. */
+  private get isUnheard(): boolean {
+    const { session, host } = this.options;
+    return !session.connection.isReading || host.admission.hasQueued(session);
+  }
+
+  private isDelayedSince(sinceMs: number): boolean {
+    const { session, pending } = this.options;
+    const { head } = pending;
+    if (session.isDisconnected) return false;
+    return this.isUnheard || (head !== undefined && 'startMs' in head && head.startMs <= sinceMs);
+  }
+
+  private breakSilence(lastCheckMs: number): void {
+    const { session, host, pending, replies } = this.options;
+    for (const item of pending.items()) {
+      if (item.kind !== 'ping' || item.isAnswered === true || item.startMs > lastCheckMs) continue;
+      item.isAnswered = true;
+      replies.sendEarlyPing();
+    }
+    if (replies.lastAtMs > lastCheckMs) return;
+    const isSilent = host.nowMs() - replies.lastAtMs >= session.timeoutMs * SILENCE_FRACTION;
+    if (isSilent || this.isUnheard) replies.sendEarlyPing();
+  }
+}
