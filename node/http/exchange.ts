@@ -207,7 +207,7 @@ export class Exchange {
     this.closeListeners.clear();
   }
 
-  /** Each piece restarts the idle timeout, which sees no progress within one write over TLS. */
+  /** Each piece restarts the idle timeout, which may miss progress within one large write. */
   private writePieces(data: string | Uint8Array, done: () => void): void {
     const bytes = typeof data === 'string' ? Buffer.from(data) : data;
     this.response.write(bytes.subarray(0, PIECE_BYTES), (error) => {

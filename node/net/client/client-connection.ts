@@ -109,7 +109,7 @@ export class ClientConnection {
     this.stats = options.stats;
     this.options = options;
     this.socket = socket;
-    this.outbound = new OutboundQueue(socket, () => this.onWritten());
+    this.outbound = new OutboundQueue(socket, timers, () => this.onWritten());
     this.writer = this.newWriter();
     this.parser = new FrameParser(options.frameBytesMax);
     this.cancelDeadline = timers.after(handshakeTimeoutMs, () => {

@@ -17,6 +17,7 @@ import { JuteReader } from '../../../node/jute/reader.ts';
 import { decodeReplyHeader, type ReplyHeader } from '../../../node/jute/reply-decoder.ts';
 import { encodeRequestFrame } from '../../../node/jute/requests.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
+import { Xid } from '../../../node/jute/xids.ts';
 import { withTimeout } from '../system/processes.ts';
 
 const WAIT_MS = 20_000;
@@ -39,6 +40,7 @@ export class WireClient {
   private readonly frames: Buffer[] = [];
   private readonly waitMs: number;
   private isClosed = false;
+  private hasPinged = false;
   private wake: () => void = () => undefined;
 
   /** `waitMs` is the timeout for every wait. */
@@ -93,6 +95,7 @@ export class WireClient {
   }
 
   send(xid: number, request: Request): void {
+    this.hasPinged ||= xid === Xid.ping;
     const writer = new JuteWriter();
     encodeRequestFrame(writer, xid, request);
     this.sendRaw(writer.take());
@@ -107,7 +110,10 @@ export class WireClient {
     const frame = await this.frame();
     if (frame === null) return null;
     const body = new JuteReader(frame);
-    return { ...decodeReplyHeader(body), body };
+    const header = decodeReplyHeader(body);
+    // Picket sends these while it delays a request.
+    const isKeepAlive = header.xid === Xid.ping && header.zxid < 0 && !this.hasPinged;
+    return isKeepAlive ? await this.reply() : { ...header, body };
   }
 
   async call(xid: number, request: Request): Promise<WireReply | null> {
