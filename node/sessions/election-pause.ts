@@ -85,12 +85,20 @@ export class ElectionPause {
     return true;
   }
 
+  /** Keeps the deferred actions: if a leader has been found, nothing else resumes the service. */
+  private timeOut(): void {
+    const { generation, onSynced } = this;
+    this.options.onTimeout();
+    this.generation = generation;
+    this.onSynced = onSynced;
+  }
+
   /** Disconnects the clients that have timed out, and schedules the next check. */
   private check(): void {
-    const { clock, clients, timeoutMs, onTimeout } = this.options;
+    const { clock, clients, timeoutMs } = this.options;
     const nowMs = clock.monotonicMs();
     const endMs = this.sinceMs + timeoutMs;
-    if (nowMs >= endMs) return onTimeout();
+    if (nowMs >= endMs) return this.timeOut();
     let nextMs = endMs;
     for (const { session } of clients()) {
       if (session.isDisconnected || session.id.isNone) continue;
