@@ -52,6 +52,7 @@ export interface Disk {
   /** Free space for this user, ignoring quotas. Infinity if the file system does not report it. */
   freeBytesSync(directory: string): number;
 
+  list(directory: string, done: (error: Error | null, names: string[]) => void): void;
   open(path: string, mode: OpenMode, done: FileDone): void;
   rename(from: string, to: string, done: Done): void;
   remove(path: string, done: Done): void;

@@ -42,11 +42,7 @@ export class OsDisk implements Disk {
 
   listSync(directory: string): string[] {
     if (!fs.existsSync(directory)) return [];
-    const entries = fs.readdirSync(directory, { withFileTypes: true });
-    return entries
-      .filter((entry) => entry.isFile())
-      .map((entry) => entry.name)
-      .sort();
+    return fileNamesOf(fs.readdirSync(directory, { withFileTypes: true }));
   }
 
   readFileSync(file: string): Uint8Array {
@@ -102,6 +98,12 @@ export class OsDisk implements Disk {
       // Assume that there is space. The next write to the directory reports the error.
     }
     return Number.POSITIVE_INFINITY;
+  }
+
+  list(directory: string, done: (error: Error | null, names: string[]) => void): void {
+    fs.readdir(directory, { withFileTypes: true }, (error, entries = []) => {
+      done(errorCode(error) === 'ENOENT' ? null : error, fileNamesOf(entries));
+    });
   }
 
   open(file: string, mode: OpenMode, done: FileDone): void {
@@ -172,6 +174,10 @@ export class OsDisk implements Disk {
     const needsFlushes = mode === 'durable' && !this.hasDsync;
     return needsFlushes ? new FlushOnWriteFile(file, fd) : new OsFile(file, fd);
   }
+}
+
+function fileNamesOf(entries: readonly fs.Dirent[]): string[] {
+  return entries.flatMap((entry) => (entry.isFile() ? entry.name : [])).sort();
 }
 
 function openDirect(file: string): number {

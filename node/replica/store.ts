@@ -7,7 +7,7 @@
 import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { JournalConfig } from '../config/peer-config.ts';
-import type { Timers } from '../core/clock.ts';
+import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { useNativeCrc32 } from '../core/tree/digest/crc32.ts';
@@ -15,7 +15,7 @@ import type { TreeWalk } from '../core/tree/tree-walk.ts';
 import type { HistoryState } from '../core/zab/history.ts';
 import type { JournalRecord, StoredMembership } from '../core/zab/journal-record.ts';
 import { formatZxid, type Zxid } from '../core/zxid.ts';
-import type { Disk } from '../log/disk.ts';
+import type { Disk, Done } from '../log/disk.ts';
 import type { BatchReport, Journal, JournalOptions } from '../log/journal/journal.ts';
 import { valueCrc } from '../log/journal/payload-crc.ts';
 import { type Recovered, recoverJournal } from '../log/journal/recovery.ts';
@@ -62,6 +62,8 @@ export interface OpenedStore {
 }
 
 const CLOSED_ERROR = new SnapshotHeldError('the server is stopping');
+const CANCELED_ERROR = new SnapshotHeldError('the copy was abandoned');
+const COPYING = "the leader's snapshot replaces this tree";
 
 /** Snapshots become urgent when there is only space for this many more segments. */
 const HEADROOM_SEGMENTS = 8;
@@ -81,13 +83,25 @@ export class Store {
   private isAbandoned = false;
   private activeSnapshots = 0;
   private onSnapshotsEnded: (() => void) | null = null;
+  /** Starts a copy that waits for other work on the snapshot files. */
+  private startCopy: (() => void) | null = null;
+  /** A copy leaves either itself or the earlier snapshots unused. */
+  private hasUnusedSnapshots = false;
+  /** The append that adopts a copy, until it is durable. */
+  private adoptionToken: number | null = null;
+  /** Calls of `log` that are not durable yet. */
+  private pendingRecords = 0;
 
   private constructor(options: StoreOptions, recovered: Recovered) {
     const { journal, snapshotBytes } = recovered;
     this.hasSkippedSnapshot = recovered.damagedSnapshots.length > 0;
     this.options = options;
     this.journal = journal;
-    this.appends = new AppendBatcher({ ...options, journal });
+    this.appends = new AppendBatcher({
+      ...options,
+      journal,
+      onDurable: (it) => this.onDurable(it),
+    });
     this.snapshotBytes = snapshotBytes;
     this.throttle = new SnapshotThrottle(options.timers);
   }
@@ -149,6 +163,8 @@ export class Store {
     if (this.isClosed) return;
     this.options.metrics.counters.sync_processor_request_queued += append.records.length;
     recordTxnMetrics(this.options.metrics, append.records);
+    if (this.hasUnusedSnapshots && append.records.some(({ type }) => type === 'snapshot'))
+      this.adoptionToken = append.token;
     this.appends.add(append);
   }
 
@@ -187,7 +203,7 @@ export class Store {
     return this.throttle.isHeld;
   }
 
-  /** Suspends regular snapshots until the returned function is called. Requires `canSnapshot`. */
+  /** Suspends regular snapshots until the returned function is called. None may be in progress. */
   lockSnapshots(): () => void {
     this.isSnapshotting = true;
     return () => {
@@ -217,7 +233,11 @@ export class Store {
   /** Appends a record that does not come from the Zab core. `done` runs once it is durable. */
   log(record: JournalRecord, committed: Zxid, done: () => void): void {
     this.appends.flush();
-    this.journal.append([record], committed, done);
+    this.pendingRecords += 1;
+    this.journal.append([record], committed, () => {
+      this.pendingRecords -= 1;
+      done();
+    });
   }
 
   /** Aborts and suspends snapshots until `releaseSnapshots` is called with the same `reason`. */
@@ -245,9 +265,69 @@ export class Store {
     return { zxid: walk.zxid };
   }
 
+  /**
+   * Writes a leader's snapshot, in place of any regular one. Cancel a copy before starting the next.
+   * `done` must append the record that adopts the file, which is deleted otherwise.
+   */
+  writeCopy(tree: DataTree, onProgress: (share: number) => void, done: Done): Cancel {
+    let isCanceled = false;
+    const source: Partial<SnapshotSource> = {
+      problem: () => (isCanceled || this.isClosed ? CANCELED_ERROR : null),
+      onProgress: (nodes) => onProgress(nodes / tree.nodeCount),
+    };
+    this.throttle.hold(COPYING);
+    this.startCopy = () =>
+      this.writeWalk(tree.startWalk(), source, (error) => {
+        this.hasUnusedSnapshots ||= error === null;
+        if (!isCanceled) this.throttle.release(COPYING);
+        if (this.isClosed || error === CANCELED_ERROR) return;
+        if (!isCanceled || error !== null) done(error);
+      });
+    this.advanceCopies();
+    return () => {
+      isCanceled = true;
+      this.startCopy = null;
+      this.throttle.release(COPYING);
+    };
+  }
+
+  private onDurable(token: number): void {
+    if (token >= (this.adoptionToken ?? token)) this.adoptionToken = null;
+    this.options.onDurable(token);
+    if (this.hasUnusedSnapshots) this.advanceCopies();
+  }
+
+  /** Deleting and writing take turns, because a new file looks unused until its record is durable. */
+  private advanceCopies(): void {
+    if (this.isClosed || this.activeSnapshots > 0) return;
+    const isRecorded = this.adoptionToken === null && this.pendingRecords === 0;
+    if (this.hasUnusedSnapshots && isRecorded && !this.isSnapshotting && this.journal.canPurge)
+      return this.removeUnusedSnapshots();
+    const { startCopy } = this;
+    this.startCopy = null;
+    startCopy?.();
+  }
+
+  private removeUnusedSnapshots(): void {
+    const unlock = this.lockSnapshots();
+    this.hasUnusedSnapshots = false;
+    this.activeSnapshots += 1;
+    this.journal.removeUnusedSnapshots((error) => {
+      unlock();
+      if (error !== null && !this.isClosed) this.options.onSnapshotFailed(error);
+      this.endSnapshotWork();
+    });
+  }
+
+  private endSnapshotWork(): void {
+    this.activeSnapshots -= 1;
+    if (this.activeSnapshots === 0) this.onSnapshotsEnded?.();
+    this.advanceCopies();
+  }
+
   private writeWalk(
     walk: TreeWalk,
-    throttle: Pick<SnapshotSource, 'throttle'>,
+    overrides: Partial<SnapshotSource>,
     done: (error: Error | null) => void,
   ): void {
     const { disk, sid, log, metrics } = this.options;
@@ -258,7 +338,7 @@ export class Store {
       disk,
       snapshotDirectoryOf(this.options),
       sid,
-      { ...this.createSnapshotSource(walk), ...throttle, journal: this.journal.end },
+      { ...this.createSnapshotSource(walk), ...overrides, journal: this.journal.end },
       (error, report) => {
         walk.close();
         if (report !== null) {
@@ -271,8 +351,7 @@ export class Store {
           });
         }
         done(error);
-        this.activeSnapshots -= 1;
-        if (this.activeSnapshots === 0) this.onSnapshotsEnded?.();
+        this.endSnapshotWork();
       },
     );
   }

@@ -497,10 +497,12 @@ export class PeerRuntime {
     for (let next: Input | undefined = input; next !== undefined; next = this.inbox.shift()) {
       const nowMs = this.options.clock.monotonicMs();
       this.peerMetrics.onInput(next, nowMs);
+      if (!this.zab.isServing) this.leaderSnapshot.onInput(next);
       for (const output of this.zab.step(nowMs, next)) {
         this.peerMetrics.onOutput(output, nowMs);
         this.execute(output);
       }
+      if (this.leaderSnapshot.heldBytes > 0) this.limitBacklog();
       this.peerMetrics.afterStep(this.zab.state, nowMs);
       if (!this.isHalted) this.readOnlyMode?.onStep(this.mayServeReads);
     }
@@ -511,9 +513,13 @@ export class PeerRuntime {
   private onDurable(token: number): void {
     this.step({ type: 'durable', token });
     this.service.leaderService?.journalFlushed();
-    this.net?.onJournalBacklog(this.store.journal.queuedBytes);
+    this.limitBacklog();
     if (!this.repair.isActive || !this.zab.history.hasVote || this.isHalted) return;
     this.repair.onVoteRegained();
+  }
+
+  private limitBacklog(): void {
+    this.net?.onJournalBacklog(this.store.journal.queuedBytes + this.leaderSnapshot.heldBytes);
   }
 
   /** Clients must not read a tree that a repair has emptied, or that of another ensemble. */
@@ -554,11 +560,12 @@ export class PeerRuntime {
       case 'sendSnapshot':
         return this.net?.sendSnapshot(output.link, this.replica.tree);
       case 'close':
+        this.leaderSnapshot.onLinkClosed(output.link);
         return this.net?.closeLink(output.link, output.reason);
       case 'append':
         if (this.repair.store === null) return this.repair.hold(output);
         this.store.append(output);
-        return this.net?.onJournalBacklog(this.store.journal.queuedBytes);
+        return this.limitBacklog();
       case 'storeVoters':
         if (this.repair.store === null) return this.repair.hold(output);
         return this.votersFile.store(formatVotersFile(output.lists), output.token);
@@ -680,9 +687,12 @@ export class PeerRuntime {
   }
 
   private installSnapshot(output: Extract<Output, { readonly type: 'installSnapshot' }>): void {
-    this.leaderSnapshot.install(output, (error) => {
+    const { token } = output;
+    const onProgress = (share: number): void =>
+      this.step({ type: 'snapshotProgress', token, share });
+    this.leaderSnapshot.install(output, onProgress, (error) => {
       if (error !== null) this.onStorageFailed(ExitCode.snapshotIo, error);
-      else this.step({ type: 'snapshotInstalled', token: output.token });
+      else this.step({ type: 'snapshotInstalled', token });
     });
   }
 

@@ -13,10 +13,10 @@ import { performance } from 'node:perf_hooks';
 import { assertNever, failInvariant, invariant } from '../../core/invariant.ts';
 import { type JournalRecord, membersIn } from '../../core/zab/journal-record.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import type { Disk, Done } from '../disk.ts';
+import type { Done } from '../disk.ts';
 import { DiskFullError, explainDiskError } from '../errors.ts';
 import type { LogSize } from '../snapshots/retention.ts';
-import { type JournalEnd, snapshotZxid } from '../snapshots/snapshot-format.ts';
+import { filterSnapshots, type JournalEnd } from '../snapshots/snapshot-format.ts';
 import type { BlockLayout } from './batch.ts';
 import type { FileRemover } from './file-remover.ts';
 import { Fold, type FoldState } from './fold.ts';
@@ -251,19 +251,26 @@ export class Journal {
    * `verifiedZxid` names a durably recorded snapshot that needs no older one to fall back on.
    */
   purge(done: () => void = () => {}, verifiedZxid: Zxid = 0): void {
-    const { disk, snapshotDirectory } = this.options;
     if (this.isPurging || this.phase === 'failed' || this.phase === 'closed') return done();
     this.isPurging = true;
     const purgeable = this.durablePurgeableZxid;
     this.segments.purge(Math.max(purgeable, verifiedZxid), (segmentsError) => {
       if (segmentsError !== null) return this.fail(segmentsError);
       const oldest = Math.max(purgeable, Math.min(verifiedZxid, this.segments.precedingZxid));
-      purgeSnapshots(disk, this.remover, snapshotDirectory, oldest, (snapshotsError) => {
+      // After the segments, so that no segment is left without its base snapshot.
+      const isObsolete = (zxid: Zxid): boolean => zxid < oldest;
+      this.removeSnapshots(isObsolete, (snapshotsError) => {
         if (snapshotsError !== null) return this.fail(snapshotsError);
         this.isPurging = false;
         done();
       });
     });
+  }
+
+  /** No snapshot may be in progress or have a record that is not durable. Requires `canPurge`. */
+  removeUnusedSnapshots(done: Done): void {
+    const { snapshots } = this.written.state;
+    this.removeSnapshots((zxid) => !snapshots.includes(zxid), done);
   }
 
   /** Stops accepting records. `done` runs once the file is flushed and closed, or on failure. */
@@ -282,6 +289,23 @@ export class Journal {
     this.queue = [];
     this.queuedByteCount = 0;
     this.queuedRecords = 0;
+  }
+
+  private removeSnapshots(isObsolete: (zxid: Zxid) => boolean, done: Done): void {
+    const { disk, snapshotDirectory } = this.options;
+    disk.list(snapshotDirectory, (listError, all) => {
+      const names = filterSnapshots(all, isObsolete);
+      const removeNext: Done = (error) => {
+        const name = names.shift();
+        const hasEnded = this.phase === 'failed' || this.phase === 'closed';
+        if (error !== null || name === undefined || hasEnded) return done(error);
+        this.remover.remove(path.join(snapshotDirectory, name), (removeError) => {
+          if (removeError !== null) return done(removeError);
+          disk.syncDirectory(snapshotDirectory, removeNext);
+        });
+      };
+      removeNext(listError);
+    });
   }
 
   private writeNext(): void {
@@ -402,29 +426,6 @@ export class Journal {
       });
     });
   }
-}
-
-/** Runs after the segments are purged, so that no segment is left without its base snapshot. */
-function purgeSnapshots(
-  disk: Disk,
-  remover: FileRemover,
-  directory: string,
-  oldest: Zxid,
-  done: Done,
-): void {
-  const names = disk.listSync(directory).filter((name) => {
-    const zxid = snapshotZxid(name);
-    return zxid !== null && zxid < oldest;
-  });
-  const removeNext = (error: Error | null): void => {
-    const name = names.shift();
-    if (error !== null || name === undefined) return done(error);
-    remover.remove(path.join(directory, name), (removeError) => {
-      if (removeError !== null) return done(removeError);
-      disk.syncDirectory(directory, removeNext);
-    });
-  };
-  removeNext(null);
 }
 
 function collectBodies(appends: readonly Append[]): readonly RecordBody[] {

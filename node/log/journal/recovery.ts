@@ -14,7 +14,7 @@ import { BlockingDisk } from '../blocking-disk.ts';
 import { makeDirectory } from '../data-dir.ts';
 import type { Disk } from '../disk.ts';
 import { explainDiskError, JournalDamagedError } from '../errors.ts';
-import { snapshotZxid } from '../snapshots/snapshot-format.ts';
+import { filterSnapshots, snapshotZxid } from '../snapshots/snapshot-format.ts';
 import { EMPTY_STATE, lastZxidOf } from './fold.ts';
 import { writeStartMarker } from './high-water-mark.ts';
 import {
@@ -25,6 +25,7 @@ import {
   SEGMENT_BYTES,
 } from './journal.ts';
 import { type JournalHistory, type JournalReadResult, readJournal } from './journal-reader.ts';
+import { RecordType } from './record.ts';
 import type { CommittedSink } from './replay.ts';
 import { segmentName, segmentVersionOf } from './segment-header.ts';
 import {
@@ -109,7 +110,11 @@ const EMPTY_LOG_SIZE = { writtenBytes: 0, allocatedBytes: 0 };
 function continueJournal(options: JournalOptions, result: JournalReadResult): Recovered {
   const { history, state, segments, unusedSeqs, next, sinceSnapshot } = result;
   const seq = Math.max(...unusedSeqs, segments.at(-1)?.seq ?? 0) + 1;
+  // The new segment may need the space. But a record of the last batch is durable only afterwards.
+  const areSnapshotsDurable = next.bodies.every(({ type }) => type !== RecordType.snapshot);
+  if (areSnapshotsDurable) removeUnusedSnapshots(options, result);
   const start = startSegment(options, seq, next, result);
+  if (!areSnapshotsDurable) removeUnusedSnapshots(options, result);
   const journal = new Journal(options, { ...start, state, sinceSnapshot });
   return { ...history, journal, isNew: false };
 }
@@ -157,6 +162,17 @@ function startSegment(
     ],
     spares: pool.spareNames,
   };
+}
+
+/** A start loads only snapshots that the journal names. After damage, a person may want the rest. */
+function removeUnusedSnapshots(
+  { disk, snapshotDirectory }: JournalOptions,
+  { state, history }: JournalReadResult,
+): void {
+  if (history.damagedSnapshots.length > 0) return;
+  const names = disk.listSync(snapshotDirectory);
+  for (const name of filterSnapshots(names, (zxid) => !state.snapshots.includes(zxid)))
+    disk.removeSync(path.join(snapshotDirectory, name));
 }
 
 /** A crash while creating a file leaves a temporary file that nothing refers to. */

@@ -53,6 +53,8 @@ export interface SnapshotSource {
   next(limit: number): readonly SnapshotNode[];
   /** Called after each write. Calls `done` to continue, or with an error to abort the snapshot. */
   throttle?(bytes: number, done: Done): void;
+  /** More bytes were flushed or read back. `nodes` znodes are on disk. It makes flushes frequent. */
+  onProgress?(nodes: number): void;
   /** Returning an error aborts the snapshot at its next step and removes the file. */
   problem?(): Error | null;
   /** Returns true once the server has halted, which stops all writes and callbacks. */
@@ -75,6 +77,16 @@ export function snapshotName(zxid: Zxid): string {
 /** The zxid in a file name, or null when it is not a snapshot's name. */
 export function snapshotZxid(name: string): Zxid | null {
   return NAME.test(name) ? Number.parseInt(name.slice(0, 16), 16) : null;
+}
+
+export function filterSnapshots(
+  names: readonly string[],
+  matches: (zxid: Zxid) => boolean,
+): string[] {
+  return names.filter((name) => {
+    const zxid = snapshotZxid(name);
+    return zxid !== null && matches(zxid);
+  });
 }
 
 /** The frame header for `payload`. `previousCrc` is the previous frame's crc, or 0. */

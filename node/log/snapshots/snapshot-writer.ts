@@ -33,6 +33,8 @@ const DEFLATED_BYTES_MAX = 2 * SLICE_BYTES;
 const NODES_PER_FETCH = 20;
 /** Flush interval. One large flush at the end would delay the journal's flushes. */
 const FLUSH_BYTES = 4 * 1024 * 1024;
+/** Two seconds on a poor card. Counted before compression, which takes time too. */
+const PROGRESS_BYTES = 1_000_000;
 const SLICE_SESSIONS = 5000;
 const VERIFY_BYTES = 1024 * 1024;
 
@@ -50,8 +52,8 @@ type Frame =
   | { readonly kind: 'header' | 'sessions' | 'footer'; readonly [field: string]: unknown };
 
 /**
- * Per-disk counter for unique temporary names. Two snapshots of one zxid may be in progress,
- * because a leader may resend its tree after a lost connection.
+ * Per-disk counter for unique temporary names. A snapshot may be written again for the same zxid,
+ * and the file of an aborted one may still exist.
  */
 const temporaryFileCounts = new WeakMap<Disk, number>();
 
@@ -111,6 +113,7 @@ class SnapshotWriter {
   private readonly frames: Iterator<Frame>;
   private frameCrc = 0;
   private flushedBytes = 0;
+  private unreportedBytes = 0;
 
   constructor(disk: Disk, file: DiskFile, sid: number, source: SnapshotSource) {
     this.disk = disk;
@@ -157,9 +160,15 @@ class SnapshotWriter {
   }
 
   private flushIfDue(done: Done): void {
-    if (this.bytes - this.flushedBytes < FLUSH_BYTES) return done(null);
+    const { onProgress } = this.source;
+    const isReportDue = onProgress !== undefined && this.unreportedBytes >= PROGRESS_BYTES;
+    if (!isReportDue && this.bytes - this.flushedBytes < FLUSH_BYTES) return done(null);
     this.flushedBytes = this.bytes;
-    this.file.datasync(done);
+    this.unreportedBytes = 0;
+    this.file.datasync((error) => {
+      if (error === null) onProgress?.(this.nodes);
+      done(error);
+    });
   }
 
   private *makeFrames(sid: number): IterableIterator<Frame> {
@@ -191,6 +200,7 @@ class SnapshotWriter {
     if (count === 0) return null;
     this.nodes += count;
     const packed = this.packer.take();
+    this.unreportedBytes += packed.length;
     const isDeflated = packed.length <= DEFLATED_BYTES_MAX;
     return { kind: 'nodes', acls: this.acls.takeAdded(), count, isDeflated, packed };
   }
@@ -199,8 +209,8 @@ class SnapshotWriter {
 /** Reads the file back, so that an unreadable snapshot never replaces a good one. */
 function verify(
   file: DiskFile,
-  { bytes, fileCrc }: SnapshotWriter,
-  { problem }: SnapshotSource,
+  { bytes, nodes, fileCrc }: SnapshotWriter,
+  { problem, onProgress }: SnapshotSource,
   done: Done,
 ): void {
   const block = Buffer.alloc(Math.min(VERIFY_BYTES, bytes));
@@ -220,6 +230,7 @@ function verify(
       }
       crc = crc32(block.subarray(0, length), crc);
       offset += length;
+      if (offset < bytes) onProgress?.(nodes);
       next();
     });
   };

@@ -259,6 +259,10 @@ export class SimDisk implements Disk {
     this.submit(() => this.renameSync(from, to), done);
   }
 
+  list(directory: string, done: (error: Error | null, names: string[]) => void): void {
+    done(null, this.listSync(directory));
+  }
+
   remove(path: string, done: Done): void {
     this.submit(() => this.removeSync(path), done);
   }
