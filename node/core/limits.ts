@@ -4,7 +4,8 @@
  * without bound. Some limits depend on zoo.cfg: see `limitsFor`.
  */
 import { invariant } from './invariant.ts';
-import { bufferBytes } from './memory-budget.ts';
+import { bufferBytes, diffBytes } from './memory-budget.ts';
+import { DEFAULT_WINDOW_LIMITS } from './zab/history.ts';
 
 export interface Limits {
   /** Unsent bytes for one client. Above this, its connection is closed. */
@@ -23,6 +24,8 @@ export interface Limits {
   readonly pendingSyncsMax: number;
   /** Unsent bytes for one learner. Above this, its link is closed. */
   readonly learnerOutboundBytesMax: number;
+  /** Transactions that a leader keeps for an absent member, which receives them in one burst. */
+  readonly diffBytesMax: number;
   /** Learners connected to one leader. */
   readonly learnersMax: number;
   /** Packet overhead on top of a request of jute.maxbuffer: header, ids, session. */
@@ -79,6 +82,7 @@ export const LIMITS: Limits = {
   unproposedBytesMax: 128 * MIB,
   pendingSyncsMax: 131_072,
   learnerOutboundBytesMax: 64 * MIB,
+  diffBytesMax: 32 * MIB,
   learnersMax: 128,
   packetExtraBytes: MIB,
   txnBytesMax: 2 * 0xfffff,
@@ -109,9 +113,6 @@ export function packetBytesMaxOf(limits: Limits, frameBytesMax: number): number 
   );
 }
 
-/** Size of the recent transactions that a learner receives in one burst when it connects. */
-const DIFF_BYTES = 4 * MIB;
-
 /**
  * Derives the limits from `jute.maxbuffer` (`frameBytesMax`) and the total watch memory. Buffers
  * shrink with `memoryBytes`, but never below what the largest frame needs.
@@ -134,8 +135,13 @@ export function limitsFor(
   );
   const replyBytesMax = Math.max(scaleIndividual(LIMITS.replyBytesMax), packetBytesMax);
   const proposalBytesMax = scaleIndividual(LIMITS.proposalBytesMax);
+  const diffBytesMax = Math.max(
+    DEFAULT_WINDOW_LIMITS.bytesMax,
+    Math.min(LIMITS.diffBytesMax, diffBytes(memoryBytes)),
+  );
   return {
     ...LIMITS,
+    diffBytesMax,
     watchBytesMax,
     connectionWatchBytesMax: Math.floor(watchBytesMax / 2),
     txnBytesMax,
@@ -157,7 +163,7 @@ export function limitsFor(
     ),
     learnerOutboundBytesMax: Math.max(
       scaleTotal(LIMITS.learnerOutboundBytesMax),
-      DIFF_BYTES + proposalBytesMax + 2 * packetBytesMax,
+      diffBytesMax + proposalBytesMax + 2 * packetBytesMax,
     ),
   };
 }

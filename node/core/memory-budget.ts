@@ -12,6 +12,8 @@ const TREE_SHARE = 0.4;
 /** A tree has at most 2^19 chunks (see byte-store.ts), enough for 2 GiB of znodes of 4 KiB. */
 const TREE_BYTES_MAX = 2048 * MIB;
 const BUFFER_SHARE = 0.5;
+/** Needed twice: for the history window, and for the DIFF that is sent from it. */
+const DIFF_SHARE = 0.05;
 /** The unscaled limits of watches, replies, requests, proposals, one learner's backlog and HTTP. */
 const BUFFER_BYTES = (128 + 64 + (8 + 128) + 16 + 64 + 64) * MIB;
 
@@ -21,6 +23,10 @@ export function usableBytes(memoryBytes: number): number {
 
 export function defaultTreeBytes(memoryBytes: number): number {
   return Math.min(TREE_BYTES_MAX, Math.floor(usableBytes(memoryBytes) * TREE_SHARE));
+}
+
+export function diffBytes(memoryBytes: number): number {
+  return Math.floor(usableBytes(memoryBytes) * DIFF_SHARE);
 }
 
 /** Scales a buffer limit to the memory. `fullBytes` is the limit with 1 GiB or more. */

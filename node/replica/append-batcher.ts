@@ -16,10 +16,14 @@ export interface AppendBatcherOptions {
   readonly defer: (run: () => void) => void;
   /** The append with this token and all earlier ones are durable. */
   readonly onDurable: (token: number) => void;
+  /** `share` of a long DIFF in the append with this token is durable. */
+  readonly onProgress?: (token: number, share: number) => void;
 }
 
 /** The journal never splits an append, so a batched one must stay small. */
 const BATCH_BYTES_MAX = 64 * 1024;
+/** A long DIFF is written in parts. A crash between two leaves what a torn write would leave. */
+const PART_BYTES = 1_000_000;
 
 export class AppendBatcher {
   private readonly options: AppendBatcherOptions;
@@ -37,13 +41,19 @@ export class AppendBatcher {
 
   add({ records, committed, token }: Append): void {
     const isTxn = records.every(({ type }) => type === 'txn');
-    if (isTxn && this.endsWithTxn) this.tokens.pop();
-    this.endsWithTxn = isTxn;
-    this.tokens.push(token);
+    let count = 0;
     for (const record of records) {
+      if (!isTxn && record.type === 'txn' && this.bytes >= PART_BYTES) {
+        const share = count / records.length;
+        this.flush(() => this.options.onProgress?.(token, share));
+      }
+      count += 1;
       this.records.push(record);
       if (record.type === 'txn') this.bytes += record.txn.length;
     }
+    if (isTxn && this.endsWithTxn) this.tokens.pop();
+    this.endsWithTxn = isTxn;
+    this.tokens.push(token);
     this.committed = committed;
     if (this.bytes >= BATCH_BYTES_MAX) this.flush();
     else if (!this.isFlushScheduled) {
@@ -52,7 +62,7 @@ export class AppendBatcher {
     }
   }
 
-  flush(): void {
+  flush(done?: () => void): void {
     if (this.records.length === 0) return;
     const { records, tokens } = this;
     const { journal, onDurable } = this.options;
@@ -62,6 +72,7 @@ export class AppendBatcher {
     this.bytes = 0;
     journal.append(records, this.committed, () => {
       for (const token of tokens) onDurable(token);
+      done?.();
     });
   }
 

@@ -24,11 +24,11 @@ import { isSnapshotDue } from '../log/snapshots/retention.ts';
 import type { SnapshotSource } from '../log/snapshots/snapshot-format.ts';
 import { writeSnapshot } from '../log/snapshots/snapshot-writer.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
-import { type Append, AppendBatcher } from './append-batcher.ts';
+import { type Append, AppendBatcher, type AppendBatcherOptions } from './append-batcher.ts';
 import { RecoveredTree } from './recovered-tree.ts';
 import { SnapshotHeldError, SnapshotThrottle } from './snapshot-throttle.ts';
 
-export interface StoreOptions {
+export interface StoreOptions extends Pick<AppendBatcherOptions, 'onProgress'> {
   readonly disk: Disk;
   readonly dataDir: string;
   readonly dataLogDir: string;

@@ -54,7 +54,7 @@ export interface PeerRuntimeOptions {
   readonly newSeed?: () => number;
   /** Minimum journal bytes before a snapshot is taken. Default: LOG_BYTES_MIN. */
   readonly snapshotLogBytesMin?: number;
-  /** Transactions retained for lagging learners. Default: DEFAULT_WINDOW_LIMITS. */
+  /** Transactions retained for lagging learners. By default, more while a member is absent. */
   readonly historyWindow?: WindowLimits;
   /** Maximum client connections that the open file limit allows. Default: no limit. */
   readonly openFilesForClients?: number;

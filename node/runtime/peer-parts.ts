@@ -70,6 +70,7 @@ export type LoadedData = Omit<OpenedData, 'store'>;
 export interface StoreHandlers {
   /** The append with this token and all earlier ones are durable. */
   readonly onDurable: (token: number) => void;
+  readonly onProgress: (token: number, share: number) => void;
   readonly onFlushed: (flushMs: number) => void;
   readonly onFailed: (exitCode: ExitCode, error: Error) => void;
   /** Leaves the ensemble gracefully. */
@@ -113,6 +114,7 @@ function recover(
     journal: config.journal,
     log,
     onDurable: handlers.onDurable,
+    onProgress: handlers.onProgress,
     onFlushed: handlers.onFlushed,
     onFailed: (error) => handlers.onFailed(ExitCode.journalIo, error),
     onFull,

@@ -19,6 +19,7 @@ import { assertNever, invariant } from '../core/invariant.ts';
 import { checkLimits, type Limits, limitsFor } from '../core/limits.ts';
 import { CONFIG_PATH } from '../core/tree/special-znodes.ts';
 import { PeerState } from '../core/zab/election/vote.ts';
+import { DEFAULT_WINDOW_LIMITS, extendedWindow } from '../core/zab/history.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import type { Output, Role } from '../core/zab/outputs.ts';
 import { ZabPeer } from '../core/zab/peer.ts';
@@ -132,6 +133,7 @@ export class PeerRuntime {
     const incarnation = newIncarnation(options);
     const handlers: StoreHandlers = {
       onDurable: (token) => this.onDurable(token),
+      onProgress: (token, share) => this.step({ type: 'snapshotProgress', token, share }),
       onFlushed: (flushMs) => this.slowFlushes.recordFlush(flushMs),
       onFailed: (exitCode, error) => this.onStorageFailed(exitCode, error),
       stop: () => this.stop(),
@@ -641,7 +643,19 @@ export class PeerRuntime {
       this.peerMetrics.onApplied(nowMs - applied.header.timeMs, isLeader, isLocal);
     }
     this.ages.onApplied();
+    this.sizeHistoryWindow();
     this.store.snapshotIfDue(this.replica.tree, () => this.zab.history.confirmed);
+  }
+
+  private sizeHistoryWindow(): void {
+    const { leading, history } = this.zab;
+    if (this.options.historyWindow !== undefined) return;
+    let presentCount = 1;
+    for (const { phase } of leading?.learners ?? []) if (phase === 'synced') presentCount += 1;
+    history.limits =
+      leading !== null && presentCount < this.config.servers.length
+        ? extendedWindow(this.limits.diffBytesMax, this.replica.tree.memoryBytes)
+        : DEFAULT_WINDOW_LIMITS;
   }
 
   // Roles

@@ -49,6 +49,23 @@ export const DEFAULT_WINDOW_LIMITS: WindowLimits = {
   bytesMax: 4 * 1024 * 1024,
 };
 
+/** A DIFF is sent and applied without a pause, so its length is limited on any board. */
+const EXTENDED_ENTRIES_MAX = 100_000;
+/** The objects that hold one transaction of a DIFF. */
+const ENTRY_BYTES = 256;
+/** A snapshot is preferred to a DIFF of this many times the tree's size. */
+const DIFF_TREE_RATIO = 4;
+
+/** A leader's window while a member is absent. At other times, it would only cost memory. */
+export function extendedWindow(diffBytesMax: number, treeBytes: number): WindowLimits {
+  const { entriesMax, bytesMax } = DEFAULT_WINDOW_LIMITS;
+  const affordableEntries = Math.min(EXTENDED_ENTRIES_MAX, Math.floor(diffBytesMax / ENTRY_BYTES));
+  return {
+    entriesMax: Math.max(entriesMax, affordableEntries),
+    bytesMax: Math.max(bytesMax, Math.min(diffBytesMax, DIFF_TREE_RATIO * treeBytes)),
+  };
+}
+
 /** The maximum length of `ancestry`; the oldest epochs are dropped first. */
 const ANCESTORS_MAX = 1000;
 
@@ -65,7 +82,8 @@ export class History {
   /** The uncommitted transactions, oldest first. */
   private pending: HistoryEntry[] = [];
   private pendingBytes = 0;
-  private readonly limits: WindowLimits;
+  /** A change takes effect at the next commit. */
+  limits: WindowLimits;
 
   constructor(state: HistoryState, limits: WindowLimits = DEFAULT_WINDOW_LIMITS) {
     this.acceptedEpoch = state.acceptedEpoch;

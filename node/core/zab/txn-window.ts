@@ -92,8 +92,16 @@ export class TxnWindow {
   entriesAfter(zxid: Zxid): { zxid: Zxid; txn: Uint8Array }[] {
     const entries = [];
     for (const block of this.blocks) {
-      for (let index = indexAfter(block, zxid); index < block.count; index += 1) {
-        const txn = block.bytes.slice(startOf(block, index), block.ends[index]);
+      const first = indexAfter(block, zxid);
+      if (first === block.count) continue;
+      // One copy per block, because allocating a buffer costs more than sending a transaction.
+      const offset = startOf(block, first);
+      const bytes = block.bytes.slice(offset, endOf(block));
+      for (let index = first; index < block.count; index += 1) {
+        const txn = bytes.subarray(
+          startOf(block, index) - offset,
+          startOf(block, index + 1) - offset,
+        );
         entries.push({ zxid: block.zxids[index] ?? 0, txn });
       }
     }

@@ -7,8 +7,13 @@ import { invariant } from '../../invariant.ts';
 import { counterOf, epochOf, formatZxid, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
 import type { History, HistoryEntry } from '../history.ts';
+import { type TxnRecord, toTxnRecord } from '../journal-record.ts';
 import { withVersion } from '../voter-list.ts';
 import type { LearnerHandler } from './learner-handler.ts';
+
+/** A longer DIFF goes out in batches, so that it does not delay the leader's heartbeats. */
+const UNBATCHED_ENTRIES_MAX = 100;
+const BATCH_BYTES = 64 * 1024;
 
 export type SyncPlan =
   /** The entries after `from` follow. `zxid` will be the learner's last committed zxid. */
@@ -85,12 +90,10 @@ export function sendDifference(
     ctx.send(handler.link, { type: 'proposal', zxid, txn });
     handler.proposed(zxid, ctx.nowMs);
   };
-  for (const { zxid, txn } of entries.slice(0, entries.length - afterNewLeader.length)) {
-    if (zxid <= syncPoint) {
-      ctx.send(handler.link, { type: 'proposal', zxid, txn });
-      ctx.send(handler.link, { type: 'commit', zxid });
-    } else propose({ zxid, txn });
-  }
+  const committed = entries.filter(({ zxid }) => zxid <= syncPoint);
+  sendCommitted(ctx, handler, committed);
+  for (const entry of entries.slice(committed.length, entries.length - afterNewLeader.length))
+    propose(entry);
   // Send at least the learner's own config version, because a ZooKeeper learner would otherwise
   // store the lower, outdated version number.
   const version = Math.max(ctx.config.verifier.version, handler.configVersion);
@@ -103,4 +106,27 @@ export function sendDifference(
     syncPoint: formatZxid(syncPoint),
     from: formatZxid(from),
   });
+}
+
+function sendCommitted(
+  ctx: ZabContext,
+  { link, supportsCumulativeAcks }: LearnerHandler,
+  entries: readonly HistoryEntry[],
+): void {
+  const isBatched = supportsCumulativeAcks && entries.length > UNBATCHED_ENTRIES_MAX;
+  let batch: TxnRecord[] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    batch.push(toTxnRecord(entry));
+    bytes += entry.txn.length;
+    if (isBatched && bytes < BATCH_BYTES && entry !== entries.at(-1)) continue;
+    const { zxid, txn } = batch[0] ?? entry;
+    ctx.send(
+      link,
+      isBatched ? { type: 'proposal', zxid, txn, batch } : { type: 'proposal', zxid, txn },
+    );
+    ctx.send(link, { type: 'commit', zxid: entry.zxid });
+    batch = [];
+    bytes = 0;
+  }
 }
