@@ -10,7 +10,7 @@ import { DataDisks, disksMissing } from './data-disks.ts';
 import { FIGURES, type FigureId } from './figures.ts';
 import { measureIdle, SETTLE_SECONDS } from './idle.ts';
 import { residentMb } from './process-usage.ts';
-import { fillTree, measureRestart } from './restart.ts';
+import { fillTree, measureRestart, RESTART_TESTS, type RestartTest } from './restart.ts';
 import { BASELINE, describeMachine, PICKET_KIND, type Results } from './results.ts';
 import {
   awaitServing,
@@ -33,7 +33,7 @@ import {
   warmUp,
 } from './tests.ts';
 
-const [START, SILENT_SHORT, RESTART] = ['start', 'silent-short', 'restart'];
+const [START, SILENT_SHORT] = ['start', 'silent-short'];
 /** These start their own servers. They vary little, and run only in the first round. */
 const [IDLE, ZNODES, DEVICE] = ['idle', 'znodes', 'device'];
 export const TEST_NAMES: readonly string[] = [
@@ -41,7 +41,7 @@ export const TEST_NAMES: readonly string[] = [
   ...Object.keys(TESTS),
   ...Object.keys(SIZE_TESTS),
   SILENT_SHORT,
-  RESTART,
+  ...RESTART_TESTS,
   IDLE,
   ZNODES,
   DEVICE,
@@ -108,8 +108,8 @@ export class Campaign {
     this.skipIfMissing(DEVICE, disksMissing);
     this.skipIfMissing('quarter', cgroupsMissing);
     if (this.tests.has(IDLE)) await this.attempt('all servers', IDLE, () => this.runIdleTest());
-    if (this.tests.has(RESTART))
-      await this.attempt('all servers', RESTART, () => this.runRestartTest());
+    for (const test of RESTART_TESTS.filter((it) => this.tests.has(it)))
+      await this.attempt('all servers', test, () => this.runRestartTest(test));
     // The baseline runs first in round 1, because it sets the rate for the latency test.
     const order = [...kinds].sort(
       (a, b) => Number(b.name === BASELINE) - Number(a.name === BASELINE),
@@ -199,7 +199,7 @@ export class Campaign {
   }
 
   /** Fills each ensemble once. Then the kinds take turns, with one restart for each round. */
-  private async runRestartTest(): Promise<void> {
+  private async runRestartTest(test: RestartTest): Promise<void> {
     const { rounds, log } = this.options;
     const filled = new Map<ServerKind, RunningServers>();
     try {
@@ -207,11 +207,11 @@ export class Campaign {
         log(`creating a million znodes: ${kind.name}`);
         const servers = await this.start(kind, { hasLargeHeap: true });
         filled.set(kind, servers);
-        await fillTree(servers);
+        await fillTree(servers, test);
       }
       for (let round = 0; round < rounds; round += 1) {
         for (const [kind, servers] of filled)
-          this.record(kind, 'restart', await measureRestart(servers, round));
+          this.record(kind, test, await measureRestart(servers, round));
       }
     } finally {
       await Promise.all([...filled.values()].map((servers) => servers.stop()));

@@ -41,6 +41,7 @@ export const FIGURES = {
   'write-1x1-cpu': lowerIsBetter('CPU time of all servers per 100,000 single writes', 's'),
   start: charted(lowerIsBetter('startup time until all three serve', 'ms')),
   restart: charted(lowerIsBetter('restart of a killed follower with a million znodes', 'ms')),
+  'restart-creates': lowerIsBetter('restart of a killed follower after a million creates', 'ms'),
   'memory-idle': lowerIsBetter('memory per server after startup', 'MB'),
   memory: charted(lowerIsBetter('memory per server after load', 'MB')),
   'memory-znodes': lowerIsBetter('memory per server after 50,000 creates and a mixed load', 'MB'),

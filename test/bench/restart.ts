@@ -13,7 +13,7 @@ import { DATA_BYTES, runOperations, withDriver } from './tests.ts';
 
 const PARENTS = 1000;
 const CHILDREN = 1000;
-const MULTIS_IN_FLIGHT = 2;
+const PARENTS_IN_FLIGHT = 2;
 /**
  * ZooKeeper's `snapCount`. A multi counts as one transaction, so without these writes ZooKeeper
  * would have no snapshot, and would restart from its log alone.
@@ -23,7 +23,11 @@ const TIMEOUT_MS = 300_000;
 const QUIET_MS = 500;
 const QUIET_CPU_SECONDS = 0.1;
 
-export async function fillTree(servers: RunningServers): Promise<void> {
+/** `restart` creates the znodes in multis, and `restart-creates` one by one. */
+export const RESTART_TESTS = ['restart', 'restart-creates'] as const;
+export type RestartTest = (typeof RESTART_TESTS)[number];
+
+export async function fillTree(servers: RunningServers, test: RestartTest): Promise<void> {
   const ensemble = ensembleOf(servers);
   const client = new ZooKeeperClient({
     connectString: ensemble.connectString,
@@ -38,20 +42,25 @@ export async function fillTree(servers: RunningServers): Promise<void> {
         ...create(`${parent}/sensor-${i}`),
         data: values.subarray(i * DATA_BYTES, (i + 1) * DATA_BYTES),
       }));
-      await client.multi([create(parent), ...children]);
+      if (test === 'restart') await client.multi([create(parent), ...children]);
+      else {
+        await client.create(parent, '');
+        await Promise.all(children.map(({ path, data }) => client.create(path, data)));
+      }
     }
   };
   try {
     await client.connect();
-    await Promise.all(Array.from({ length: MULTIS_IN_FLIGHT }, fill));
+    await Promise.all(Array.from({ length: PARENTS_IN_FLIGHT }, fill));
   } finally {
     await client.close();
   }
-  await withDriver(
-    { servers, durationMs: TIMEOUT_MS, warmupMs: 0 },
-    { workload: 'write', connections: 64, outstanding: 16, rate: null },
-    (driver) => runOperations(driver, WRITES_AFTER),
-  );
+  if (test === 'restart')
+    await withDriver(
+      { servers, durationMs: TIMEOUT_MS, warmupMs: 0 },
+      { workload: 'write', connections: 64, outstanding: 16, rate: null },
+      (driver) => runOperations(driver, WRITES_AFTER),
+    );
   await awaitQuiet(ensemble);
 }
 
