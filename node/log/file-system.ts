@@ -1,6 +1,7 @@
 /** Finds the file system that a path is on, or would be created on, and what backs it. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { isDirectoryChanging } from './os-disk.ts';
 
 interface Mount {
   /** As `major:minor`. */
@@ -106,11 +107,17 @@ function inspectDevice(entry: string, layers: number): string | null {
   return null;
 }
 
+const measuredBytes = new Map<string, number>();
+
+/** Repeats its last result instead of waiting for a change of the directory. */
 export function directoryBytes(directory: string): number {
+  const lastBytes = measuredBytes.get(directory);
+  if (lastBytes !== undefined && isDirectoryChanging(directory)) return lastBytes;
   let bytes = 0;
   for (const name of fs.readdirSync(directory)) {
     // A file may be removed after the listing.
     bytes += fs.statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0;
   }
+  measuredBytes.set(directory, bytes);
   return bytes;
 }

@@ -108,7 +108,9 @@ export class OsDisk implements Disk {
 
   open(file: string, mode: OpenMode, done: FileDone): void {
     const permissions = mode === 'create' ? privateMode(file) : PRIVATE_FILE_MODE;
+    const unlock = trackDirectoryLock(file, () => {});
     fs.open(file, FLAGS[mode], permissions, (error, fd) => {
+      unlock(error);
       if (error !== null) return done(error, null);
       const finish = (): void => done(null, this.wrapFile(file, fd, mode));
       const owner = mode === 'create' ? findOwnerToInherit(path.dirname(file)) : null;
@@ -118,11 +120,11 @@ export class OsDisk implements Disk {
   }
 
   rename(from: string, to: string, done: Done): void {
-    fs.rename(from, to, done);
+    fs.rename(from, to, trackDirectoryLock(to, done));
   }
 
   remove(file: string, done: Done): void {
-    fs.unlink(file, done);
+    fs.unlink(file, trackDirectoryLock(file, done));
   }
 
   syncDirectory(directory: string, done: Done): void {
@@ -174,6 +176,22 @@ export class OsDisk implements Disk {
     const needsFlushes = mode === 'durable' && !this.hasDsync;
     return needsFlushes ? new FlushOnWriteFile(file, fd) : new OsFile(file, fd);
   }
+}
+
+const lockedDirectories: string[] = [];
+
+/** Whether listing it may block: the kernel locks a directory while a change waits for the disk. */
+export function isDirectoryChanging(directory: string): boolean {
+  return lockedDirectories.includes(directory);
+}
+
+function trackDirectoryLock(file: string, done: Done): Done {
+  const directory = path.dirname(file);
+  lockedDirectories.push(directory);
+  return (error) => {
+    lockedDirectories.splice(lockedDirectories.indexOf(directory), 1);
+    done(error);
+  };
 }
 
 function fileNamesOf(entries: readonly fs.Dirent[]): string[] {

@@ -43,6 +43,20 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     }
   });
 
+  check('lists files in order, and none in a missing directory', async (harness) => {
+    for (const name of ['b', 'a']) harness.disk.openSync(harness.path(name), 'create').closeSync();
+    const lists: string[][] = [];
+    for (const directory of [harness.root, harness.path('missing')]) {
+      await harness.done((done) =>
+        harness.disk.list(directory, (error, names) => {
+          lists.push(names);
+          done(error);
+        }),
+      );
+    }
+    assert.deepEqual(lists, [['a', 'b'], []]);
+  });
+
   check('reports free space', async (harness) => {
     assert.ok(harness.disk.freeBytesSync(harness.root) > 0);
   });
