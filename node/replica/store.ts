@@ -76,6 +76,8 @@ export class Store {
   private readonly appends: AppendBatcher;
   private readonly throttle: SnapshotThrottle;
   private snapshotBytes: number;
+  /** Logged while the last snapshot was being written. It precedes the record, but is not covered. */
+  private lagBytes = 0;
   private isSnapshotting = false;
   private isSnapshotRequested = false;
   private startedSnapshots = 0;
@@ -177,16 +179,19 @@ export class Store {
   snapshotIfDue(tree: DataTree, committed: () => Zxid): void {
     if (!this.canSnapshot) return;
     const { snapshotLogBytesMin } = this.options;
-    const { sinceSnapshot } = this.journal;
-    const isDue = isSnapshotDue(sinceSnapshot, this.snapshotBytes, snapshotLogBytesMin);
+    const { writtenBytes, allocatedBytes } = this.journal.sinceSnapshot;
+    const uncovered = { writtenBytes: writtenBytes + this.lagBytes, allocatedBytes };
+    const isDue = isSnapshotDue(uncovered, this.snapshotBytes, snapshotLogBytesMin);
     if (!isDue && !this.isSnapshotRequested) return;
     this.isSnapshotting = true;
     this.writeThrottled(tree, (zxid) => {
       this.isSnapshotting = false;
       if (zxid === null) return;
       this.isSnapshotRequested = false;
+      this.lagBytes = Math.max(0, this.journal.sinceSnapshot.writtenBytes - writtenBytes);
       const record: JournalRecord = { type: 'snapshot', zxid, isReset: false };
       this.log(record, committed(), () => this.journal.purge());
+      if (tree.lastZxid > zxid) this.snapshotIfDue(tree, committed);
     });
   }
 
@@ -343,6 +348,7 @@ export class Store {
         walk.close();
         if (report !== null) {
           this.snapshotBytes = report.bytes;
+          this.lagBytes = 0;
           metrics.summaries.snapshottime.record(Math.floor(performance.now() - startMs));
           log.info('wrote a snapshot', {
             zxid: formatZxid(report.zxid),

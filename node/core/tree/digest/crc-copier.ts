@@ -21,14 +21,16 @@ export class CrcCopier {
     }
     const input = this.sources.of(source);
     const output = this.targets.of(target);
+    const inputAt = this.sources.offset + from;
+    const outputAt = this.targets.offset + to;
     const tables = CRC_TABLES;
     let crc = start | 0;
     let i = 0;
     for (; i + 8 <= length; i += 8) {
-      const first = input.getInt32(from + i, true);
-      const second = input.getInt32(from + i + 4, true);
-      output.setInt32(to + i, first, true);
-      output.setInt32(to + i + 4, second, true);
+      const first = input.getInt32(inputAt + i, true);
+      const second = input.getInt32(inputAt + i + 4, true);
+      output.setInt32(outputAt + i, first, true);
+      output.setInt32(outputAt + i + 4, second, true);
       crc ^= first;
       crc =
         (tables[0x300 | (second & 0xff)] ?? 0) ^
@@ -41,23 +43,29 @@ export class CrcCopier {
         (tables[0x400 | (crc >>> 24)] ?? 0);
     }
     for (; i < length; i += 1) {
-      const byte = input.getUint8(from + i);
-      output.setUint8(to + i, byte);
+      const byte = input.getUint8(inputAt + i);
+      output.setUint8(outputAt + i, byte);
       crc = crc32Byte(crc, byte);
     }
     return crc;
   }
 }
 
-/** Creating a view costs as much as copying a value, and runs of values share their arrays. */
+/** Creating a view costs as much as copying a value, and runs of values share their buffers. */
 class LastView {
+  /** Where the last array starts in its view. */
+  offset = 0;
   private bytes: Uint8Array = new Uint8Array(0);
-  private view: DataView = new DataView(this.bytes.buffer);
+  private buffer = this.bytes.buffer;
+  private view: DataView = new DataView(this.buffer);
 
   of(bytes: Uint8Array): DataView {
     if (bytes !== this.bytes) {
       this.bytes = bytes;
-      this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+      this.offset = bytes.byteOffset;
+      const { buffer } = bytes;
+      if (buffer !== this.buffer) this.view = new DataView(buffer);
+      this.buffer = buffer;
     }
     return this.view;
   }
