@@ -38,6 +38,7 @@ export interface LocalEnsembleOptions {
 
 export class LocalServer {
   readonly sid: number;
+  readonly configText: string;
   readonly clientPort: number;
   readonly log = new RecordingLog();
   readonly runtime: PeerRuntime;
@@ -49,6 +50,7 @@ export class LocalServer {
 
   constructor(sid: number, text: string, overrides: Partial<PeerRuntimeOptions> = {}) {
     this.sid = sid;
+    this.configText = text;
     const { config } = loadConfig(text, { file: 'zoo.cfg' });
     this.clientPort = config.clientPort;
     this.lock = openDataDirs(config).lock;

@@ -92,8 +92,17 @@ test('a follower catches up by DIFF if slightly behind, and by SNAP if far behin
   assert.equal(lastSyncMode(ensemble, leader, follower), 'DIFF');
 
   await ensemble.kill(follower);
-  // Write more than the 4 MiB of transactions that a leader keeps in memory for a DIFF.
-  await fill(ensemble, [leader], '/missed-much', 45, BIG_BYTES);
+  // More than the 4 MiB of transactions that a leader keeps while no member is absent.
+  await fill(ensemble, [leader], '/missed-much', 145, 31_000);
+  await ensemble.restart(follower);
+  await assertEqualTrees(ensemble);
+  assert.equal(lastSyncMode(ensemble, leader, follower), 'DIFF');
+
+  await ensemble.kill(follower);
+  // More than four times the size of the tree.
+  const client = await connectClient(ensemble, [leader]);
+  for (let i = 0; i < 45; i += 1) await client.setData('/before', Buffer.alloc(500_000));
+  await client.close();
   await ensemble.restart(follower);
   await assertEqualTrees(ensemble);
   assert.equal(lastSyncMode(ensemble, leader, follower), 'SNAP');
@@ -103,7 +112,7 @@ test('a follower catches up by DIFF if slightly behind, and by SNAP if far behin
   for (const sid of [1, 2, 3]) await ensemble.restart(sid, false);
   await ensemble.awaitServing();
   const tree = await assertEqualTrees(ensemble);
-  assert.equal([...tree.keys()].filter((it) => it.startsWith('/missed')).length, 147);
+  assert.equal([...tree.keys()].filter((it) => it.startsWith('/missed')).length, 247);
 });
 
 test('a server whose disk was replaced copies everything', async (context) => {

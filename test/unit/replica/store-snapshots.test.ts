@@ -1,10 +1,13 @@
-/** When a server takes snapshots. */
+/** When a server takes snapshots, and how it stores a leader's data. */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { TxnRecord } from '../../../node/core/zab/journal-record.ts';
+import { makeZxid } from '../../../node/core/zxid.ts';
+import { snapshotName } from '../../../node/log/snapshots/snapshot-format.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { HASH_KEY } from '../../../node/replica/hash-key.ts';
 import { Store, type StoreOptions } from '../../../node/replica/store.ts';
@@ -18,13 +21,17 @@ const SNAPSHOTS = '/data/snapshots';
 const ZNODES = 3000;
 
 class TestServer {
-  readonly disk = new SimDisk();
+  readonly disk: SimDisk;
   readonly clock = new VirtualClock();
   readonly tree = new DataTree(HASH_KEY);
   readonly store: Store;
   private counter = 0;
 
-  constructor(options: Pick<StoreOptions, 'snapshotLogBytesMin'> = {}) {
+  constructor(
+    options: Pick<StoreOptions, 'snapshotLogBytesMin' | 'onProgress'> = {},
+    disk = new SimDisk(),
+  ) {
+    this.disk = disk;
     const onFailure = (error: Error): void => assert.fail(error);
     this.store = Store.open({
       ...options,
@@ -66,6 +73,15 @@ class TestServer {
     this.run();
   }
 
+  /** Starts to store and adopt a leader's tree. */
+  copy(tree: DataTree, onProgress: (share: number) => void = () => {}): () => void {
+    return this.store.writeCopy(tree, onProgress, (error) => {
+      assert.ifError(error);
+      const records = [{ type: 'snapshot', zxid: tree.lastZxid, isReset: true }] as const;
+      this.store.append({ records, committed: 0, token: ++this.counter });
+    });
+  }
+
   run(): void {
     do this.disk.run();
     while (this.clock.time.runNext(Number.POSITIVE_INFINITY));
@@ -75,6 +91,16 @@ class TestServer {
     return this.disk.listSync(SNAPSHOTS).filter((name) => !name.endsWith('.start'));
   }
 }
+
+function leaderTree(epoch: number, megabytes = 0): DataTree {
+  const driver = new TreeDriver(new DataTree(HASH_KEY));
+  for (let i = 0; i < 2 * megabytes; i += 1)
+    driver.write({ ...create(`/n${i}`), data: randomBytes(500_000) });
+  driver.tree.advanceTo(makeZxid(epoch, 1));
+  return driver.tree;
+}
+
+const fileOf = (epoch: number): string => snapshotName(makeZxid(epoch, 1));
 
 test('a snapshot is taken once enough has been logged, not at startup', () => {
   const server = new TestServer();
@@ -153,4 +179,86 @@ test('writeTree does not call back if the store is closed first', () => {
   server.disk.run();
   assert.ok(isClosed);
   assert.deepEqual(server.snapshots, []);
+});
+
+test('what is logged during a snapshot counts toward the next one', () => {
+  const server = new TestServer();
+  server.log();
+  server.store.snapshotIfDue(server.tree, () => server.tree.lastZxid);
+  server.log();
+  server.run();
+  assert.equal(server.snapshots.at(-1), snapshotName(server.tree.lastZxid));
+});
+
+test('a copy reports its progress while it is written and read back', () => {
+  const server = new TestServer();
+  const shares: number[] = [];
+  server.copy(leaderTree(2, 6), (share) => shares.push(share));
+  server.run();
+  const steps = new Set(shares).size;
+  assert.ok(steps >= 4 && shares.length >= steps + 5, `${shares}`);
+});
+
+test('an abandoned copy stops being written', () => {
+  const server = new TestServer();
+  let reports = 0;
+  const cancel = server.copy(leaderTree(2, 6), () => {
+    reports += 1;
+    cancel();
+  });
+  server.run();
+  assert.deepEqual([reports, server.snapshots], [1, []]);
+});
+
+test('a copy that is abandoned at its last step is deleted, unless a start needs the file', () => {
+  const server = new TestServer();
+  server.copy(leaderTree(2));
+  server.run();
+  for (const epoch of [3, 2]) {
+    server.disk.onRenamed = server.copy(leaderTree(epoch));
+    server.run();
+    assert.deepEqual(server.snapshots, [fileOf(2)]);
+  }
+});
+
+test('a copy aborts a regular snapshot, and replaces earlier ones once its record is durable', (t) => {
+  const server = new TestServer();
+  server.log();
+  server.commit();
+  server.log();
+  server.store.snapshotIfDue(server.tree, () => assert.fail('the snapshot was completed'));
+  const remove = server.disk.remove.bind(server.disk);
+  t.mock.method(server.disk, 'remove', (...[file, done]: Parameters<typeof remove>) => {
+    assert.equal(server.store.journal.isWriting, false);
+    remove(file, done);
+  });
+  server.copy(leaderTree(2));
+  server.run();
+  assert.deepEqual(server.snapshots, [fileOf(2)]);
+  assert.ok(server.store.canSnapshot);
+});
+
+test('a start deletes the copies that were never adopted', () => {
+  const server = new TestServer();
+  server.copy(leaderTree(3));
+  server.run();
+  for (const epoch of [2, 4]) server.store.writeTree(leaderTree(epoch), assert.ifError);
+  server.run();
+  assert.equal(server.snapshots.length, 3);
+  assert.deepEqual(new TestServer({}, server.disk).snapshots, [fileOf(3)]);
+});
+
+test('a long DIFF reports its progress', () => {
+  const reports: string[] = [];
+  const server = new TestServer({
+    onProgress: (token, share) => reports.push(`${token} ${share}`),
+  });
+  const txns = [1, 2, 3].map((counter) => txn(1, counter, 1_000_000));
+  server.store.append({
+    records: [...txns, { type: 'promise', epoch: 2 }],
+    committed: 0,
+    token: 7,
+  });
+  server.run();
+  assert.deepEqual(reports, ['7 0.25', '7 0.5']);
 });
