@@ -1,7 +1,7 @@
 /** Finds the file system that a path is on, or would be created on, and what backs it. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { isDirectoryChanging } from './os-disk.ts';
+import { isDirectoryChanging, isDiskStalled } from './disk-stalls.ts';
 
 interface Mount {
   /** As `major:minor`. */
@@ -109,10 +109,11 @@ function inspectDevice(entry: string, layers: number): string | null {
 
 const measuredBytes = new Map<string, number>();
 
-/** Repeats its last result instead of waiting for a change of the directory. */
+/** Repeats its last result instead of waiting for the disk. */
 export function directoryBytes(directory: string): number {
   const lastBytes = measuredBytes.get(directory);
-  if (lastBytes !== undefined && isDirectoryChanging(directory)) return lastBytes;
+  if (lastBytes !== undefined && (isDiskStalled() || isDirectoryChanging(directory)))
+    return lastBytes;
   let bytes = 0;
   for (const name of fs.readdirSync(directory)) {
     // A file may be removed after the listing.

@@ -6,6 +6,7 @@ import process from 'node:process';
 import { deflateRaw } from 'node:zlib';
 import { errorCode } from '../core/system-error.ts';
 import type { Disk, DiskFile, Done, FileDone, OpenMode, Permissions, ReadDone } from './disk.ts';
+import { trackDirectoryLock } from './disk-stalls.ts';
 import {
   createPrivateFile,
   findOwnerToInherit,
@@ -176,22 +177,6 @@ export class OsDisk implements Disk {
     const needsFlushes = mode === 'durable' && !this.hasDsync;
     return needsFlushes ? new FlushOnWriteFile(file, fd) : new OsFile(file, fd);
   }
-}
-
-const lockedDirectories: string[] = [];
-
-/** Whether listing it may block: the kernel locks a directory while a change waits for the disk. */
-export function isDirectoryChanging(directory: string): boolean {
-  return lockedDirectories.includes(directory);
-}
-
-function trackDirectoryLock(file: string, done: Done): Done {
-  const directory = path.dirname(file);
-  lockedDirectories.push(directory);
-  return (error) => {
-    lockedDirectories.splice(lockedDirectories.indexOf(directory), 1);
-    done(error);
-  };
 }
 
 function fileNamesOf(entries: readonly fs.Dirent[]): string[] {

@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import process from 'node:process';
 import type { Timers } from '../core/clock.ts';
 import { errorCode } from '../core/system-error.ts';
+import { isDiskStalled } from '../log/disk-stalls.ts';
 import { sleep } from '../log/lock/heartbeat.ts';
 
 const BACKLOG_BYTES_MAX = 64 * 1024;
@@ -119,6 +120,33 @@ export class LogOutput {
   }
 }
 
+/**
+ * A file has no O_NONBLOCK, and appending to it can wait for a stalled disk. During a stall, another
+ * thread therefore writes. At other times, a line is written at once, so that a crash cannot lose it.
+ */
+export class LogFile {
+  /** No callback runs any more, and the last lines must not wait for one. */
+  isExiting = false;
+  private readonly fd: number;
+  private isWriting = false;
+
+  constructor(fd: number) {
+    this.fd = fd;
+  }
+
+  readonly write = (bytes: Uint8Array): number => {
+    const mayBlock = this.isWriting || isDiskStalled();
+    if (!mayBlock || this.isExiting) return fs.writeSync(this.fd, bytes);
+    if (this.isWriting) throw Object.assign(new Error('the log is busy'), { code: 'EAGAIN' });
+    this.isWriting = true;
+    // An error loses this line. If it persists, the next direct write reports it.
+    fs.writeFile(this.fd, bytes, () => {
+      this.isWriting = false;
+    });
+    return bytes.length;
+  };
+}
+
 /** An output to stderr that keeps no process alive and is flushed at exit. */
 export function openStderr(notice: LogOutputOptions['notice']): LogOutput {
   // Node.js prints its own warnings through this stream.
@@ -127,8 +155,13 @@ export function openStderr(notice: LogOutputOptions['notice']): LogOutput {
     const timer = setTimeout(run, delayMs).unref();
     return () => clearTimeout(timer);
   };
-  const output = new LogOutput({ write: writeStderr, notice, timers: { after } });
-  process.once('exit', () => output.flushAtExit());
+  const stderrFile = new LogFile(STDERR);
+  const write = fs.fstatSync(STDERR).isFile() ? stderrFile.write : writeStderr;
+  const output = new LogOutput({ write, notice, timers: { after } });
+  process.once('exit', () => {
+    stderrFile.isExiting = true;
+    output.flushAtExit();
+  });
   return output;
 }
 

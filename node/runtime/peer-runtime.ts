@@ -23,6 +23,7 @@ import { DEFAULT_WINDOW_LIMITS, extendedWindow } from '../core/zab/history.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import type { Output, Role } from '../core/zab/outputs.ts';
 import { ZabPeer } from '../core/zab/peer.ts';
+import { watchDiskStalls } from '../log/disk-stalls.ts';
 import { DiskFullError } from '../log/errors.ts';
 import { ENSEMBLE_FILE_NAME, VOTERS_FILE_NAME } from '../log/layout.ts';
 import { MetricsRegistry } from '../metrics/metrics.ts';
@@ -389,6 +390,7 @@ export class PeerRuntime {
     if (this.config.clientPort !== 0) await startPort(ExitCode.clientPort, this.clientPort.start());
     if (this.isHalted) return;
     this.slowFlushes.startMonitoring(() => this.pendingFlushMs);
+    watchDiskStalls(() => (this.isHalted ? 0 : this.pendingFlushMs));
     this.waitMonitor.start();
     this.net?.election.startMonitoring(this.zab.verifier.participants);
     this.awaitsPorts = true;
