@@ -311,6 +311,7 @@ export class EnsembleNet {
     this.quorum.sendSnapshot(link, walk.zxid, {
       zxid: walk.zxid,
       bytes: tree.approximateDataSize + tree.nodeCount * ZNODE_WIRE_BYTES,
+      backlogBytes: () => walk.backlogBytes,
       sessions: walk.sessions,
       acls: tree.aclLists(),
       next: (limit) => walk.next(limit),

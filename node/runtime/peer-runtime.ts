@@ -653,7 +653,9 @@ export class PeerRuntime {
     const { leading, history } = this.zab;
     if (this.options.historyWindow !== undefined) return;
     let presentCount = 1;
-    for (const { phase } of leading?.learners ?? []) if (phase === 'synced') presentCount += 1;
+    // The link of an unplugged board stays open until syncLimit.
+    for (const it of leading?.learners ?? [])
+      if (it.phase === 'synced' && leading?.isResponsive(it)) presentCount += 1;
     history.limits =
       leading !== null && presentCount < this.config.servers.length
         ? extendedWindow(this.limits.diffBytesMax, this.replica.tree.memoryBytes)

@@ -10,7 +10,7 @@ export function* wifiFindings({ members }: Survey): Findings {
   for (const name of findInterfaces([...new Set(members.flatMap((it) => it.addresses))])) {
     const state = outputOf('iw', 'dev', name, 'get', 'power_save');
     if (state.includes('Power save: on')) {
-      const text = `Wi-Fi power saving is on for ${name}, and its delays slow down writes and failovers`;
+      const text = `Wi-Fi power saving is on for ${name}, which delays writes and failovers`;
       const remedy =
         `sudo iw dev ${shellQuote(name)} set power_save off; to keep it off after a reboot, see ` +
         'docs/troubleshooting.md, "Wi-Fi power saving"';

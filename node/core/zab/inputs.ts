@@ -47,7 +47,7 @@ export type Input =
   | { readonly type: 'votersStored'; readonly token: number }
   /** The ensemble id of the `storeId` output with this token is durable. */
   | { readonly type: 'idStored'; readonly token: number }
-  /** More of the snapshot of `installSnapshot` is on disk: `share` of it, from 0 to 1. */
+  /** `share`, from 0 to 1, of an `installSnapshot` or of a long DIFF's `append` is on disk. */
   | { readonly type: 'snapshotProgress'; readonly token: number; readonly share: number }
   /** The snapshot of `installSnapshot` is durable. */
   | { readonly type: 'snapshotInstalled'; readonly token: number }

@@ -39,6 +39,8 @@ export interface QuorumLinkHandlers {
 export interface OutgoingSnapshot extends SnapStreamSource {
   /** Its estimated size, for reports of the progress. */
   readonly bytes?: number;
+  /** Memory for the old values of znodes that changed before they were sent. */
+  readonly backlogBytes?: () => number;
 }
 
 export interface QuorumLinkLimits {
@@ -66,6 +68,7 @@ export class QuorumLink {
   private snapshot: Generator<Buffer, void> | null = null;
   /** From SNAP until UPTODATE. */
   private isCopying = false;
+  private backlogBytes: OutgoingSnapshot['backlogBytes'];
   private snapshotBytes = { sent: 0, total: 0 };
   private isDirty = false;
   private isPaused = false;
@@ -132,8 +135,9 @@ export class QuorumLink {
     const { outboundBytesMax, packetBytesMax } = this.limits;
     const bytes = this.writer.length - startLength;
     if (bytes > packetBytesMax) this.oversizeBytes += bytes;
-    if (this.outboundBytes - this.oversizeBytes > outboundBytesMax) {
-      const duringCopy = `the writes during the copy exceeded its buffer of ${outboundBytesMax} bytes`;
+    const heldBytes = Math.max(this.outboundBytes - this.oversizeBytes, this.backlogBytes?.() ?? 0);
+    if (heldBytes > outboundBytesMax) {
+      const duringCopy = `writes during the copy exceeded its buffer of ${outboundBytesMax} bytes`;
       const unread = `slow peer: more than ${outboundBytesMax} bytes are unread`;
       this.fail(this.isCopying ? `${duringCopy}; write less until it ends` : unread);
       return;
@@ -153,6 +157,7 @@ export class QuorumLink {
     this.flush();
     this.isCopying = true;
     this.snapshotBytes = { sent: 0, total: source.bytes ?? Number.POSITIVE_INFINITY };
+    this.backlogBytes = source.backlogBytes;
     this.snapshot = snapshotChunks(source);
     this.writeSnapshotChunk();
   }

@@ -530,7 +530,7 @@ export class Learner {
   }
 
   snapshotProgress(token: number, share: number): void {
-    if (token !== this.installToken) return;
+    if (token !== this.installToken && this.phase !== 'logging') return;
     if (this.monitor.isPaused) this.monitor.touch();
     this.storedPercent = Math.floor(100 * share);
     this.reportProgress();
