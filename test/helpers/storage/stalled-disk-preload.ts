@@ -1,11 +1,6 @@
-/** Preloaded into a server: flushes wait until the time in the file STALL_FILE, if it exists. */
-import fs from 'node:fs';
+/** Preloaded into a server: all its flushes have the card speed that is published in SPEED_FILE. */
 import process from 'node:process';
 import { impairCard } from '../../../node/lab/boards/preload/board-fs.ts';
 
-const { STALL_FILE: slowMark = '' } = process.env;
-const condition = { clockAheadMs: 0, flushDelayMs: 0, isReadOnly: false };
-impairCard({ dataDir: '/', slowMark, condition, sensors: '', relays: {}, election: null }, () => {
-  const endMs = fs.existsSync(slowMark) ? Number(fs.readFileSync(slowMark, 'utf8')) : 0;
-  return { ...condition, flushDelayMs: Math.max(0, endMs - Date.now()) };
-});
+const { SPEED_FILE: speedFile = '' } = process.env;
+impairCard({ dataDir: '/', speedFile }, () => ({ clockAheadMs: 0, isReadOnly: false }));

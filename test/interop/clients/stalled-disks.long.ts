@@ -1,7 +1,7 @@
 /** Real clients with a write outstanding, while all disks stall for several session timeouts. */
 import assert from 'node:assert/strict';
-import fs from 'node:fs';
 import path from 'node:path';
+import { publishCardSpeed } from '../../../node/lab/boards/speed/card-speed.ts';
 import { connect } from '../../../node/library/index.ts';
 import { FAKE_SIGNALS_ONLY } from '../../helpers/boards/mounted-board.ts';
 import { interopTest, startKazoo } from '../../helpers/interop/harness.ts';
@@ -21,7 +21,7 @@ interopTest(
   ['cClient', 'curator', 'kazoo'],
   async (t) => {
     const dir = tempDir();
-    const stallFile = path.join(dir, 'stall');
+    const speedFile = path.join(dir, 'speed');
     const ensemble = await PicketEnsemble.start(3, {
       config: [
         ...FAKE_SIGNALS_ONLY,
@@ -29,7 +29,7 @@ interopTest(
         `maxSessionTimeout=${SESSION_MS}`,
       ],
       nodeFlags: ['--import', PRELOAD],
-      env: { STALL_FILE: stallFile },
+      env: { SPEED_FILE: speedFile },
     });
     t.after(() => ensemble.stop());
     const hosts = ensemble.connectString;
@@ -52,7 +52,8 @@ interopTest(
     );
 
     const endMs = Date.now() + STALL_MS;
-    fs.writeFileSync(stallFile, String(endMs));
+    publishCardSpeed(speedFile, { flushDelayMs: 0, isBusy: true });
+    setTimeout(() => publishCardSpeed(speedFile, undefined), STALL_MS);
     c.write('\n');
     await Promise.all(holders.map(({ zk }) => zk.set('/', '')));
     assert.ok(Date.now() > endMs - SESSION_MS, 'the writes have waited for the disks');
