@@ -17,6 +17,8 @@ import type { Store } from './store.ts';
 
 /** The objects that hold a transaction until it is in the journal. */
 const TXN_OVERHEAD_BYTES = 256;
+/** Receiving the tree, storing it, and logging the writes that waited for it. */
+const COPY_STEPS = new Set<Input['type']>(['linkActive', 'snapshotProgress', 'durable']);
 
 export class LeaderSnapshot {
   /** Memory of the transactions that the core holds until the staged tree is on disk. */
@@ -40,7 +42,7 @@ export class LeaderSnapshot {
   /** Call for each input of a core that is not serving. */
   onInput(input: Input): void {
     if (input.type === 'linkDown') this.onLinkClosed(input.link);
-    if (input.type === 'linkActive' || input.type === 'snapshotProgress') this.garbage.enforce();
+    if (COPY_STEPS.has(input.type)) this.garbage.enforce();
     if (input.type !== 'message') return;
     const { link, message } = input;
     if (message.type === 'snap') this.link = link;

@@ -271,7 +271,7 @@ export class Store {
   }
 
   /**
-   * Writes a leader's snapshot, in place of any regular one. Cancel a copy before starting the next.
+   * Writes a leader's snapshot, in place of any regular one. Cancel the previous copy first.
    * `done` must append the record that adopts the file, which is deleted otherwise.
    */
   writeCopy(tree: DataTree, onProgress: (share: number) => void, done: Done): Cancel {

@@ -121,8 +121,8 @@ export class LogOutput {
 }
 
 /**
- * A file has no O_NONBLOCK, and appending to it can wait for a stalled disk. During a stall, another
- * thread therefore writes. At other times, a line is written at once, so that a crash cannot lose it.
+ * A file has no O_NONBLOCK, and appending to it can wait for a stalled disk. During a stall,
+ * another thread writes. Otherwise a line is written at once, so that a crash cannot lose it.
  */
 export class LogFile {
   /** No callback runs any more, and the last lines must not wait for one. */
