@@ -74,8 +74,8 @@ test('SIGTERM and SIGINT exit with code 0 in any state', async () => {
   // The other two servers are offline, so it keeps looking for a leader.
   home.configure(clientPort, await ensembleLines());
   const isolated = home.start();
-  await isolated.waitFor(/looking for a leader/);
-  await isolated.waitFor(/picket is up/);
+  // The AdminServer starts alongside the election, so either line may come first.
+  await isolated.waitFor(/looking for a leader.*picket is up|picket is up.*looking for a leader/s);
   assert.deepEqual(await isolated.stop('SIGTERM'), { code: 0, signal: null });
 });
 
