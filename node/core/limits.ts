@@ -5,7 +5,6 @@
  */
 import { invariant } from './invariant.ts';
 import { bufferBytes, diffBytes } from './memory-budget.ts';
-import { DEFAULT_WINDOW_LIMITS } from './zab/history.ts';
 
 export interface Limits {
   /** Unsent bytes for one client. Above this, its connection is closed. */
@@ -113,6 +112,9 @@ export function packetBytesMaxOf(limits: Limits, frameBytesMax: number): number 
   );
 }
 
+/** The history that every server keeps, however little memory it has. */
+const DIFF_BYTES_MIN = 4 * MIB;
+
 /**
  * Derives the limits from `jute.maxbuffer` (`frameBytesMax`) and the total watch memory. Buffers
  * shrink with `memoryBytes`, but never below what the largest frame needs.
@@ -136,7 +138,7 @@ export function limitsFor(
   const replyBytesMax = Math.max(scaleIndividual(LIMITS.replyBytesMax), packetBytesMax);
   const proposalBytesMax = scaleIndividual(LIMITS.proposalBytesMax);
   const diffBytesMax = Math.max(
-    DEFAULT_WINDOW_LIMITS.bytesMax,
+    DIFF_BYTES_MIN,
     Math.min(LIMITS.diffBytesMax, diffBytes(memoryBytes)),
   );
   return {

@@ -22,7 +22,11 @@ class Trial extends Boards {
   /** Server 3 leads. */
   static async start(config: readonly string[] = [], observers = 0): Promise<Trial> {
     const trial = new Trial(3, config, { observers });
-    for (const board of trial.ensemble.boards) board.start();
+    for (const board of trial.ensemble.boards) {
+      // The buffers are then small enough to fill.
+      board.config = { ...board.config, memoryBytes: 128 * 2 ** 20 };
+      board.start();
+    }
     await trial.runFor(2000);
     assert.equal(trial.leader.sid, 3);
     return trial;
@@ -67,11 +71,11 @@ class Trial extends Boards {
     }
   }
 
-  /** Stops server 1, and writes `count` znodes with 8 MB in total. */
+  /** Stops server 1, and writes `count` znodes with 4 MB in total. */
   async leaveBehind(count: number): Promise<void> {
     this.one.kill();
     const client = await this.connect();
-    this.write(client, count, Math.floor((8 * MB) / count));
+    this.write(client, count, Math.floor((4 * MB) / count));
     await this.until(() => client.pending === 0, 20_000);
     client.stop();
   }
@@ -186,11 +190,11 @@ describe('catching up for twice initLimit', () => {
         const { one, two } = trial;
         await trial.leaveBehind(MANY);
         if (isNeeded) two.cutPower();
-        (device === 'link' ? trial.link(one) : one.drive).bytesPerMs = 200;
+        (device === 'link' ? trial.link(one) : one.drive).bytesPerMs = 100;
         await trial.runFor(1000);
         one.start();
         await trial.runFor(22_000);
-        const progress = device === 'link' ? /[45]\d % sent, 0 %/ : /100 % sent, [3-6]\d % stored/;
+        const progress = device === 'link' ? /[45]\d % sent, 0 %/ : /100 % sent, [2-6]\d % stored/;
         assert.match(trial.catchUp, progress);
         trial.link(one).pause(2000);
         await trial.until(() => one.isServing, 28_000);
@@ -199,10 +203,33 @@ describe('catching up for twice initLimit', () => {
     }
   }
 
+  it('stores a long DIFF in one attempt', async () => {
+    const trial = await Trial.start();
+    await trial.leaveBehind(5);
+    trial.one.drive.bytesPerMs = 120;
+    trial.one.start();
+    await trial.runFor(23_000);
+    assert.equal(trial.catchUp, 'copying the latest transactions');
+    await trial.until(() => trial.one.isServing, 60_000);
+  });
+
+  it('says so if the writes meanwhile exceed the buffer, and ends without them', async () => {
+    const trial = await Trial.start();
+    await trial.leaveBehind(MANY);
+    trial.link(trial.one).bytesPerMs = 100;
+    trial.one.start();
+    await trial.runFor(2000);
+    const client = await trial.connect();
+    for (let count = 0; count < 12; count += 1)
+      client.request({ type: OpCode.setData, path: '/', data: Buffer.alloc(MB), version: -1 });
+    await trial.until(() => /failed: writes during the copy exceeded/.test(trial.catchUp), 10_000);
+    await trial.until(() => trial.one.isServing, 90_000);
+  });
+
   it('ends if the card stops, and says so', async () => {
     const trial = await Trial.start();
     await trial.leaveBehind(MANY);
-    trial.one.drive.bytesPerMs = 200;
+    trial.one.drive.bytesPerMs = 100;
     trial.one.start();
     await trial.runFor(10_000);
     trial.one.drive.stall(100_000);

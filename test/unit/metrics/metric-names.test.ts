@@ -184,6 +184,7 @@ describe('the metrics', () => {
       mqtt,
       data,
       automaticVoters,
+      heartbeat: { timeoutMs: 600, reason: '' },
       boards: [own],
     };
     const optional = { ...(await boardGauges()), boards, lastBackupSeconds: 0 };

@@ -153,7 +153,8 @@ export class Leader {
 
   linkActive(link: number): void {
     const handler = this.handlers.get(link);
-    if (handler !== undefined) this.heartbeat.heardFrom(handler, false);
+    // The bytes may be part of a ping, so they are no progress.
+    if (handler !== undefined) this.heartbeat.heardFrom(handler, true);
   }
 
   snapshotSent(link: number, share: number): void {
@@ -167,6 +168,7 @@ export class Leader {
   private progressed(handler: LearnerHandler): void {
     const { nowMs, initLimitMs } = this.ctx;
     handler.advancedAtMs = nowMs;
+    handler.lastProgressMs = nowMs;
     const mayCount = handler.phase === 'syncing' && (!handler.isObserver || handler.wasVoter);
     if (mayCount && this.isOwnEpochDurable) this.phaseDeadlineMs = nowMs + initLimitMs;
   }
