@@ -168,6 +168,18 @@ describe('a leader with a stalled card', () => {
   });
 });
 
+it('a follower stays if its card stalls one write before all the others', async () => {
+  const trial = await Trial.start();
+  const client = await trial.connect();
+  for (const boards of [[trial.one], [trial.two, trial.three]]) {
+    for (const { drive } of boards) drive.stall(25_000);
+    trial.write(client, 1, 10);
+    await trial.runFor(500);
+  }
+  await trial.until(() => client.pending === 0, 26_000);
+  assert.ok((trial.one.peer?.roleMs ?? 0) > 25_000);
+});
+
 it('large writes on slow links cause no election', async () => {
   const trial = await Trial.start();
   const client = await trial.connect();

@@ -16,6 +16,9 @@ export class LeaderHeartbeat {
   private readonly responsive = new Set<number>();
   /** When the timeouts of all learners were last reset because this process had stalled. */
   private lastStallMs = Number.NEGATIVE_INFINITY;
+  /** The last commit that `isCommitStalled` has seen, and when it last saw none overdue. */
+  private committed = -1;
+  private commitAtMs = 0;
   private readonly electedMs: number;
   /** Voters that have been LOOKING since this peer was elected, and have not connected. */
   private readonly looking = new Set<number>();
@@ -118,7 +121,8 @@ export class LeaderHeartbeat {
   /** The reason to close the link to a learner, or null. */
   findFault(handler: LearnerHandler): string | null {
     const { nowMs, syncLimitMs, initLimitMs } = this.ctx;
-    if (handler.waitingZxid > this.ctx.history.committed) handler.excusedAtMs = nowMs;
+    if (this.isCommitStalled() || handler.waitingZxid > this.ctx.history.committed)
+      handler.excusedAtMs = nowMs;
     const silenceMs = nowMs - handler.lastProgressMs;
     const isSynced = handler.phase === 'synced';
     if (silenceMs > (isSynced ? syncLimitMs : initLimitMs)) {
@@ -150,6 +154,14 @@ export class LeaderHeartbeat {
   /** Whether the learner responded recently, not counting stalls of this process. */
   isResponsive(handler: LearnerHandler): boolean {
     return this.ctx.nowMs <= this.responsiveUntilMs(handler);
+  }
+
+  /** Disks that stall together do so a few writes apart, so the first one lacks a commit. */
+  private isCommitStalled(): boolean {
+    const { history, nowMs, syncLimitMs } = this.ctx;
+    if (history.outstanding === 0 || history.committed !== this.committed) this.commitAtMs = nowMs;
+    this.committed = history.committed;
+    return nowMs - this.commitAtMs > syncLimitMs / 4;
   }
 
   private sendTimeout(handler: LearnerHandler): void {

@@ -95,7 +95,7 @@ export class LearnerHandler {
   answeredRound: Zxid = 0;
   /** When it last acknowledged a proposal, or reported progress toward that. */
   advancedAtMs = Number.NEGATIVE_INFINITY;
-  /** When no quorum had the oldest proposal that it lacks, so that it was no worse than others. */
+  /** When the other voters last did no better than this learner. */
   excusedAtMs = Number.NEGATIVE_INFINITY;
   /** The oldest proposal without an ACK. `waitingSinceMs` is Infinity if there is none. */
   waitingZxid: Zxid = 0;
