@@ -55,6 +55,7 @@ export interface Deadline {
 
 const FREEZE_LIMIT_MS = 2000;
 const OUTAGE_LIMIT_MS = 3000;
+const FIRST_RAISE_MS = 2400;
 /** If the configured address does not respond, a copy must first wait for a probe. */
 const CLONE_LIMIT_MS = 4000;
 export const BLOCKED_PORT_LIMIT_MS = 10_000;
@@ -150,7 +151,11 @@ export class LinkFaults {
     this.undoAfter(forMs, () => {
       log.note(0, 'the network is back');
       setAllLinks('heal');
-      this.addDeadline(OUTAGE_LIMIT_MS, { description: `an outage of ${forMs} ms ended` });
+      // A brief outage is a false alarm, and the other silent connections get the raised timeout.
+      const raiseMs = forMs < FIRST_RAISE_MS ? FIRST_RAISE_MS : 0;
+      this.addDeadline(OUTAGE_LIMIT_MS + raiseMs, {
+        description: `an outage of ${forMs} ms ended`,
+      });
     });
   }
 

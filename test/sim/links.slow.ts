@@ -10,7 +10,7 @@ import type { SimBoard } from './world/sim-board.ts';
 /** Runs a plan with this one fault. checkers/recovery.ts enforces the time limits. */
 async function assertRecovers(fault: LinkFault, forMs: number): Promise<void> {
   const faults = [{ ...fault, atMs: 1500, forMs }];
-  const planOverrides = { participants: 3, observers: 1, clients: 1, durationMs: forMs + 5000 };
+  const planOverrides = { participants: 3, observers: 1, clients: 1, durationMs: forMs + 7500 };
   const result = await run({ ...generateLinkPlan(1), ...planOverrides, faults }, { linesMax: 60 });
   assert.equal(result.violation, null, result.trace.join('\n'));
   assert.equal(result.faults.get(fault.kind), 1);
