@@ -1,12 +1,20 @@
 /**
  * Decides when a leader with a stalled journal resigns: only if the others can commit without it.
  * Otherwise the election would wait for the same disks, and stop the reads and sessions too.
+ *
+ * Their disks may have stalled since their last ACK, so they must show a new one. Waiting for the
+ * next write costs nothing, because the followers commit it by themselves.
  */
 import type { ZabContext } from '../context.ts';
 import type { LeaderHeartbeat } from './leader-heartbeat.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
+/** From this backlog on, the smallest proposal window may be full, so that no write follows. */
+const BACKLOG_BYTES = 256 * 1024;
+
 export class JournalStall {
+  /** At least the size of the proposals that the journal lacks. */
+  backlogBytes = 0;
   private readonly ctx: ZabContext;
   private readonly heartbeat: LeaderHeartbeat;
   /** When the followers were last seen unable to commit by themselves. */
@@ -17,24 +25,26 @@ export class JournalStall {
     this.heartbeat = heartbeat;
   }
 
-  /** Disks that stall together recover at about the same time, so this one gets as long again. */
-  get resignAtMs(): number {
-    const { stalledAtMs, flushPendingSinceMs, syncLimitMs } = this.ctx;
-    if (flushPendingSinceMs === null) return stalledAtMs;
-    const graceMs = Math.min(this.neededAtMs - flushPendingSinceMs, syncLimitMs);
-    return Math.max(stalledAtMs, this.neededAtMs + graceMs);
-  }
-
   /** The reason to resign, or null. */
   check(handlers: Iterable<LearnerHandler>): string | null {
-    const { nowMs, flushPendingSinceMs, config } = this.ctx;
+    const { nowMs, flushPendingSinceMs, stalledAtMs, syncLimitMs, config } = this.ctx;
     if (flushPendingSinceMs === null) return null;
     const ready = [...handlers]
       .filter((it) => it.isCounted && this.heartbeat.isResponsive(it))
       .filter((it) => it.ackWaitMs(nowMs) < config.stallLimitMs / 2);
-    if (!config.verifier.containsQuorum(new Set(ready.map(({ sid }) => sid))))
-      this.neededAtMs = nowMs;
-    if (nowMs < this.resignAtMs) return null;
+    if (!this.isQuorum(ready)) this.neededAtMs = nowMs;
+    // Disks that stall together recover at about the same time, so this one gets as long again.
+    const graceMs = Math.min(this.neededAtMs - flushPendingSinceMs, syncLimitMs);
+    const dueMs = Math.max(stalledAtMs, this.neededAtMs + graceMs);
+    const mayBeFull = this.backlogBytes >= BACKLOG_BYTES;
+    const proven = ready.filter(
+      (it) => it.advancedAtMs >= dueMs || (mayBeFull && it.ackWaitMs(nowMs) === 0),
+    );
+    if (nowMs < dueMs || !this.isQuorum(proven)) return null;
     return `the journal has been stalled for ${Math.round(nowMs - flushPendingSinceMs)} ms`;
+  }
+
+  private isQuorum(followers: readonly LearnerHandler[]): boolean {
+    return this.ctx.config.verifier.containsQuorum(new Set(followers.map(({ sid }) => sid)));
   }
 }

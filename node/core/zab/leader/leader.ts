@@ -106,7 +106,7 @@ export class Leader {
     const { deadlineMs } = this.heartbeat;
     if (this.phase !== 'broadcast') return Math.min(deadlineMs, this.phaseDeadlineMs);
     const transferMs = this.transfer?.deadlineMs ?? Number.POSITIVE_INFINITY;
-    return Math.min(deadlineMs, this.stall.resignAtMs, transferMs);
+    return Math.min(deadlineMs, transferMs);
   }
 
   /** The next proposal's zxid, or null if the epoch is exhausted and the leader must resign. */
@@ -215,6 +215,7 @@ export class Leader {
     if (durable === undefined) return;
     invariant(durable > this.acks.ownZxid, 'proposals become durable in order');
     this.acks.ownZxid = durable;
+    if (durable === this.lastProposed) this.stall.backlogBytes = 0;
     this.tryCommit();
   }
 
@@ -227,6 +228,7 @@ export class Leader {
         failInvariant('proposals have consecutive zxids', { zxid: formatZxid(record.zxid) });
       }
       this.lastProposed = record.zxid;
+      this.stall.backlogBytes += record.txn.length;
       this.ctx.history.append(record);
     }
     const message = { ...proposal, type: 'proposal' } as const;
@@ -259,7 +261,7 @@ export class Leader {
       this.abandonReason = `no quorum of learners within initLimit during ${this.phase}`;
       return;
     }
-    if (this.phase === 'broadcast') this.abandonReason ??= this.stall.check(this.handlers.values());
+    this.checkStall();
     this.advanceTransfer();
     if (this.abandonReason !== null || !this.heartbeat.isDue) return;
     this.agreeOnId();
@@ -298,6 +300,10 @@ export class Leader {
     const { transfer } = this;
     if (this.abandonReason !== null || transfer?.advance(this.lastProposed) !== true) return;
     this.abandonReason = `leadership transfer: ${transfer.reason}`;
+  }
+
+  private checkStall(): void {
+    if (this.isServing) this.abandonReason ??= this.stall.check(this.handlers.values());
   }
 
   private checkQuorum(): void {
@@ -501,6 +507,7 @@ export class Leader {
     handler.acked(zxid, this.ctx.nowMs);
     if (zxid > history.committed) this.tryCommit();
     this.advanceTransfer();
+    if (this.ctx.nowMs >= this.ctx.stalledAtMs) this.checkStall();
   }
 
   private epochDurable(): void {

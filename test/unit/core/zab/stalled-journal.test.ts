@@ -8,6 +8,7 @@ import {
   leaderMessage,
   PeerDriver,
 } from '../../../helpers/zab/zab-driver.ts';
+import { outputText, parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
 const STALL_CONFIG = { stallLimitMs: 300 };
 
@@ -18,9 +19,13 @@ function startLeader(config: DriverOptions['config'] = STALL_CONFIG): PeerDriver
   return driver;
 }
 
-function commitOnFollowers(driver: PeerDriver, zxid: string): void {
+/** After `ms`, the followers commit a write. */
+function leadsAfterWrite(driver: PeerDriver, ms: number): boolean {
+  advanceTime(driver, ms);
+  const zxid = zxidText(driver.peer.nextZxid() ?? 0);
   driver.propose(zxid);
   for (const link of [20, 30]) driver.ack(link, zxid);
+  return driver.peer.isServing;
 }
 
 /** Advances time while the followers stay responsive. */
@@ -30,39 +35,36 @@ function advanceTime(driver: PeerDriver, ms: number): string[] {
 }
 
 describe('a leader', () => {
-  it('steps down when its journal has been stalled for the limit', () => {
+  it('steps down at the first commit after its journal has been stalled for the limit', () => {
     const driver = startLeader();
-    commitOnFollowers(driver, '2.1');
-    assert.deepEqual(advanceTime(driver, 299), []);
-    assert.deepEqual(advanceTime(driver, 1), [
-      'close 20: the journal has been stalled for 300 ms',
-      'close 30: the journal has been stalled for 300 ms',
-      'role: looking',
-      'notify 2: LOOKING votes for nobody, round 2',
-      'notify 3: LOOKING votes for nobody, round 2',
-    ]);
+    assert.deepEqual(
+      [0, 299, 1].map((ms) => leadsAfterWrite(driver, ms)),
+      [true, true, false],
+    );
+    assert.ok(
+      driver.outputs.map(outputText).includes('notify 2: LOOKING votes for nobody, round 2'),
+    );
   });
 
-  it('checks its journal as soon as the limit expires', () => {
+  it('needs no such commit if its backlog may keep it from proposing', () => {
     const driver = startLeader();
-    commitOnFollowers(driver, '2.1');
-    const stalledAtMs = driver.nowMs + 300;
-    while (driver.peer.deadlineMs < stalledAtMs) advanceTime(driver, 50);
-    assert.equal(driver.peer.deadlineMs, stalledAtMs);
+    driver.step({ type: 'propose', zxid: parseZxid('2.1'), txn: new Uint8Array(300_000) });
+    for (const link of [20, 30]) driver.ack(link, '2.1');
+    assert.equal(advanceTime(driver, 300)[0], 'close 20: the journal has been stalled for 300 ms');
   });
 
   it('counts from the last flush while it works through a backlog', () => {
     const driver = startLeader();
-    commitOnFollowers(driver, '2.1');
+    leadsAfterWrite(driver, 0);
     const first = driver.lastToken;
-    advanceTime(driver, 200);
-    commitOnFollowers(driver, '2.2');
+    leadsAfterWrite(driver, 200);
     advanceTime(driver, 90);
     driver.durable(first);
     assert.equal(driver.peer.flushPendingSinceMs, driver.nowMs);
-    assert.deepEqual(advanceTime(driver, 290), []);
-    assert.equal(driver.peer.isServing, true);
-    assert.equal(advanceTime(driver, 10)[0], 'close 20: the journal has been stalled for 300 ms');
+    assert.deepEqual(
+      [290, 10].map((ms) => leadsAfterWrite(driver, ms)),
+      [true, false],
+    );
   });
 
   it('stays while a follower is stalled too, and then for as long again', () => {
@@ -71,15 +73,15 @@ describe('a leader', () => {
     driver.ack(20, '2.1');
     for (let i = 0; i < 7; i += 1) assert.deepEqual(advanceTime(driver, 100), []);
     driver.ack(30, '2.1');
-    for (let i = 0; i < 6; i += 1) assert.deepEqual(advanceTime(driver, 100), []);
-    assert.equal(advanceTime(driver, 100)[0], 'close 20: the journal has been stalled for 1400 ms');
+    assert.deepEqual(
+      [699, 1].map((ms) => leadsAfterWrite(driver, ms)),
+      [true, false],
+    );
   });
 
   it('keeps serving if the limit is disabled', () => {
     const driver = startLeader({ stallLimitMs: 0 });
-    commitOnFollowers(driver, '2.1');
-    for (let i = 0; i < 9; i += 1) advanceTime(driver, 100);
-    assert.equal(driver.peer.isServing, true);
+    for (let i = 0; i < 9; i += 1) assert.ok(leadsAfterWrite(driver, 100));
   });
 
   it('keeps serving if it is the only participant', () => {
@@ -96,22 +98,19 @@ describe('a leader', () => {
 describe('a LOOKING peer', () => {
   it('becomes a candidate when its journal recovers', () => {
     const driver = startLeader();
-    commitOnFollowers(driver, '2.1');
-    advanceTime(driver, 300);
+    for (const ms of [0, 300]) leadsAfterWrite(driver, ms);
     assert.deepEqual(driver.durable(), [
       'role: looking',
-      'notify 2: LOOKING votes for 1 at 2.1 of epoch 2, round 3',
-      'notify 3: LOOKING votes for 1 at 2.1 of epoch 2, round 3',
+      'notify 2: LOOKING votes for 1 at 2.2 of epoch 2, round 3',
+      'notify 3: LOOKING votes for 1 at 2.2 of epoch 2, round 3',
     ]);
   });
 
   it('is not a candidate while another append is still stalled', () => {
     const driver = startLeader();
-    commitOnFollowers(driver, '2.1');
+    leadsAfterWrite(driver, 0);
     const first = driver.lastToken;
-    advanceTime(driver, 100);
-    commitOnFollowers(driver, '2.2');
-    advanceTime(driver, 200);
+    for (const ms of [100, 200]) leadsAfterWrite(driver, ms);
     assert.equal(driver.peer.state, PeerState.looking);
     driver.wait(100);
     assert.deepEqual(driver.durable(first), [], 'the second append is stalled by now');
