@@ -239,9 +239,13 @@ function buildBoardStatus(
 }
 
 /** The leader knows more about a copy than its receiver, even before it serves. */
+export function findCatchUp(sid: number, views: readonly BrdsResponse[]): string | undefined {
+  const reports = views.flatMap(({ askedSid, boards }) => (askedSid === sid ? [] : boards));
+  return reports.find((it) => it.sid === sid && it.catchUp)?.catchUp;
+}
+
 function withCatchUp(status: BoardStatus, views: readonly BrdsResponse[]): BoardStatus {
-  const reports = views.flatMap(({ askedSid, boards }) => (askedSid === status.sid ? [] : boards));
-  const catchUp = reports.find((it) => it.sid === status.sid && it.catchUp)?.catchUp;
+  const catchUp = findCatchUp(status.sid, views);
   return catchUp === undefined || isServingRole(status.role) ? status : { ...status, catchUp };
 }
 

@@ -114,6 +114,11 @@ describe('the heartbeat timeout', () => {
     });
   }
 
+  it('starts from four intervals if only those are set', async () => {
+    const trial = await Trial.start(['picket.heartbeat.intervalMs=500']);
+    assert.deepEqual(trial.timeouts, [2000, 2000, 2000]);
+  });
+
   it('stays as zoo.cfg sets it', async () => {
     const trial = await Trial.start(['picket.heartbeat.limitMs=600']);
     await pauseLeader(trial, 'link');
@@ -163,9 +168,26 @@ describe('a leader with a stalled card', () => {
     trial.write(client, 1, 10);
     await trial.runFor(15_000);
     assert.deepEqual([trial.leader.sid, trial.elections], [3, 0]);
+    assert.match(trial.three.peer?.boards.view().boards[2]?.failoverRisk ?? '', /disk is stalled/);
     trial.one.start();
-    await trial.until(() => (trial.ensemble.leader?.sid ?? 3) !== 3, 12_000);
+    await trial.runFor(12_000);
+    trial.write(client, 1, 10);
+    await trial.until(() => (trial.ensemble.leader?.sid ?? 3) !== 3, 1000);
   });
+
+  for (const isIdle of [true, false]) {
+    it(`stays if the other cards stall a little later${isIdle ? ', with no write' : ''}`, async () => {
+      const trial = await Trial.start();
+      const client = await trial.connect();
+      trial.three.drive.stall(7000);
+      trial.write(client, 1, 10);
+      await trial.runFor(1700);
+      for (const { drive } of [trial.one, trial.two]) drive.stall(7000);
+      if (!isIdle) trial.write(client, 1, 10);
+      await trial.runFor(10_000);
+      assert.equal(trial.elections, 0);
+    });
+  }
 });
 
 it('a follower stays if its card stalls one write before all the others', async () => {
@@ -221,7 +243,7 @@ describe('catching up for twice initLimit', () => {
     trial.one.drive.bytesPerMs = 120;
     trial.one.start();
     await trial.runFor(23_000);
-    assert.equal(trial.catchUp, 'copying the latest transactions');
+    assert.match(trial.catchUp, /^copying the latest transactions: [5-9]\d %$/);
     await trial.until(() => trial.one.isServing, 60_000);
   });
 

@@ -11,6 +11,7 @@ import { formatVolatileStorage } from '../../core/boards/board-format.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
+import { findCatchUp } from '../../ensemble/ensemble-status.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { srvrOf } from '../../ensemble/query-server.ts';
 import { readOrEmpty, statOf } from '../../formats/optional-files.ts';
@@ -202,6 +203,11 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
       volatileStorage,
       dataProblem,
     } = boardOf(survey, sid) ?? {};
+    const catchUp = findCatchUp(sid, [...survey.views.values()]);
+    if (catchUp !== undefined) {
+      const remedy = 'wait; see docs/storage.md, "Catching up"';
+      yield finding('warning', 'not-serving', `server ${sid} is catching up: ${catchUp}`, remedy);
+    }
     // A server that waits for a repair reports a more precise reason below.
     if (dataProblem && survey.views.get(sid)?.data?.state !== 'waiting')
       yield finding('error', 'data', `server ${sid}: ${dataProblem}`, DAMAGE_REMEDY);
@@ -230,7 +236,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
   }
   const sidsByReason = new Map<string, number[]>();
   for (const { askedSid, waitsFor, reconfigured, mqtt, leaderSid } of survey.views.values()) {
-    if (waitsFor !== undefined) {
+    if (waitsFor !== undefined && !findCatchUp(askedSid, [...survey.views.values()])) {
       const text = `server ${askedSid} is not serving: ${waitsFor}`;
       const step =
         askedSid === local.sid ? 'run picket doctor on another board too' : RUN_DOCTOR_THERE;

@@ -63,13 +63,13 @@ export function readHeartbeats(settings: Settings): HeartbeatConfig {
   // Heartbeats are most of an idle server's work, so send no more than the timeout needs.
   const fallback = Math.max(100, Math.min(150, Math.floor(limitMs / MISSED_HEARTBEATS_MAX)));
   const intervalMs = settings.integer(key, { ...ms, fallback }, 'milliseconds (0 for none)');
-  if (intervalMs > 0 && limitMs < 3 * intervalMs) {
+  const isAdaptive = intervalMs > 0 && settings.text(limitKey) === undefined;
+  if (!isAdaptive && limitMs < 3 * intervalMs) {
     settings.problem(limitKey, `must be at least three heartbeats, ${3 * intervalMs} ms`);
   }
   const stallKey = 'picket.leader.stallLimitMs';
   const stall = { ...ms, fallback: 2000 };
   const stallLimitMs = settings.integer(stallKey, stall, 'milliseconds (0 for no limit)');
-  const isAdaptive = intervalMs > 0 && settings.text(limitKey) === undefined;
   return { intervalMs, limitMs, isAdaptive, stallLimitMs };
 }
 

@@ -185,6 +185,8 @@ export class Heartbeats {
   }
 }
 
+/** The observer may have been paused itself, so this blames neither. */
 function describeSilence({ from, to, silenceMs }: RaisedTimeout): string {
-  return `server ${to} heard nothing from server ${from} for ${silenceMs} ms`;
+  const servers = `servers ${Math.min(from, to)} and ${Math.max(from, to)}`;
+  return `${servers} had no contact for ${silenceMs} ms`;
 }

@@ -182,7 +182,7 @@ export interface NewLeaderMessage {
 /** A learner has received or stored more data, but cannot acknowledge it yet. */
 export interface ProgressMessage {
   readonly type: 'progress';
-  /** How much of a snapshot is on its disk. */
+  /** How much of a snapshot is on its disk. For a DIFF, receiving it counts as the first half. */
   readonly storedPercent: number;
 }
 export interface UpToDateMessage {

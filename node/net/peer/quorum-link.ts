@@ -137,7 +137,8 @@ export class QuorumLink {
     if (bytes > packetBytesMax) this.oversizeBytes += bytes;
     const heldBytes = Math.max(this.outboundBytes - this.oversizeBytes, this.backlogBytes?.() ?? 0);
     if (heldBytes > outboundBytesMax) {
-      const duringCopy = `writes during the copy exceeded its buffer of ${outboundBytesMax} bytes`;
+      const size = `${Math.floor(outboundBytesMax / 2 ** 20)} MiB`;
+      const duringCopy = `writes during the copy exceeded the leader's buffer of ${size}`;
       const unread = `slow peer: more than ${outboundBytesMax} bytes are unread`;
       this.fail(this.isCopying ? `${duringCopy}; write less until it ends` : unread);
       return;

@@ -77,6 +77,7 @@ export interface BoardReportsOptions {
     | 'isServing'
     | 'heartbeatTimeout'
     | 'describeCatchUp'
+    | 'flushPendingSinceMs'
   >;
   /** The id of this incarnation. */
   readonly boot: string;
@@ -111,6 +112,8 @@ const LOOKING_TIMEOUT_MS = 10_000;
 const LOCKOUT_MS = 7000;
 /** The maximum assumed delay of a message. */
 const MESSAGE_DELAY_MS_MAX = 1000;
+/** A voter is reported once a write has waited this long for it. */
+const STALL_MS = 5000;
 /** Outlasts this board's own finding of slow flushes, if the disks were busy together. */
 const SLOW_DISK_MEMORY_MS = 180_000;
 /** Exceeds any count of shared failure domains, so that degraded boards rank last. */
@@ -228,6 +231,8 @@ export class BoardReports {
   hasHealthyCandidate(needsFastDisk = false): boolean {
     const { config, zab } = this.options;
     const nowMs = this.options.voters.clock.nowMs();
+    // While this disk is stalled, core/zab/leader/journal-stall.ts decides, on fresher evidence.
+    if (needsFastDisk && this.stallRisks().length > 0) return false;
     const ready = this.learners()
       .filter((it) => it.isCounted && !it.isSlow(nowMs, needsFastDisk ? SLOW_DISK_MEMORY_MS : 0))
       .map(({ sid }) => sid);
@@ -467,7 +472,22 @@ export class BoardReports {
 
   /** As leader: the online voters that the next election cannot rely on, and why. */
   private failoverRisks(linkRisks = this.linkRisks()): ReadonlyMap<number, string> {
-    return new Map([...this.voterListRisks(), ...linkRisks]);
+    return new Map([...this.stallRisks(), ...this.voterListRisks(), ...linkRisks]);
+  }
+
+  /** Such voters keep serving reads, so nothing else shows that writes may be waiting. */
+  private stallRisks(): [number, string][] {
+    const { config, zab, voters } = this.options;
+    const nowMs = voters.clock.nowMs();
+    const sids = this.learners()
+      .filter((it) => it.isCounted && it.ackWaitMs(nowMs) >= STALL_MS)
+      .map(({ sid }) => sid);
+    const isStalled = nowMs - (zab.flushPendingSinceMs ?? nowMs) >= STALL_MS;
+    if (isStalled && config.servers.length > 1) sids.push(config.sid);
+    return sids.map((sid) => {
+      const part = sid === config.sid ? 'disk' : 'disk or link';
+      return [sid, `its ${part} is stalled; writes wait if the quorum needs it`];
+    });
   }
 
   /** With `lostSid`, only the risks that matter if that server alone fails. */

@@ -44,7 +44,7 @@ interopTest('slow peers are reported', ['chromium'], async (t) => {
       /^zk_heartbeat_timeout_ms\t[45]\d{4}$/m.test(await fourLetter(server.clientPort, 'mntr')),
     );
     await impostor.close();
-    const cause = `server ${slow} heard nothing from server ${leader} for 25000 ms`;
+    const cause = `servers ${[slow, leader].sort().join(' and ')} had no contact for 25000 ms`;
     const line = new RegExp(`Heartbeat timeout: \\d{5} ms \\(raised \\d+ s ago, because ${cause}`);
     assert.match(await status(), line);
     assert.match((await runPicket(['doctor', path.join(server.dir, 'zoo.cfg')])).output, line);
@@ -62,5 +62,7 @@ interopTest('slow peers are reported', ['chromium'], async (t) => {
     }
     await user.expectText('Catching up', card);
     assert.match(await status(), /copying a snapshot: 100 % sent, 70 % stored/);
+    const { output } = await runPicket(['doctor', path.join(server.dir, 'zoo.cfg')]);
+    assert.match(output, /^warning: server . is catching up: .*70 % stored/m);
   });
 });

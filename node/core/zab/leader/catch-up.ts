@@ -19,7 +19,8 @@ export function describeCatchUp(
   if (learner !== undefined && nowMs - learner.connectedAtMs >= BRIEF_SYNC_MS) {
     const { sentPercent, storedPercent } = learner;
     const snapshot = `copying a snapshot: ${sentPercent} % sent, ${storedPercent} % stored`;
-    parts.push(sentPercent === null ? 'copying the latest transactions' : snapshot);
+    const diff = `copying the latest transactions: ${storedPercent} %`;
+    parts.push(sentPercent === null ? diff : snapshot);
   }
   if (failure !== undefined && (learner !== undefined || nowMs - failure.atMs < RETRY_MS_MAX))
     parts.push(`the last attempt to catch up failed: ${failure.reason}`);

@@ -182,6 +182,7 @@ export class Learner {
     const { ctx, monitor } = this;
     if (ctx.nowMs < monitor.unaskedResponseAtMs) return;
     this.answerPing(0);
+    if (this.sync?.mode === 'diff') this.storedPercent = Math.floor(50 * this.sync.receivedShare);
     // Arriving data is progress only while this peer waits for the link, and not for its disk.
     const isIdle = this.isServing && ctx.flushPendingSinceMs === null;
     if (!monitor.isPaused && (isIdle || this.phase === 'synchronization')) this.reportProgress();
@@ -532,7 +533,7 @@ export class Learner {
   snapshotProgress(token: number, share: number): void {
     if (token !== this.installToken && this.phase !== 'logging') return;
     if (this.monitor.isPaused) this.monitor.touch();
-    this.storedPercent = Math.floor(100 * share);
+    this.storedPercent = Math.floor(token === this.installToken ? 100 * share : 50 + 50 * share);
     this.reportProgress();
   }
 

@@ -45,6 +45,13 @@ export class Synchronization {
     return this.committedZxid;
   }
 
+  /** An estimate for a DIFF, which misses the rest of any earlier epoch. */
+  get receivedShare(): number {
+    const { zxid, lastZxid, entries } = this;
+    const missing = Math.max(0, Math.min(zxid - lastZxid, counterOf(zxid)));
+    return entries.length / Math.max(1, entries.length + missing);
+  }
+
   /** False when the entry does not follow the last one. */
   tryAppend(entry: TxnRecord): boolean {
     // Skip a transaction that the fuzzy snapshot already contains; the leader may send it again.
