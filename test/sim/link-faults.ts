@@ -55,6 +55,7 @@ export interface Deadline {
 
 const FREEZE_LIMIT_MS = 2000;
 const OUTAGE_LIMIT_MS = 3000;
+const BRIEF_OUTAGE_LIMIT_MS = 4400;
 const FIRST_RAISE_MS = 2400;
 /** If the configured address does not respond, a copy must first wait for a probe. */
 const CLONE_LIMIT_MS = 4000;
@@ -152,8 +153,8 @@ export class LinkFaults {
       log.note(0, 'the network is back');
       setAllLinks('heal');
       // A brief outage is a false alarm, and the other silent connections get the raised timeout.
-      const raiseMs = forMs < FIRST_RAISE_MS ? FIRST_RAISE_MS : 0;
-      this.addDeadline(OUTAGE_LIMIT_MS + raiseMs, {
+      const limitMs = forMs < FIRST_RAISE_MS ? BRIEF_OUTAGE_LIMIT_MS : OUTAGE_LIMIT_MS;
+      this.addDeadline(limitMs, {
         description: `an outage of ${forMs} ms ended`,
       });
     });
