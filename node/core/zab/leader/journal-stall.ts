@@ -5,6 +5,8 @@
  * Their disks may have stalled since their last ACK, so they must show a new one. Waiting for the
  * next write costs nothing, because the followers commit it by themselves.
  */
+import { PendingQueue } from '../../pending-queue.ts';
+import type { Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
 import type { LeaderHeartbeat } from './leader-heartbeat.ts';
 import type { LearnerHandler } from './learner-handler.ts';
@@ -13,8 +15,9 @@ import type { LearnerHandler } from './learner-handler.ts';
 const BACKLOG_BYTES = 256 * 1024;
 
 export class JournalStall {
-  /** At least the size of the proposals that the journal lacks. */
-  backlogBytes = 0;
+  /** The batches that the journal lacks. */
+  private readonly backlog = new PendingQueue<{ readonly zxid: Zxid; readonly bytes: number }>();
+  private backlogBytes = 0;
   private readonly ctx: ZabContext;
   private readonly heartbeat: LeaderHeartbeat;
   /** When the followers were last seen unable to commit by themselves. */
@@ -23,6 +26,17 @@ export class JournalStall {
   constructor(ctx: ZabContext, heartbeat: LeaderHeartbeat) {
     this.ctx = ctx;
     this.heartbeat = heartbeat;
+  }
+
+  proposed(zxid: Zxid, bytes: number): void {
+    this.backlog.push({ zxid, bytes });
+    this.backlogBytes += bytes;
+  }
+
+  durable(zxid: Zxid): void {
+    const { backlog } = this;
+    for (; backlog.head !== undefined && backlog.head.zxid <= zxid; backlog.shift())
+      this.backlogBytes -= backlog.head.bytes;
   }
 
   /** The reason to resign, or null. */
@@ -38,7 +52,7 @@ export class JournalStall {
     const dueMs = Math.max(stalledAtMs, this.neededAtMs + graceMs);
     const mayBeFull = this.backlogBytes >= BACKLOG_BYTES;
     const proven = ready.filter(
-      (it) => it.advancedAtMs >= dueMs || (mayBeFull && it.ackWaitMs(nowMs) === 0),
+      (it) => it.ackedAtMs >= dueMs || (mayBeFull && it.ackWaitMs(nowMs) === 0),
     );
     if (nowMs < dueMs || !this.isQuorum(proven)) return null;
     return `the journal has been stalled for ${Math.round(nowMs - flushPendingSinceMs)} ms`;

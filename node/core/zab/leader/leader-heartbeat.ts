@@ -16,8 +16,9 @@ export class LeaderHeartbeat {
   private readonly responsive = new Set<number>();
   /** When the timeouts of all learners were last reset because this process had stalled. */
   private lastStallMs = Number.NEGATIVE_INFINITY;
-  /** The last commit that `isCommitStalled` has seen, and when it last saw none overdue. */
+  /** The last commit that `isCommitStalled` has seen, when, and when it last saw none overdue. */
   private committed = -1;
+  private changedAtMs = 0;
   private commitAtMs = 0;
   private readonly electedMs: number;
   /** Voters that have been LOOKING since this peer was elected, and have not connected. */
@@ -135,7 +136,8 @@ export class LeaderHeartbeat {
       return 'a ping was not answered within syncLimit';
     }
     const waitMs = Math.min(handler.ackWaitMs(nowMs), nowMs - handler.excusedAtMs);
-    if (!isSynced || waitMs < syncLimitMs) return null;
+    // Without a later commit, the other disks may have stalled as well.
+    if (!isSynced || waitMs - (nowMs - this.changedAtMs) < syncLimitMs) return null;
     return 'a proposal was not acknowledged within syncLimit';
   }
 
@@ -159,7 +161,9 @@ export class LeaderHeartbeat {
   /** Disks that stall together do so a few writes apart, so the first one lacks a commit. */
   private isCommitStalled(): boolean {
     const { history, nowMs, syncLimitMs } = this.ctx;
-    if (history.outstanding === 0 || history.committed !== this.committed) this.commitAtMs = nowMs;
+    if (history.committed !== this.committed) this.changedAtMs = nowMs;
+    this.commitAtMs =
+      history.outstanding === 0 ? nowMs : Math.max(this.commitAtMs, this.changedAtMs);
     this.committed = history.committed;
     return nowMs - this.commitAtMs > syncLimitMs / 4;
   }

@@ -215,7 +215,7 @@ export class Leader {
     if (durable === undefined) return;
     invariant(durable > this.acks.ownZxid, 'proposals become durable in order');
     this.acks.ownZxid = durable;
-    if (durable === this.lastProposed) this.stall.backlogBytes = 0;
+    this.stall.durable(durable);
     this.tryCommit();
   }
 
@@ -223,14 +223,16 @@ export class Leader {
   propose(proposal: Proposal): void {
     if (this.transfer?.hasStoppedProposing === true) return;
     const records = proposal.batch ?? [toTxnRecord(proposal)];
+    let bytes = 0;
     for (const record of records) {
       if (record.zxid !== this.nextZxid()) {
         failInvariant('proposals have consecutive zxids', { zxid: formatZxid(record.zxid) });
       }
       this.lastProposed = record.zxid;
-      this.stall.backlogBytes += record.txn.length;
+      bytes += record.txn.length;
       this.ctx.history.append(record);
     }
+    this.stall.proposed(this.lastProposed, bytes);
     const message = { ...proposal, type: 'proposal' } as const;
     for (const handler of this.handlers.values()) {
       if (!handler.isForwarding || !handler.getsProposals) continue;

@@ -55,6 +55,7 @@ export class LearnerHandler {
   /** Its ACKEPOCH is a new promise. A learner that had already accepted the epoch reports -1. */
   hasPromised = false;
   ackedZxid: Zxid = 0;
+  ackedAtMs = Number.NEGATIVE_INFINITY;
   isUpToDate = false;
   readonly connectedAtMs: number;
   upToDateAtMs = Number.POSITIVE_INFINITY;
@@ -189,6 +190,7 @@ export class LearnerHandler {
     this.hasVote = true;
     if (zxid <= this.ackedZxid) return;
     this.ackedZxid = zxid;
+    this.ackedAtMs = nowMs;
     this.advancedAtMs = nowMs;
     if (zxid < this.waitingZxid) return;
     if (this.ackWaitMs(nowMs) >= SLOW_ACK_MS) this.slowAckAtMs = nowMs;

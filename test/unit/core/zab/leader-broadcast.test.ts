@@ -211,20 +211,25 @@ describe('a follower', () => {
     ]);
   });
 
-  it('is disconnected if it lacks a committed proposal for syncLimit, although it answers pings', () => {
-    const driver = startLeader({ participants: 5 });
-    driver.joinLearner(40, 4, parseZxid('1.2'));
-    driver.propose('2.1');
-    driver.durable();
-    for (const link of [30, 40]) driver.ack(link, '2.1');
-    const closed: string[] = [];
-    for (let ms = 0; ms < 1000; ms += 100) {
-      closed.push(...driver.advance(100).filter((line) => line.startsWith('close 20')));
-      if (ms < 900) assert.deepEqual(closed, []);
-      for (const link of [20, 30, 40]) driver.message(link, ping);
-    }
-    assert.deepEqual(closed, ['close 20: a proposal was not acknowledged within syncLimit']);
-  });
+  for (const waitMs of [1000, 3000]) {
+    it(`is disconnected at the next commit after ${waitMs} ms without an ACK, not before`, () => {
+      const driver = startLeader({ participants: 5 });
+      driver.joinLearner(40, 4, parseZxid('1.2'));
+      const closedAfterCommit = (zxid: string, forMs: number): string[] => {
+        driver.propose(zxid);
+        driver.durable();
+        for (const link of [30, 40]) driver.ack(link, zxid);
+        return Array.from({ length: forMs / 100 }).flatMap(() => {
+          for (const link of [20, 30, 40]) driver.message(link, ping);
+          return driver.advance(100).filter((line) => line.startsWith('close'));
+        });
+      };
+      assert.deepEqual(closedAfterCommit('2.1', waitMs), []);
+      assert.deepEqual(closedAfterCommit('2.2', 100), [
+        'close 20: a proposal was not acknowledged within syncLimit',
+      ]);
+    });
+  }
 
   it('stays connected if it lags but keeps acknowledging', () => {
     const driver = startLeader();

@@ -53,6 +53,23 @@ describe('a leader', () => {
     assert.equal(advanceTime(driver, 300)[0], 'close 20: the journal has been stalled for 300 ms');
   });
 
+  it('does not count durable proposals as backlog', () => {
+    const driver = startLeader();
+    driver.step({ type: 'propose', zxid: parseZxid('2.1'), txn: new Uint8Array(300_000) });
+    const first = driver.lastToken;
+    leadsAfterWrite(driver, 0);
+    driver.durable(first);
+    assert.deepEqual(advanceTime(driver, 300), []);
+  });
+
+  it('does not take a progress report for a commit', () => {
+    const driver = startLeader();
+    leadsAfterWrite(driver, 0);
+    advanceTime(driver, 300);
+    for (const link of [20, 30]) driver.message(link, { type: 'progress', storedPercent: 0 });
+    assert.deepEqual(advanceTime(driver, 100), []);
+  });
+
   it('counts from the last flush while it works through a backlog', () => {
     const driver = startLeader();
     leadsAfterWrite(driver, 0);
