@@ -143,7 +143,8 @@ export function endpointOf(
 }
 
 /** Whether a voter counts toward the tolerated failures. A leader needs no new connections. */
-export function isDependable({ role, failoverRisk }: BoardStatus): boolean {
+export function isDependable({ role, failoverRisk, onRestart }: BoardStatus): boolean {
+  if (onRestart !== undefined) return false;
   return role === 'leading' || (isServingRole(role) && failoverRisk === undefined);
 }
 

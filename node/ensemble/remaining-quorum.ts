@@ -4,6 +4,7 @@
  */
 import { isServingRole } from '../core/boards/board-report.ts';
 import { formatFailoverRisk } from '../core/boards/failover-risks.ts';
+import { formatRestartRisk } from '../core/boards/self-care-format.ts';
 import { toleratedFailures } from '../core/boards/spare.ts';
 import { MajorityVerifier } from '../core/zab/quorum-verifier.ts';
 import { type EnsembleStatus, isDependable } from './ensemble-status.ts';
@@ -17,7 +18,7 @@ export interface FatalFailure {
 /** The field names are part of the output of `picket spare --json`. */
 export interface RemainingQuorum {
   readonly isObserver: boolean;
-  /** The remaining voters that serve. Those with a failover risk count only if the leader agrees. */
+  /** The remaining voters that serve. Those with a risk count only if the leader agrees. */
   readonly left: readonly number[];
   /** The other voters that do not serve. */
   readonly missing: readonly number[];
@@ -50,9 +51,12 @@ export function computeRemainingQuorum(
   const running = others
     .filter(({ role }) => role === 'looking' || role === 'waiting')
     .map((board) => board.sid);
-  const risks = others.flatMap((it) =>
-    it.failoverRisk && !left.includes(it.sid) ? formatFailoverRisk(it.sid, it.failoverRisk) : [],
-  );
+  const risks = others
+    .filter((it) => !left.includes(it.sid))
+    .flatMap((it) => [
+      ...(it.failoverRisk ? [formatFailoverRisk(it.sid, it.failoverRisk)] : []),
+      ...(it.onRestart ? [formatRestartRisk(it.sid, it.onRestart)] : []),
+    ]);
   const membership = {
     isObserver,
     left,

@@ -22,6 +22,8 @@ export interface SpareAnswer extends RemainingQuorum {
   readonly host: string;
   /** Safe to take down: the other servers form a synchronized quorum without it. */
   readonly isSpare: boolean;
+  /** The damage that would keep it from returning after a restart; absent if there is none. */
+  readonly fatalDamage?: string;
   /** The board's current role, if known. */
   readonly role: BoardRole | null;
   readonly leaderSid: number | null;
@@ -77,6 +79,10 @@ function decide(board: BoardStatus, response: BrdsResponse, status: EnsembleStat
   const { leaderSid } = status;
   const reported = response.boards.find((each) => each.sid === sid)?.isSpare ?? null;
   const remaining = computeRemainingQuorum(sid, status, reported === true);
+  if (board.onRestart === 'fails') {
+    const fatalDamage = board.dataProblem ?? '';
+    return { sid, host, isSpare: false, fatalDamage, role, leaderSid, ...remaining };
+  }
   const isSpare = leaderSid !== null && (reported ?? remaining.isMajority === true);
   return { sid, host, isSpare, role, leaderSid, ...remaining };
 }

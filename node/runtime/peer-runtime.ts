@@ -193,7 +193,7 @@ export class PeerRuntime {
       certificates: options.certificates,
       stats: options.stats,
       voters: { config, zab: this.zab, clock, log, leaderService: () => this.leaderService },
-      dataProblem: () => this.dataStatus.reason,
+      data: () => this.dataStatus,
       dialCheck: () => this.net?.dialCheck,
       transferLeadership: (reason) => this.transferLeadership(reason),
       toLeader: (message) => this.step({ type: 'toLeader', message }),

@@ -111,8 +111,9 @@ export class LiveStreams {
 /** Omits readings such as temperature, so that they are sent only with each new sample. */
 function fingerprintBoards(view: BoardsResponse, sampleSerial: number): string {
   const { leaderSid, mayFail, tree, boards } = view;
-  const states = boards.map(({ sid, role, health, reason, isSpare, failoverRisk, stats }) => {
-    return [sid, role, health, reason, isSpare, failoverRisk, stats?.mqtt?.state];
+  const states = boards.map((board) => {
+    const { sid, role, health, reason, isSpare, failoverRisk, dataProblem, stats } = board;
+    return [sid, role, health, reason, isSpare, failoverRisk, dataProblem, stats?.mqtt?.state];
   });
   return JSON.stringify([sampleSerial, leaderSid, mayFail, tree, states]);
 }

@@ -74,9 +74,9 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
       const remedy = `first store its address with ${replaceCommand(located(promoted))}`;
       throw new CommandError(`server ${promoted.sid} has moved; ${remedy}`);
     }
-    const undialable = actual.filter((it) => it.failoverRisk).map(({ sid }) => sid);
+    const unreliable = actual.filter((it) => it.failoverRisk || it.onRestart).map(({ sid }) => sid);
     const domains = new Map([...reportedDomains(actual), ...readDomains(options.config, joining)]);
-    const risks = findRisks(current, online, steps, domains, undialable);
+    const risks = findRisks(current, online, steps, domains, unreliable);
     if (risks.length > 0 && !options.force) {
       throw new CommandError(
         `${risks.join('; ')}. To go ahead anyway, add --force`,

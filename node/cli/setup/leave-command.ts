@@ -223,9 +223,9 @@ function planRemoval(
       summary: `${removal.summary}, and gave its vote to server ${sid}`,
     };
   });
-  const undialable = boards.filter((it) => it.failoverRisk).map(({ sid }) => sid);
+  const unreliable = boards.filter((it) => it.failoverRisk || it.onRestart).map(({ sid }) => sid);
   const risksOf = (step: Step): string[] =>
-    findRisks(current, online, [step], reportedDomains(boards), undialable);
+    findRisks(current, online, [step], reportedDomains(boards), unreliable);
   const best = [...swaps, removal].reduce((a, b) =>
     risksOf(b).length < risksOf(a).length ? b : a,
   );

@@ -46,6 +46,13 @@ function formatUnsafe(answer: SpareAnswer, name: string): string {
   ]
     .map((cause) => ` ${capitalize(cause)}.`)
     .join('');
+  if (answer.fatalDamage !== undefined) {
+    const rest =
+      isMajority === true
+        ? ` To replace its disk, stop it anyway: ${formatServers(left)} would continue.`
+        : causes;
+    return `${capitalize(name)} would not return after a restart: ${answer.fatalDamage}.${rest}`;
+  }
   if (leaderSid === null) {
     return `The ensemble has no leader, so it needs every board.${causes}`;
   }

@@ -14,7 +14,7 @@ import {
   formatSharedDomain,
 } from '../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
-import { formatVoterStatus } from '../../core/boards/self-care-format.ts';
+import { formatRestartRisk, formatVoterStatus } from '../../core/boards/self-care-format.ts';
 import { formatExpiry } from '../../core/certificate-expiry.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
@@ -198,9 +198,10 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
       : `no leader has reported it to server ${toldBySid}; use --server to query it directly`;
     if (sids.length > 0) yield `The health of ${formatServers(sids)} is unknown: ${reason}.`;
   }
-  for (const { sid, failoverRisk, volatileStorage, dataProblem } of boards) {
+  for (const { sid, failoverRisk, volatileStorage, dataProblem, onRestart } of boards) {
     if (dataProblem && !(sid === askedSid && waitsFor?.includes(dataProblem)))
       yield `Warning: server ${sid}: ${dataProblem}.`;
+    if (onRestart) yield `Warning: ${formatRestartRisk(sid, onRestart)}.`;
     if (volatileStorage)
       yield `Warning: ${formatVolatileStorage(`the data of server ${sid}`, volatileStorage)}.`;
     if (failoverRisk) yield `Warning: ${formatFailoverRisk(sid, failoverRisk)}.`;

@@ -2,6 +2,7 @@
 
 import { type CertificateExpiry, parseCertificateExpiries } from '../certificate-expiry.ts';
 import { type FailedDial, parseFailedDials, parseReason } from './failover-risks.ts';
+import { RESTART_OUTCOMES, type RestartOutcome } from './self-care.ts';
 
 export const CLUSTER_TLS_STAGES = ['off', 'accept', 'prefer', 'require'] as const;
 
@@ -22,8 +23,10 @@ export interface LinkProtection {
   readonly failoverRisk?: string;
   /** What holds its data, such as `tmpfs`, if a power loss erases it. */
   readonly volatileStorage?: string;
-  /** What is wrong with its journal or snapshots; absent while they are intact. */
+  /** What is wrong with its files; absent while they are intact. */
   readonly dataProblem?: string;
+  /** Absent unless the damage would stop a restart. */
+  readonly onRestart?: RestartOutcome;
   /** How far it has caught up with the leader, or why that failed; absent once it serves. */
   readonly catchUp?: string;
 }
@@ -38,6 +41,7 @@ export function pickLinkProtection(report: {
   readonly failoverRisk?: unknown;
   readonly volatileStorage?: unknown;
   readonly dataProblem?: unknown;
+  readonly onRestart?: unknown;
   readonly catchUp?: unknown;
 }): LinkProtection {
   const { secureClientPort: port } = report;
@@ -49,6 +53,7 @@ export function pickLinkProtection(report: {
   const failoverRisk = parseReason(report.failoverRisk);
   const volatileStorage = parseReason(report.volatileStorage);
   const dataProblem = parseReason(report.dataProblem);
+  const onRestart = RESTART_OUTCOMES.find((outcome) => outcome === report.onRestart);
   const catchUp = parseReason(report.catchUp);
   return {
     ...(isPort ? { secureClientPort: port } : {}),
@@ -59,6 +64,7 @@ export function pickLinkProtection(report: {
     ...(failoverRisk === '' ? {} : { failoverRisk }),
     ...(volatileStorage === '' ? {} : { volatileStorage }),
     ...(dataProblem === '' ? {} : { dataProblem }),
+    ...(onRestart === undefined ? {} : { onRestart }),
     ...(catchUp === '' ? {} : { catchUp }),
   };
 }

@@ -2,11 +2,17 @@
 import { formatAge } from './board-format.ts';
 import type { BoardView } from './board-report.ts';
 import { formatServers } from './domains.ts';
-import type { VoterStatus } from './self-care.ts';
+import type { RestartOutcome, VoterStatus } from './self-care.ts';
 
 export const ROLES_ARE_AUTOMATIC =
   'with picket.voters, the leader may change these roles again; to keep a server an observer, ' +
   'set picket.voters.eligible=false on its board';
+
+/** Returns a sentence without a final period. */
+export function formatRestartRisk(sid: number, onRestart: RestartOutcome): string {
+  const outcome = onRestart === 'fails' ? 'not return' : 'need a quorum of the others';
+  return `server ${sid} has damaged data, and would ${outcome} after a restart`;
+}
 
 /** Returns complete sentences. */
 export function formatVoterStatus(

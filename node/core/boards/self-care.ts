@@ -9,11 +9,19 @@
 export const DATA_STATES = ['intact', 'damaged', 'waiting', 'repairing'] as const;
 export type DataState = (typeof DATA_STATES)[number];
 
-/** The state of a server's journal and snapshots. The counts start with the process. */
+/**
+ * What a server would do after a restart, if its damage keeps it from starting on its own files:
+ * copy the data from a quorum of the others, or stay out until a person intervenes.
+ */
+export const RESTART_OUTCOMES = ['repairs', 'fails'] as const;
+export type RestartOutcome = (typeof RESTART_OUTCOMES)[number];
+
+/** The state of a server's files. The counts start with the process. */
 export interface DataStatus {
   readonly state: DataState;
   /** A user-facing clause without file paths; empty while the data is intact. */
   readonly reason: string;
+  readonly onRestart?: RestartOutcome;
   readonly repairs: number;
   /** Completed passes over the stored data. */
   readonly scrubs: number;

@@ -14,6 +14,7 @@ import type {
 } from '../../../firmware-host/signals/signal.ts';
 import { formatAction } from '../../../firmware-host/signals/signal-format.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import type { DataStatus } from '../../core/boards/self-care.ts';
 import type { Cancel, Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Input } from '../../core/zab/inputs.ts';
@@ -39,6 +40,7 @@ const TRANSFER_RETRY_MS = 30_000;
 /** Delays a leadership transfer until any other boards with the same fault have reported it. */
 const SHARED_FAULT_WINDOW_MS = 3000;
 const UNSAFE_REASON = 'the others could not tolerate another failure';
+const DAMAGE_REASON = 'it would not return from a halt, because its data is damaged';
 const SNAPSHOT_HOLD_REASON = 'the board is hot or its voltage is low';
 
 export interface BoardSource {
@@ -51,6 +53,7 @@ export interface BoardSource {
 
 export interface MonitoredServer {
   readonly role: Role;
+  readonly dataStatus?: DataStatus;
   readonly peer: Pick<ZabPeer, 'othersHaveLeader'>;
   step(input: Input): void;
   transferLeadership(reason: string): void;
@@ -204,10 +207,12 @@ export class BoardMonitor {
       this.degradedSinceMs = clock.nowMs();
       server.step({ type: 'boardDegraded', isDegraded });
     }
-    this.requestsHalt = halt !== undefined && clock.nowMs() >= this.haltSuppressedUntilMs;
+    const isDue = halt !== undefined && clock.nowMs() >= this.haltSuppressedUntilMs;
+    this.requestsHalt = isDue && this.wouldReturn;
+    const denial = isDue && !this.wouldReturn ? DAMAGE_REASON : this.isHaltDenied && UNSAFE_REASON;
     boards.setLocalState({
       health: isDegraded ? 'degraded' : 'sound',
-      reason: [fault?.reason ?? '', ...(this.isHaltDenied ? [UNSAFE_REASON] : [])].join('; '),
+      reason: [fault?.reason ?? '', ...(denial ? [denial] : [])].join('; '),
       sinceMs: fault?.sinceMs ?? null,
       celsius: celsiusOf(state),
       asksToGo: this.requestsHalt,
@@ -225,7 +230,12 @@ export class BoardMonitor {
    * the quorum would halt again.
    */
   private haltsImmediately({ asksFirst, isBadNow }: Finding): boolean {
-    return isBadNow && (!asksFirst || this.options.config.isObserver) && this.backoff === null;
+    const needsNoPermission = !asksFirst || (this.options.config.isObserver && this.wouldReturn);
+    return isBadNow && needsNoPermission && this.backoff === null;
+  }
+
+  private get wouldReturn(): boolean {
+    return this.options.server.dataStatus?.onRestart !== 'fails';
   }
 
   /** Logs each finding once, and again when it clears. */

@@ -27,7 +27,7 @@ import {
   type FailedDial,
   NO_VOTE_RISK,
 } from '../../core/boards/failover-risks.ts';
-import type { VoterStatus } from '../../core/boards/self-care.ts';
+import type { DataStatus, RestartOutcome, VoterStatus } from '../../core/boards/self-care.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
 import { isQuorumWithout, toleratedFailures } from '../../core/boards/spare.ts';
 import type { CertificateExpiry } from '../../core/certificate-expiry.ts';
@@ -86,8 +86,7 @@ export interface BoardReportsOptions {
   /** Describes the disk that holds the journal. */
   readonly card: () => string;
   readonly volatileStorage?: string | undefined;
-  /** What is wrong with this server's data; empty while it is intact. */
-  readonly dataProblem?: () => string;
+  readonly data?: () => DataStatus;
   readonly facts: () => BoardFacts;
   /** Whether all links to other servers are encrypted; undefined if there are none. */
   readonly isEncrypted: () => boolean | undefined;
@@ -110,6 +109,10 @@ const JITTER_MS = 100;
 const LOOKING_TIMEOUT_MS = 10_000;
 /** Long enough for a failed dial to be retried, so that an outdated result causes no transfer. */
 const LOCKOUT_MS = 7000;
+/** Delays the transfer from a damaged leader until the others have reported their own damage. */
+const DAMAGE_MS = 5000;
+/** A failed transfer is an election, which the damaged server may win again. */
+const DAMAGE_RETRY_MS = 300_000;
 /** The maximum assumed delay of a message. */
 const MESSAGE_DELAY_MS_MAX = 1000;
 /** A voter is reported once a write has waited this long for it. */
@@ -165,6 +168,8 @@ export class BoardReports {
   private reportedState = '';
   /** As leader: since when it may be keeping a member out. */
   private lockoutSinceMs: number | null = null;
+  /** While the data is damaged: the earliest time for a leadership transfer. */
+  private damageTransferAtMs: number | null = null;
   /**
    * The last known secureClientPort of each server, so that `picket status` can find the other
    * servers while there is no leader.
@@ -249,7 +254,8 @@ export class BoardReports {
     const ranks = new Map<number, number>();
     for (const { sid } of this.learners()) {
       const shared = sharedDomainCount(this.domains, sids, ownSid, sid);
-      ranks.set(sid, shared + (this.isHealthy(sid) ? 0 : DEGRADED_PENALTY));
+      const flaws = Number(!this.isHealthy(sid)) + Number(this.hasDamage(sid));
+      ranks.set(sid, shared + flaws * DEGRADED_PENALTY);
     }
     return ranks;
   }
@@ -266,7 +272,7 @@ export class BoardReports {
     this.recordHalt(sid, report);
     if (report.voting) this.voters.recordDomains(sid, report.voting.domains);
     for (const halt of report.ends) this.recordRelayedHalt(halt);
-    this.permissions.handleRequest(sid, link, report.asksToGo, this.onlineVoters());
+    this.permissions.handleRequest(sid, link, report.asksToGo, this.dependableVoters());
     const isChanged =
       previous?.link !== link || hasChanged(previous.report, report) || report.asksToGo;
     if (isChanged) this.reportedAtMs = Number.NEGATIVE_INFINITY;
@@ -395,7 +401,22 @@ export class BoardReports {
 
   private isHealthy(sid: number): boolean {
     const health = this.received.get(sid)?.report.health ?? 'sound';
-    return health === 'sound' && !this.failoverRisks().has(sid);
+    return health === 'sound' && !this.failoverRisks().has(sid) && !this.onRestart(sid);
+  }
+
+  private hasDamage(sid: number): boolean {
+    return this.latestReport(sid)?.dataProblem !== undefined;
+  }
+
+  private onRestart(sid: number): RestartOutcome | undefined {
+    const { config, data } = this.options;
+    return (sid === config.sid ? data?.() : this.latestReport(sid))?.onRestart;
+  }
+
+  /** As leader: a learner's report on its current connection. */
+  private latestReport(sid: number): BoardReport | undefined {
+    const received = this.received.get(sid);
+    return received?.link === this.linkOf(sid) ? received?.report : undefined;
   }
 
   private linkOf(sid: number): number | undefined {
@@ -409,9 +430,11 @@ export class BoardReports {
   private poll(): void {
     this.checkDials();
     this.endLockout();
-    const { isEncrypted, dataProblem } = this.options;
+    const { isEncrypted, data } = this.options;
+    const { state: dataState, reason, onRestart } = data?.() ?? {};
+    this.transferIfDamaged(dataState === 'damaged');
     const links = `${isEncrypted()} ${this.failedDials.map(({ sid }) => sid)}`;
-    const state = `${links} ${dataProblem?.()} ${this.voters.reportFields.voting?.hasVote}`;
+    const state = `${links} ${reason} ${onRestart} ${this.voters.reportFields.voting?.hasVote}`;
     if (state !== this.reportedState) this.reportedAtMs = Number.NEGATIVE_INFINITY;
     this.reportedState = state;
     this.refresh();
@@ -464,6 +487,20 @@ export class BoardReports {
     if (this.nowMs - this.lockoutSinceMs < LOCKOUT_MS || !this.hasHealthyCandidate()) return;
     this.lockoutSinceMs = null;
     transferLeadership?.(risk);
+  }
+
+  /** A leader cannot be swapped for a standby, and its disk is likely to fail further. */
+  private transferIfDamaged(isDamaged: boolean): void {
+    this.damageTransferAtMs = isDamaged
+      ? (this.damageTransferAtMs ?? this.nowMs + DAMAGE_MS)
+      : null;
+    if (this.damageTransferAtMs === null || this.nowMs < this.damageTransferAtMs) return;
+    const { zab, transferLeadership } = this.options;
+    const isBetter = ({ sid, isCounted }: LearnerHandler): boolean =>
+      isCounted && zab.verifier.weightOf(sid) > 0 && this.isHealthy(sid) && !this.hasDamage(sid);
+    if (!this.learners().some(isBetter) || !this.hasHealthyCandidate()) return;
+    this.damageTransferAtMs = this.nowMs + DAMAGE_RETRY_MS;
+    transferLeadership?.('its stored data is damaged');
   }
 
   private get failedDials(): readonly FailedDial[] {
@@ -569,6 +606,7 @@ export class BoardReports {
 
   private get linkProtection(): LinkProtection {
     const { config, isEncrypted, certificates, volatileStorage } = this.options;
+    const data = this.options.data?.();
     return pickLinkProtection({
       secureClientPort: config.secureClientPort,
       clusterTls: config.clusterTls,
@@ -576,7 +614,8 @@ export class BoardReports {
       certificates: certificates?.(),
       failedDials: this.failedDials,
       volatileStorage,
-      dataProblem: this.options.dataProblem?.(),
+      dataProblem: data?.reason,
+      onRestart: data?.onRestart,
       catchUp: this.options.zab.describeCatchUp(config.sid),
     });
   }
@@ -609,12 +648,16 @@ export class BoardReports {
 
   private isSpare(sid: number, linkRisks: ReadonlyMap<number, string>): boolean {
     const { config, zab } = this.options;
+    const onRestart = this.onRestart(sid);
+    if (onRestart === 'fails') return false;
     let risks = linkRisks;
     // Voter lists matter only in an election, and differ during each rolling change of members.
     if (sid === config.sid) risks = new Map([...linkRisks, ...this.voterListRisks(sid)]);
     // Two undialable followers must not keep each other from being repaired.
     else if (linkRisks.has(sid)) risks = new Map();
-    return isQuorumWithout(zab.verifier, this.onlineVoters(risks), sid);
+    // Neither must two damaged servers: a running one counts in the quorum that grants a repair.
+    const voters = onRestart ? this.onlineVoters(risks) : this.dependableVoters(risks);
+    return isQuorumWithout(zab.verifier, voters, sid);
   }
 
   private summarize(sid: number, learner: LearnerHandler | undefined): ReportedSummary {
@@ -773,6 +816,11 @@ export class BoardReports {
     return onlineVoters;
   }
 
+  /** The online voters that would also come back by themselves after a restart. */
+  private dependableVoters(risks = this.failoverRisks()): Set<number> {
+    return new Set([...this.onlineVoters(risks)].filter((sid) => !this.onRestart(sid)));
+  }
+
   private connectedServers(): Map<number, ConnectedServer> {
     const risks = this.linkRisks();
     const servers = new Map<number, ConnectedServer>();
@@ -792,9 +840,9 @@ export class BoardReports {
     const { zab } = this.options;
     if (!zab.isServing) return null;
     if (zab.leading === null) return this.leaderView?.message.mayFail ?? null;
-    const tolerated = toleratedFailures(zab.verifier, this.onlineVoters());
+    const tolerated = toleratedFailures(zab.verifier, this.dependableVoters());
     if (tolerated >= 0) return tolerated;
-    // Voters with a failover risk still keep the current quorum.
+    // Voters with a failover risk or damage still keep the current quorum.
     return zab.verifier.containsQuorum(this.onlineVoters(new Map())) ? 0 : -1;
   }
 
@@ -814,6 +862,7 @@ export class BoardReports {
         isEncrypted,
         failoverRisk,
         board.dataProblem,
+        board.onRestart,
         board.catchUp,
       ];
     });

@@ -15,6 +15,7 @@ const LOOPBACK = /^(localhost|127\.[\d.]+|\[?::1\]?)$/;
 /** Whether the leader considers the board safe to take down, with an explanation. */
 export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
   const { boards, leaderSid } = view;
+  if (board.onRestart === 'fails') return unsafe('its data is damaged, so it would not return');
   if (boards.length === 1) return unsafe('it is the only server');
   if (isNonMember(board, view)) {
     const reason = 'it was removed, or is not added yet; see picket members';
@@ -37,6 +38,9 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
   }
   const atRisk = boards.filter((it) => it !== board && it.failoverRisk).map(({ sid }) => sid);
   if (atRisk.length > 0) return unsafe(`a failover cannot rely on ${formatServers(atRisk)}`);
+  const damaged = boards.filter((it) => it !== board && !it.isObserver && it.onRestart);
+  if (damaged.length > 0)
+    return unsafe(`the data of ${formatServers(damaged.map(({ sid }) => sid))} is damaged`);
   const absent = boards
     .filter((it) => it !== board && !it.isObserver && !isServingRole(it.role))
     .map(({ sid }) => sid);
