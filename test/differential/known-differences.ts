@@ -101,6 +101,7 @@ export const NOT_TESTED: readonly string[] = [
   'limits in the stats of a quota: ZooKeeper preserves them, but no tool writes them',
   'watches on paths without a leading slash: ZooKeeper fails when it walks up to the root',
   'requests pipelined after a setACL: ZooKeeper still checks the old ACL',
+  "a permitted reconfig beyond Picket's limits, such as an id above 255: ZooKeeper accepts it",
   'versions that overflow: 3.10 skips -1 (ZOOKEEPER-4743), and 2^31 changes take too long',
   ...(isZooKeeper39 ? [] : NOT_TESTED_ON_3_8),
 ];

@@ -13,6 +13,8 @@ export interface ReconfigStep {
    * that keep the running servers, and name only loopback addresses, have it.
    */
   readonly isPermitted: boolean;
+  /** It has a line that only ZooKeeper accepts. */
+  readonly exceedsLimits: boolean;
 }
 
 export const RUNNING: readonly number[] = [1, 2, 3];
@@ -37,6 +39,13 @@ const BAD_LINES = [
   'server.9=[::1:1:2;3',
   'server.9=127.0.0.1:1:2|127.0.0.2:1:2;3',
   'server.9=127.0.0.1:1:2;3=4',
+];
+const LINES_BEYOND_LIMITS = [
+  'server.999=127.0.0.1:1:2:observer;3',
+  'server.-2=127.0.0.1:1:2:observer;3',
+  'server.10=127.0.0.1:0:2:observer;3',
+  'server.10=127.0.0.1:1:2:observer;0',
+  'server.10=:1:2:observer;3',
 ];
 const BAD_JOINERS = [
   ...BAD_LINES,
@@ -72,6 +81,8 @@ export function randomStep(prng: Prng, ports: readonly number[]): ReconfigStep {
   const dropped = isPermitted ? [] : some(RUNNING, 3);
   const absent = some(ABSENT, 3).map((sid) => absentServer(prng, sid, ports));
   const lines = absent.map(({ line }) => line);
+  const exceedsLimits = !isPermitted && prng.oneIn(4);
+  if (exceedsLimits) lines.push(prng.pick(LINES_BEYOND_LIMITS));
   if (prng.oneIn(2)) {
     const leaving: unknown[] = [...dropped, ...some([...ABSENT, 77], 2)];
     if (prng.oneIn(12)) leaving.push(prng.pick(['two', '1.0', '0x1', '+4', '-1']));
@@ -81,7 +92,7 @@ export function randomStep(prng: Prng, ports: readonly number[]): ReconfigStep {
       ...(prng.oneIn(5) ? {} : { joiningServers: join(lines) }),
       ...(prng.oneIn(5) ? {} : { leavingServers: join(leaving) }),
     };
-    return { change, version, isPermitted };
+    return { change, version, isPermitted, exceedsLimits };
   }
   const kept = RUNNING.filter((sid) => !dropped.includes(sid));
   lines.push(...kept.map((sid) => `<${sid}>`));
@@ -95,6 +106,7 @@ export function randomStep(prng: Prng, ports: readonly number[]): ReconfigStep {
     change: { newMembers, ...(prng.oneIn(6) && { leavingServers: 'x' }) },
     version,
     isPermitted,
+    exceedsLimits,
   };
 }
 

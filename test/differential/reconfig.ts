@@ -18,8 +18,6 @@ import {
 import { ABSENT, type ReconfigStep, RUNNING, randomStep } from './reconfig-requests.ts';
 
 const REPORTED_MAX = 10;
-/** ZooKeeper reports these before it checks the ACL, and Picket afterwards. */
-const MEMBER_ERRORS = ['BadArguments', 'MarshallingError', 'NewConfigNoQuorum'];
 
 /** Throws if the servers differ. Returns how often each outcome occurred. */
 export async function compareReconfigs(seed: number, count: number): Promise<Map<string, number>> {
@@ -32,8 +30,8 @@ export async function compareReconfigs(seed: number, count: number): Promise<Map
   for (const [index, result] of expected.entries()) {
     const [outcome = ''] = result;
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
-    if (steps[index]?.isPermitted === false && MEMBER_ERRORS.includes(outcome))
-      result[0] = 'NoAuth';
+    // Picket does not look for a quorum in a list that it would refuse anyway.
+    if (steps[index]?.exceedsLimits && outcome === 'NewConfigNoQuorum') result[0] = 'NoAuth';
     const line = result.findIndex((text, i) => text !== actual[index]?.[i]);
     if (line === -1) continue;
     const request = `request ${index} of seed ${seed}: ${JSON.stringify(steps[index])}`;

@@ -1,7 +1,13 @@
 /** Computes the membership that a `reconfig` request asks for, in bulk or incrementally. */
 import type { ReconfigRequest } from '../../request/requests.ts';
 import { formatMembership, type Membership, sidsWithRole } from './configuration.ts';
-import { MembershipProblem, parseLong, parseMembership, parseServer } from './parse-membership.ts';
+import {
+  checkLimits,
+  MembershipProblem,
+  parseLong,
+  parseServer,
+  parseWithoutLimits,
+} from './parse-membership.ts';
 import { peerAddressesOf, type ServerSpec } from './server-line.ts';
 
 export interface MembershipRules {
@@ -10,14 +16,18 @@ export interface MembershipRules {
   readonly allowsMultipleAddresses: boolean;
 }
 
+/** A problem with a list that ZooKeeper would accept. */
+export class LimitProblem extends MembershipProblem {}
+
 type Change = Omit<ReconfigRequest, 'type' | 'configVersion'>;
 
 /** ZooKeeper lets servers share loopback and wildcard addresses. */
 const SHARED_HOST = /^(localhost|127(\.\d+){3}|0\.0\.0\.0|[0:]*:0*1?)$/i;
 /** Limits a request and its result, which must fit in a vote and a message to the host agent. */
 const TEXT_CHARS_MAX = 16_384;
-const TOO_LONG = new MembershipProblem(`the list has more than ${TEXT_CHARS_MAX} characters`);
+const TOO_LONG = new LimitProblem(`the list has more than ${TEXT_CHARS_MAX} characters`);
 
+/** Runs all of ZooKeeper's checks before Picket's own, except that of the request's length. */
 export function changeMembership(
   current: Membership,
   change: Change,
@@ -49,6 +59,14 @@ export function changeMembership(
       isMarshallingError,
     );
   }
+  const problem =
+    newMembers === null
+      ? checkLimits({
+          ...next,
+          servers: next.servers.filter((it) => !current.servers.includes(it)),
+        })
+      : (checkLimits(next) ?? findSharedAddress(next));
+  if (problem !== null) return new LimitProblem(problem.reason);
   return formatMembership(next).length > TEXT_CHARS_MAX ? TOO_LONG : next;
 }
 
@@ -61,14 +79,29 @@ function replaceAll(
   version: number,
   rules: MembershipRules,
 ): Membership | MembershipProblem {
-  const next = parseMembership(newMembers.replaceAll(',', '\n'), version);
+  const next = parseWithoutLimits(newMembers.replaceAll(',', '\n'), version);
   if (next instanceof MembershipProblem) return next;
-  const addresses = new AddressCheck([], rules);
   for (const server of next.servers) {
-    const problem = addresses.add(server);
+    const problem = checkAddressCount(server, rules);
     if (problem !== null) return problem;
   }
   return next;
+}
+
+/** ZooKeeper checks only the joining servers of an incremental change for shared addresses. */
+function findSharedAddress({ servers }: Membership): MembershipProblem | null {
+  const addresses = new AddressCheck([]);
+  for (const server of servers) {
+    const problem = addresses.add(server);
+    if (problem !== null) return problem;
+  }
+  return null;
+}
+
+function checkAddressCount(server: ServerSpec, rules: MembershipRules): MembershipProblem | null {
+  if (server.otherAddresses === undefined || rules.allowsMultipleAddresses) return null;
+  const remedy = 'give one, or set multiAddress.enabled=true on all servers';
+  return new MembershipProblem(`server.${server.sid} has several addresses; ${remedy}`);
 }
 
 /** Removes the leaving servers, and then adds or replaces the joining ones, one at a time. */
@@ -87,11 +120,11 @@ function changeIncrementally(
     if (sid instanceof MembershipProblem) return sid;
     servers.delete(sid);
   }
-  const addresses = new AddressCheck([...servers.values()], rules);
+  const addresses = new AddressCheck([...servers.values()]);
   for (const line of splitAndTrim(joiningServers ?? '', ',')) {
     const server = parseJoiner(line);
     if (server instanceof MembershipProblem) return server;
-    const problem = addresses.add(server);
+    const problem = checkAddressCount(server, rules) ?? addresses.add(server);
     if (problem !== null) return problem;
     servers.set(server.sid, server);
   }
@@ -112,31 +145,33 @@ function parseJoiner(line: string): ServerSpec | MembershipProblem {
   return new MembershipProblem(`server.${sid} needs a client port, such as ;2181`);
 }
 
-/** Checks the addresses of each new line against those of the other servers. */
+/**
+ * Checks the addresses of each new line against those of the other servers. It takes linear time,
+ * because it runs before the ACL is checked.
+ */
 class AddressCheck {
-  private readonly rules: MembershipRules;
-  private readonly endpoints: Map<number, ReadonlySet<string>>;
+  private readonly endpoints = new Map<number, ReadonlySet<string>>();
+  private readonly users = new Map<string, Set<number>>();
 
-  constructor(servers: readonly ServerSpec[], rules: MembershipRules) {
-    this.rules = rules;
-    this.endpoints = new Map(servers.map((server) => [server.sid, endpointsOf(server)]));
+  constructor(servers: readonly ServerSpec[]) {
+    for (const server of servers) this.add(server);
   }
 
+  /** Replaces an earlier line of the same server. */
   add(server: ServerSpec): MembershipProblem | null {
     const { sid } = server;
-    if (server.otherAddresses !== undefined && !this.rules.allowsMultipleAddresses) {
-      const remedy = 'give one, or set multiAddress.enabled=true on all servers';
-      return new MembershipProblem(`server.${sid} has several addresses; ${remedy}`);
-    }
+    for (const endpoint of this.endpoints.get(sid) ?? []) this.users.get(endpoint)?.delete(sid);
     const own = endpointsOf(server);
-    for (const [other, taken] of this.endpoints) {
-      for (const endpoint of other === sid ? [] : own) {
-        if (taken.has(endpoint))
-          return new MembershipProblem(`server.${other} and server.${sid} both use ${endpoint}`);
-      }
-    }
     this.endpoints.set(sid, own);
-    return null;
+    let problem: MembershipProblem | null = null;
+    for (const endpoint of own) {
+      const users = this.users.get(endpoint) ?? new Set();
+      const [other] = users;
+      if (other !== undefined)
+        problem ??= new MembershipProblem(`server.${other} and server.${sid} both use ${endpoint}`);
+      this.users.set(endpoint, users.add(sid));
+    }
+    return problem;
   }
 }
 

@@ -46,6 +46,17 @@ export function parseMembership(
   text: string,
   configVersion: number,
 ): Membership | MembershipProblem {
+  const membership = parseWithoutLimits(text, configVersion);
+  return membership instanceof MembershipProblem
+    ? membership
+    : (checkLimits(membership) ?? membership);
+}
+
+/** Accepts what ZooKeeper accepts. Use the result only after `checkLimits`. */
+export function parseWithoutLimits(
+  text: string,
+  configVersion: number,
+): Membership | MembershipProblem {
   const properties = parseProperties(text);
   const version = properties.get('version') ?? '0';
   properties.delete('version');
@@ -81,17 +92,40 @@ export function parseMembership(
   return groups.size + weights.size === 0 ? membership : checkHierarchy(membership);
 }
 
+/** Use the result only after `checkLimits`. */
 export function parseServer(sid: number, value: string): ServerSpec | MembershipProblem {
+  const parsed = parseServerLine(sid, value, true);
+  if (typeof parsed === 'string')
+    return new MembershipProblem(`server.${sid}: ${parsed}`, hasPortOutOfRange(value));
+  return parsed.server;
+}
+
+/** Picket's rules for ids, addresses and weights, which ZooKeeper does not have. */
+export function checkLimits({ servers, weights }: Membership): MembershipProblem | null {
+  for (const server of servers) {
+    const problem = checkServerLimits(server);
+    if (problem !== null) return problem;
+  }
+  for (const [sid, weight] of weights) {
+    if (weight < 0 || weight > WEIGHT_MAX) {
+      return new MembershipProblem(`weight.${sid} must be from 0 to ${WEIGHT_MAX}`);
+    }
+  }
+  if (weights.size === 0 || [...weights.values()].some((weight) => weight > 0)) return null;
+  return new MembershipProblem('every weight is 0, so no quorum is possible');
+}
+
+function checkServerLimits(server: ServerSpec): MembershipProblem | null {
+  const { sid } = server;
   if (sid < 0 || sid > APACHE_SID_MAX) {
     return new MembershipProblem(`the server id ${sid} must be from 0 to ${APACHE_SID_MAX}`);
   }
-  const parsed = parseServerLine(sid, value);
-  if (typeof parsed === 'string')
-    return new MembershipProblem(`server.${sid}: ${parsed}`, hasPortOutOfRange(value));
-  const { server } = parsed;
+  const ports = peerAddressesOf(server).flatMap((it) => [it.quorumPort, it.electionPort]);
+  if ([...ports, server.clientPort, server.secureClient?.clientPort].includes(0))
+    return new MembershipProblem(`server.${sid}: each port must be from 1 to 65535`);
   const hosts = peerAddressesOf(server).map(({ host }) => host);
   hosts.push(server.clientHost ?? '::', server.secureClient?.clientHost ?? '::');
-  if (hosts.every((host) => host.length <= HOST_CHARS_MAX && isHost(host))) return server;
+  if (hosts.every((host) => host.length <= HOST_CHARS_MAX && isHost(host))) return null;
   return new MembershipProblem(`server.${sid} has an invalid host name or address`);
 }
 
@@ -117,14 +151,8 @@ function checkHierarchy(membership: Membership): Membership | MembershipProblem 
     grouped.add(sid);
   }
   const weights = new Map(voters.map((sid) => [sid, membership.weights.get(sid) ?? 1]));
-  for (const [sid, weight] of weights) {
+  for (const sid of voters) {
     if (!grouped.has(sid)) return new MembershipProblem(`server ${sid} must be in a group`);
-    if (weight < 0 || weight > WEIGHT_MAX) {
-      return new MembershipProblem(`weight.${sid} must be from 0 to ${WEIGHT_MAX}`);
-    }
-  }
-  if (voters.length > 0 && [...weights.values()].every((weight) => weight === 0)) {
-    return new MembershipProblem('every weight is 0, so no quorum is possible');
   }
   const groups = new Map<number, number[]>();
   for (const [group, sids] of membership.groups) {

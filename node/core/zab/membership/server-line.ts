@@ -38,14 +38,21 @@ type ClientAddress = Required<Pick<ServerSpec, 'clientHost' | 'clientPort'>>;
 const GRAMMAR =
   'must be host:quorumPort:electionPort[:participant|:observer][;[address:]clientPort]';
 
-/** Returns the parsed line, or an error message. */
-export function parseServerLine(sid: number, value: string): ParsedServerLine | string {
+/**
+ * Returns the parsed line, or an error message. `isLenient` also accepts port 0 and an empty host,
+ * as ZooKeeper's parser does.
+ */
+export function parseServerLine(
+  sid: number,
+  value: string,
+  isLenient = false,
+): ParsedServerLine | string {
   const [peerText = '', clientText, secureText, ...rest] = split(value, ';');
   if (rest.length > 0) return GRAMMAR;
   const addresses: PeerAddress[] = [];
   const roles = new Set<ServerRole>();
   for (const text of split(peerText, '|')) {
-    const parsed = parsePeerAddress(text);
+    const parsed = parsePeerAddress(text, isLenient);
     if (typeof parsed === 'string') return parsed;
     addresses.push(parsed.address);
     if (parsed.role !== undefined) roles.add(parsed.role);
@@ -54,9 +61,9 @@ export function parseServerLine(sid: number, value: string): ParsedServerLine | 
   if (address === undefined) return GRAMMAR;
   const [role = 'participant', otherRole] = roles;
   if (otherRole !== undefined) return 'all its addresses must have the same role';
-  const client = clientText ? parseClientAddress(clientText) : undefined;
+  const client = clientText ? parseClientAddress(clientText, isLenient) : undefined;
   if (typeof client === 'string') return client;
-  const secureClient = secureText ? parseClientAddress(secureText) : undefined;
+  const secureClient = secureText ? parseClientAddress(secureText, isLenient) : undefined;
   if (typeof secureClient === 'string') return secureClient;
   const server = {
     sid,
@@ -92,15 +99,18 @@ function bracketIpv6(host: string): string {
   return host.includes(':') ? `[${host}]` : host;
 }
 
-function parsePeerAddress(text: string): { address: PeerAddress; role?: ServerRole } | string {
+function parsePeerAddress(
+  text: string,
+  isLenient: boolean,
+): { address: PeerAddress; role?: ServerRole } | string {
   const parts = splitHostAndRest(text.trim());
   if (parts === undefined) return `${GRAMMAR}; an IPv6 address must be in brackets`;
   const [host = '', quorum = '', election, roleText, ...rest] = parts;
-  if (host === '' || rest.length > 0 || parts.length < 2) return GRAMMAR;
+  if ((host === '' && !isLenient) || rest.length > 0 || parts.length < 2) return GRAMMAR;
   if (election === undefined) return `${GRAMMAR}; the election port is missing`;
-  const quorumPort = parsePort(quorum);
+  const quorumPort = parsePort(quorum, isLenient);
   if (quorumPort === undefined) return `the quorum port ${quorum} must be from 1 to 65535`;
-  const electionPort = parsePort(election);
+  const electionPort = parsePort(election, isLenient);
   if (electionPort === undefined) return `the election port ${election} must be from 1 to 65535`;
   if (quorumPort === electionPort) return 'quorum port and election port must differ';
   const address = { host, quorumPort, electionPort };
@@ -110,13 +120,13 @@ function parsePeerAddress(text: string): { address: PeerAddress; role?: ServerRo
   return { address, role };
 }
 
-function parseClientAddress(text: string): ClientAddress | string {
+function parseClientAddress(text: string, isLenient: boolean): ClientAddress | string {
   const trimmed = text.trim();
   const parts = /^\d+$/.test(trimmed) ? ['0.0.0.0', trimmed] : splitHostAndRest(trimmed);
   const [host = '', port = '', ...rest] = parts ?? [];
-  if (host === '' || rest.length > 0)
+  if ((host === '' && !isLenient) || rest.length > 0)
     return `${GRAMMAR}; found ${trimmed || 'nothing'} after the ;`;
-  const clientPort = parsePort(port);
+  const clientPort = parsePort(port, isLenient);
   if (clientPort === undefined) return `the client port ${port} must be from 1 to 65535`;
   return { clientHost: host, clientPort };
 }
@@ -147,7 +157,7 @@ function split(text: string, separator: string): string[] {
   return parts;
 }
 
-function parsePort(text: string): number | undefined {
-  const port = /^\+?\d+$/.test(text) ? Number(text) : 0;
-  return port >= 1 && port <= 65535 ? port : undefined;
+function parsePort(text: string, isLenient: boolean): number | undefined {
+  const port = /^\+?\d+$/.test(text) ? Number(text) : -1;
+  return port >= (isLenient ? 0 : 1) && port <= 65535 ? port : undefined;
 }

@@ -24,6 +24,7 @@ interface Situation {
   readonly staticVoter?: number;
   readonly votersMin?: number;
   readonly allowsMultipleAddresses?: boolean;
+  readonly onRefused?: (reason: string) => void;
   readonly context?: Partial<PrepareContext>;
 }
 
@@ -45,7 +46,7 @@ function setUp(situation: Situation = {}) {
     state: situation.isStandalone ? null : state,
     votersMin,
     allowsMultipleAddresses,
-    onRefused: () => undefined,
+    onRefused: situation.onRefused ?? (() => undefined),
   };
   const preparer = new Preparer(new DataTree(), { skipAcl: false, reconfig });
   let zxid = 0x2_0000_0000;
@@ -80,9 +81,10 @@ test('each check hides all later ones', () => {
     [ErrorCode.unimplemented, { isStandalone: true }, {}],
     [ErrorCode.reconfigInProgress, { isPending: true }, {}],
     [ErrorCode.badVersion, {}, { configVersion: 7 }],
-    [ErrorCode.noAuth, { context: { ids: [] } }, {}],
     [ErrorCode.badArguments, {}, { joiningServers: 'server.4' }],
     [ErrorCode.newConfigNoQuorum, { isSynced: false }, {}],
+    [ErrorCode.noAuth, { context: { ids: [] } }, {}],
+    [ErrorCode.badArguments, { staticVoter: 2 }, {}],
   ];
   for (const [index, [expected]] of faults.entries()) {
     const remaining = faults.slice(index).toReversed();
@@ -181,6 +183,17 @@ const CASES: readonly (readonly [
     { joiningServers: 'server.256=h4:1:2;3' },
     ErrorCode.badArguments,
   ],
+  ['port 0', { joiningServers: 'server.4=h4:0:2;3' }, ErrorCode.badArguments],
+  [
+    'a negative weight',
+    { newMembers: `${LINES},group.1=1:2:3,weight.1=-1` },
+    ErrorCode.badArguments,
+  ],
+  [
+    'a malformed line after an id that is too high',
+    { joiningServers: 'server.256=h4:1:2;3,server.x=h5:1:2;3' },
+    ErrorCode.marshallingError,
+  ],
   ['another key', { newMembers: `${LINES},tickTime=1` }, ErrorCode.badArguments],
   ['a voter outside the groups', { newMembers: `${LINES},group.1=1:2` }, ErrorCode.badArguments],
   [
@@ -192,6 +205,33 @@ const CASES: readonly (readonly [
   ['a voter that could not follow', {}, ErrorCode.badArguments, { staticVoter: 2 }],
 ];
 
+/** The cases that ZooKeeper accepts and Picket refuses. */
+const STRICTER = new Set([
+  'a request that is too long',
+  'a list that would become too long',
+  'a shared address in bulk',
+  'a line break in a host',
+  'an id that no server can have',
+  'port 0',
+  'no weight at all',
+  'a negative weight',
+  'a voter that could not follow',
+]);
+
 for (const [name, request, expected, situation] of CASES) {
-  test(`reconfig with ${name}`, () => assert.deepEqual(setUp(situation)(request), expected));
+  test(`reconfig with ${name}`, () => {
+    assert.deepEqual(setUp(situation)(request), expected);
+    const isValidForZooKeeper = Array.isArray(expected) || STRICTER.has(name);
+    const anonymous = setUp({ ...situation, context: { ids: [] } })(request);
+    assert.equal(anonymous, isValidForZooKeeper ? ErrorCode.noAuth : expected);
+  });
 }
+
+test('a client without permission cannot write to the log', () => {
+  const reasons: string[] = [];
+  const onRefused = (reason: string) => reasons.push(reason);
+  setUp({ onRefused, context: { ids: [] } })({ joiningServers: 'x' });
+  assert.deepEqual(reasons, []);
+  setUp({ onRefused })({ joiningServers: 'x' });
+  assert.equal(reasons.length, 1);
+});
