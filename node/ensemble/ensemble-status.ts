@@ -86,7 +86,7 @@ export async function queryEnsembleStatus(
   const isListed = view.boards.some(({ sid }) => sid === askedSid);
   const unlistedBoards = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
   const boards = [...view.boards, ...unlistedBoards].map((board) =>
-    withCatchUp(buildBoardStatus(board, view, responses.get(board.sid)), views),
+    withCatchUp(buildBoardStatus(board, view, responses), views),
   );
   const leadingSid = boards.find(({ role }) => role === 'leading')?.sid;
   const leaderSid = view.leaderSid ?? leadingSid ?? null;
@@ -212,11 +212,8 @@ async function queryIndividually(first: BrdsResponse, server: Endpoint): Promise
   return responses;
 }
 
-function buildBoardStatus(
-  board: BoardView,
-  view: BrdsResponse,
-  response: StatusResponse | undefined,
-): BoardStatus {
+function buildBoardStatus(board: BoardView, view: BrdsResponse, responses: Responses): BoardStatus {
+  const response = responses.get(board.sid);
   if (response?.kind === 'boards') {
     const { boards, timeMs, hasVote } = response.boards;
     const own = boards.find(({ sid }) => sid === board.sid) ?? board;
@@ -227,16 +224,33 @@ function buildBoardStatus(
     return { ...withDuration(own, timeMs), behind, ...(failoverRisk && { failoverRisk }) };
   }
   const reported = withDuration(board, view.timeMs);
-  if (response === undefined) return reported;
-  if (response.kind === 'srvr')
-    return { ...reported, role: srvrOf(response).role ?? reported.role };
+  if (response?.kind !== 'noResponse')
+    return { ...reported, role: srvrOf(response).role ?? roleInView(board, view) };
   // The query failed. Keep the leader's view if the leader reports the server as serving or
   // waiting, because then only its client port may be unreachable.
   const isServing = view.leaderSid !== null && isServingRole(reported.role);
   if (isServing || (view.leaderSid !== null && reported.role === 'waiting')) return reported;
   const [error] = lookupErrorsOf(response);
-  if (error === undefined) return { ...reported, role: 'offline' };
+  if (error === undefined) {
+    // If even the leader does not respond, the client ports may be wrong or blocked.
+    const leader = silentLeaderOf(view);
+    const isInDoubt = leader && responses.get(leader.sid)?.kind === 'noResponse';
+    return { ...reported, role: isInDoubt ? null : 'offline' };
+  }
   return { ...reported, role: error.isUnfinished ? null : 'offline', lookupProblem: error.message };
+}
+
+/** The leader, if it sends no board reports: ZooKeeper or Picket 0.1.0. */
+function silentLeaderOf({ boards, leaderSid }: BrdsResponse): BoardView | undefined {
+  return boards.find(({ sid, health }) => sid === leaderSid && health === null);
+}
+
+/** Under a silent leader, `looking` comes from a vote that may be outdated. */
+function roleInView({ sid, role }: BoardView, view: BrdsResponse): BoardView['role'] {
+  const leader = silentLeaderOf(view);
+  if (leader === undefined) return role;
+  if (sid === leader.sid) return 'leading';
+  return role === 'looking' ? null : role;
 }
 
 /** The leader knows more about a copy than its receiver, even before it serves. */

@@ -324,7 +324,11 @@ export class BoardReports {
   }
 
   private handleNotification(sid: number, { state, electionEpoch }: Notification): void {
-    if (state !== PeerState.looking) return;
+    if (state !== PeerState.looking) {
+      // ZooKeeper repeats its last vote on each new connection, even if that election is long over.
+      this.looking.delete(sid);
+      return;
+    }
     // Ignore a notification just after a dying gasp: it may have been sent before the gasp.
     const haltedMs = this.haltNotices.get(sid)?.atMs ?? Number.NEGATIVE_INFINITY;
     if (this.nowMs - haltedMs < MESSAGE_DELAY_MS_MAX) return;
@@ -778,7 +782,9 @@ export class BoardReports {
     }
     if (summary === undefined) {
       const { forMs, ...known } = this.summarizeMissing(sid, atMs);
-      const role = this.lookingRole(sid);
+      // Without a leader's report, nothing tells a serving server that another has joined since.
+      const lastRole = this.lookingRole(sid);
+      const role = lastRole === 'looking' && this.options.zab.isServing ? null : lastRole;
       return { ...identity, ...known, role, sinceMs: toWallClock(forMs), isSpare: null };
     }
     const { role, health, reason, forMs, celsius, card, facts, behind, isSpare } = summary;

@@ -152,7 +152,25 @@ describe('picket status', () => {
       const status = await statusJson(queried.clientPort);
       assert.deepEqual(
         [status.code, status.boards.map(({ role }) => role)],
-        [30, ['following', null, null]],
+        [30, ['following', 'leading', null]],
+      );
+    }
+  });
+
+  it('does not trust old votes or closed ports under a leader that reports no roles', async () => {
+    // Picket 0.4.0 reports a ZooKeeper server as looking for 10 s after receiving its last vote.
+    const stale = { ...UNKNOWN, role: 'looking' } as const;
+    const cases = [
+      { ports: [null, null], roles: ['following', 'leading', null] },
+      { ports: await claimPorts(2), roles: ['following', null, null] },
+    ];
+    for (const { ports, roles } of cases) {
+      const others = ports.map((clientPort, i) => board(2 + i, { ...stale, clientPort }));
+      const queried = await startStub(ensemble({ boards: [board(1), ...others], mayFail: null }));
+      const { boards } = await statusJson(queried.clientPort);
+      assert.deepEqual(
+        boards.map(({ role }) => role),
+        roles,
       );
     }
   });

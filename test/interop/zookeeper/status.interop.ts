@@ -4,12 +4,14 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { MixedEnsemble } from '../../helpers/apache/mixed.ts';
 import {
   buildReleased,
   RELEASES_TO_RUN,
   releaseSkipReason,
 } from '../../helpers/apache/released.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { picketStatus, statusJson } from '../../helpers/commands/status-command.ts';
 import { interopTest, onApache, withEnsemble } from '../../helpers/interop/harness.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
@@ -54,6 +56,34 @@ if (!onApache) {
       });
     },
   );
+
+  interopTest(
+    'the first step of a migration, with the default whitelist and no client ports in the server lines',
+    ['zookeeper'],
+    async () => {
+      const config = ['4lw.commands.whitelist=srvr'];
+      const plan = { apache: 2, picket: 1, apacheConfig: config, picketConfig: config };
+      await withEnsemble(MixedEnsemble.start({ ...plan, first: 'apache' }), async (ensemble) => {
+        const { clientPort } = ensemble.server(3);
+        const leader = await ensemble.leader();
+        // The ZooKeeper servers have just sent the newcomer their votes of the last election.
+        const { boards } = JSON.parse(await fourLetter(clientPort, 'brds'));
+        assert.deepEqual(rolesOf(boards), [null, null, 'following']);
+        assert.deepEqual(rolesOf((await statusJson(clientPort)).boards), [
+          ...[1, 2].map((sid) => (sid === leader ? 'leading' : null)),
+          'following',
+        ]);
+        for (const { sid, clientPort } of ensemble.servers) {
+          const output = await picketOutput(['4lw', 'srvr', '--server', `127.0.0.1:${clientPort}`]);
+          assert.match(output, sid === leader ? /^Mode: leader$/m : /^Mode: follower$/m);
+        }
+      });
+    },
+  );
+}
+
+function rolesOf(boards: readonly { role: string | null }[]): (string | null)[] {
+  return boards.map(({ role }) => role);
 }
 
 for (const release of RELEASES_TO_RUN) {
