@@ -1,13 +1,21 @@
 /**
- * Discovers a board's sensors once, polls their kernel files and applies the fault policy. It must
- * never stall the server: a hung sensor is skipped, so that the journal keeps its I/O threads.
+ * Discovers a board's sensors, polls their kernel files and applies the fault policy. It must never
+ * stall the server: a hung sensor is skipped, so that the journal keeps its I/O threads.
  */
 import type { Timers } from '../../node/core/clock.ts';
 import { type BoardModel, readBoardModel } from './board-model.ts';
 import { FaultPolicy } from './fault-policy.ts';
 import type { FaultRules } from './fault-rules.ts';
 import { findBlockDevice } from './flash-device.ts';
-import { type BoardState, type Reading, SIGNALS, type SignalName } from './signal.ts';
+import { type Lookup, Sensor } from './sensor.ts';
+import {
+  type BoardState,
+  type LostSignal,
+  READING_EXPIRES_MS,
+  type Reading,
+  SIGNALS,
+  type SignalName,
+} from './signal.ts';
 import { findBattery } from './sources/battery.ts';
 import { createClockSource } from './sources/clock.ts';
 import { findFileSystem } from './sources/file-system.ts';
@@ -19,7 +27,7 @@ import { findLink } from './sources/link.ts';
 import { findMains } from './sources/mains.ts';
 import { findMemory } from './sources/memory.ts';
 import { findPoe } from './sources/poe.ts';
-import { type SignalSource, type SourceLookup, unknown } from './sources/source.ts';
+import { type SourceLookup, unknown } from './sources/source.ts';
 import { findThrottling } from './sources/throttling.ts';
 import type { RunProgram } from './sources/vcgencmd.ts';
 import { findVoltage } from './sources/voltage.ts';
@@ -44,12 +52,11 @@ export interface BoardSensorsOptions {
 
 /** The kernel reports undervoltage for only two seconds, so a longer interval would miss events. */
 export const SENSOR_POLL_MS = 1000;
-/** A sensor that takes longer is reported as unknown. */
-const TIMEOUT_MS = 1000;
+/** A fault ends after this long without a reading, or a lost sensor would hold it for ever. */
+const BLIND_FAULT_MS = 60_000;
 /** Node.js has four threads for file I/O, and the journal needs some of them. */
 const HUNG_SENSORS_MAX = 2;
 
-const TIMED_OUT: Reading = unknown('the sensor timed out');
 const NOT_READ_YET: Reading = unknown('not read yet');
 const SKIPPED: Reading = unknown('not read: other sensors are hung');
 
@@ -59,44 +66,59 @@ export class BoardSensors {
   readonly diskName: string | null;
   readonly policy: FaultPolicy;
   private readonly timers: Timers;
-  private readonly sensors: Sensor[] = [];
+  private readonly sensors: readonly Sensor[];
   private readonly host: HostReadings | undefined;
   /** The readings of this board's own sensors. */
   private readonly readings = new Map<SignalName, Reading>();
   /** The host agent's readings that the policy has already evaluated. */
   private readonly evaluated = new WeakSet<Reading>();
+  /** Since when each signal has had no value. */
+  private readonly blindSinceMs = new Map<SignalName, number>();
+  /** The signals that have had a value, or have halted the server. */
+  private readonly expected = new Set<SignalName>();
   private polledAtMs = Number.NEGATIVE_INFINITY;
 
   static async open(options: BoardSensorsOptions): Promise<BoardSensors> {
     const { root = '/', timers, device, wallMs = Date.now, run, host } = options;
     const model = await readBoardModel(root);
     const disk = device === null ? null : findBlockDevice(root, device);
-    const heat = await findHeat(root);
-    const sources: Record<SignalName, SourceLookup> = {
-      heat,
-      voltage: await findVoltage(root, model),
-      inputVoltage: findInputVoltage(model, run),
-      throttling: findThrottling(model, run),
-      battery: await findBattery(root),
-      mains: await findMains(root),
-      poe: await findPoe(root),
-      fileSystem: await findFileSystem(root, disk, wallMs),
-      wear: await findWear(disk),
-      clock: createClockSource(timers, wallMs),
-      link: await findLink(root),
-      memory: await findMemory(root),
-      pauses: findLatencySource(options.longestPauseMs),
-      flushes: findLatencySource(options.longestFlushMs),
+    const policy = new FaultPolicy({ model, rules: options.rules, criticalCelsius: null });
+    let fileSystem: SourceLookup | undefined;
+    const lookups: Record<SignalName, Lookup> = {
+      heat: async () => {
+        const heat = await findHeat(root);
+        if ('read' in heat) policy.setCriticalCelsius(heat.criticalCelsius);
+        return heat;
+      },
+      voltage: () => findVoltage(root, model),
+      inputVoltage: () => findInputVoltage(model, run),
+      throttling: () => findThrottling(model, run),
+      battery: () => findBattery(root),
+      mains: () => findMains(root),
+      poe: () => findPoe(root),
+      // Keep this source, because it knows which errors predate the boot.
+      fileSystem: async () => {
+        if (fileSystem === undefined || !('read' in fileSystem))
+          fileSystem = await findFileSystem(root, disk, wallMs);
+        return fileSystem;
+      },
+      wear: () => findWear(disk),
+      clock: () => createClockSource(timers, wallMs),
+      link: () => findLink(root),
+      memory: () => findMemory(root),
+      pauses: () => findLatencySource(options.longestPauseMs),
+      flushes: () => findLatencySource(options.longestFlushMs),
     };
-    const criticalCelsius = 'criticalCelsius' in heat ? heat.criticalCelsius : null;
-    const policy = new FaultPolicy({ model, rules: options.rules, criticalCelsius });
-    return new BoardSensors(timers, { model, diskName: disk?.name ?? null, policy }, sources, host);
+    const sensors: Sensor[] = [];
+    for (const signal of SIGNALS)
+      sensors.push(new Sensor(signal, await lookups[signal](), lookups[signal], timers));
+    return new BoardSensors(timers, { model, diskName: disk?.name ?? null, policy }, sensors, host);
   }
 
   private constructor(
     timers: Timers,
     board: Pick<BoardSensors, 'model' | 'diskName' | 'policy'>,
-    sources: Readonly<Record<SignalName, SourceLookup>>,
+    sensors: readonly Sensor[],
     host: HostReadings | undefined,
   ) {
     this.timers = timers;
@@ -104,16 +126,14 @@ export class BoardSensors {
     this.model = board.model;
     this.diskName = board.diskName;
     this.policy = board.policy;
-    for (const signal of SIGNALS) {
-      const source = sources[signal];
-      if ('read' in source) this.sensors.push(new Sensor(signal, source, timers));
+    this.sensors = sensors;
+    for (const { signal, source } of sensors)
       this.readings.set(signal, 'read' in source ? NOT_READ_YET : source);
-    }
   }
 
   /** The signals for which this board has a source. */
   get monitoredSignals(): ReadonlySet<SignalName> {
-    return new Set(this.sensors.map(({ signal }) => signal));
+    return new Set(this.sensors.filter((it) => 'read' in it.source).map(({ signal }) => signal));
   }
 
   /**
@@ -123,19 +143,24 @@ export class BoardSensors {
   async poll(): Promise<BoardState> {
     const newReadings = new Map<SignalName, Reading>();
     for (const sensor of this.sensors) {
-      if (!sensor.isDue) continue;
-      const reading = this.mayRead(sensor) ? await sensor.read() : SKIPPED;
+      // Half an interval early, so that timer jitter cannot delay a read by a whole poll.
+      if (this.timers.nowMs() < sensor.dueAtMs - SENSOR_POLL_MS / 2) continue;
+      const mayRead = this.mayRead(sensor);
+      if (!mayRead && !('read' in sensor.source)) continue;
+      const reading = mayRead ? await sensor.read() : SKIPPED;
       newReadings.set(sensor.signal, reading);
       this.readings.set(sensor.signal, reading);
     }
     const readings = this.mergeHostReadings(newReadings);
     const nowMs = this.timers.nowMs();
     this.polledAtMs = nowMs;
+    const lost = this.trackLosses(nowMs, readings);
     const findings = this.policy.evaluate(nowMs, newReadings, this.host?.alarm);
     const isHostReportPending = this.host?.isPending === true;
     return {
       readings,
       findings,
+      lost,
       critical: this.policy.findCriticalFault(nowMs),
       isHostReportPending,
     };
@@ -150,6 +175,7 @@ export class BoardSensors {
 
   /** See `FaultPolicy.resume`. */
   resume(signal: SignalName, reason: string): void {
+    this.expected.add(signal);
     this.policy.resume(signal, reason, this.timers.nowMs());
   }
 
@@ -170,45 +196,26 @@ export class BoardSensors {
     return readings;
   }
 
+  private trackLosses(nowMs: number, readings: ReadonlyMap<SignalName, Reading>): LostSignal[] {
+    const lost: LostSignal[] = [];
+    for (const [signal, reading] of readings) {
+      if (reading.state === 'known') {
+        this.expected.add(signal);
+        this.blindSinceMs.delete(signal);
+      } else if (reading.state === 'unknown' || this.expected.has(signal)) {
+        const sinceMs = this.blindSinceMs.get(signal) ?? nowMs;
+        this.blindSinceMs.set(signal, sinceMs);
+        if (nowMs - sinceMs >= BLIND_FAULT_MS) this.policy.forget(signal);
+        const isUsed = this.policy.rows.some((row) => row.signal === signal);
+        if (isUsed && nowMs - sinceMs >= READING_EXPIRES_MS)
+          lost.push({ signal, why: reading.why });
+      } else this.blindSinceMs.delete(signal);
+    }
+    return lost;
+  }
+
   private mayRead(sensor: Sensor): boolean {
     const hung = this.sensors.filter(({ isPending }) => isPending).length;
-    return hung < HUNG_SENSORS_MAX || sensor.isPending || sensor.source.isInProcess === true;
-  }
-}
-
-class Sensor {
-  readonly signal: SignalName;
-  readonly source: SignalSource;
-  isPending = false;
-  private readonly timers: Timers;
-  private readAtMs = Number.NEGATIVE_INFINITY;
-
-  constructor(signal: SignalName, source: SignalSource, timers: Timers) {
-    this.signal = signal;
-    this.source = source;
-    this.timers = timers;
-  }
-
-  /** Due half a poll interval early, so that timer jitter cannot delay a read by a whole poll. */
-  get isDue(): boolean {
-    const elapsedMs = this.timers.nowMs() - this.readAtMs;
-    return elapsedMs >= this.source.intervalMs - SENSOR_POLL_MS / 2;
-  }
-
-  /** A hung sensor is not read again until the outstanding read completes. */
-  read(): Promise<Reading> {
-    if (this.isPending) return Promise.resolve(TIMED_OUT);
-    this.readAtMs = this.timers.nowMs();
-    if (this.source.isInProcess === true) return this.source.read();
-    this.isPending = true;
-    return new Promise((resolve) => {
-      const cancel = this.timers.after(TIMEOUT_MS, () => resolve(TIMED_OUT));
-      const settle = (reading: Reading): void => {
-        this.isPending = false;
-        cancel();
-        resolve(reading);
-      };
-      this.source.read().then(settle, () => settle(unknown()));
-    });
+    return hung < HUNG_SENSORS_MAX || sensor.isPending || sensor.isInProcess;
   }
 }

@@ -18,14 +18,16 @@ import {
 type Readings = ReadonlyMap<SignalName, Reading>;
 
 export class FaultPolicy {
-  readonly rows: readonly FaultRow[];
-  private readonly states: readonly RuleState[];
+  rows: readonly FaultRow[];
+  private options: PolicyOptions;
+  private states: readonly RuleState[];
   /** Whether a UPS alarm halts the server. Unlike rules, alarms act on unknown board models too. */
   private readonly honorsAlarms: boolean;
   private readonly lastKnown = new Map<SignalName, { reading: Reading; atMs: number }>();
   private alarm: Finding | undefined;
 
   constructor(options: PolicyOptions) {
+    this.options = options;
     this.rows = buildFaultTable(options);
     this.states = this.rows.map((row) => new RuleState(row));
     this.honorsAlarms = !options.rules.isTrial && mayHalt(options.rules, 'battery');
@@ -65,6 +67,23 @@ export class FaultPolicy {
   resume(signal: SignalName, reason: string, nowMs: number): void {
     const state = this.states.find(({ row }) => row.signal === signal && row.action === 'degrade');
     if (state !== undefined) state.finding = { ...createFinding(state.row, nowMs, ''), reason };
+  }
+
+  /** Ends the findings that depend on a signal, because no reading can clear them any more. */
+  forget(signal: SignalName): void {
+    for (const state of this.states) {
+      if (state.row.signal === signal || state.row.onlyWith === signal) state.clear();
+    }
+  }
+
+  /** For a temperature sensor that is found later. The other rules keep their state. */
+  setCriticalCelsius(criticalCelsius: number | null): void {
+    if (criticalCelsius === this.options.criticalCelsius) return;
+    this.options = { ...this.options, criticalCelsius };
+    this.rows = buildFaultTable(this.options);
+    const keyOf = ({ signal, limit, badMs }: FaultRow): string => `${signal} ${limit} ${badMs}`;
+    const states = new Map(this.states.map((state) => [keyOf(state.row), state]));
+    this.states = this.rows.map((row) => states.get(keyOf(row)) ?? new RuleState(row));
   }
 
   /** Returns the earliest finding that each signal would produce if its reading stayed the same. */
@@ -119,6 +138,11 @@ class RuleState {
     this.row = row;
   }
 
+  clear(): void {
+    this.finding = null;
+    this.badSpans = [];
+  }
+
   currentFinding(current: Readings): Finding | null {
     const { finding, row, last } = this;
     if (finding === null) return null;
@@ -155,10 +179,7 @@ class RuleState {
     }
     if (zone !== 'good') this.goodMs = 0;
     else if (previousZone === 'good') this.goodMs += Math.min(nowMs - fromMs, goodMs / 2);
-    if (this.finding !== null && this.goodMs >= goodMs) {
-      this.finding = null;
-      this.badSpans = [];
-    }
+    if (this.finding !== null && this.goodMs >= goodMs) this.clear();
     if (this.badSpans.length === 0) return;
     this.badSpans = this.badSpans.filter(({ toMs }) => toMs > nowMs - windowMs);
     const totalMs = this.badSpans.reduce((sum, { weightMs }) => sum + weightMs, 0);

@@ -81,10 +81,17 @@ export interface Finding {
   readonly endsInMs?: number;
 }
 
+/** A signal that this board had or should have, but that has had no reading for some time. */
+export interface LostSignal {
+  readonly signal: SignalName;
+  readonly why: string;
+}
+
 export interface BoardState {
   readonly readings: ReadonlyMap<SignalName, Reading>;
   /** The most severe first. */
   readonly findings: readonly Finding[];
+  readonly lost?: readonly LostSignal[];
   /** A current reading so bad that the server must not join, even to restore a quorum. */
   readonly critical?: Finding | undefined;
   /** A power supply is configured, and the host agent has not reported on it yet. */

@@ -1,5 +1,7 @@
 /** The readings of each kind of board, and the findings that result over time. */
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
 import { afterEach, describe, it } from 'node:test';
 import {
   BoardSensors,
@@ -9,7 +11,13 @@ import {
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { HostReadings } from '../../../firmware-host/signals/sources/host-readings.ts';
-import { type BoardKind, BoardTree, POE_HAT, UPS } from '../../helpers/boards/board-tree.ts';
+import {
+  type BoardKind,
+  BoardTree,
+  POE_HAT,
+  PRESSURE,
+  UPS,
+} from '../../helpers/boards/board-tree.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 
@@ -408,6 +416,129 @@ describe('a signal with two sources', () => {
     host.update([{ signal: 'battery', state: 'known', value: 7, text: '7 %' }]);
     const { readings } = await board.poll();
     assert.deepEqual(readings.get('battery'), { state: 'known', value: 7, text: '7 %' });
+  });
+});
+
+describe('sensors that come and go', () => {
+  async function pollFor(board: Fixture, seconds: number): Promise<BoardState> {
+    for (let second = 1; second < seconds; second += 1) await board.poll();
+    return await board.poll();
+  }
+  const faultsOf = ({ findings }: BoardState): string[] => findings.map(({ signal }) => signal);
+  const lostOf = ({ lost = [] }: BoardState): string[] => lost.map(({ signal }) => signal);
+
+  /** Moves a path away, as if its driver were unloaded. Returns the function that loads it. */
+  function unload({ tree }: Fixture, name: string): (as?: string) => void {
+    const away = path.join(tree.root, 'unloaded');
+    fs.renameSync(path.join(tree.root, name), away);
+    return (as = name) => fs.renameSync(away, path.join(tree.root, as));
+  }
+
+  for (const [signal, name] of [
+    ['heat', 'sys/class/thermal/thermal_zone0'],
+    ['voltage', 'sys/class/hwmon/hwmon1'],
+    ['battery', 'sys/class/power_supply'],
+    ['mains', 'sys/class/power_supply'],
+    ['poe', 'sys/class/power_supply/rpi-poe'],
+    ['fileSystem', 'sys/fs/ext4'],
+    ['wear', 'sys/dev/block/179:0/device/life_time'],
+    ['link', 'sys/class/net'],
+    ['memory', 'proc/pressure'],
+  ] as const) {
+    it(`${signal} is found after the start, reported when lost, and found again`, async () => {
+      const board = new Fixture('cm4');
+      board.tree.putAll({ ...UPS, ...POE_HAT, ...PRESSURE });
+      const stateAfter = async (seconds: number) => {
+        await board.poll();
+        await board.poll(seconds * 1000);
+        const state = await board.poll(seconds * 1000);
+        return [state.readings.get(signal)?.state, lostOf(state).includes(signal)];
+      };
+      const load = unload(board, name);
+      assert.deepEqual(await stateAfter(60), ['unsupported', false]);
+      load();
+      assert.deepEqual(await stateAfter(5), ['known', false]);
+      unload(board, name);
+      assert.deepEqual(await stateAfter(60), ['unknown', true]);
+      load();
+      assert.deepEqual(await stateAfter(5), ['known', false]);
+    });
+  }
+
+  it('follows a driver that returns under another number', async () => {
+    const board = new Fixture('pi4');
+    await board.poll();
+    board.tree.setLowVoltage(true);
+    unload(board, 'sys/class/hwmon/hwmon1')('sys/class/hwmon/hwmon7');
+    const state = await pollFor(board, 15);
+    assert.deepEqual([faultsOf(state), lostOf(state)], [['voltage'], []]);
+  });
+
+  it("does not take another device with the same number for the processor's", async () => {
+    const board = new Fixture('pi4');
+    await board.poll();
+    board.tree.put('sys/class/thermal/thermal_zone0/type', 'pmic-thermal');
+    assert.equal(await board.readingText('heat'), 'unknown');
+  });
+
+  it('applies the critical trip point of a late temperature sensor', async () => {
+    const board = new Fixture('pi4');
+    board.tree.setLowVoltage(true);
+    board.tree.setTemperature(106);
+    const load = unload(board, 'sys/class/thermal/thermal_zone0');
+    await pollFor(board, 8);
+    load();
+    const state = await pollFor(board, 3);
+    assert.equal(state.critical?.signal, 'heat');
+    assert.deepEqual(faultsOf(state), ['voltage'], 'other faults are kept');
+  });
+
+  it('ends the fault of a lost sensor after a minute, and starts it again', async () => {
+    const board = new Fixture('pi4');
+    board.tree.setTemperature(82);
+    await pollFor(board, 15);
+    const load = unload(board, 'sys/class/thermal/thermal_zone0');
+    const early = await pollFor(board, 25);
+    assert.deepEqual([faultsOf(early), lostOf(early)], [['heat'], []]);
+    const late = await pollFor(board, 40);
+    assert.deepEqual([faultsOf(late), lostOf(late)], [[], ['heat']]);
+    load();
+    assert.deepEqual(faultsOf(await pollFor(board, 25)), ['heat']);
+  });
+
+  it('ends the fault that halted the server, if the restart finds no sensor', async () => {
+    const board = new Fixture('pi4');
+    unload(board, 'sys/class/hwmon/hwmon1');
+    (await board.open()).resume('voltage', 'the voltage was low');
+    assert.deepEqual(faultsOf(await board.poll()), ['voltage']);
+    const state = await board.poll(60_000);
+    assert.deepEqual([faultsOf(state), lostOf(state)], [[], ['voltage']]);
+  });
+
+  for (const state of ['unknown', 'unsupported', 'silent'] as const) {
+    it(`ends and reports a signal of the host agent that becomes ${state}`, async () => {
+      const board = new Fixture('pi5');
+      const host = new HostReadings(board.timers);
+      await board.open({ host });
+      const reading = { signal: 'inputVoltage', value: 4.5, text: '4.5 V' };
+      for (let round = 0; round < 4; round += 1) {
+        host.update([{ ...reading, state: 'known' }]);
+        await board.poll(10_000);
+      }
+      assert.deepEqual(faultsOf(await board.poll()), ['inputVoltage']);
+      if (state !== 'silent') host.update([{ ...reading, state }]);
+      await board.poll(30_000);
+      const last = await board.poll(60_000);
+      assert.deepEqual([faultsOf(last), lostOf(last)], [[], ['inputVoltage']]);
+    });
+  }
+
+  it('does not report a signal that zoo.cfg turns off', async () => {
+    const board = new Fixture('pi4');
+    await board.open({ rules: { ...DEFAULT_FAULT_RULES, maxActions: new Map([['heat', 'off']]) } });
+    unload(board, 'sys/class/thermal/thermal_zone0');
+    await board.poll();
+    assert.deepEqual(lostOf(await board.poll(60_000)), []);
   });
 });
 
