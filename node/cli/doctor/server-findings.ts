@@ -7,11 +7,13 @@ import { formatHostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { sharedSettings } from '../../config/config-text.ts';
 import type { ConfigReadResult } from '../../config/load-config.ts';
-import { formatVolatileStorage } from '../../core/boards/board-format.ts';
+import { formatVolatileStorage, VOLATILE_VOTER_REASON } from '../../core/boards/board-format.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
+import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { findCatchUp } from '../../ensemble/ensemble-status.ts';
+import { explainLostQuorum } from '../../ensemble/lost-quorum.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { srvrOf } from '../../ensemble/query-server.ts';
 import { readOrEmpty, statOf } from '../../formats/optional-files.ts';
@@ -25,7 +27,14 @@ import { type Findings, finding } from './finding.ts';
 import type { LocalServer, Unit } from './local-server.ts';
 import { RUN_DOCTOR_THERE } from './network-findings.ts';
 import { describeProcess, findServerOn } from './processes.ts';
-import { boardOf, hasResponded, QUERY_TIMEOUT_MS, type Survey, viewOf } from './survey.ts';
+import {
+  boardOf,
+  hasResponded,
+  QUERY_TIMEOUT_MS,
+  type Survey,
+  versionOf,
+  viewOf,
+} from './survey.ts';
 
 const TREE_WARNING_SHARE = 0.8;
 const TREE_ERROR_SHARE = 0.95;
@@ -202,6 +211,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
       failoverRisk,
       volatileStorage,
       dataProblem,
+      sensorProblem,
     } = boardOf(survey, sid) ?? {};
     const catchUp = findCatchUp(sid, [...survey.views.values()]);
     if (catchUp !== undefined) {
@@ -218,9 +228,15 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
     }
     if (failoverRisk)
       yield finding('error', 'failover-risk', formatFailoverRisk(sid, failoverRisk));
-    if (role === 'waiting' || (health === 'degraded' && role !== 'offline')) {
+    const where = isSelf ? '' : ' on that board';
+    if (sensorProblem) {
+      const ignore = 'to do without it, set picket.fault.SIGNAL=off and restart the server';
+      const remedy = `check its driver or the host agent, and run picket board${where}; ${ignore}`;
+      yield finding('warning', 'peer-board', `server ${sid}: ${sensorProblem}`, remedy);
+    }
+    const hasBoardFault = health === 'degraded' && reason !== VOLATILE_VOTER_REASON;
+    if (role === 'waiting' || (hasBoardFault && role !== 'offline')) {
       const text = `server ${sid} is ${role === 'waiting' ? 'not voting' : 'degraded'}: ${reason}`;
-      const where = isSelf ? '' : ' on that board';
       const remedy = `fix the fault; to see the readings, run picket board${where}`;
       // Use `peer-board` even for this server, so that local sensor and disk tests rank higher.
       yield finding('error', 'peer-board', text, remedy);
@@ -234,6 +250,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
       yield finding(expiresAtMs < nowMs ? 'error' : 'warning', 'certificate', text, remedy);
     }
   }
+  yield* lostQuorumFindings(local, survey);
   const sidsByReason = new Map<string, number[]>();
   for (const { askedSid, waitsFor, reconfigured, mqtt, leaderSid } of survey.views.values()) {
     if (waitsFor !== undefined && !findCatchUp(askedSid, [...survey.views.values()])) {
@@ -261,6 +278,26 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
     if (srvrOf(contact?.response).kind !== 'notServing') continue;
     yield finding('error', 'not-serving', `server ${sid} is not serving`, 'read its log');
   }
+}
+
+function* lostQuorumFindings({ config, sid: ownSid }: LocalServer, survey: Survey): Findings {
+  const views = [...survey.views.values()];
+  // The local server may have missed the last change of voters.
+  const [view] = views.sort((a, b) => versionOf(b) - versionOf(a));
+  if (view === undefined || survey.leaderView !== undefined || view.hasGroups) return;
+  if (views.some((it) => it.foreignServers || it.waitsFor?.includes(AWAITING_ALL_SERVERS))) return;
+  const voters = view.boards.filter(({ isObserver }) => !isObserver).map(({ sid }) => sid);
+  const mayRun = (sid: number): boolean => {
+    const member = survey.members.find((it) => it.sid === sid);
+    const isReachable = member?.ports?.election === 'open' || hasResponded(member?.contact);
+    return sid === ownSid || isReachable || member?.isLookupUnfinished === true;
+  };
+  const missing = voters.filter((sid) => !survey.views.has(sid) && !mayRun(sid));
+  const lost = explainLostQuorum(voters, missing);
+  if (lost === null) return;
+  const recovery = `If that is impossible, ${lost.recovery} ${shellQuote(config.file)}`;
+  const text = `the quorum is lost: ${lost.reason}`;
+  yield finding('error', 'not-serving', text, `${lost.restart}. ${recovery}`);
 }
 
 export async function treeFindings({ isRunning }: LocalServer, { own }: Survey): Promise<Findings> {

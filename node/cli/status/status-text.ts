@@ -20,6 +20,7 @@ import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { bridgeNotes, hasBridgeProblem } from '../../ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';
+import { explainLostQuorum } from '../../ensemble/lost-quorum.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
 import { explainRecovery, explainSplitBrain } from '../../runtime/data-advice.ts';
 
@@ -96,7 +97,8 @@ function formatHeadline(status: EnsembleStatus): string {
   const expiry = status.expiringCertificates ? ' A certificate needs renewal.' : '';
   const isVolatile = status.boards.some((it) => it.volatileStorage);
   const storage = isVolatile ? ' A power loss would erase data.' : '';
-  return `Healthy. ${summary}${storage}${bridge}${expiry}`;
+  const sensor = status.boards.some((it) => it.sensorProblem) ? ' A sensor needs attention.' : '';
+  return `Healthy. ${summary}${storage}${sensor}${bridge}${expiry}`;
 }
 
 export function toleranceText(failures: number): string {
@@ -186,6 +188,7 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
     const end = /: picket [^;]*$/.test(waitsFor) ? '' : '.';
     yield `Server ${askedSid} is not serving: ${waitsFor}${end}`;
   }
+  yield* lostQuorumNotes(status);
   const unreported = boards.filter(
     (it) => it.health === null && it.role !== 'offline' && !it.lookupProblem,
   );
@@ -198,12 +201,20 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
       : `no leader has reported it to server ${toldBySid}; use --server to query it directly`;
     if (sids.length > 0) yield `The health of ${formatServers(sids)} is unknown: ${reason}.`;
   }
-  for (const { sid, failoverRisk, volatileStorage, dataProblem, onRestart } of boards) {
+  for (const {
+    sid,
+    failoverRisk,
+    volatileStorage,
+    dataProblem,
+    onRestart,
+    sensorProblem,
+  } of boards) {
     if (dataProblem && !(sid === askedSid && waitsFor?.includes(dataProblem)))
       yield `Warning: server ${sid}: ${dataProblem}.`;
     if (onRestart) yield `Warning: ${formatRestartRisk(sid, onRestart)}.`;
     if (volatileStorage)
       yield `Warning: ${formatVolatileStorage(`the data of server ${sid}`, volatileStorage)}.`;
+    if (sensorProblem) yield `Warning: server ${sid}: ${sensorProblem}.`;
     if (failoverRisk) yield `Warning: ${formatFailoverRisk(sid, failoverRisk)}.`;
   }
   if (status.heartbeat) yield formatHeartbeatTimeout(status.heartbeat);
@@ -236,6 +247,20 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
   yield* bridgeNotes(status.mqtt, status.leaderSid);
   for (const domain of domains.lethal) yield `Warning: ${formatCriticalDomain(domain)}.`;
   for (const domain of domains.shared) yield `Note: ${formatSharedDomain(domain)}.`;
+}
+
+function* lostQuorumNotes(status: EnsembleStatus): Generator<string> {
+  const { leaderSid, boards, hasGroups, waitsFor, foreignServers, splitBrain } = status;
+  if (leaderSid !== null || hasGroups || foreignServers || splitBrain) return;
+  if (waitsFor?.includes(AWAITING_ALL_SERVERS)) return;
+  const voters = boards.filter(({ isObserver }) => !isObserver);
+  const lost = explainLostQuorum(
+    voters.map(({ sid }) => sid),
+    voters.filter(({ role }) => role === 'offline').map(({ sid }) => sid),
+  );
+  if (lost === null) return;
+  yield `To restore the quorum, ${lost.restart}.`;
+  yield `If that is impossible, ${lost.recovery} ZOO.CFG`;
 }
 
 /** Nothing is printed for an ensemble that uses no TLS between its servers. */

@@ -10,6 +10,8 @@ export function formatAge(ms: number): string {
   return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} days`;
 }
 
+export const VOLATILE_VOTER_REASON = 'it votes, but a power loss erases its data';
+
 /** `storage` is, for example, `tmpfs`. Returns a sentence without a final period. */
 export function formatVolatileStorage(subject: string, storage: string): string {
   const remedy = 'move it to a disk: see docs/storage.md, "Volatile storage"';

@@ -8,7 +8,7 @@ export const CLUSTER_TLS_STAGES = ['off', 'accept', 'prefer', 'require'] as cons
 
 export type ClusterTlsStage = (typeof CLUSTER_TLS_STAGES)[number];
 
-/** What is reported about a server's links, TLS and storage. An absent field is unknown. */
+/** What is reported about a server's links, TLS, storage and sensors. An absent field is unknown. */
 export interface LinkProtection {
   /** Reported here because other servers cannot read it from the `server.N` line. */
   readonly secureClientPort?: number;
@@ -27,6 +27,8 @@ export interface LinkProtection {
   readonly dataProblem?: string;
   /** Absent unless the damage would stop a restart. */
   readonly onRestart?: RestartOutcome;
+  /** Which of its board's signals are lost, and why; absent if none. */
+  readonly sensorProblem?: string;
   /** How far it has caught up with the leader, or why that failed; absent once it serves. */
   readonly catchUp?: string;
 }
@@ -42,6 +44,7 @@ export function pickLinkProtection(report: {
   readonly volatileStorage?: unknown;
   readonly dataProblem?: unknown;
   readonly onRestart?: unknown;
+  readonly sensorProblem?: unknown;
   readonly catchUp?: unknown;
 }): LinkProtection {
   const { secureClientPort: port } = report;
@@ -54,6 +57,7 @@ export function pickLinkProtection(report: {
   const volatileStorage = parseReason(report.volatileStorage);
   const dataProblem = parseReason(report.dataProblem);
   const onRestart = RESTART_OUTCOMES.find((outcome) => outcome === report.onRestart);
+  const sensorProblem = parseReason(report.sensorProblem);
   const catchUp = parseReason(report.catchUp);
   return {
     ...(isPort ? { secureClientPort: port } : {}),
@@ -65,6 +69,7 @@ export function pickLinkProtection(report: {
     ...(volatileStorage === '' ? {} : { volatileStorage }),
     ...(dataProblem === '' ? {} : { dataProblem }),
     ...(onRestart === undefined ? {} : { onRestart }),
+    ...(sensorProblem === '' ? {} : { sensorProblem }),
     ...(catchUp === '' ? {} : { catchUp }),
   };
 }

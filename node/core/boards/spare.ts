@@ -20,13 +20,17 @@ export function toleratedFailures(verifier: QuorumVerifier, online: ReadonlySet<
   return losses.slice(0, groupsToLose).reduce((sum, count) => sum + count, 0) - 1;
 }
 
-/** Whether the others tolerate one more failure without `sid`. Always true for a non-voter. */
+/**
+ * Whether the others tolerate one more failure without `sid`. Always true for a non-voter, unless
+ * it is a standby.
+ */
 export function canHaltSafely(
   verifier: QuorumVerifier,
   online: ReadonlySet<number>,
   sid: number,
+  isStandby = false,
 ): boolean {
-  if (!verifier.isParticipant(sid)) return true;
+  if (!verifier.isParticipant(sid) && !isStandby) return true;
   const others = new Set(online);
   others.delete(sid);
   return toleratedFailures(verifier, others) >= 1;

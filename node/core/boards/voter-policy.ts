@@ -25,6 +25,8 @@ export interface Candidate {
   readonly health: HealthRecord;
   /** A voter with `picket.voters.eligible=false`. */
   readonly isExcluded?: boolean;
+  /** A voter whose data a power loss erases. */
+  readonly isVolatile?: boolean;
 }
 
 export interface VoterSituation {
@@ -40,7 +42,7 @@ export interface VoterSituation {
 /** The goals that availability depends on. Only they justify fewer voters. */
 const MAJOR_GOALS = ['limit', 'oneFailure', 'domains', 'moreFailures'] as const;
 /** In order of priority. */
-const GOALS = [...MAJOR_GOALS, 'exclusion', 'health', 'spread'] as const;
+const GOALS = [...MAJOR_GOALS, 'storage', 'exclusion', 'health', 'spread'] as const;
 export type VoterGoal = (typeof GOALS)[number];
 type Costs = Readonly<Record<VoterGoal, number>>;
 
@@ -72,6 +74,7 @@ export function planVoterChange(situation: VoterSituation): VoterChange | null {
       const next = [...staying, ...promoted];
       // Observers acknowledge nothing, so the voters that stay must commit the change.
       if (!isOnlineMajority(next)) continue;
+      if (survivesBlackout(voters) && !survivesBlackout(next)) continue;
       const costs = costsOf(next, situation);
       const goal = GOALS.find((each) => costs[each] !== current[each]);
       if (goal === undefined || costs[goal] > current[goal]) continue;
@@ -92,6 +95,10 @@ function isOnlineMajority(voters: readonly Candidate[]): boolean {
   return voters.filter(({ state }) => state === 'online').length * 2 > voters.length;
 }
 
+function survivesBlackout(voters: readonly Candidate[]): boolean {
+  return voters.filter(({ isVolatile }) => !isVolatile).length * 2 > voters.length;
+}
+
 /** A missing voter still counts in the costs, so no online voter may be given up in its favor. */
 function demotable(voters: readonly Candidate[], situation: VoterSituation): Candidate[] {
   const isSettled = situation.mayDemoteOnline && voters.every(({ state }) => state !== 'missing');
@@ -109,6 +116,7 @@ function costsOf(voters: readonly Candidate[], { max, domains }: VoterSituation)
     oneFailure: tolerated >= 1 ? 0 : 1,
     domains: domainSizes.filter((size) => size > tolerated).length,
     moreFailures: -tolerated,
+    storage: alive.filter(({ isVolatile }) => isVolatile).length,
     exclusion: alive.filter(({ isExcluded }) => isExcluded).length,
     health: alive.filter(isDegraded).length,
     spread: sum(domainSizes.map((size) => (size * (size - 1)) / 2)),
@@ -118,7 +126,7 @@ function costsOf(voters: readonly Candidate[], { max, domains }: VoterSituation)
 function isJustified({ promoted, demoted, goal }: VoterChange, situation: VoterSituation): boolean {
   if (MAJOR_GOALS.some((major) => major === goal)) return true;
   if (demoted.length > promoted.length) return false;
-  if (goal === 'exclusion') return true;
+  if (goal === 'storage' || goal === 'exclusion') return true;
   if (demoted.some(({ sid }) => sid === situation.leaderSid)) return false;
   // A board may have recovered only because it was demoted.
   if (goal === 'spread')
@@ -140,6 +148,7 @@ function rankOf(change: VoterChange, costs: Costs, { leaderSid }: VoterSituation
     ...MAJOR_GOALS.map((goal) => costs[goal]),
     demoted.filter(({ sid }) => sid === leaderSid).length,
     demoted.filter(({ state }) => state === 'online').length,
+    costs.storage,
     costs.exclusion,
     costs.health,
     costs.spread,

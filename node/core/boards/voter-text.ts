@@ -18,6 +18,7 @@ const PURPOSES: Readonly<Record<VoterGoal, string>> = {
   oneFailure: 'to tolerate a failure',
   domains: 'so that fewer failure domains can break the quorum',
   moreFailures: 'to tolerate more failures',
+  storage: 'to replace a voter on volatile storage',
   exclusion: 'because of picket.voters.eligible=false',
   health: 'to replace a degraded voter',
   spread: 'so that fewer voters share a failure domain',
@@ -50,7 +51,7 @@ export function explainNoChange(
   if (!situation.mayDemoteOnline && planVoterChange({ ...situation, mayDemoteOnline: true }))
     return `no online voter is demoted within ${delay} of an election or a manual change`;
   const listed = obstacles.slice(0, OBSTACLES_LISTED_MAX);
-  const unwanted = candidates.filter(({ state, isExcluded }) => state === 'dead' || isExcluded);
+  const unwanted = candidates.filter((it) => it.state === 'dead' || it.isExcluded || it.isVolatile);
   if (unwanted.length > 0)
     return [`no standby can replace ${named(unwanted)}`, ...listed].join('; ');
   const voters = inState('online');

@@ -197,6 +197,11 @@ export class ZabPeer {
     return this.probe?.othersHaveLeader(this.ctx.nowMs) ?? null;
   }
 
+  /** The voters that serve, according to the leader probe; null without a leader or a result. */
+  get probedVoters(): ReadonlySet<number> | null {
+    return this.probe?.supporters(this.ctx.nowMs) ?? null;
+  }
+
   /** The leader's sid, possibly this peer's own; -1 while looking. */
   get leaderSid(): number {
     if (this.leader !== null) return this.ctx.config.sid;

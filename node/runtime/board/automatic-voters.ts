@@ -108,12 +108,18 @@ export class AutomaticVoters {
       if (!findServer(committed, sid)) this.members.delete(sid);
     const candidates: Candidate[] = [];
     const obstacles: string[] = [];
+    // If no server has a disk, a power loss erases the data whichever servers vote.
+    const hasDisks = [...connected.values()].some(
+      ({ report }) => report && !report.volatileStorage,
+    );
     for (const { sid, role } of committed.servers) {
       const member = this.members.get(sid) ?? new MemberTimers(config);
       this.members.set(sid, member);
       member.update(nowMs, role === 'participant', connected.get(sid), lastZxid());
       const { voterState: state, health, isExcluded } = member;
-      if (role === 'participant') candidates.push({ sid, state, health, isExcluded });
+      const isVolatile = hasDisks && member.volatileStorage !== undefined;
+      if (role === 'participant') candidates.push({ sid, state, health, isExcluded, isVolatile });
+      else if (isVolatile) obstacles.push(`server ${sid} has its data on volatile storage`);
       else if (!isExcluded) {
         if (member.isProbeDue && !this.probing.has(sid)) this.probeInTurn([sid], () => undefined);
         if (member.obstacle === '') candidates.push({ sid, state: 'standby', health });

@@ -10,11 +10,13 @@ import type {
   BoardState,
   FaultAction,
   Finding,
+  LostSignal,
   SignalName,
 } from '../../../firmware-host/signals/signal.ts';
 import { formatAction } from '../../../firmware-host/signals/signal-format.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { DataStatus } from '../../core/boards/self-care.ts';
+import { toleratedFailures } from '../../core/boards/spare.ts';
 import type { Cancel, Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Input } from '../../core/zab/inputs.ts';
@@ -54,14 +56,16 @@ export interface BoardSource {
 export interface MonitoredServer {
   readonly role: Role;
   readonly dataStatus?: DataStatus;
-  readonly peer: Pick<ZabPeer, 'othersHaveLeader'>;
+  readonly peer: Pick<ZabPeer, 'othersHaveLeader'> &
+    Partial<Pick<ZabPeer, 'probedVoters' | 'verifier'>>;
   step(input: Input): void;
   transferLeadership(reason: string): void;
   failStop(reason: string, cause: FaultCause): void;
 }
 
 export interface BoardMonitorOptions {
-  readonly config: Pick<PeerConfig, 'isObserver' | 'faults'>;
+  readonly config: Pick<PeerConfig, 'isObserver' | 'faults'> &
+    Partial<Pick<PeerConfig, 'sid' | 'voters'>>;
   /** Null for a board without signals. */
   readonly source: BoardSource | null;
   /** Without a fault store, the server skips the rejoin backoff. */
@@ -79,6 +83,7 @@ export class BoardMonitor {
   holdsSnapshots = false;
   private readonly options: BoardMonitorOptions;
   private readonly actions = new Map<SignalName, FaultAction>();
+  private lostSignals: readonly SignalName[] = [];
   private backoff: RejoinBackoff | null = null;
   private isDegraded = false;
   private requestsHalt = false;
@@ -127,7 +132,15 @@ export class BoardMonitor {
       server.step({ type: 'start' });
     };
     const othersHaveLeader = (): boolean | null => server.peer.othersHaveLeader;
-    this.backoff = new RejoinBackoff({ halt, timeouts, clock, log, othersHaveLeader, onRejoin });
+    this.backoff = new RejoinBackoff({
+      halt,
+      timeouts,
+      clock,
+      log,
+      othersHaveLeader,
+      isStandbyNeeded: (isBoardHealthy) => this.isStandbyNeeded(isBoardHealthy),
+      onRejoin,
+    });
     boards.rejoinWait = this.backoff.wait;
   }
 
@@ -189,8 +202,9 @@ export class BoardMonitor {
   }
 
   private applyFindings(state: BoardState): void {
-    const { findings } = state;
+    const { findings, lost = [] } = state;
     const { server, store, boards, clock } = this.options;
+    this.logLosses(lost);
     this.logFindings(findings);
     const shouldHold = findings.some(({ holdsSnapshots }) => holdsSnapshots);
     this.setSnapshotHold(shouldHold && !store.isLowOnSpace);
@@ -216,6 +230,7 @@ export class BoardMonitor {
       sinceMs: fault?.sinceMs ?? null,
       celsius: celsiusOf(state),
       asksToGo: this.requestsHalt,
+      sensorProblem: lost.map(describeLoss).join('; '),
     });
     if (this.pendingTransfer !== null && server.role === 'following') {
       this.transferredAtMs.set(this.pendingTransfer.signal, this.pendingTransfer.atMs);
@@ -230,8 +245,28 @@ export class BoardMonitor {
    * the quorum would halt again.
    */
   private haltsImmediately({ asksFirst, isBadNow }: Finding): boolean {
-    const needsNoPermission = !asksFirst || (this.options.config.isObserver && this.wouldReturn);
+    const isExpendable = this.options.config.isObserver && !this.mayBePromoted;
+    const needsNoPermission = !asksFirst || (isExpendable && this.wouldReturn);
     return isBadNow && needsNoPermission && this.backoff === null;
+  }
+
+  private get mayBePromoted(): boolean {
+    const { voters } = this.options.config;
+    return voters !== undefined && voters.max > 0 && voters.isEligible;
+  }
+
+  /**
+   * A healthy board fills any vacancy. One that still has its fault returns only if the leader
+   * would now deny its request to halt.
+   */
+  private isStandbyNeeded(isBoardHealthy: boolean): boolean {
+    const { sid = -1, voters } = this.options.config;
+    const { verifier, probedVoters: online } = this.options.server.peer;
+    // A waiting voter may have been demoted, which only the verifier shows before it rejoins.
+    if (!this.mayBePromoted || !online || !verifier || verifier.isParticipant(sid)) return false;
+    if (toleratedFailures(verifier, online) < 1) return true;
+    const members = verifier.participants.size + verifier.observers.size;
+    return isBoardHealthy && voters?.max === 5 && members >= 5 && online.size < 5;
   }
 
   private get wouldReturn(): boolean {
@@ -253,7 +288,20 @@ export class BoardMonitor {
     for (const signal of this.actions.keys()) {
       if (findings.some((finding) => finding.signal === signal)) continue;
       this.actions.delete(signal);
-      log.info(`the board signal "${signal}" has recovered`);
+      const isDropped = this.lostSignals.includes(signal);
+      const outcome = isDropped ? 'no longer counts as a fault' : 'has recovered';
+      log.info(`the board signal "${signal}" ${outcome}`);
+    }
+  }
+
+  private logLosses(lost: readonly LostSignal[]): void {
+    const { log } = this.options;
+    const before = this.lostSignals;
+    this.lostSignals = lost.map(({ signal }) => signal);
+    for (const loss of lost) if (!before.includes(loss.signal)) log.warn(describeLoss(loss));
+    for (const signal of before) {
+      if (!this.lostSignals.includes(signal))
+        log.info(`the board signal "${signal}" is monitored again`);
     }
   }
 
@@ -291,6 +339,10 @@ export class BoardMonitor {
  */
 function requiresHalt({ action, asksFirst, endsInMs }: Finding): boolean {
   return action === 'halt' && (asksFirst || endsInMs === undefined);
+}
+
+function describeLoss({ signal, why }: LostSignal): string {
+  return `the board signal "${signal}" is not monitored: ${why}`;
 }
 
 function celsiusOf(state: BoardState | null): number | null {

@@ -9,6 +9,7 @@
 
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
 import type { BoardFacts } from '../../core/boards/board-facts.ts';
+import { VOLATILE_VOTER_REASON } from '../../core/boards/board-format.ts';
 import {
   type BoardHalt,
   type BoardReport,
@@ -54,6 +55,7 @@ export interface LocalBoardState {
   readonly celsius: number | null;
   /** The board requests the leader's permission to halt. Named after the wire field. */
   readonly asksToGo: boolean;
+  readonly sensorProblem?: string;
 }
 
 export interface BoardReportsOptions {
@@ -166,6 +168,8 @@ export class BoardReports {
   /** The id of each server's latest known incarnation. */
   private readonly latestIncarnations: Map<number, string>;
   private reportedState = '';
+  /** Since when volatile storage has degraded this server. */
+  private volatileSinceMs: number | null = null;
   /** As leader: since when it may be keeping a member out. */
   private lockoutSinceMs: number | null = null;
   /** While the data is damaged: the earliest time for a leadership transfer. */
@@ -272,7 +276,7 @@ export class BoardReports {
     this.recordHalt(sid, report);
     if (report.voting) this.voters.recordDomains(sid, report.voting.domains);
     for (const halt of report.ends) this.recordRelayedHalt(halt);
-    this.permissions.handleRequest(sid, link, report.asksToGo, this.dependableVoters());
+    this.permissions.handleRequest(sid, link, report, this.dependableVoters());
     const isChanged =
       previous?.link !== link || hasChanged(previous.report, report) || report.asksToGo;
     if (isChanged) this.reportedAtMs = Number.NEGATIVE_INFINITY;
@@ -434,6 +438,7 @@ export class BoardReports {
   private poll(): void {
     this.checkDials();
     this.endLockout();
+    this.checkStorage();
     const { isEncrypted, data } = this.options;
     const { state: dataState, reason, onRestart } = data?.() ?? {};
     this.transferIfDamaged(dataState === 'damaged');
@@ -586,9 +591,33 @@ export class BoardReports {
     for (const { link } of this.received.values()) if (links.has(link)) send(link, message);
   }
 
+  /**
+   * With automatic voters, a voter on volatile storage is degraded, unless no server has a disk.
+   * Its own report says so, so that a leader of version 0.4.0 replaces it too.
+   */
+  private checkStorage(): void {
+    const { config, volatileStorage, voters, zab } = this.options;
+    if (volatileStorage === undefined || voters.config.voters.max === 0) return;
+    const others =
+      this.leaderView?.message.news ??
+      this.learners().flatMap(({ sid }) => this.latestReport(sid) ?? []);
+    const hasDisk = ({ health, volatileStorage: storage }: BoardSummary | BoardReport): boolean =>
+      health !== null && health !== 'failed' && storage === undefined;
+    const isDegraded = zab.isServing && !config.isObserver && others.some(hasDisk);
+    if (isDegraded === (this.volatileSinceMs !== null)) return;
+    this.volatileSinceMs = isDegraded ? this.nowMs : null;
+    this.reportedAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  private get boardState(): LocalBoardState {
+    const { localState, volatileSinceMs: sinceMs } = this;
+    if (sinceMs === null || localState.health !== 'sound') return localState;
+    return { ...localState, health: 'degraded', reason: VOLATILE_VOTER_REASON, sinceMs };
+  }
+
   private report(): BoardReport {
     const { config, boot, lastZxid, card, facts } = this.options;
-    const { health, reason, sinceMs, celsius, asksToGo } = this.localState;
+    const { health, reason, sinceMs, celsius, asksToGo } = this.boardState;
     const forMs = sinceMs === null ? 0 : Math.max(0, this.nowMs - sinceMs);
     const board = { card: card(), facts: facts(), zxid: lastZxid(), asksToGo };
     const ends = Array.from(this.haltNotices, ([sid, halt]) => {
@@ -620,6 +649,7 @@ export class BoardReports {
       volatileStorage,
       dataProblem: data?.reason,
       onRestart: data?.onRestart,
+      sensorProblem: this.localState.sensorProblem,
       catchUp: this.options.zab.describeCatchUp(config.sid),
     });
   }
@@ -869,6 +899,7 @@ export class BoardReports {
         failoverRisk,
         board.dataProblem,
         board.onRestart,
+        board.sensorProblem,
         board.catchUp,
       ];
     });

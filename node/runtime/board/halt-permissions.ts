@@ -2,6 +2,7 @@
  * The leader's record of which boards may halt for a non-urgent fault. A permission is tied to the
  * quorum connection (`link`) on which it was requested, and therefore to one epoch.
  */
+import type { BoardReport } from '../../core/boards/board-report.ts';
 import { canHaltSafely } from '../../core/boards/spare.ts';
 import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
 
@@ -30,12 +31,12 @@ export class HaltPermissions {
   handleRequest(
     sid: number,
     link: number,
-    requestsHalt: boolean,
+    { asksToGo: requestsHalt, voting }: Pick<BoardReport, 'asksToGo' | 'voting'>,
     onlineVoters: ReadonlySet<number>,
   ): void {
     if (this.linkBySid.get(sid) === link && requestsHalt) return;
     this.linkBySid.delete(sid);
-    if (requestsHalt && canHaltSafely(this.verifier, onlineVoters, sid))
+    if (requestsHalt && canHaltSafely(this.verifier, onlineVoters, sid, voting?.isEligible))
       this.linkBySid.set(sid, link);
   }
 }

@@ -15,7 +15,9 @@ export interface ConnectedServer {
   /** The voters that it listed when it connected. */
   readonly voters: VoterList | null;
   /** Its latest report on this link. */
-  readonly report: Pick<BoardReport, 'boot' | 'zxid' | 'voting' | 'dataProblem'> | undefined;
+  readonly report:
+    | Pick<BoardReport, 'boot' | 'zxid' | 'voting' | 'dataProblem' | 'volatileStorage'>
+    | undefined;
 }
 
 const STANDBY_MS_MAX = 10_000;
@@ -27,6 +29,8 @@ export class MemberTimers {
   server: ConnectedServer | undefined;
   /** The last probe since the member connected. `problem` is empty if it succeeded. */
   probe: { readonly problem: string; readonly atMs: number } | null = null;
+  /** From its last report, which is remembered while it is offline. */
+  volatileStorage: string | undefined;
   private nowMs = 0;
   private missingSinceMs: number | null = null;
   private syncedSinceMs: number | null = null;
@@ -54,6 +58,7 @@ export class MemberTimers {
     if (isNewLink || server?.isHealthy !== previous?.isHealthy) this.healthSinceMs = nowMs;
     if (server?.isHealthy === false) this.lastDegradedMs = nowMs;
     if (server?.report === undefined || server.report === previous?.report) return;
+    this.volatileStorage = server.report.volatileStorage;
     // A counter of 0 marks the start of an epoch, which is not a transaction.
     if (server.report.zxid >= this.target.zxid || counterOf(this.target.zxid) === 0) {
       this.target = { zxid: last, atMs: nowMs };

@@ -2,7 +2,8 @@
  * Rejoin backoff. A server that restarts after halting for a board fault waits, without voting,
  * until the board has recovered, so that a flapping power supply does not cause an election storm.
  * It waits only while the others have a leader, and for at most an hour, so that the boards can
- * still form a quorum if all have the same fault, as in a hot room.
+ * still form a quorum if all have the same fault, as in a hot room. A standby can be promoted only
+ * while there is a leader, so it returns earlier: when the leader is short of voters.
  *
  * A current critical reading (`BoardState.critical`) overrides these rules. The server then waits
  * even if no fault is recorded, for example after a reboot.
@@ -91,6 +92,8 @@ export interface RejoinBackoffOptions {
   readonly log: Log;
   /** Whether the other servers have a leader; null if not known yet. */
   readonly othersHaveLeader: () => boolean | null;
+  /** Whether this server is a standby that the leader could use. */
+  readonly isStandbyNeeded?: (isBoardHealthy: boolean) => boolean;
   /**
    * `hasRecovered` is false if the server rejoins because it is needed or the wait has timed out.
    */
@@ -117,7 +120,7 @@ export class RejoinBackoff {
 
   handlePoll(state: BoardState | null): void {
     if (this.hasRejoined) return;
-    const { halt, clock, timeouts, othersHaveLeader } = this.options;
+    const { halt, clock, timeouts, othersHaveLeader, isStandbyNeeded } = this.options;
     const critical = state?.critical ?? this.recordedCritical(state);
     if (critical !== undefined) {
       this.stableSinceMs = null;
@@ -136,6 +139,8 @@ export class RejoinBackoff {
     if (recoveredInMs <= 0) return this.rejoin('the board has recovered', true);
     if (othersHaveLeader() === false)
       return this.rejoin('the other servers cannot elect a leader without this one', false);
+    if (isStandbyNeeded?.(Number.isFinite(recoveredInMs)) === true)
+      return this.rejoin('the leader is short of voters, and needs a standby', false);
     const remainingMs = timeouts.waitMaxMs - this.sinceHaltMs;
     if (remainingMs <= 0) return this.rejoin('the maximum wait has elapsed', false);
     this.setWait(reason, clock.nowMs() + Math.min(recoveredInMs, remainingMs));

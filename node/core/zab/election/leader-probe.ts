@@ -65,6 +65,20 @@ export class LeaderProbe {
 
   /** Whether a quorum follows a leader that confirms its role. Null if it is too early to tell. */
   othersHaveLeader(nowMs: number): boolean | null {
+    if (this.findQuorum(nowMs) !== null) return true;
+    return this.isComplete(nowMs) ? false : null;
+  }
+
+  /** The leader and its followers. Null without a leader, or while some may yet respond. */
+  supporters(nowMs: number): ReadonlySet<number> | null {
+    return this.isComplete(nowMs) ? this.findQuorum(nowMs) : null;
+  }
+
+  private isComplete(nowMs: number): boolean {
+    return this.firstMs <= nowMs - PROBES_MAX * PROBE_INTERVAL_MS;
+  }
+
+  private findQuorum(nowMs: number): ReadonlySet<number> | null {
     const sinceMs = nowMs - PROBES_MAX * PROBE_INTERVAL_MS;
     for (const [leader, { notification, atMs }] of this.responses) {
       if (notification.state !== PeerState.leading || atMs < sinceMs) continue;
@@ -73,8 +87,8 @@ export class LeaderProbe {
         if (response.notification.leader === leader && response.atMs >= sinceMs)
           supporters.add(sid);
       }
-      if (this.config.verifier.containsQuorum(supporters)) return true;
+      if (this.config.verifier.containsQuorum(supporters)) return supporters;
     }
-    return this.firstMs <= sinceMs ? false : null;
+    return null;
   }
 }

@@ -92,6 +92,7 @@ function Problem({ board, view }: Omit<Props, 'groupKind'>): VNode | null {
     board.dataProblem ||
     (failoverRisk && formatFailoverRisk(sid, failoverRisk)) ||
     (volatileStorage && !isLost && formatVolatileStorage('its data', volatileStorage)) ||
+    (!isLost && board.sensorProblem) ||
     (isLost ? 'No contact. Check its power supply and network cable' : '');
   if (explanation === '') return null;
   return (

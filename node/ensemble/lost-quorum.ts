@@ -1,0 +1,29 @@
+/** The two ways out of a lost quorum, as `picket status` and `picket doctor` name them. */
+import { formatServers } from '../core/boards/domains.ts';
+
+export interface LostQuorum {
+  readonly reason: string;
+  /** The way out that loses nothing. */
+  readonly restart: string;
+  /** It ends with the command, without its argument. */
+  readonly recovery: string;
+}
+
+/** Null if the voters that are not `missing` are a majority. */
+export function explainLostQuorum(
+  voters: readonly number[],
+  missing: readonly number[],
+): LostQuorum | null {
+  const needed = Math.floor(voters.length / 2) + 1 - (voters.length - missing.length);
+  if (needed <= 0 || missing.length === 0) return null;
+  const names = formatServers(missing);
+  const choice = needed === missing.length ? names : `${needed} of ${names}`;
+  return {
+    reason: `a leader needs a majority of the voters (${formatServers(voters)})`,
+    restart: `bring back ${choice}, which loses nothing`,
+    recovery:
+      'a recovery forms a new ensemble from the running servers. It loses any acknowledged ' +
+      'writes that only the missing servers have, and may end all sessions. Switch the missing ' +
+      "boards off, and run this on a running server's board to see the steps: sudo picket recover",
+  };
+}
