@@ -95,6 +95,7 @@ export class SimEnsemble {
         clockRate: 1 + (clocks.below(401) - 200) / 1e6,
         isWithoutKey: options.isWithoutKey === true,
         remembersFaults: plan.remembersFaults,
+        isVolatile: plan.voters?.volatileSids?.includes(sid) === true,
         log: this.log,
         onStarted: (board) => {
           onStarted(board);

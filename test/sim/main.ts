@@ -29,6 +29,7 @@ import { encodePlan, parsePlan } from './plan-file.ts';
 import { generateReconfigPlan } from './reconfig-plans.ts';
 import { run } from './run.ts';
 import { generateSelfCarePlan } from './self-care/scenarios.ts';
+import { generateStandbyPlan } from './self-care/standby-plans.ts';
 import { generateSharedFaultPlan } from './shared-plans.ts';
 import { generateSyncPlan } from './sync-plans.ts';
 
@@ -53,6 +54,7 @@ const HELP = `usage: npm run soak -- [options]
   --members       voters are added and removed; boards restart with an old zoo.cfg
   --reconfig      all default faults, and dynamic reconfigurations with a fault at any step
   --self-care     all default faults, with repair, scrubbing and automatic voters
+  --standbys      automatic voters with undervoltage, heat and volatile storage
   --identity      faults during the ensemble id agreement, and foreign SD cards
   --hosts         servers, host agents and the supervisor fail
   --words         dying gasps are forged, replayed, late, repeated or lost
@@ -92,6 +94,7 @@ const { values } = parseArgs({
     members: { type: 'boolean', default: false },
     reconfig: { type: 'boolean', default: false },
     'self-care': { type: 'boolean', default: false },
+    standbys: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
@@ -127,6 +130,7 @@ const CAMPAIGNS = [
   ['members', generateMembershipPlan],
   ['reconfig', generateReconfigPlan],
   ['self-care', generateSelfCarePlan],
+  ['standbys', generateStandbyPlan],
   ['identity', generateIdentityPlan],
 ] as const;
 const [campaign, generateCampaignPlan] = CAMPAIGNS.find(([name]) => values[name]) ?? [

@@ -35,6 +35,7 @@ import { Results } from './checkers/results.ts';
 import { idlePhaseMs, Sessions, TIMEOUT_TICKS_MAX } from './checkers/sessions.ts';
 import { Silence } from './checkers/silence.ts';
 import { SoftFaults } from './checkers/soft-faults.ts';
+import { Standbys } from './checkers/standbys.ts';
 import { StaysServing } from './checkers/stays-serving.ts';
 import { SyncedReads } from './checkers/synced-reads.ts';
 import { Transients } from './checkers/transients.ts';
@@ -124,6 +125,9 @@ class Run {
       reconfigurer && new Reconfigurations(scene, this.agreement, reconfigurer.history);
     const voterChanges = plan.voters === undefined ? null : new VoterChanges(scene, plan.voters);
     this.voterChanges = voterChanges;
+    const standbys = plan.voters?.replacementMs
+      ? new Standbys(scene, plan.voters, plan.voters.replacementMs)
+      : null;
     const amnesia = new Amnesia();
     this.repairs = plan.repair === undefined ? null : new Repairs(scene, amnesia);
     const results = new Results(
@@ -137,12 +141,20 @@ class Run {
       ensemble.broker && new MqttSubscribers(scene, this.agreement, ensemble.broker);
     this.subscribers = subscribers;
     this.coverage = new Coverage(scene, this.agreement, published);
-    for (const source of [reconfigurer, reconfigurations, voterChanges, this.repairs, subscribers])
+    for (const source of [
+      reconfigurer,
+      reconfigurations,
+      voterChanges,
+      standbys,
+      this.repairs,
+      subscribers,
+    ])
       if (source !== null) source.onEvent = (name) => this.coverage.count(name);
     this.checkers = [
       this.agreement,
       ...(reconfigurer && reconfigurations ? [reconfigurer, reconfigurations] : []),
       ...(voterChanges ? [voterChanges] : []),
+      ...(standbys ? [standbys] : []),
       new PrimaryOrder(scene, this.agreement),
       { finish: () => checkAppliedOnce(history.operations, this.agreement.committed) },
       { finish: () => checkNothingLost(history.operations, this.agreement.committed) },

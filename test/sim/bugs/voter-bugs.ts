@@ -1,4 +1,5 @@
 /** Bugs in automatic voters: see node/core/boards/voter-policy.ts. */
+import { generateStandbyPlan } from '../self-care/standby-plans.ts';
 import type { Bug } from './bug.ts';
 import { inScenario } from './narrow.ts';
 
@@ -159,6 +160,63 @@ export const VOTER_BUGS: readonly Bug[] = [
     from: 'situation.maySwapForHealth &&',
     to: '',
     ...inScenario('two voters stay hot'),
+  },
+  {
+    name: 'standby-waits-out-its-backoff',
+    description: 'a halted standby stays out while a voter is dead',
+    file: 'runtime/board/rejoin-backoff',
+    from: 'isStandbyNeeded?.(Number.isFinite(recoveredInMs)) === true',
+    to: 'false',
+    narrow: ({ seed }) => generateStandbyPlan(seed),
+    seedsMax: 30,
+  },
+  {
+    name: 'standby-returns-only-for-the-last-failure',
+    description: 'a recovered standby stays out while five voters have one dead',
+    file: 'runtime/board/board-monitor',
+    from: 'return isBoardHealthy &&',
+    to: 'return false &&',
+    ...inScenario('one of five voters dies after the standby has recovered'),
+  },
+  {
+    name: 'needed-standby-halts',
+    description: 'a standby may halt although the voters tolerate no failure',
+    file: 'core/boards/spare',
+    from: '&& !isStandby',
+    to: '',
+    ...inScenario('the voltage dips while the only standby is needed'),
+  },
+  {
+    name: 'volatile-standby',
+    description: 'a standby on volatile storage is promoted',
+    file: 'runtime/board/automatic-voters',
+    from: 'else if (isVolatile)',
+    to: 'else if (false)',
+    ...inScenario('one standby is volatile, and a blackout follows a swap'),
+  },
+  {
+    name: 'volatile-voter-stays',
+    description: 'a voter on volatile storage keeps its vote',
+    file: 'core/boards/voter-policy',
+    from: 'storage: alive.filter(({ isVolatile }) => isVolatile).length',
+    to: 'storage: 0',
+    ...inScenario('the leader or a follower is volatile'),
+  },
+  {
+    name: 'shrink-to-volatile-voters',
+    description: 'five voters shrink to three, of which two are volatile',
+    file: 'core/boards/voter-policy',
+    from: '!survivesBlackout(next)',
+    to: 'false',
+    ...inScenario('two of five voters are volatile, and two others die'),
+  },
+  {
+    name: 'no-standby-without-disks',
+    description: 'an ensemble without any disk never replaces a voter',
+    file: 'runtime/board/automatic-voters',
+    from: 'hasDisks && ',
+    to: '',
+    ...inScenario('all boards are volatile'),
   },
   {
     name: 'hot-leader-demoted',

@@ -56,6 +56,8 @@ export const SELF_CARE_EVENTS = [
   'power cut during a rewrite',
   'voter swapped',
   'voter swapped for health',
+  'volatile voter swapped',
+  'halted standby promoted',
   'voters increased',
   'voters reduced',
   'commit with two of seven boards',

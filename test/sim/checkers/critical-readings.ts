@@ -58,7 +58,7 @@ export class CriticalReadings implements Checker {
 }
 
 /** Written independently of the product's policy, which is under test. */
-function isCritical({ sensors: { celsius, ups } }: SimBoard): boolean {
+export function isCritical({ sensors: { celsius, ups } }: SimBoard): boolean {
   if (celsius >= 105) return true;
   if (ups === null) return false;
   const { status, percent } = ups;

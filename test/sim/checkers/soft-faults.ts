@@ -21,12 +21,8 @@ export class SoftFaults implements Checker {
 
   onHalt(board: SimBoard): void {
     const { plan, ensemble } = this.scene;
-    if (
-      board.lastHalt?.exitCode !== ExitCode.failStop ||
-      !SOFT_FAULT_PATTERN.test(board.lastHalt.reason)
-    )
-      return;
-    if (board.sid > plan.participants) return;
+    // With automatic voters, standbys.ts checks this.
+    if (!hasHaltedSoftly(board) || board.sid > plan.participants || plan.voters) return;
     const voters = ensemble.boards.slice(0, plan.participants);
     const servingCount = voters.filter((other) => other !== board && other.isServing).length;
     const majority = Math.floor(plan.participants / 2) + 1;
@@ -37,4 +33,8 @@ export class SoftFaults implements Checker {
       `board ${board.sid} halts for a soft fault, leaving ${remainingText}`,
     );
   }
+}
+
+export function hasHaltedSoftly({ lastHalt }: SimBoard): boolean {
+  return lastHalt?.exitCode === ExitCode.failStop && SOFT_FAULT_PATTERN.test(lastHalt.reason);
 }

@@ -4,6 +4,7 @@
  * - A change keeps the members, and leaves 3 or 5 voters, of which the staying ones are a quorum.
  * - A voter is demoted as dead only after the delay, and no online one while that delay runs.
  * - A promoted observer is eligible, reachable, has its vote, and has been synchronized a while.
+ * - Unless no board has a disk, a volatile one is not promoted, and disks keep their majority.
  * - Nothing changes while a connected voter lacks the setting.
  * - A swap for health needs a lasting fault and a healthy standby, and is rare.
  * - After the faults, the changes stop, with as many voters as the boards allow.
@@ -85,11 +86,12 @@ export class VoterChanges implements Checker {
 
   finish(): void {
     const { boards, leader } = this.scene.ensemble;
-    const { max, racks, ineligibleSid, outdatedSid } = this.setup;
+    const { max, racks, ineligibleSid, outdatedSid, volatileSids = [] } = this.setup;
     if (leader?.peer == null || outdatedSid !== undefined) return;
     const { length } = sidsWithRole(leader.peer.config.servers, 'participant');
     const eligible = boards.filter(
-      ({ sid, peer }) => sid !== ineligibleSid && peer?.dataStatus.state === 'intact',
+      ({ sid, peer }) =>
+        sid !== ineligibleSid && !volatileSids.includes(sid) && peer?.dataStatus.state === 'intact',
     ).length;
     // Three voters may be spread better over racks than five.
     if (racks.length === 0 && eligible >= max && length < max)
@@ -108,6 +110,7 @@ export class VoterChanges implements Checker {
     expect(membersOf(previous) === membersOf(next), 'also changes the members');
     this.checkVoters(change);
     this.checkPromotions(change);
+    this.checkStorage(change);
     if (this.isOnlyForHealth(change)) this.checkHealthSwap(change);
     if (this.scene.ensemble.time.nowMs > this.scene.plan.durationMs) this.changesAfterFaults += 1;
     expect(this.changesAfterFaults <= CHANGES_AFTER_FAULTS_MAX, 'the faults ended long ago');
@@ -142,8 +145,21 @@ export class VoterChanges implements Checker {
     }
   }
 
-  /** The plans with heat give no other reason to demote a voter. */
+  private checkStorage({ term, before, after, promoted, demoted, expect }: Change): void {
+    const { volatileSids = [] } = this.setup;
+    if (volatileSids.length === this.scene.ensemble.boards.length) return;
+    const isVolatile = (sid: number): boolean => volatileSids.includes(sid);
+    const hasDiskMajority = (sids: readonly number[]): boolean =>
+      2 * sids.filter(isVolatile).length < sids.length;
+    expect(!promoted.some(isVolatile), 'a promoted board has volatile storage');
+    expect(hasDiskMajority(after) || !hasDiskMajority(before), 'the disks lose their majority');
+    if (demoted.some((sid) => isVolatile(sid) && term.isSteady(sid)))
+      this.onEvent('volatile voter swapped');
+  }
+
+  /** The plans with heat give no other reason to demote a voter, except those of standby-plans.ts. */
   private isOnlyForHealth({ promoted, demoted }: Change): boolean {
+    if (this.setup.replacementMs !== undefined) return false;
     return this.hotMs.size > 0 && promoted.length <= demoted.length;
   }
 

@@ -4,6 +4,7 @@ import type { CoverageEvent } from '../checkers/coverage.ts';
 import { type Fault, generateLeaderPlan, type Plan, type TimedFault } from '../plan.ts';
 import { generateDamage, generateMixedPlan, generateStrike, ROLE_CHANGES } from './plans.ts';
 import type { DamageFault, VotersSetup } from './setup.ts';
+import { generateStandbyPlan, REPLACEMENT_MS, withStandbys } from './standby-plans.ts';
 
 export interface Scenario {
   readonly plan: (prng: Prng, seed: number) => Partial<Plan> & Pick<Plan, 'faults'>;
@@ -164,6 +165,66 @@ export const SCENARIOS = {
     plan: () => withVoters(3, 2, [at(3000, 45_000, { kind: 'heatAll', celsius: 82 })]),
     forbids: ANY_CHANGE,
   },
+  'the voltage dips on all boards, and two voters die in turn': {
+    plan: (_, seed) =>
+      withStandbys(seed, 3, 5, [...sag([1, 2, 3, 4, 5], 15_000), ...dieInTurn([1, 2], 30_000)]),
+    shows: ['halted standby promoted'],
+  },
+  'the standby stays too hot, and a voter dies': {
+    plan: (_, seed) =>
+      withStandbys(seed, 3, 4, [
+        at(1000, 92_000, { kind: 'heat', target: 4, celsius: 88 }),
+        ...dieInTurn([1], 70_000),
+      ]),
+    shows: ['halted standby promoted'],
+  },
+  'one of five voters dies after the standby has recovered': {
+    plan: (_, seed) => withStandbys(seed, 5, 6, [...sag([6], 15_000), ...dieInTurn([1], 25_000)]),
+    shows: ['halted standby promoted'],
+  },
+  'the voltage dips while the only standby is needed': {
+    plan: (_, seed) =>
+      withStandbys(seed, 3, 4, [...sag([4], 20_000), off(1, 6000, 25_000)], { delayMs: 12_000 }),
+    shows: ['voter swapped'],
+  },
+  'one standby is volatile, and a blackout follows a swap': {
+    plan: (_, seed) =>
+      withStandbys(
+        seed,
+        3,
+        5,
+        [
+          off(1, 6000, 30_000),
+          off(2, 12_000, 24_000),
+          ...[3, 4, 5].map((sid) => off(sid, 12_000, 500)),
+        ],
+        { volatileSids: [4] },
+      ),
+    shows: ['voter swapped'],
+  },
+  'the leader or a follower is volatile': {
+    plan: (_, seed) => ({
+      ...withStandbys(seed, 3, 4, [], { volatileSids: [2 + (seed % 2)] }),
+      durationMs: 8000,
+    }),
+    shows: ['volatile voter swapped'],
+  },
+  'two of five voters are volatile, and two others die': {
+    plan: (_, seed) =>
+      withStandbys(
+        seed,
+        5,
+        5,
+        [1, 2].map((sid) => off(sid, 5000, STEP_MS)),
+        { volatileSids: [3, 4] },
+      ),
+    forbids: ANY_CHANGE,
+  },
+  'all boards are volatile': {
+    plan: (_, seed) =>
+      withStandbys(seed, 3, 4, dieInTurn([1], 5000), { volatileSids: [1, 2, 3, 4] }),
+    shows: ['voter swapped'],
+  },
   'an administrator changes roles and stops a board during a swap': {
     plan: (prng) =>
       withVoters(5, 2, [
@@ -287,8 +348,12 @@ export const SCENARIOS = {
   },
 } satisfies Record<string, Scenario>;
 
-/** A third of the plans are scenarios, which take turns; the others have random faults. */
+/**
+ * A third of the plans are scenarios, which take turns, and a ninth are standby plans. The others
+ * have random faults.
+ */
 export function generateSelfCarePlan(seed: number, durationMs: number): Plan {
+  if (seed % 9 === 1) return generateStandbyPlan(seed);
   const scenarios = Object.values<Scenario>(SCENARIOS);
   // Each round starts one later, so that the seeds of the default soak also reach every scenario.
   const turn = seed / 3 + Math.floor(seed / 3 / scenarios.length);
@@ -323,6 +388,18 @@ function at(atMs: number, forMs: number, fault: Fault): TimedFault {
 
 function off(target: number, atMs: number, forMs: number): TimedFault {
   return { kind: 'powerCut', target, atMs, forMs };
+}
+
+function sag(sids: readonly number[], forMs: number): TimedFault[] {
+  return sids.map((target) => at(5000, forMs, { kind: 'sag', target }));
+}
+
+/** The boards stay off until the last one is overdue for its replacement. */
+function dieInTurn(sids: readonly number[], firstMs: number): TimedFault[] {
+  const stepMs = REPLACEMENT_MS + 2000;
+  return sids.map((sid, index) =>
+    off(sid, firstMs + index * stepMs, (sids.length - index) * stepMs),
+  );
 }
 
 /** By default, the board reboots with a damaged journal. */

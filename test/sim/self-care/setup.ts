@@ -10,6 +10,10 @@ export interface VotersSetup {
   readonly ineligibleSid?: number;
   /** This board lacks `picket.voters`, like one that has not been upgraded. */
   readonly outdatedSid?: number;
+  /** A power cut erases the data of these boards. */
+  readonly volatileSids?: readonly number[];
+  /** Turns on checkers/standbys.ts, with this deadline. Only power and sensor faults may occur. */
+  readonly replacementMs?: number;
 }
 
 export interface SelfCareSetup {

@@ -34,6 +34,8 @@ export interface BoardOptions {
   readonly isWithoutKey?: boolean;
   /** A server that halted for a board fault applies the rejoin backoff at its next start. */
   readonly remembersFaults?: boolean;
+  /** The data is on tmpfs. */
+  readonly isVolatile?: boolean;
   readonly log: SimLog;
   /** Called when a process has started and recovered. */
   readonly onStarted: (board: SimBoard) => void;
@@ -153,6 +155,7 @@ export class SimBoard {
         newSeed: () => prng.next(),
         ...(this.options.isWithoutKey === true ? {} : { clusterKey: CLUSTER_KEY }),
         board: this.sensors,
+        volatileStorage: this.options.isVolatile === true ? 'tmpfs' : undefined,
         ...(this.options.remembersFaults === true
           ? { faults: this.faults, rejoinTimeouts: REJOIN_BACKOFF }
           : {}),
@@ -208,6 +211,7 @@ export class SimBoard {
     this.options.network.powerLost(this.host);
     this.faults.clear();
     this.drive.powerLost();
+    if (hadPower && this.options.isVolatile === true) this.replaceCard(null);
   }
 
   /** Simulates SIGSTOP or, with `isBusy`, a process that runs but is unresponsive. */
