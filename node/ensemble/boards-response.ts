@@ -8,7 +8,7 @@ import { type BoardFacts, parseBoardFacts } from '../core/boards/board-facts.ts'
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../core/boards/board-report.ts';
 import { pickLinkProtection } from '../core/boards/cluster-tls.ts';
 import type { CriticalDomain } from '../core/boards/domains.ts';
-import { DATA_STATES } from '../core/boards/self-care.ts';
+import { DATA_STATES, RESTART_OUTCOMES } from '../core/boards/self-care.ts';
 import { BRIDGE_STATES } from '../core/bridge-report.ts';
 import { replaceControlCharacters } from '../core/printable.ts';
 import { APACHE_SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
@@ -185,11 +185,14 @@ function decodeRecovery({ recovery }: JsonObject): Pick<BrdsResponse, 'recovery'
 }
 
 function decodeData({ data }: JsonObject): Pick<BrdsResponse, 'data'> {
-  const { state: name, reason, repairs, scrubs } = fieldsOf(data);
+  const { state: name, reason, repairs, scrubs, onRestart: outcome } = fieldsOf(data);
+  const onRestart = RESTART_OUTCOMES.find((it) => it === outcome);
   const state = DATA_STATES.find((known) => known === name);
   if (state === undefined) return {};
   const counts = { repairs: integerOf(repairs) ?? 0, scrubs: integerOf(scrubs) ?? 0 };
-  return { data: { state, reason: textOf(reason, REASON_MAX), ...counts } };
+  return {
+    data: { state, reason: textOf(reason, REASON_MAX), ...(onRestart && { onRestart }), ...counts },
+  };
 }
 
 function decodeHeartbeat({ heartbeat }: JsonObject): Pick<BrdsResponse, 'heartbeat'> {

@@ -10,7 +10,11 @@ import { removeIfExists, replaceFile, replaceFileSync } from '../log/replace-fil
 /** Returns the lines without comments, or null if the file does not exist. */
 export function readStateLines(disk: Disk, dataDir: string, name: string): string[] | null {
   if (!disk.listSync(dataDir).includes(name)) return null;
-  const lines = new TextDecoder().decode(disk.readFileSync(path.join(dataDir, name))).split('\n');
+  return parseStateLines(disk.readFileSync(path.join(dataDir, name)));
+}
+
+export function parseStateLines(bytes: Uint8Array): string[] {
+  const lines = new TextDecoder().decode(bytes).split('\n');
   return lines.map((line) => line.trim()).filter((line) => !/^(#|$)/.test(line));
 }
 
@@ -25,12 +29,15 @@ export function writeStateFileSync(disk: Disk, dataDir: string, name: string, te
 }
 
 export class StateFile {
+  readonly file: string;
+  /** The text of the latest write; null before the first. */
+  lastText: string | null = null;
   private readonly disk: Disk;
-  private readonly file: string;
   private readonly onStored: (token: number) => void;
   private readonly onFailed: (error: Error) => void;
   private isWriting = false;
-  private next: { readonly text: string; readonly token: number } | null = null;
+  private writes = 0;
+  private next: { readonly text: string; readonly done: () => void } | null = null;
   private isClosed = false;
 
   /** Creates the directory and removes any temporary file left by a crash. */
@@ -50,8 +57,21 @@ export class StateFile {
 
   /** `token` identifies this write. It is passed to `onStored` once the text is on disk. */
   store(text: string, token: number): void {
-    this.next = { text, token };
+    this.lastText = text;
+    this.next = { text, done: () => this.onStored(token) };
     if (!this.isWriting) this.write();
+  }
+
+  /** Writes the current text again, unless a write in progress replaces the file anyway. */
+  restore(text: string, done: () => void): void {
+    if (this.isWriting) return done();
+    this.next = { text, done };
+    this.write();
+  }
+
+  /** Changes whenever the file is replaced. Null during a write. */
+  get generation(): number | null {
+    return this.isWriting ? null : this.writes;
   }
 
   close(): void {
@@ -63,6 +83,7 @@ export class StateFile {
     this.next = null;
     if (next === null || this.isClosed) return;
     this.isWriting = true;
+    this.writes += 1;
     replaceFile(
       this.disk,
       this.file,
@@ -71,8 +92,8 @@ export class StateFile {
       (error) => {
         this.isWriting = false;
         if (error !== null) return this.onFailed(error);
-        this.onStored(next.token);
-        // `onStored` may have started the next write.
+        next.done();
+        // `done` may have started the next write.
         if (!this.isWriting) this.write();
       },
     );

@@ -15,6 +15,7 @@ import type { ClientConnection } from '../net/client/client-connection.ts';
 import type { Network } from '../net/network.ts';
 import type { PeerSecurity } from '../net/peer/security/peer-security.ts';
 import type { ChangeListener } from '../replica/replica.ts';
+import type { StartSettings } from '../replica/scrub/scrubber.ts';
 import type { BoardSource } from './board/board-monitor.ts';
 import type { FaultStore } from './board/fault-store.ts';
 import type { RejoinTimeouts } from './board/rejoin-backoff.ts';
@@ -50,6 +51,7 @@ export interface PeerRuntimeOptions {
   readonly clusterKey?: ClusterKey;
   /** TLS and SASL between servers. If omitted, the links are unprotected. */
   readonly peerSecurity?: PeerSecurity;
+  readonly readSettings?: (() => StartSettings) | undefined;
   /** Returns a 32-bit random number, for journal segment seeds and the incarnation id. */
   readonly newSeed?: () => number;
   /** Minimum journal bytes before a snapshot is taken. Default: LOG_BYTES_MIN. */

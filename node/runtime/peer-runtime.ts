@@ -427,6 +427,7 @@ export class PeerRuntime {
     this.scrubber = new Scrubber({
       ...this.options,
       store: this.store,
+      stateFiles: [this.votersFile, this.ensembleFile],
       servedTree: () => (this.zab.isServing ? this.replica.tree : null),
     });
     this.scrubber.start();

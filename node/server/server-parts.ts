@@ -41,6 +41,7 @@ import { LastBackup } from './last-backup.ts';
 import { LocalBackups } from './local-backups.ts';
 import { openPeerSecurity } from './peer-security.ts';
 import { formatServerStatus } from './server-status.ts';
+import { startSettingsOf } from './start-settings.ts';
 import { StatsSampler } from './stats-sampler.ts';
 
 export interface ServerContext extends HistoryContext {
@@ -98,6 +99,7 @@ export async function createParts(
     clock: systemClock,
     board,
     boardClock,
+    readSettings: startSettingsOf(config.file),
     describeDisk: () => flash.text,
     volatileStorage: volatileData[0]?.storage,
     facts: () => facts,

@@ -145,12 +145,13 @@ def look(servers, seconds=ANSWER_SECONDS):
     return replace(ensemble, servers=current, told=told)
 
 
-def data_problem_in(brds):
-    """Empty if the data is intact, or if the response does not tell."""
+def damage_in(brds: str) -> dict[str, object]:
+    """The problem is empty if the data is intact, or if the response does not tell."""
     try:
-        return json.loads(brds)['data']['reason']
+        data = json.loads(brds)['data']
+        return {'data_problem': data['reason'], 'would_return': data.get('onRestart') != 'fails'}
     except (ValueError, KeyError, TypeError):
-        return ''
+        return {'data_problem': '', 'would_return': True}
 
 
 def _with_role(server, is_observer):

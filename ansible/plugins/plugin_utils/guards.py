@@ -182,6 +182,13 @@ def can_reload_data(cluster: Cluster) -> None:
             'a quorum, so a restart could lose data. Run picket.cluster.backup now. Then wait for '
             'the repair, or run picket.cluster.reset and picket.cluster.restore.'
         )
+    for board in cluster.seen:
+        if board.sid in cluster.wanted and not board.found['would_return']:
+            raise Refusal(
+                f'The server on {board} would not return after a restart: '
+                f'{board.found["data_problem"]}. Fix that first. If the others form a quorum, '
+                'you can also stop it, and run picket.cluster.site with picket_repair=true.'
+            )
 
 
 def no_mqtt_login(cluster: Cluster) -> None:

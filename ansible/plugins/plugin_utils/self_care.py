@@ -13,6 +13,7 @@ from .protection_guards import version_after
 from .refusal import Refusal
 
 FIRST_VERSION = '0.4.0'
+FIRST_STANDALONE_VERSION = '0.5.0'
 AUTOCREATE = 'db.autocreate'
 # Not `secure` and `reconfigure`, which must be able to provide what automatic voters need.
 _GOALS_THAT_SET_VOTERS = ('site', 'upgrade', 'restore')
@@ -94,10 +95,12 @@ class SelfCare:
                 raise Refusal(f'Picket {version} on {board} cannot repair its data: upgrade to '
                               f'{FIRST_VERSION} or later, or remove picket_repair.')
             return False
-        if zoo_cfg.is_true(planned, 'standaloneEnabled') and len(self.cluster.members) == 1:
+        is_alone = zoo_cfg.is_true(planned, 'standaloneEnabled') and len(self.cluster.members) == 1
+        if is_alone and not _is_supported(version, FIRST_STANDALONE_VERSION):
             if wanted:
-                raise Refusal(f'{board} is a standalone server, which cannot repair its data: '
-                              'remove picket_repair, or standaloneEnabled from picket_settings.')
+                raise Refusal(f'Picket {version} on {board} cannot repair a standalone server: '
+                              f'upgrade to {FIRST_STANDALONE_VERSION} or later, or remove '
+                              'picket_repair.')
             return False
         if wanted is not None:
             return wanted
@@ -132,6 +135,6 @@ def _is_off_anyway(key: str, planned: Settings) -> bool:
     return key in (REPAIR, VOTERS) and planned.get(key) in (None, 'false', 'off')
 
 
-def _is_supported(version: Optional[str]) -> bool:
+def _is_supported(version: Optional[str], first: str = FIRST_VERSION) -> bool:
     """Pre-releases count."""
-    return version is not None and order_of(version) >= order_of(f'{FIRST_VERSION}~')
+    return version is not None and order_of(version) >= order_of(f'{first}~')

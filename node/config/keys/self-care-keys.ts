@@ -40,9 +40,6 @@ export function readVoters(settings: Settings): VotersConfig {
 export function checkSelfCare(settings: Settings, config: PeerConfig): void {
   if (config.mode === 'standalone') {
     const remedy = 'add the server.N lines of an ensemble, or remove this key';
-    if (config.repair.isEnabled) {
-      settings.problem('picket.repair', `needs other servers to copy the data from; ${remedy}`);
-    }
     if (config.voters.max > 0) settings.problem(VOTERS_KEY, `needs other servers; ${remedy}`);
     return;
   }

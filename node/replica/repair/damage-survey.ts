@@ -3,6 +3,7 @@ import path from 'node:path';
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
 import { membersIn } from '../../core/zab/journal-record.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
+import { parseVoterList } from '../../core/zab/voter-list.ts';
 import { CborError } from '../../formats/cbor.ts';
 import { decodeFields } from '../../jute/trailer.ts';
 import { REPAIRS_MAX, readRepairCount, TOO_MANY_REPAIRS } from '../../log/damaged-files.ts';
@@ -13,7 +14,12 @@ import { readSegment } from '../../log/journal/journal-files.ts';
 import { findRecord, HEADER_KEY, RecordType, readSegmentRecord } from '../../log/journal/record.ts';
 import { decodeRecord } from '../../log/journal/record-body.ts';
 import { SEGMENT_VERSION_WITH_MEMBERS, segmentSeq } from '../../log/journal/segment-header.ts';
-import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
+import {
+  type DataDirs,
+  journalDirectoryOf,
+  snapshotDirectoryOf,
+  VOTERS_FILE_NAME,
+} from '../../log/layout.ts';
 import {
   FRAME_HEADER_BYTES,
   frameHeader,
@@ -21,6 +27,7 @@ import {
   snapshotZxid,
 } from '../../log/snapshots/snapshot-format.ts';
 import { peekEnsembleId, peekJournalId } from '../ensemble-file.ts';
+import { readStateLines } from '../state-file.ts';
 import { readSuccessor } from '../superseded-file.ts';
 
 export type Damage = JournalDamagedError | SnapshotDamagedError;
@@ -34,7 +41,10 @@ export function isDamage(error: unknown): error is Damage {
 
 /** The error with which the server must exit, or null if it may wait for a repair. */
 export function refuseRepair(disk: Disk, config: PeerConfig, damage: Damage): Error | null {
-  if (config.mode === 'standalone') return damage;
+  if (config.mode === 'standalone' || isOnlyServer(disk, config)) {
+    const reason = 'No other server has a copy of the data';
+    return new NotRepairedError(damage, reason, 'Restore a backup: see docs/backup.md');
+  }
   const obstacle = findObstacle(disk, config);
   if (!config.repair.isEnabled) {
     const hint = 'With picket.repair=true, the server repairs such damage by itself';
@@ -64,6 +74,16 @@ export function salvageServers(disk: Disk, dirs: DataDirs): readonly ServerSpec[
     }
   }
   return [];
+}
+
+/** zoo.cfg alone cannot tell, because servers may have joined since it was written. */
+function isOnlyServer(disk: Disk, config: PeerConfig): boolean {
+  const isAlone = (servers: readonly ServerSpec[]): boolean =>
+    servers.every(({ sid }) => sid === config.sid);
+  const voters = readStateLines(disk, config.dataDir, VOTERS_FILE_NAME) ?? [];
+  const lists = voters.map((list) => [...(parseVoterList(list)?.participants ?? [])]);
+  const hasServedAlone = lists.length > 0 && lists.every((it) => `${it}` === `${config.sid}`);
+  return hasServedAlone && isAlone(config.servers) && isAlone(salvageServers(disk, config));
 }
 
 function findObstacle(disk: Disk, config: PeerConfig): string | null {

@@ -1,10 +1,11 @@
 /**
- * Slowly rereads the snapshots and the journal from the device, so that damage is found while the
- * server still has its data in memory. It reports damage and, with `picket.repair`, rewrites the
- * files (rewrite.ts). A pass that finds no damage writes nothing.
+ * Slowly rereads the files that a start needs from the device, so that damage is found while the
+ * server still has its data in memory. It reports damage and what it means for a restart and, with
+ * `picket.repair`, rewrites the files (rewrite.ts). A pass that finds no damage writes nothing.
  */
+import path from 'node:path';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import type { DataStatus } from '../../core/boards/self-care.ts';
+import type { DataStatus, RestartOutcome } from '../../core/boards/self-care.ts';
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
@@ -18,12 +19,26 @@ import {
 } from '../../log/damaged-files.ts';
 import type { Disk, Done } from '../../log/disk.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
+import type { StateFile } from '../state-file.ts';
 import { type RewriteContext, rewrite } from './rewrite.ts';
-import { type StoredFile, StoredFiles } from './stored-files.ts';
+import { listSmallFiles, type SmallFile } from './small-files.ts';
+import { type FileDamage, type StoredFile, StoredFiles } from './stored-files.ts';
 import { call, runTask, sleep, type Task } from './task.ts';
 
+/** zoo.cfg and the cluster key as they are now. Their owner is the operator, who may edit them. */
+export interface StartSettings {
+  readonly isValid: boolean;
+  readonly isRepairEnabled: boolean;
+}
+
 export interface ScrubberOptions extends Pick<RewriteContext, 'store' | 'servedTree'> {
-  readonly config: Pick<PeerConfig, 'sid' | 'dataDir' | 'dataLogDir' | 'repair'>;
+  readonly config: Pick<
+    PeerConfig,
+    'sid' | 'file' | 'mode' | 'servers' | 'isObserver' | 'dataDir' | 'dataLogDir' | 'repair'
+  >;
+  /** The small files that the server changes while it runs. */
+  readonly stateFiles: readonly StateFile[];
+  readonly readSettings?: (() => StartSettings) | undefined;
   readonly disk: Disk;
   readonly clock: Timers;
   readonly log: Log;
@@ -41,14 +56,26 @@ const YIELDS_MAX = 4;
 const WAIT_MS = 100;
 /** After the first rewrite, a damaged snapshot may still be the one to fall back on. */
 const REWRITES_MAX = 2;
+const RECHECK_MS = 5000;
+/** The key takes effect while the server runs, because it might not survive a restart. */
+const REPAIR_IS_OFF =
+  'picket.repair is off; set picket.repair=true in its zoo.cfg, without a restart';
+const INVALID_SETTINGS =
+  'its zoo.cfg or a file named there is invalid; run picket check on its board';
 
 export class Scrubber {
   private readonly options: ScrubberOptions;
   private readonly files: StoredFiles;
+  private readonly smallFiles: readonly SmallFile[];
+  private readonly unreadable = new Set<string>();
   private readonly scale: number;
+  private settings: StartSettings;
+  private isStopped = false;
   private cancel: Cancel | null = null;
   private isUrgent: boolean;
   private isRepairing = false;
+  /** Why no repair may begin, as of the last check. */
+  private refusal: string | null = null;
   /** Why the damage is not being repaired; empty if nothing prevents it. */
   private obstacle = '';
   private repairs = 0;
@@ -58,20 +85,24 @@ export class Scrubber {
     const { config, disk, store } = options;
     this.options = options;
     this.files = new StoredFiles(disk, config, store, () => this.pause());
+    this.smallFiles = listSmallFiles(disk, config, options.stateFiles);
+    this.settings = { isValid: true, isRepairEnabled: config.repair.isEnabled };
     this.scale = Math.min(1, config.repair.scrubIntervalMs / DAY_MS);
-    this.isUrgent = store.hasSkippedSnapshot && config.repair.isEnabled;
+    this.isUrgent = store.hasSkippedSnapshot;
   }
 
   get status(): DataStatus {
-    const { repairs, scrubs, obstacle } = this;
-    if (this.isRepairing && obstacle === '') {
-      return { state: 'repairing', reason: 'damaged files are being rewritten', repairs, scrubs };
-    }
-    const file = this.damagedFiles.at(-1);
-    if (file === undefined) return { state: 'intact', reason: '', repairs, scrubs };
-    const reason =
-      obstacle === '' ? describeDamage(file) : `${describeDamage(file)}, and ${obstacle}`;
-    return { state: 'damaged', reason, repairs, scrubs };
+    const { repairs, scrubs, obstacle, onRestart } = this;
+    const rest = { ...(onRestart && { onRestart }), repairs, scrubs };
+    const file = this.allDamaged.at(-1);
+    if (obstacle === '' && (this.isRepairing || file !== undefined))
+      return { state: 'repairing', reason: 'damaged files are being rewritten', ...rest };
+    if (file === undefined && this.settings.isValid)
+      return { state: 'intact', reason: '', ...rest };
+    if (file === undefined) return { state: 'damaged', reason: INVALID_SETTINGS, ...rest };
+    const needsBackup = onRestart && this.otherVoters === 0 && obstacle !== REPAIR_IS_OFF;
+    const advice = needsBackup ? '; take a backup before you stop this server' : '';
+    return { state: 'damaged', reason: `${describe(file)}, and ${obstacle}${advice}`, ...rest };
   }
 
   start(): void {
@@ -79,6 +110,7 @@ export class Scrubber {
   }
 
   stop(): void {
+    this.isStopped = true;
     this.cancel?.();
   }
 
@@ -88,40 +120,102 @@ export class Scrubber {
     return damaged.size === 0 ? [] : this.files.list().filter(({ path }) => damaged.has(path));
   }
 
+  private get allDamaged(): (SmallFile | StoredFile)[] {
+    return [...this.smallFiles.filter(({ damage }) => damage !== null), ...this.damagedFiles];
+  }
+
+  private get otherVoters(): number {
+    const { servers, sid } = this.options.config;
+    return servers.filter((it) => it.sid !== sid && it.role === 'participant').length;
+  }
+
+  /** Mirrors the conditions of a repair at startup (repair/damage-survey.ts). */
+  private get onRestart(): RestartOutcome | undefined {
+    const { smallFiles, settings, damagedFiles } = this;
+    if (!settings.isValid || smallFiles.some(({ damage }) => damage?.stopsStart)) return 'fails';
+    if (damagedFiles.some(({ path }) => this.unreadable.has(path))) return 'fails';
+    if (!this.files.stopsStart(damagedFiles)) return undefined;
+    const hasSource = this.otherVoters >= (this.options.config.isObserver ? 1 : 2);
+    const isIdentified = smallFiles.every(({ damage }) => damage === null);
+    const mayRepair = settings.isRepairEnabled && this.refusal === null;
+    return mayRepair && hasSource && isIdentified ? 'repairs' : 'fails';
+  }
+
   private *run(): Task {
-    const { config, clock, log } = this.options;
+    const { config, clock } = this.options;
     // The first pass is early, because a board may be restarted more often than the interval.
     const slot = this.isUrgent ? 0 : 1 + (config.sid % STAGGER_SLOTS);
     yield* sleep(clock, slot * STAGGER_MS * this.scale);
     for (;;) {
-      try {
-        yield* this.scrub();
-        if (this.damagedFiles.length > 0) yield* this.repair();
-        else this.setObstacle('');
-      } catch (error) {
-        if (!/^E[A-Z]+$|^Unknown/.test(errorCode(error))) throw error;
-        log.warn('could not check the stored data for damage', { error: errorMessage(error) });
+      yield* this.attempt(this.scrub());
+      let leftMs = config.repair.scrubIntervalMs;
+      for (; leftMs > RECHECK_MS && this.status.state === 'damaged'; leftMs -= RECHECK_MS) {
+        yield* sleep(clock, RECHECK_MS);
+        yield* this.attempt(this.recheck());
       }
-      this.isUrgent = false;
-      yield* sleep(clock, config.repair.scrubIntervalMs);
+      yield* sleep(clock, leftMs);
     }
   }
 
+  private *attempt(task: Task): Task {
+    try {
+      yield* task;
+    } catch (error) {
+      if (!/^E[A-Z]+$|^Unknown/.test(errorCode(error))) throw error;
+      const fields = { error: errorMessage(error) };
+      this.options.log.warn('could not check the stored data for damage', fields);
+      if (this.allDamaged.length > 0)
+        this.setObstacle(this.refusal ?? 'the repair was interrupted');
+    }
+    this.isUrgent = false;
+  }
+
   private *scrub(): Task {
-    const { config, store, log } = this.options;
-    const { damaged } = store.journal.remover;
+    const { damaged } = this.options.store.journal.remover;
+    yield* this.checkSmallFiles(this.smallFiles);
     for (const file of this.files.list()) {
-      const problem = yield* this.files.findDamage(file);
-      if (problem === null) damaged.delete(file.path);
+      const damage = yield* this.files.findDamage(file);
+      if (damage === null) damaged.delete(file.path);
+      if (damage?.isUnreadable) this.unreadable.add(file.path);
+      else this.unreadable.delete(file.path);
       // The file may have been purged or recycled during the reads.
-      if (problem === null || !this.files.includes(file) || damaged.has(file.path)) continue;
-      const isFirst = this.damagedFiles.length === 0;
+      if (damage === null || !this.files.includes(file) || damaged.has(file.path)) continue;
       damaged.set(file.path, 'delete');
-      this.isUrgent = config.repair.isEnabled;
-      const fields = { ...(isFirst && { event: 'damaged' }), file: file.path, problem };
-      log.error(`${describeDamage(file)} on disk; the data in memory is not affected`, fields);
+      this.report(file, damage);
     }
     this.scrubs += 1;
+    yield* this.repair();
+  }
+
+  /** Notices an operator's remedy. It never repeats a repair that has failed. */
+  private *recheck(): Task {
+    yield* this.checkSmallFiles(this.smallFiles.filter(({ damage }) => damage !== null));
+    if (this.refusal === null && this.allDamaged.length > 0) return;
+    this.isUrgent = true;
+    yield* this.repair();
+  }
+
+  private *checkSmallFiles(files: readonly SmallFile[]): Task {
+    const { config, readSettings, log } = this.options;
+    const settings = readSettings?.() ?? this.settings;
+    for (const file of files) {
+      const wasIntact = file.damage === null;
+      yield* file.check(() => this.pause());
+      if (wasIntact && file.damage !== null) this.report(file, file.damage);
+    }
+    // A damaged myid also makes zoo.cfg invalid.
+    const isExplained = this.smallFiles.some(({ damage }) => damage?.stopsStart);
+    if (this.settings.isValid && !settings.isValid && !isExplained)
+      log.error(`a restart would fail: ${INVALID_SETTINGS}`, { file: config.file });
+    this.settings = settings;
+  }
+
+  private report(file: SmallFile | StoredFile, { problem }: FileDamage): void {
+    const isFirst = this.allDamaged.length === 1;
+    const fields = { ...(isFirst && { event: 'damaged' }), file: file.path, problem };
+    this.options.log.error(`${describe(file)} on disk; the data in memory is not affected`, fields);
+    this.updateRefusal();
+    this.isUrgent = this.refusal === null;
   }
 
   private *pause(): Task {
@@ -134,27 +228,32 @@ export class Scrubber {
 
   private *repair(): Task {
     const { config, disk, clock, store, log } = this.options;
-    const refusal = this.findRefusal();
-    if (refusal !== null) return this.setObstacle(refusal);
-    for (const file of listDamagedFiles(disk, config)) {
+    if (this.allDamaged.length === 0) return this.setObstacle('');
+    this.updateRefusal();
+    if (this.refusal !== null) return;
+    for (const file of this.damagedFiles.length > 0 ? listDamagedFiles(disk, config) : []) {
       yield* this.write((done) => disk.remove(file, done));
     }
     while (store.isLowOnSpace) {
       this.setObstacle('the disk has too little free space for a repair');
       yield* sleep(clock, STAGGER_MS * this.scale + WAIT_MS);
-      if (this.damagedFiles.length === 0) return this.setObstacle('');
+      if (this.allDamaged.length === 0) return this.setObstacle('');
     }
     for (const { path } of this.damagedFiles) store.journal.remover.damaged.set(path, 'keep');
     this.obstacle = '';
     this.isRepairing = true;
     try {
+      const smallFiles = this.smallFiles.filter(({ damage }) => damage !== null);
+      for (const file of smallFiles)
+        yield* this.write((done) => file.rewrite(() => this.isStopped, done));
+      yield* this.checkSmallFiles(smallFiles);
       const context = { ...this.options, files: this.files, wait: () => this.wait() };
       for (let i = 0; i < REWRITES_MAX && this.damagedFiles.length > 0; i += 1) {
         if (!(yield* rewrite(context))) break;
       }
       // Counted last, so that a power loss does not make one repair count twice.
       yield* this.countRepair();
-      if (this.damagedFiles.length > 0)
+      if (this.allDamaged.length > 0)
         return this.setObstacle('a repair has failed; replace the disk');
       this.obstacle = '';
       this.repairs += 1;
@@ -165,9 +264,14 @@ export class Scrubber {
     }
   }
 
+  private updateRefusal(): void {
+    this.refusal = this.findRefusal();
+    this.setObstacle(this.refusal ?? '');
+  }
+
   private findRefusal(): string | null {
     const { config, disk } = this.options;
-    if (!config.repair.isEnabled) return 'picket.repair is off (docs/storage.md)';
+    if (!config.repair.isEnabled && !this.settings.isRepairEnabled) return REPAIR_IS_OFF;
     const directories = [journalDirectoryOf(config), snapshotDirectoryOf(config)];
     if (directories.some((directory) => disk.listSync(directory).length === 0)) {
       return 'a data directory is empty or missing; check that its disk is mounted';
@@ -206,6 +310,7 @@ export class Scrubber {
   }
 }
 
-function describeDamage({ kind }: StoredFile): string {
-  return kind === 'segment' ? 'the journal is damaged' : 'a snapshot is damaged';
+function describe(file: SmallFile | StoredFile): string {
+  if (file.kind === 'small') return `the ${path.basename(file.path)} file is damaged`;
+  return file.kind === 'segment' ? 'the journal is damaged' : 'a snapshot is damaged';
 }

@@ -18,8 +18,18 @@ export type StoredFile =
   | ({ readonly kind: 'segment'; readonly path: string } & StoredSegment)
   | { readonly kind: 'snapshot'; readonly path: string; readonly zxid: Zxid };
 
+export interface FileDamage {
+  readonly problem: string;
+  /** The device reports an error. A start then exits, and does not repair the data. */
+  readonly isUnreadable: boolean;
+}
+
 /** Node.js has no names for the errors of a corrupt file system, EBADMSG and EUCLEAN. */
 const DAMAGE_CODE = /^(EIO|ENODATA|EILSEQ|ENOENT|Unknown system error -(74|117))$/;
+
+export function isDamageCode(error: unknown): boolean {
+  return DAMAGE_CODE.test(errorCode(error));
+}
 
 export class StoredFiles {
   private readonly disk: Disk;
@@ -52,7 +62,7 @@ export class StoredFiles {
    * Returns the damage that a second read confirms, or null. Throws system errors that say nothing
    * about the data, such as EMFILE or EACCES.
    */
-  *findDamage(file: StoredFile): Task<string | null> {
+  *findDamage(file: StoredFile): Task<FileDamage | null> {
     if ((yield* this.read(file)) === null) return null;
     for (;;) {
       const generation = this.store.snapshotGeneration;
@@ -64,11 +74,18 @@ export class StoredFiles {
     }
   }
 
+  /** Whether recovery would reject the data, if the `damaged` files are all that is wrong. */
+  stopsStart(damaged: readonly StoredFile[]): boolean {
+    const isIntact = ({ path }: StoredFile): boolean => damaged.every((it) => it.path !== path);
+    if (damaged.some(({ kind }) => kind === 'segment')) return true;
+    return damaged.length > 0 && !this.list().some((it) => it.kind === 'snapshot' && isIntact(it));
+  }
+
   includes(file: StoredFile): boolean {
     return this.list().some((it) => it.path === file.path);
   }
 
-  private *read(file: StoredFile): Task<string | null> {
+  private *read(file: StoredFile): Task<FileDamage | null> {
     const reader = new DeviceReader(this.disk, file.path, this.pause);
     try {
       yield* file.kind === 'segment'
@@ -76,10 +93,12 @@ export class StoredFiles {
         : checkSnapshot(reader, file.zxid);
       return null;
     } catch (error) {
-      if (error instanceof JournalDamagedError) return `expected ${error.expected}`;
+      if (error instanceof JournalDamagedError)
+        return { problem: `expected ${error.expected}`, isUnreadable: false };
       const isMismatch = error instanceof MismatchError || error instanceof CborError;
-      if (isMismatch || DAMAGE_CODE.test(errorCode(error))) return errorMessage(error);
-      throw error;
+      if (!isMismatch && !isDamageCode(error)) throw error;
+      const isUnreadable = !isMismatch && errorCode(error) !== 'ENOENT';
+      return { problem: errorMessage(error), isUnreadable };
     }
   }
 }

@@ -43,7 +43,9 @@ export class ScrubbedStore {
       if (event !== undefined) this.events.push(event);
     };
     const log = { debug: record, info: record, warn: record, error: record };
-    const config = { ...settings, dataDir: '/data', dataLogDir: '/data', repair: settings };
+    const dirs = { file: '/zoo.cfg', dataDir: '/data', dataLogDir: '/data' };
+    const members = { mode: 'standalone', servers: [], isObserver: false } as const;
+    const config = { ...settings, ...dirs, ...members, repair: settings };
     const onFailed = (error: Error): void => {
       this.failures.push(error);
       this.store.abandon();
@@ -70,7 +72,7 @@ export class ScrubbedStore {
     this.store = store;
     this.tree = tree;
     const servedTree = (): DataTree | null => (this.isServing ? tree : null);
-    this.scrubber = new Scrubber({ config, disk, clock, log, store, servedTree });
+    this.scrubber = new Scrubber({ config, disk, clock, log, store, servedTree, stateFiles: [] });
   }
 
   append(record: JournalRecord): void {

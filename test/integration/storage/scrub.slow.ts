@@ -3,12 +3,22 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { assertEqualTrees, connectClient } from '../../helpers/clients/client-tree.ts';
-import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import {
+  assertExit,
+  awaitBoards,
+  fileOf,
+  writeTo,
+} from '../../helpers/commands/recover-command.ts';
+import { picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
+import { hostPort } from '../../helpers/servers/ensemble.ts';
+import { claimMembers, PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const SIDS = [1, 2, 3];
+const SCRUB = ['picket.scrub.intervalMs=1000', 'picket.journal.segmentBytes=262144'];
 const RELEASE = RELEASES.find(({ version }) => version === '0.3.0') ?? assert.fail();
 
 /** Overwrites bytes in place, because the server may be writing elsewhere in the file. */
@@ -19,13 +29,88 @@ function damage(directory: string, suffix: string, offset: number): void {
   fs.closeSync(fd);
 }
 
+function awaitData(ensemble: PicketEnsemble, sid: number, pattern: RegExp) {
+  return until(`data like ${pattern}`, 60_000, async () =>
+    pattern.test(JSON.stringify((await awaitBoards(ensemble, sid)).data)),
+  );
+}
+
+function zero(file: string): void {
+  fs.writeFileSync(file, Buffer.alloc(fs.statSync(file).size), { flag: 'r+' });
+}
+
+for (const isStandalone of [true, false]) {
+  const name = isStandalone ? 'a standalone server' : 'an ensemble of one';
+  test(`the remedies for damage work on ${name}`, async (context) => {
+    const members = await claimMembers(1);
+    const lines = members.map((it) => `server.1=127.0.0.1:${it.quorumPort}:${it.electionPort}`);
+    const config = isStandalone ? SCRUB : [...SCRUB, ...lines, 'standaloneEnabled=false'];
+    const ensemble = await PicketEnsemble.start(1, { members, config });
+    context.after(() => ensemble.stop());
+    const [file, journal] = [fileOf(ensemble, 1), fileOf(ensemble, 1, 'data/journal')];
+    const assertKept = async (): Promise<void> => {
+      await ensemble.restart(1);
+      assert.ok((await assertEqualTrees(ensemble)).has('/kept'));
+    };
+    await writeTo(ensemble, [1], '/kept');
+    damage(journal, '.seg', 4100);
+    await awaitData(ensemble, 1, /set picket.repair=true in its zoo.cfg.*"fails"/);
+    fs.appendFileSync(file, 'picket.repair=true\n');
+    await awaitData(ensemble, 1, /"intact".*"repairs":1/);
+    await ensemble.kill(1);
+    await assertKept();
+
+    fs.writeFileSync(fileOf(ensemble, 1, 'data/snapshots/repaired.3'), '');
+    for (const it of fs.readdirSync(journal)) if (it.endsWith('.seg')) damage(journal, it, 20);
+    await awaitData(ensemble, 1, /replace it; take a backup before you stop this server/);
+    const backup = fileOf(ensemble, 1, 'tree.backup');
+    await picketOutput(['backup', backup, '--config', file, '--allow-same-disk']);
+    await ensemble.kill(1);
+    assertExit(await runPicket(['server', file]), ExitCode.journalDamaged, /Restore a backup/);
+    await picketOutput(['set-aside', file]);
+    await picketOutput(['restore', backup, '--config', file, '--sid', '1', '--yes']);
+    await assertKept();
+  });
+}
+
+test('spare and status name a server that would not return', async (context) => {
+  const config = [...STABLE_LEADER, ...SCRUB];
+  const ensemble = await PicketEnsemble.start(3, { config, clientAddresses: true });
+  context.after(() => ensemble.stop());
+  await writeTo(ensemble, SIDS, '/kept');
+  const leader = (await ensemble.leader()) ?? assert.fail();
+  const sid = (leader % 3) + 1;
+  const picket = (...args: string[]) =>
+    runPicket([...args, '--server', hostPort(ensemble.server(leader))]);
+  const awaitTolerance = (count: number) =>
+    until(
+      'the report',
+      60_000,
+      async () => (await awaitBoards(ensemble, leader)).mayFail === count,
+    );
+  await awaitTolerance(1);
+  for (const name of ['data/voters', 'data/myid']) zero(fileOf(ensemble, sid, name));
+  await awaitTolerance(0);
+  const { boardNeeded, impaired } = ExitCode;
+  assertExit(await picket('spare', `${sid}`), boardNeeded, /^No.*would not return.*is damaged/);
+  assertExit(await picket('spare', `${leader}`), boardNeeded, /has damaged data, and would not/);
+  assertExit(await picket('status'), impaired, /Tolerates no failures.*would not return/s);
+  const file = fileOf(ensemble, sid);
+  fs.appendFileSync(file, 'picket.repair=true\n');
+  await awaitTolerance(1);
+
+  const text = fs.readFileSync(file);
+  zero(file);
+  await awaitData(ensemble, sid, /zoo.cfg or a file named there is invalid.*"fails"/);
+  fs.writeFileSync(file, text);
+  await awaitData(ensemble, sid, /"intact"/);
+  await ensemble.kill(sid);
+  await ensemble.restart(sid);
+});
+
 test('all three servers rewrite damage under load, and survive a blackout', async (context) => {
   const main = new Map<number, string>();
-  const keys = [
-    'picket.repair=true',
-    'picket.scrub.intervalMs=1000',
-    'picket.journal.segmentBytes=262144',
-  ];
+  const keys = ['picket.repair=true', ...SCRUB];
   const ensemble = await PicketEnsemble.start(3, { main, config: [...STABLE_LEADER, ...keys] });
   context.after(() => ensemble.stop());
   const count = (sid: number, event: string): number =>

@@ -25,7 +25,7 @@ def fresh(sid):
         'remembers_voters': False, 'key_file': '/key', 'has_znodes': False, 'free_bytes': 1 << 30,
         'key_version': 1, 'second_key_mark': None, 'certificates': {}, 'authorities': [],
         'in_force': None, 'has_super_login': False, 'preferred_addresses': {},
-        'is_repairing': False, 'data_problem': '',
+        'is_repairing': False, 'data_problem': '', 'would_return': True,
     }
 
 

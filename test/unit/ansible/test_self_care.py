@@ -5,6 +5,7 @@ import tempfile
 import unittest
 
 from ansible_collections.picket.cluster.plugins.module_utils import zoo_cfg
+from ansible_collections.picket.cluster.plugins.module_utils.ensemble import damage_in
 from ansible_collections.picket.cluster.plugins.plugin_utils import protection, self_care
 from ansible_collections.picket.cluster.plugins.plugin_utils.cluster import Cluster
 from ansible_collections.picket.cluster.plugins.plugin_utils.inventory import boards_of
@@ -22,7 +23,7 @@ class Boards(unittest.TestCase):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
         self.dir = directory.name
-        for version in ('0.3.0', '0.9.0'):
+        for version in ('0.3.0', '0.4.0', '0.9.0'):
             pathlib.Path(self.dir, f'picket_{version}_arm64.deb').touch()
         self.use(member, *SIDS)
 
@@ -83,12 +84,21 @@ class Repair(Boards):
         self.found['b2']['is_repairing'] = True
         self.refuses('b2 is repairing its data', 'upgrade', version='0.3.0')
 
-    def test_a_standalone_server_does_not_get_it(self):
+    def test_a_standalone_server_gets_it_unless_its_version_refuses_it(self):
         self.use(fresh, 1)
         self.assertEqual(self.values(REPAIR, 'site'), ['true'])
         self.hosts['b1']['picket_settings'] = {'standaloneEnabled': True}
-        self.assertEqual(self.values(REPAIR, 'site'), [None])
-        self.refuses('b1 is a standalone server', 'site', repair='true')
+        self.assertEqual(self.values(REPAIR, 'site'), ['true'])
+        self.assertEqual(self.values(REPAIR, 'site', version='0.4.0'), [None])
+        self.refuses('cannot repair a standalone', 'site', version='0.4.0', repair='true')
+
+    def test_a_server_that_would_not_return_is_not_restarted(self):
+        self.found['b2'].update(damage_in('{"data": {"reason": "bad", "onRestart": "fails"}}'))
+        for goal in ('site', 'upgrade', 'reboot'):
+            self.refuses('b2 would not return after a restart: bad', goal, may_pause=True)
+        self.assertEqual(len(self.plan('backup')['turns']), 3)
+        self.found['b2'].update(damage_in(''), mode=None)
+        self.assertEqual(self.plan('site', repair='true')['turns'][0], 'b2')
 
     def test_damage_on_a_serving_majority_allows_no_restart(self):
         self.found['b2']['data_problem'] = 'bad checksum'

@@ -35,8 +35,8 @@ test('picket.voters names exactly the setting that is missing', () => {
   );
 });
 
-test('a standalone server refuses both keys', () => {
-  assert.throws(() => load('picket.repair=true'), /picket\.repair.*needs other servers/);
+test('a standalone server accepts picket.repair, but not picket.voters', () => {
+  assert.equal(load('picket.repair=true').repair.isEnabled, true);
   assert.throws(() => load('picket.voters=3'), /picket\.voters.*needs other servers/);
 });
 

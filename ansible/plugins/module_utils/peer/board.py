@@ -8,7 +8,7 @@ from typing import Optional
 
 from .. import zoo_cfg
 from ..addresses import DEFAULT_PORT, Deadline, Unreachable, resolve
-from ..ensemble import data_problem_in
+from ..ensemble import damage_in
 from ..four_letter import ask, fields_of
 from ..setup import failover_files
 from . import credentials, former, own_entries, package, places, processes, room, system
@@ -97,7 +97,7 @@ class Board:
             'has_served': (self.is_foreign or self.data.remembers_voters or has_earlier_life
                            or self.data.is_repairing),
             'is_repairing': self.data.is_repairing,
-            'data_problem': '' if self.is_foreign else data_problem_in(self._send('brds')),
+            **damage_in('' if self.is_foreign else self._send('brds')),
             'remembers_voters': self.data.remembers_voters,
             **credentials.report(key_file, self.settings.get(credentials.SECOND_KEY_FILE)),
             'is_running': bool(self.running),

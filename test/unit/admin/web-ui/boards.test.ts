@@ -60,6 +60,8 @@ test('a board is called safe to take down only on the word of the leader, or as 
   );
   assert.match(verdictOn({ isSpare: false }, { isObserver: true }), /^Not safe.*too few/);
   assert.match(verdictOn({ isSpare: null }, { isSpare: null }, 3), /^May not be safe/);
+  assert.match(verdictOn({ isObserver: true, onRestart: 'fails' }), /^Not safe.*would not return/);
+  assert.match(verdictOn({ isSpare: false }, { onRestart: 'repairs' }), /server 3 is damaged/);
   assert.match(verdictOn({ isSpare: null }), /^Not a member/);
   assert.match(verdictOn({ isSpare: null, isObserver: true }), /^Not a member/);
   assert.match(verdictOn({}, {}, null), /^Not safe/);
