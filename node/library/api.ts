@@ -271,8 +271,9 @@ export interface Lock extends AsyncDisposable {
 
 /**
  * With a callback, holds the lock until the callback settles, and rejects with LockLost if it was
- * lost in the meantime. Without one, resolves to the lock, which releases itself a sixth of the
- * session timeout after it is lost as `in-doubt`. Locks are not reentrant.
+ * lost in the meantime. Without one, resolves to the lock. If that is lost as `in-doubt`, it
+ * releases itself a sixth of the session timeout later, but only once the holder has read `signal`,
+ * `isHeld` or `remainingMs`, or contends again. Leadership always does. Locks are not reentrant.
  */
 export interface Acquire<Options> {
   (path: string, options?: Options): Promise<Lock>;

@@ -36,7 +36,7 @@ import { PathQueue } from './path-queue.ts';
 import { afterSync, nullIfMissing, readChildren, readZnode } from './reads.ts';
 import { SubtreeCache, watchMembers } from './recipes/cache.ts';
 import { register, ServiceProvider } from './recipes/discovery.ts';
-import type { HeldLock } from './recipes/held-lock.ts';
+import { HeldLock } from './recipes/held-lock.ts';
 import {
   acquireLock,
   acquirePermit,
@@ -56,6 +56,7 @@ import {
   toWireAcl,
   ZnodeRecord,
 } from './records.ts';
+import type { RequestDetails } from './request-queue.ts';
 import { LatestStream } from './stream.ts';
 import { TransactionBuilder } from './transaction.ts';
 import { Watches } from './watches.ts';
@@ -209,9 +210,8 @@ export class LibraryClient implements api.Client {
 
   async setAcl(path: string, acl: api.Acl, options?: api.VersionOptions): Promise<api.Stat> {
     const list = toWireAcl(acl);
-    return toStat(
-      await this.#write(path, options, (it, version) => it.setAcl(path, list, version)),
-    );
+    const send = (client: ZooKeeperClient, version: number) => client.setAcl(path, list, version);
+    return toStat(await this.#write(path, options, send, { aclChanges: [{ path, acl: list }] }));
   }
 
   async delete(path: string, options: api.DeleteOptions = {}): Promise<boolean> {
@@ -279,15 +279,17 @@ export class LibraryClient implements api.Client {
     return await SubtreeCache.open(this.#watches, path, this.#connection.deadline(options));
   }
 
-  readonly lock = createAcquireMethod<api.LockOptions>(LOCK_RULES, (path, options) =>
+  readonly lock = this.#acquireMethod<api.LockOptions>(LOCK_RULES, (path, options) =>
     acquireLock(this.#connection, path, MARKERS[options.mode ?? 'exclusive'], options),
   );
 
-  readonly lead = createAcquireMethod<api.ContenderOptions>(CONTENDER_RULES, (path, options) =>
-    acquireLock(this.#connection, path, MARKERS.leader, options),
+  readonly lead = this.#acquireMethod<api.ContenderOptions>(
+    CONTENDER_RULES,
+    (path, options) => acquireLock(this.#connection, path, MARKERS.leader, options),
+    { isLeader: true },
   );
 
-  readonly semaphore = createAcquireMethod<api.SemaphoreOptions>(
+  readonly semaphore = this.#acquireMethod<api.SemaphoreOptions>(
     { ...CONTENDER_RULES, permits: PERMITS },
     (path, options) => {
       check('permits', options.permits, PERMITS);
@@ -358,38 +360,41 @@ export class LibraryClient implements api.Client {
     path: string,
     options: api.VersionOptions | undefined,
     write: (client: ZooKeeperClient, version: number) => Promise<T>,
+    details?: RequestDetails,
   ): Promise<T> {
     checkPath(path);
     checkOptions(options, VERSION_RULES);
-    return this.#connection.write(path, this.#connection.deadline(options), (client) =>
-      write(client, options?.version ?? -1),
-    );
+    const send = (client: ZooKeeperClient) => write(client, options?.version ?? -1);
+    const deadline = this.#connection.deadline(options);
+    return this.#connection.write(path, deadline, send, undefined, details);
   }
-}
 
-/** Wraps `acquire` to validate its arguments and run an optional callback under the lock. */
-function createAcquireMethod<Options extends object>(
-  rules: Rules,
-  acquire: (path: string, options: Options) => Promise<HeldLock>,
-): api.Acquire<Options> {
-  type Work = (lock: api.Lock) => unknown;
-  const acquireAndRun = async (path: string, second?: Options | Work, third?: Work) => {
-    const [options = {}, work] = typeof second === 'function' ? [{}, second] : [second, third];
-    checkPath(path);
-    checkOptions(options, rules);
-    if (typeof second === 'function' && third !== undefined) {
-      throw badArguments('the options go before the callback');
-    }
-    if (work !== undefined) check('the callback', work, FUNCTION);
-    let lock: HeldLock;
-    try {
-      lock = await acquire(path, options as Options);
-    } catch (error) {
-      if (!isError(error, 'Timeout', 'Aborted', 'Closed')) throw withCallerStack(error);
-      // Report the lock's path: the contender znode is internal and is already being deleted.
-      throw new PicketError(error.code, { path, detail: error.detail, cause: error.cause });
-    }
-    return work === undefined ? lock.releaseWhenInDoubt() : await lock.run(work);
-  };
-  return acquireAndRun as api.Acquire<Options>;
+  /** Wraps `acquire` to validate its arguments and run an optional callback under the lock. */
+  #acquireMethod<Options extends object>(
+    rules: Rules,
+    acquire: (path: string, options: Options) => Promise<HeldLock>,
+    { isLeader = false } = {},
+  ): api.Acquire<Options> {
+    type Work = (lock: api.Lock) => unknown;
+    const acquireAndRun = async (path: string, second?: Options | Work, third?: Work) => {
+      const [options = {}, work] = typeof second === 'function' ? [{}, second] : [second, third];
+      checkPath(path);
+      checkOptions(options, rules);
+      if (typeof second === 'function' && third !== undefined) {
+        throw badArguments('the options go before the callback');
+      }
+      if (work !== undefined) check('the callback', work, FUNCTION);
+      HeldLock.releaseLingering(this.#connection.session, path);
+      let lock: HeldLock;
+      try {
+        lock = await acquire(path, options as Options);
+      } catch (error) {
+        if (!isError(error, 'Timeout', 'Aborted', 'Closed')) throw withCallerStack(error);
+        // Report the lock's path: the contender znode is internal and is already being deleted.
+        throw new PicketError(error.code, { path, detail: error.detail, cause: error.cause });
+      }
+      return work === undefined ? lock.releaseWhenInDoubt(path, isLeader) : await lock.run(work);
+    };
+    return acquireAndRun as api.Acquire<Options>;
+  }
 }

@@ -23,10 +23,10 @@ import {
   STRING,
   TLS_RULES,
 } from './arguments.ts';
-import { awaitBriefly, type Deadline, until } from './deadline.ts';
+import { awaitBriefly, type Deadline, NO_DEADLINE, until } from './deadline.ts';
 import { isError, PicketError } from './errors.ts';
 import { toBytes, toWireAcl } from './records.ts';
-import { type Request, RequestQueue } from './request-queue.ts';
+import { type Request, type RequestDetails, RequestQueue } from './request-queue.ts';
 import { Session } from './session.ts';
 
 const TIMEOUT_MS_DEFAULT = 15_000;
@@ -131,8 +131,9 @@ export class Connection {
     deadline: Deadline,
     send: Request<T>['send'],
     session?: Session,
+    details?: RequestDetails,
   ): Promise<T> {
-    return this.queue.run({ path, isRepeatable: true, session, send }, deadline);
+    return this.queue.run({ path, isRepeatable: true, session, send, ...details }, deadline);
   }
 
   /** Sends a request at most once. */
@@ -141,20 +142,24 @@ export class Connection {
     deadline: Deadline,
     send: Request<T>['send'],
     session?: Session,
-    details?: Pick<Request<T>, 'precondition' | 'isRecoverable'>,
+    details?: RequestDetails,
   ): Promise<T> {
     return this.queue.run({ path, isRepeatable: false, session, send, ...details }, deadline);
   }
 
   async login(login: Login, deadline: Deadline): Promise<void> {
     const credentials = toCredentials(login);
-    this.logins.push(login);
-    this.credentials.push(credentials);
-    const { scheme, bytes } = credentials;
-    // Errors of `addAuth` can be ignored: if the session ends, the next session repeats the login,
-    // and a rejected login closes the connection. The two no-op requests wait for a session, and
-    // throw if the connection has closed.
-    const answered = this.session.client.addAuth(scheme, bytes).catch(() => undefined);
+    let answered: Promise<unknown> = Promise.resolve();
+    const send: Request<void>['send'] = async (client) => {
+      this.logins.push(login);
+      this.credentials.push(credentials);
+      // Errors can be ignored: if the session ends, the next session repeats the login, and a
+      // rejected login closes the connection.
+      answered = client.addAuth(credentials.scheme, credentials.bytes).catch(() => undefined);
+    };
+    // Queued, so that earlier calls do not get its permissions or put it into their ACLs.
+    this.read(undefined, NO_DEADLINE, send, undefined, { isLogin: true }).catch(() => undefined);
+    // The two no-op requests wait for a session, and throw if the connection has closed.
     await this.read(undefined, deadline, async () => undefined);
     await until(deadline, answered);
     await this.read(undefined, deadline, async () => undefined);

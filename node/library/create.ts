@@ -167,6 +167,7 @@ async function createOnce(
         const session = sendingSession ?? znode.session;
         return await connection.write(path, deadline, send, session, {
           isRecoverable: isContender,
+          aclChanges: [{ path, acl }],
         });
       } catch (error) {
         if (!isError(error) || error.outcome === 'not-done' || sendingSession === undefined)

@@ -1,4 +1,5 @@
 /** Deletes a znode or a subtree. */
+import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { childPath } from '../core/tree/path.ts';
 import { badArguments } from './arguments.ts';
 import type { Connection } from './connection.ts';
@@ -15,10 +16,9 @@ export async function deleteZnode(
   version: number,
   deadline: Deadline,
 ): Promise<boolean> {
-  const result = await connection.write(path, deadline, (client) =>
-    client.delete(path, version).catch(nullIfMissing),
-  );
-  return result !== null;
+  const send = (client: ZooKeeperClient) => client.delete(path, version).catch(nullIfMissing);
+  const aclChanges = [{ path, acl: [] }];
+  return (await connection.write(path, deadline, send, undefined, { aclChanges })) !== null;
 }
 
 export async function deleteSubtree(

@@ -1,46 +1,90 @@
 /** Checks that an existing znode is as private as the caller of a write expects. */
-import { hasCode } from '../client/client-error.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { hasCode, ZooKeeperError } from '../client/client-error.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { type AclList, Perms } from '../core/tree/acl/acl.ts';
 import { rangeBits } from '../core/tree/acl/ip-match.ts';
 import type { Identity } from './api.ts';
 import { PicketError } from './errors.ts';
-import { afterSync } from './reads.ts';
+import { nullIfMissing } from './reads.ts';
 
-/**
- * Throws InvalidACL if the znode's ACL admits a reader that `acl` does not, and NoNode if it is
- * missing. What the servers hide from this client, a password hash or the whole ACL, passes.
- */
-export async function checkReaders(
-  client: ZooKeeperClient,
-  path: string,
-  acl: AclList,
-): Promise<void> {
-  const allowed = readersOf(acl);
-  if (allowed.some(({ scheme }) => scheme === 'world')) return;
-  const hasAuth = allowed.some(({ scheme }) => scheme === 'auth');
-  let existing: AclList;
-  let own: Identity[];
-  try {
-    [{ acl: existing }, own] = await Promise.all([
-      afterSync(client, true, () => client.getAcl(path)),
-      hasAuth ? client.whoAmI() : [],
-    ]);
-  } catch (error) {
-    if (hasCode(error, ErrorCode.noAuth)) return;
-    throw error;
+/** The ACL that a request gives to a znode if it succeeds. Empty for a deletion. */
+export interface AclChange {
+  readonly path: string;
+  readonly acl: AclList;
+}
+
+export function needsReaderCheck(acl: AclList): boolean {
+  return !readersOf(acl).some(({ scheme }) => scheme === 'world');
+}
+
+/** Checks any number of writes in one round trip. Add them in the order in which they are sent. */
+export class ReaderCheck {
+  private readonly client: ZooKeeperClient;
+  private readonly stored = new Map<string, Promise<AclList | null>>();
+  private readonly expected = new Map<string, readonly AclList[]>();
+  private synced: Promise<unknown> | undefined;
+  private identities: Promise<Identity[]> | undefined;
+
+  constructor(client: ZooKeeperClient) {
+    this.client = client;
   }
-  // The scheme `auth` stands for the client's logins, but not for its address.
-  const logins = own.filter(({ scheme }) => scheme !== 'ip').map(labelOf);
-  const other = readersOf(existing).find(
-    (reader) => !logins.includes(labelOf(reader)) && !allowed.some((it) => admits(it, reader)),
-  );
-  if (other === undefined) return;
-  const detail =
-    `the existing znode lets ${JSON.stringify(labelOf(other))} read, unlike the option acl; ` +
-    'call setAcl first, or omit acl';
-  throw new PicketError('InvalidACL', { path, detail });
+
+  /** Records a change that is sent after this check's reads, but before the writes added later. */
+  expect({ path, acl }: AclChange): void {
+    const acls = this.expected.get(path) ?? [];
+    if (!acls.some((it) => isDeepStrictEqual(it, acl))) this.expected.set(path, [...acls, acl]);
+  }
+
+  expectsChange(path: string): boolean {
+    return this.expected.has(path);
+  }
+
+  /**
+   * Throws InvalidACL if the znode's ACL admits a reader that `acl` does not, and NoNode if it is
+   * missing. Resolves to false if the result depends on whether the expected changes succeed.
+   */
+  async check(path: string, acl: AclList): Promise<boolean> {
+    const allowed = readersOf(acl);
+    const expected = this.expected.get(path);
+    this.synced ??= this.client.sync('/');
+    const [stored, logins] = await Promise.all([
+      this.readAcl(path),
+      allowed.some(({ scheme }) => scheme === 'auth') ? this.readLogins() : undefined,
+      this.synced,
+    ]);
+    if (stored === null && expected === undefined) throw new ZooKeeperError(ErrorCode.noNode, path);
+    const other = [stored ?? [], ...(expected ?? [])]
+      .flatMap(readersOf)
+      .find(
+        (reader) => !logins?.includes(labelOf(reader)) && !allowed.some((it) => admits(it, reader)),
+      );
+    if (other === undefined) return true;
+    if (expected !== undefined) return false;
+    const detail =
+      `the existing znode lets ${JSON.stringify(labelOf(other))} read, unlike the option acl; ` +
+      'call setAcl first, or omit acl';
+    throw new PicketError('InvalidACL', { path, detail });
+  }
+
+  /** An ACL that the servers hide from this client counts as empty, and so passes. */
+  private readAcl(path: string): Promise<AclList | null> {
+    const acl =
+      this.stored.get(path) ??
+      this.client.getAcl(path).then(
+        (reply) => reply.acl,
+        (error) => (hasCode(error, ErrorCode.noAuth) ? [] : nullIfMissing(error)),
+      );
+    this.stored.set(path, acl);
+    return acl;
+  }
+
+  /** The scheme `auth` stands for the client's logins, but not for its address. */
+  private async readLogins(): Promise<string[]> {
+    this.identities ??= this.client.whoAmI();
+    return (await this.identities).filter(({ scheme }) => scheme !== 'ip').map(labelOf);
+  }
 }
 
 function readersOf(acl: AclList): Identity[] {

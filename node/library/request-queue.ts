@@ -7,25 +7,28 @@ import { hasCode, MultiError, ZooKeeperError } from '../client/client-error.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { ErrorCode as WireCode } from '../core/request/error-code.ts';
 import { errorMessage } from '../core/system-error.ts';
+import type { AclList } from '../core/tree/acl/acl.ts';
 import { awaitBriefly, type Deadline, interruptionOf, onDeadline } from './deadline.ts';
 import { describeMissingChroot, type ErrorCode, isErrorCode, PicketError } from './errors.ts';
+import { type AclChange, ReaderCheck } from './readers.ts';
 import type { Session } from './session.ts';
 
-export type Precondition = (client: ZooKeeperClient) => Promise<void>;
+export interface RequestDetails {
+  /** True for a write whose outcome the caller always finds out after a lost reply. */
+  readonly isRecoverable?: boolean | undefined;
+  /** The request is sent only if its znode has no other readers. Later ones wait for the check. */
+  readonly readers?: AclList | undefined;
+  /** Required for every znode that the request may create, delete or give another ACL. */
+  readonly aclChanges?: readonly AclChange[];
+  readonly isLogin?: boolean;
+}
 
-export interface Request<T> {
+export interface Request<T> extends RequestDetails {
   readonly path: string | undefined;
   /** True for reads, and for writes that do no harm when they are applied twice. */
   readonly isRepeatable: boolean;
-  /** True for a write whose outcome the caller always finds out after a lost reply. */
-  readonly isRecoverable?: boolean | undefined;
   /** If set, the request is bound to this session, and fails with SessionExpired once it ends. */
   readonly session?: Session | undefined;
-  /**
-   * Reads that must succeed before the request is sent. Later requests wait behind it. Consecutive
-   * preconditions run together, so a request that has one must not affect their results.
-   */
-  readonly precondition?: Precondition | undefined;
   send(client: ZooKeeperClient, session: Session): Promise<T>;
 }
 
@@ -37,13 +40,14 @@ interface Call {
   readonly reject: (failure: unknown) => void;
   isSettled: boolean;
   isSent: boolean;
-  isReady: boolean;
+  /** `undecided`: the result of the check depends on an earlier request that was not sent yet. */
+  readerCheck: 'due' | 'undecided' | 'passed';
 }
 
 /** Well below the session's limit of 10,000 calls, because one request may make several calls. */
 const IN_FLIGHT_MAX = 2_000;
-const PRECONDITIONS_MAX = 256;
-const CLOSE_WAIT_MS = 1_000;
+/** How long `close` waits for a check of readers while no reply arrives. */
+const CLOSE_WAIT_MS = 3_000;
 const RETRY_CODES = new Set<number>([
   WireCode.connectionLoss,
   WireCode.sessionExpired,
@@ -83,7 +87,7 @@ export class RequestQueue {
         const refusal = this.refusalOf(request) ?? interruptionOf(deadline);
         if (refusal !== undefined) return reject(refusal);
         const order = this.nextOrder++;
-        const isReady = request.precondition === undefined;
+        const isReady = request.readers === undefined;
         const added: Call = {
           request,
           order,
@@ -91,7 +95,7 @@ export class RequestQueue {
           reject,
           isSettled: false,
           isSent: false,
-          isReady,
+          readerCheck: isReady ? 'passed' : 'due',
         };
         call = added;
         cancel = onDeadline(deadline, (code) => this.fail(added, code));
@@ -118,6 +122,8 @@ export class RequestQueue {
     for (const call of this.waiting) {
       const refusal = this.refusalOf(call.request);
       if (refusal !== undefined) this.fail(call, refusal);
+      // The ACL may have changed during an outage.
+      else if (call.request.readers !== undefined) call.readerCheck = 'due';
     }
     this.sendWaiting();
   }
@@ -126,10 +132,11 @@ export class RequestQueue {
   async close(code: ErrorCode, detail?: string): Promise<void> {
     this.closedDetail = detail;
     this.closedCode = code;
-    // Without a precondition ahead of them, the waiting requests would be in flight already.
-    const untilMs = performance.now() + CLOSE_WAIT_MS;
-    while (this.checking !== undefined && performance.now() < untilMs) {
-      await awaitBriefly(this.checking, untilMs - performance.now());
+    // Without a check ahead of them, the waiting requests would be in flight already.
+    while (this.checking !== undefined) {
+      const { checking, inFlight } = this;
+      await awaitBriefly(checking, CLOSE_WAIT_MS);
+      if (this.checking === checking && this.inFlight === inFlight) break;
     }
     this.update();
   }
@@ -149,22 +156,32 @@ export class RequestQueue {
   private sendWaiting(): void {
     for (const call of this.waiting) {
       if (!this.canSend) return;
-      if (!call.isReady) return this.checkPreconditions();
+      if (call.readerCheck !== 'passed') return this.checkReaders();
       this.waiting.delete(call);
       this.send(call);
     }
   }
 
-  private checkPreconditions(): void {
+  /** Also checks the writes further back, so that each does not cost a round trip of its own. */
+  private checkReaders(): void {
     const session = this.currentSession();
-    const check = async (call: Call): Promise<void> => {
-      await call.request.precondition?.(session.client);
-      call.isReady = true;
+    const round = new ReaderCheck(session.client);
+    const check = async (call: Call, path: string, readers: AclList): Promise<void> => {
+      call.readerCheck = (await round.check(path, readers)) ? 'passed' : 'undecided';
     };
     const checks: Promise<void>[] = [];
+    let count = 0;
     for (const call of this.waiting) {
-      if (call.isReady || checks.length === PRECONDITIONS_MAX) break;
-      checks.push(check(call).catch((error) => this.onFailure(call, session, error)));
+      const { path = '/', readers, aclChanges = [], isLogin } = call.request;
+      // A login changes which ACLs the client sees, and what the scheme `auth` stands for.
+      if (isLogin || ++count > IN_FLIGHT_MAX) break;
+      const isDue =
+        call.readerCheck === 'due' ||
+        (call.readerCheck === 'undecided' && !round.expectsChange(path));
+      if (isDue && readers !== undefined) {
+        checks.push(check(call, path, readers).catch((it) => this.onFailure(call, session, it)));
+      }
+      for (const change of aclChanges) round.expect(change);
     }
     this.checking = Promise.all(checks).then(() => {
       this.checking = undefined;

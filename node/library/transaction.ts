@@ -16,6 +16,7 @@ import {
 import type { Connection } from './connection.ts';
 import { checkInsideChroot } from './create.ts';
 import { isError, PicketError } from './errors.ts';
+import type { AclChange } from './readers.ts';
 import { HeldLock } from './recipes/held-lock.ts';
 import { KIND_RULES, toBytes, toCreateMode, toStat } from './records.ts';
 
@@ -26,6 +27,7 @@ interface Versioned {
 export class TransactionBuilder implements Transaction {
   readonly #connection: Connection;
   private readonly ops: MultiOp[] = [];
+  private readonly aclChanges: AclChange[] = [];
   private readonly guardIndexes = new Set<number | undefined>();
 
   constructor(connection: Connection) {
@@ -55,6 +57,7 @@ export class TransactionBuilder implements Transaction {
     const settings = { flags: toCreateMode(options), acl, ttlMs: options.ttlMs ?? 0 };
     checkInsideChroot(this.#connection, path, settings.flags);
     this.ops.push(createRequest(OpCode.create, path, toBytes(data), settings));
+    this.aclChanges.push({ path, acl });
     return this;
   }
 
@@ -65,6 +68,7 @@ export class TransactionBuilder implements Transaction {
 
   delete(path: string, options?: Versioned): this {
     this.ops.push({ type: OpCode.delete, ...target(path, options) });
+    this.aclChanges.push({ path, acl: [] });
     return this;
   }
 
@@ -75,7 +79,15 @@ export class TransactionBuilder implements Transaction {
     if (ops.length === 0) return [];
     try {
       const deadline = connection.deadline(options);
-      const results = await connection.write(undefined, deadline, (client) => client.multi(ops));
+      const results = await connection.write(
+        undefined,
+        deadline,
+        (it) => it.multi(ops),
+        undefined,
+        {
+          aclChanges: [...this.aclChanges],
+        },
+      );
       return results.map(({ path, stat }, index) => ({
         path: path ?? ops[index]?.path ?? '',
         stat: stat === null ? null : toStat(stat),

@@ -20,10 +20,13 @@ const LOSS_DETAILS: Readonly<Record<LossReason, string>> = {
   released: 'the lock was released',
 };
 
+/** A session's locks without a callback that are in doubt and not released, with their roots. */
+const lingering = new WeakMap<Session, Map<HeldLock, string>>();
+
 export class HeldLock implements Lock {
   readonly path: string;
   readonly token: number;
-  readonly signal: AbortSignal;
+  declare readonly signal: AbortSignal;
   /** Set once the lock is lost or released. */
   private loss: PicketError | undefined;
   readonly #connection: Connection;
@@ -31,6 +34,18 @@ export class HeldLock implements Lock {
   private readonly controller = new AbortController();
   private readonly cleanups: (() => void)[] = [];
   private releasing: Promise<void> | undefined;
+  /** Whether the holder can know of a loss. */
+  private isObserved = false;
+  /** When a lock without a callback came into doubt. */
+  private inDoubtAtMs: number | undefined;
+
+  /** A client that contends for `root` again has given up its locks in doubt there. */
+  static releaseLingering(session: Session, root: string): void {
+    session.lease.expireIfDue();
+    for (const [lock, itsRoot] of lingering.get(session) ?? []) {
+      if (itsRoot === root) lock.releaseAfterGrace(lock.inDoubtAtMs);
+    }
+  }
 
   /** Takes over a contender's znode and watches it. The lock is held only after `grant`. */
   constructor(connection: Connection, znode: CreatedInSession) {
@@ -40,7 +55,14 @@ export class HeldLock implements Lock {
     // The fencing token is the czxid. Unlike the sequence number, it keeps growing when the parent
     // is deleted and recreated.
     this.token = znode.stat.czxid;
-    this.signal = this.controller.signal;
+    // An own property, so that a copy like `{ ...lock }` has it.
+    Object.defineProperty(this, 'signal', {
+      enumerable: true,
+      get: () => {
+        this.observe();
+        return this.controller.signal;
+      },
+    });
     this.cleanups.push(
       znode.session.listen(this.path, (event) => {
         if (event === 'changed') this.watchOwnZnode();
@@ -61,6 +83,7 @@ export class HeldLock implements Lock {
 
   get isHeld(): boolean {
     this.#znode.session.lease.expireIfDue();
+    this.observe();
     return this.loss === undefined;
   }
 
@@ -109,18 +132,20 @@ export class HeldLock implements Lock {
 
   /**
    * For a holder without a callback, which may never release a lost lock. If the session survives,
-   * the znode would then block every contender.
+   * the znode would then block every contender. But a holder that cannot know of the loss is still
+   * working, so its znode stays. A leader is assumed to know.
    */
-  releaseWhenInDoubt(): this {
-    const schedule = (): void => {
+  releaseWhenInDoubt(root: string, isLeader: boolean): this {
+    this.isObserved = isLeader;
+    const onLoss = (): void => {
       if (this.loss?.reason !== 'in-doubt') return;
-      const graceMs = this.session.client.sessionTimeoutMs * GRACE_PER_TIMEOUT;
-      const release = () => this.release().catch((error) => this.#connection.report(error));
-      // A timer can fire up to a millisecond early.
-      setTimeout(release, Math.ceil(graceMs) + 1).unref();
+      const { session } = this;
+      this.inDoubtAtMs = performance.now();
+      if (this.isObserved) this.releaseAfterGrace();
+      else lingering.set(session, (lingering.get(session) ?? new Map()).set(this, root));
     };
-    if (this.loss === undefined) this.cleanups.push(schedule);
-    else schedule();
+    if (this.loss === undefined) this.cleanups.push(onLoss);
+    else onLoss();
     return this;
   }
 
@@ -131,6 +156,7 @@ export class HeldLock implements Lock {
       // the caller needs to learn of the loss promptly.
       const waitMs = this.isHeld ? session.client.sessionTimeoutMs / 2 : 0;
       this.lose('released');
+      lingering.get(session)?.delete(this);
       this.releasing = awaitBriefly(deleteOwn(this.#connection, this.#znode), waitMs);
     }
     return this.releasing;
@@ -138,6 +164,26 @@ export class HeldLock implements Lock {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
+  }
+
+  /** Leaves out `signal`, because logging a lock does not tell its holder of a loss. */
+  toJSON(): Pick<Lock, 'path' | 'token'> {
+    return { path: this.path, token: this.token };
+  }
+
+  private observe(): void {
+    if (this.isObserved) return;
+    this.isObserved = true;
+    if (this.inDoubtAtMs !== undefined) this.releaseAfterGrace();
+  }
+
+  private releaseAfterGrace(startMs = performance.now()): void {
+    const graceMs = this.session.client.sessionTimeoutMs * GRACE_PER_TIMEOUT;
+    const waitMs = startMs + graceMs - performance.now();
+    const release = () => void this.release().catch((error) => this.#connection.report(error));
+    // A timer can fire up to a millisecond early.
+    if (waitMs > 0) setTimeout(release, Math.ceil(waitMs) + 1).unref();
+    else release();
   }
 
   private lossError(cause: unknown): PicketError | undefined {

@@ -220,7 +220,9 @@ export class EphemeralRegistration<T> implements Registration<T> {
         { type: OpCode.delete, path, version: stat.version },
         createRequest(OpCode.create, path, data, { flags, acl }),
       ];
-      await connection.write(path, deadline, (client) => client.multi(ops), session);
+      await connection.write(path, deadline, (client) => client.multi(ops), session, {
+        aclChanges: [{ path, acl }],
+      });
     }
     this.storedData = data;
     this.owners.clear();

@@ -3,6 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { CreateMode } from '../../core/request/requests.ts';
+import type { AclList } from '../../core/tree/acl/acl.ts';
 import type {
   AclOptions,
   Codec,
@@ -31,10 +32,9 @@ import { type Deadline, NO_DEADLINE, until } from '../deadline.ts';
 import { isError, PicketError, withCallerStack } from '../errors.ts';
 import { plainParents } from '../parents.ts';
 import type { PathQueue } from '../path-queue.ts';
-import { checkReaders } from '../readers.ts';
+import { needsReaderCheck, ReaderCheck } from '../readers.ts';
 import { afterSync, readZnode } from '../reads.ts';
 import { decode, encode, toStat, toWireAcl } from '../records.ts';
-import type { Precondition } from '../request-queue.ts';
 import type { Watches } from '../watches.ts';
 
 /** How long a `change` holds up later updates. It may be waiting for one of them. */
@@ -74,7 +74,7 @@ export class CodecNode<T> implements TypedNode<T> {
     const { version = -1 } = options;
     for (;;) {
       try {
-        return await this.write(data, version, deadline, this.readerCheck(options));
+        return await this.write(data, version, deadline, readersToCheck(options));
       } catch (error) {
         if (version !== -1 || !isError(error, 'NoNode')) throw error;
       }
@@ -147,15 +147,14 @@ export class CodecNode<T> implements TypedNode<T> {
     let stat: Stat;
     try {
       if (old === null) return await this.create(data, options, deadline);
-      const readerCheck = this.readerCheck(options);
-      if (readerCheck) await connection.read(path, deadline, readerCheck, session);
+      const readers = readersToCheck(options);
       // A recreated znode can have the old version, and a write cannot depend on a zxid.
-      const latest = await connection.read(
-        path,
-        deadline,
-        (client) => afterSync(client, true, () => client.exists(path)),
-        session,
-      );
+      const read = (client: ZooKeeperClient) =>
+        Promise.all([
+          afterSync(client, true, () => client.exists(path)),
+          readers && new ReaderCheck(client).check(path, readers),
+        ]);
+      const [latest] = await connection.read(path, deadline, read, session);
       if (latest?.mzxid !== old.stat.mzxid) return null;
       stat = await this.write(data, old.stat.version, deadline);
     } catch (error) {
@@ -196,20 +195,15 @@ export class CodecNode<T> implements TypedNode<T> {
     );
   }
 
-  private readerCheck({ acl }: AclOptions): Precondition | undefined {
-    const list = acl && toWireAcl(acl);
-    return list && ((client) => checkReaders(client, this.path, list));
-  }
-
   private async write(
     data: Uint8Array,
     version: number,
     deadline: Deadline,
-    precondition?: Precondition,
+    readers?: AclList,
   ): Promise<Stat> {
     const { path } = this;
     const send = (client: ZooKeeperClient) => client.setData(path, data, version);
-    return toStat(await this.#connection.write(path, deadline, send, undefined, { precondition }));
+    return toStat(await this.#connection.write(path, deadline, send, undefined, { readers }));
   }
 
   private async create(data: Uint8Array, options: AclOptions, deadline: Deadline): Promise<Stat> {
@@ -225,4 +219,9 @@ export class CodecNode<T> implements TypedNode<T> {
     };
     return (await createZnode(connection, znode, deadline)).stat;
   }
+}
+
+function readersToCheck({ acl }: AclOptions): AclList | undefined {
+  const list = acl && toWireAcl(acl);
+  return list !== undefined && needsReaderCheck(list) ? list : undefined;
 }

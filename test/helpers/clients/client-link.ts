@@ -26,6 +26,8 @@ export class ClientLink extends TcpProxy {
   readonly requests: Request[] = [];
   eventCount = 0;
   connectionCount = 0;
+  /** Delays everything that the servers send. Set it while no reply is due. */
+  latencyMs = 0;
   /** The `srvr` requests, including those that are not delivered. */
   probeCount = 0;
   onProbe: (client: net.Socket) => unknown = () => undefined;
@@ -150,10 +152,12 @@ export class ClientLink extends TcpProxy {
       else client.write(encode((writer) => writeHeaderReply(writer, xid, 0, mishap)));
     });
     let isProbe = false;
-    const deliver = (action: () => unknown): unknown =>
-      this.held === undefined || (isProbe && this.held.what === 'sessions')
-        ? action()
-        : this.held.deliveries.push(action);
+    const deliver = (action: () => unknown): unknown => {
+      if (this.held !== undefined && !(isProbe && this.held.what === 'sessions')) {
+        return this.held.deliveries.push(action);
+      }
+      return this.latencyMs > 0 ? setTimeout(action, this.latencyMs) : action();
+    };
     client.once('data', (chunk) => {
       isProbe = chunk.toString('latin1') === 'srvr';
       if (!isProbe) return;

@@ -1,8 +1,11 @@
 /** The library's locks, semaphores and elections. ../recipes runs them under faults. */
 import assert from 'node:assert/strict';
 import os from 'node:os';
+import { inspect } from 'node:util';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
+import type { Lock } from '../../../../node/library/index.ts';
+import type { ClientLink } from '../../../helpers/clients/client-link.ts';
 import {
   awaitChildCount,
   type Cases,
@@ -14,6 +17,10 @@ import {
 } from './library-bench.ts';
 
 const NOW = { ifAvailable: true };
+
+/** Puts the locks in doubt, while pings keep the session alive. */
+const failRenewals: ClientLink['interfere'] = ({ type }) =>
+  type === OpCode.sync || type === OpCode.multi ? ErrorCode.throttledOp : undefined;
 
 export const LOCK_CASES: Cases = {
   async 'grants a lock in order, with growing tokens'({ zk, open }) {
@@ -150,11 +157,9 @@ export const LOCK_CASES: Cases = {
     const [holder, link] = await bench.openLinked({ sessionTimeoutMs: 12_000 });
     const { sessionId, sessionTimeoutMs } = holder;
     const holding = holder.lock('/working', async ({ path }) => {
-      await holder.semaphore('/s', { permits: 1 });
+      assert.ok((await holder.semaphore('/s', { permits: 1 })).isHeld);
       const term = await holder.lead('/e');
-      // Failing probes put the locks in doubt, while pings keep the session alive.
-      link.interfere = ({ type }) =>
-        type === OpCode.sync || type === OpCode.multi ? ErrorCode.throttledOp : undefined;
+      link.interfere = failRenewals;
       const graceEndMs = performance.now() + term.remainingMs + sessionTimeoutMs / 6;
       await eventually('the signal', () => term.signal.aborted);
       link.interfere = () => undefined;
@@ -165,6 +170,52 @@ export const LOCK_CASES: Cases = {
     });
     await fails(holding, 'LockLost', { reason: 'in-doubt' });
     await holding.catch(({ cause }) => assert.ifError(cause));
+  },
+
+  async 'keeps a lock in doubt until its holder can know, or contends again'(bench) {
+    const { zk } = bench;
+    const [holder, link] = await bench.openLinked({ sessionTimeoutMs: 9_000 });
+    const exists = async ({ path }: Lock) => (await zk.stat(path)) !== null;
+    const awaitRelease = (lock: Lock) => eventually(lock.path, async () => !(await exists(lock)));
+    const observed: Lock[] = [];
+    for (const use of [
+      (lock: Lock) => lock.signal,
+      (lock: Lock) => lock.isHeld,
+      (lock: Lock) => lock.remainingMs,
+      (lock: Lock) => assert.ok({ ...lock }.signal instanceof AbortSignal),
+    ]) {
+      const lock = await holder.lock(`/observed-${observed.length}`);
+      use(lock);
+      observed.push(lock);
+    }
+    const unobserved = [
+      await holder.lock('/plain'),
+      await holder.lock('/late', { mode: 'shared' }),
+      await holder.lock('/again', { mode: 'write' }),
+      await holder.semaphore('/s', { permits: 1 }),
+    ] as const;
+    const [plain, late, again, permit] = unobserved;
+    assert.ok(inspect(plain) && JSON.stringify(plain) && plain.token);
+    await holder.transaction().guard(plain).commit();
+    const otherTask = holder.lock('/plain', () => undefined);
+    const term = await holder.lead('/e');
+
+    link.interfere = failRenewals;
+    for (const lock of [...observed, term]) await awaitRelease(lock);
+    link.interfere = () => undefined;
+    await holder.lock('/other', () => undefined);
+    for (const lock of unobserved) assert.ok(await exists(lock), lock.path);
+
+    await holder.lock('/again', NOW, () => undefined);
+    await holder.semaphore('/s', { permits: 1 }, () => undefined);
+    assert.deepEqual([await exists(again), await exists(permit)], [false, false]);
+    const graceEndMs = performance.now() + holder.sessionTimeoutMs / 6;
+    assert.equal(late.isHeld, false);
+    await awaitRelease(late);
+    assert.ok(performance.now() >= graceEndMs);
+    assert.ok(await exists(plain));
+    await plain.release();
+    await otherTask;
   },
 
   async 'keeps the lock during close until the callback has ended'({ zk, open }) {

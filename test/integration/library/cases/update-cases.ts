@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { type Acl, type Client, json } from '../../../../node/library/index.ts';
-import { type Cases, fails } from './library-bench.ts';
+import type { ClientLink } from '../../../helpers/clients/client-link.ts';
+import { type Cases, eventually, fails } from './library-bench.ts';
 
 const entry = (scheme: string, id: string, perms = 'cdrwa') => ({ scheme, id, perms });
 const ME = entry('auth', '');
 const BOB = entry('digest', `bob:${Buffer.alloc(20).toString('base64')}`, 'r');
+const WORLD = entry('world', 'anyone');
 const login = { user: 'ann', password: 'hunter2' };
 
 export const UPDATE_CASES: Cases = {
@@ -68,6 +70,98 @@ export const UPDATE_CASES: Cases = {
     const [stat] = await Promise.all([set(), ann.create('/ready'), set(), ann.close()]);
     assert.equal(stat.version, 1);
     assert.deepEqual(await zk.children('/'), ['ready', 'v']);
+  },
+
+  async 'checks the ACLs of many sets together, also between other calls'({ openLinked }) {
+    const [ann, link] = await openLinked({ login });
+    const set = (value: string) => ann.node('/v').set(value, { acl: [ME] });
+    await set('');
+    await ann.create('/public');
+    const others: ((value: string) => Promise<unknown>)[] = [
+      async (value) => assert.equal((await ann.get('/v'))?.text(), value),
+      (value) => ann.create(`/${value}`),
+      () => ann.setAcl('/v', [ME]),
+      (value) =>
+        ann
+          .transaction()
+          .delete('/v')
+          .create('/v', value, { acl: [ME] })
+          .commit(),
+      () => fails(ann.node('/public').set('secret', { acl: [ME] }), 'InvalidACL'),
+    ];
+    link.latencyMs = 10;
+    const calls = Array.from({ length: 2000 }, (_, index) => [
+      set(`${index}`),
+      others[index % others.length]?.(`${index}`),
+    ]);
+    await Promise.all(calls.flat());
+    assert.ok(countChecks(link) < 10, `${countChecks(link)} round trips`);
+  },
+
+  async 'judges a set by the ACL that the calls before it leave'({ open }) {
+    const ann = await open({ login });
+    const changes: [before: Acl, change: (path: string) => unknown, isWritten: boolean][] = [
+      [[ME], (path) => ann.setAcl(path, [WORLD]), false],
+      [[ME], (path) => ann.transaction().delete(path).create(path).commit(), false],
+      [[ME], (path) => Promise.all([ann.delete(path), ann.create(path)]), false],
+      [[ME], (path) => fails(ann.setAcl(path, [WORLD], { version: 7 }), 'BadVersion'), true],
+      [[WORLD], (path) => fails(ann.setAcl(path, [ME], { version: 7 }), 'BadVersion'), false],
+      [[WORLD], (path) => ann.setAcl(path, [ME]), true],
+      [[WORLD], (path) => ann.delete(path), true],
+      [[WORLD], (path) => ann.transaction().delete(path).commit(), true],
+    ];
+    for (const [index, [acl]] of changes.entries()) await ann.create(`/${index}`, '', { acl });
+    await ann.create('/first', '', { acl: [ME] });
+    const set = (path: string) => ann.node(path).set('secret', { acl: [ME] });
+    const calls = changes.flatMap(([, change, isWritten], index) => [
+      set('/first'),
+      set('/first'),
+      change(`/${index}`),
+      isWritten ? set(`/${index}`) : fails(set(`/${index}`), 'InvalidACL'),
+    ]);
+    await Promise.all(calls);
+  },
+
+  async 'sends all calls before it closes, however long their ACL checks take'(bench) {
+    const [ann, link] = await bench.openLinked({ login });
+    const paths = Array.from({ length: 12 }, (_, index) => `/${index}`);
+    for (const path of paths) await ann.create(path);
+    link.latencyMs = 100;
+    // Each of these checks has to wait for the `setAcl` before it.
+    const calls = paths.flatMap((path) => [
+      ann.setAcl(path, [ME]),
+      ann.node(path).set('secret', { acl: [ME] }),
+    ]);
+    await Promise.all([...calls, ann.close()]);
+  },
+
+  async 'closes although an ACL check gets no reply'({ openLinked }) {
+    const [ann, link] = await openLinked({ login });
+    link.hold('sessions');
+    const refused = fails(ann.node('/v').set('', { acl: [ME] }), 'Closed', { outcome: 'not-done' });
+    await eventually('the check', () => link.count(OpCode.getAcl) > 0);
+    const closing = ann.close();
+    await refused;
+    link.drop();
+    await closing;
+  },
+
+  async 'applies a login only to the calls after it'({ open }) {
+    const bobsLogin = { user: 'bob', password: 'x' };
+    const [ann, bob] = [await open({ login }), await open({ login: bobsLogin })];
+    await ann.create('/v', '', { acl: [ME] });
+    await bob.create('/bob', '', { acl: [ME] });
+    const set = (path: string) => ann.node(path).set('', { acl: [ME] });
+    await Promise.all([
+      set('/v'),
+      set('/v'),
+      ann.create('/ann', '', { acl: [ME] }),
+      fails(set('/bob'), 'NoAuth'),
+      ann.login(bobsLogin),
+      set('/bob'),
+      fails(ann.node('/bob').set('', { acl: [entry('ip', '127.0.0.1')] }), 'InvalidACL'),
+    ]);
+    await fails(bob.get('/ann'), 'NoAuth');
   },
 
   async 'sends no write that waited for an ACL check in a later session'({ openLinked }) {
@@ -153,6 +247,13 @@ export const UPDATE_CASES: Cases = {
     assert.equal(value, 'inner outer');
   },
 };
+
+/** The round trips that writes have waited for. */
+function countChecks({ requests }: ClientLink): number {
+  const types = requests.map(({ type }) => type);
+  const steps = types.filter((it) => it === OpCode.getAcl || it === OpCode.setData);
+  return steps.filter((it, index) => it === OpCode.getAcl && steps[index - 1] !== it).length;
+}
 
 function recreate(zk: Client): Promise<unknown> {
   return zk.transaction().delete('/v').create('/v', 'new').commit();

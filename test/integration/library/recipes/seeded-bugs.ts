@@ -67,7 +67,7 @@ export const RUNS: readonly Run[] = [
       bug(
         'lost-term-is-kept',
         ['election orphan'],
-        ['client', 'lock.releaseWhenInDoubt()', 'lock'],
+        ['client', 'lock.releaseWhenInDoubt(path, isLeader)', 'lock'],
       ),
       bug('ancestors-are-containers', ['ancestor'], ['parents', 'containerAncestors ?', 'true ?']),
       bug('readers-are-not-checked', ['secret'], ['readers', 'other === undefined', 'true']),
