@@ -335,6 +335,11 @@ export interface RegisterOptions extends RecipeOptions {
   readonly id?: string | undefined;
   /** Default: `/services`, as in Spring Cloud ZooKeeper. */
   readonly basePath?: string | undefined;
+  /**
+   * The ACL of a missing base path, which does not get `acl` because other services share it.
+   * Default: the client's `acl` (except for `/services`), or that of the nearest ancestor.
+   */
+  readonly basePathAcl?: Acl | undefined;
 }
 
 export interface ServiceOptions extends CallOptions {

@@ -61,7 +61,7 @@ export async function createZnode(
     try {
       return await createOnce(connection, { ...znode, path, acl, isProtected }, deadline);
     } catch (error) {
-      if (parents === undefined || !isError(error, 'NoNode')) throw error;
+      if (parents === undefined || !isError(error, 'NoNode')) throw blameAncestor(error, parent);
     }
     await ensurePath(connection, parent, parents, acl, deadline);
   }
@@ -133,10 +133,21 @@ async function readAcl(
   path: string,
   deadline: Deadline,
 ): Promise<AclList | null> {
-  const found = await connection.read(path, deadline, (client) =>
-    client.getAcl(path).catch(nullIfMissing),
-  );
-  return found?.acl ?? null;
+  try {
+    const read = (client: ZooKeeperClient) => client.getAcl(path).catch(nullIfMissing);
+    return (await connection.read(path, deadline, read))?.acl ?? null;
+  } catch (error) {
+    throw blameAncestor(error, path);
+  }
+}
+
+/** Explains a NoAuth. The ancestor is often one that another program has created as a side effect. */
+function blameAncestor(error: unknown, ancestor: string): unknown {
+  if (!isError(error, 'NoAuth')) return error;
+  const detail =
+    `the ACL of ${JSON.stringify(ancestor)} keeps this client from creating znodes below it; ` +
+    'have its owner share it with setAcl, use another path, or check the login';
+  return new PicketError('NoAuth', { ...error, detail });
 }
 
 function checkGrantsDelete(path: string, acl: AclList): void {
@@ -227,16 +238,17 @@ async function ensurePath(
   znodeAcl: AclList,
   deadline: Deadline,
 ): Promise<void> {
-  const { flags, acl: chosen } = parents(path, znodeAcl, connection.aclOrDefault());
+  const { flags, acl: chosen, onCreated } = parents(path, znodeAcl, connection.aclOrDefault());
   if (path === '/') return await createChroot(connection, chosen, deadline, znodeAcl);
   const acl = chosen ?? (await inheritedAcl(connection, parentOf(path), deadline, znodeAcl));
+  const send = (client: ZooKeeperClient) => client.create(path, '', { flags, acl });
   for (;;) {
     try {
-      await connection.read(path, deadline, (client) => client.create(path, '', { flags, acl }));
-      return;
+      await connection.read(path, deadline, send, undefined, { aclChanges: [{ path, acl }] });
+      return onCreated?.(acl);
     } catch (error) {
       if (isError(error, 'NodeExists')) return;
-      if (!isError(error, 'NoNode')) throw error;
+      if (!isError(error, 'NoNode')) throw blameAncestor(error, parentOf(path));
     }
     await ensurePath(connection, parentOf(path), parents, znodeAcl, deadline);
   }

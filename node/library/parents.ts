@@ -1,16 +1,23 @@
 /** Chooses the kind and the ACL of the missing parents of a new znode. */
+import process from 'node:process';
 import { CreateMode } from '../core/request/requests.ts';
 import { type AclList, Perms } from '../core/tree/acl/acl.ts';
 import { isInSubtree, parentOf } from '../core/tree/path.ts';
-import type { RecipeOptions } from './api.ts';
+import type { RecipeOptions, RegisterOptions } from './api.ts';
+import type { Connection } from './connection.ts';
+import { toWireAcl } from './records.ts';
 
 /** The default base path of service discovery, which all applications share. */
 export const SERVICES_PATH = '/services';
+
+const warnedClients = new WeakSet<Connection>();
 
 export interface Parent {
   readonly flags: number;
   /** Undefined inherits the ACL of the nearest ancestor. */
   readonly acl: AclList | undefined;
+  /** Receives the ACL that the parent was created with. */
+  readonly onCreated?: (acl: AclList) => void;
 }
 
 /** Describes the parent at `path`, given the new znode's ACL and the client's default. */
@@ -35,11 +42,38 @@ export function recipeParents(root: string, { containerAncestors }: RecipeOption
 }
 
 /** Other applications register below the same base path. They need no access to its ancestors. */
-export function serviceParents(root: string, options: RecipeOptions): ParentPolicy {
+export function serviceParents(
+  connection: Connection,
+  root: string,
+  options: RegisterOptions,
+): ParentPolicy {
   const ofRecipe = recipeParents(root, options);
+  const basePathAcl = options.basePathAcl && toWireAcl(options.basePathAcl, 'basePathAcl');
   return (path, acl, defaultAcl) => {
     const parent = ofRecipe(path, acl, defaultAcl);
-    if (path !== parentOf(root) || path === '/') return parent;
-    return { ...parent, acl: path === SERVICES_PATH ? undefined : defaultAcl };
+    if (path !== parentOf(root)) return parent;
+    if (basePathAcl !== undefined) return { ...parent, acl: basePathAcl };
+    if (path === '/') return parent;
+    if (path === SERVICES_PATH) return { ...parent, acl: undefined };
+    const onCreated = (created: AclList): void => {
+      const isMoreOpen = (publicPerms(created) & ~publicPerms(acl)) !== 0;
+      if (options.acl !== undefined && isMoreOpen) warnOfOpenBasePath(connection, path);
+    };
+    return { ...parent, acl: defaultAcl, onCreated };
   };
+}
+
+function publicPerms(acl: AclList): number {
+  return acl.reduce((all, { id, perms }) => (id.scheme === 'world' ? all | perms : all), 0);
+}
+
+/** Bypasses `onError`, whose handler may end the program. */
+function warnOfOpenBasePath(connection: Connection, path: string): void {
+  if (warnedClients.has(connection)) return;
+  warnedClients.add(connection);
+  process.emitWarning(
+    `register created the base path ${JSON.stringify(path)} open to everyone, because the option ` +
+      'acl does not apply to it; restrict it with setAcl, and pass basePathAcl to choose its ACL',
+    { code: 'PICKET_OPEN_BASE_PATH' },
+  );
 }

@@ -86,20 +86,20 @@ export function toAcl(acl: AclList): Acl {
   });
 }
 
-export function toWireAcl(acl: Acl): AclList {
-  check('acl', acl, ['a non-empty array', () => Array.isArray(acl) && acl.length > 0]);
+export function toWireAcl(acl: Acl, name = 'acl'): AclList {
+  check(name, acl, ['a non-empty array', () => Array.isArray(acl) && acl.length > 0]);
   return acl.map((entry, index) => {
-    check(`acl[${index}].scheme`, entry?.scheme, STRING);
+    check(`${name}[${index}].scheme`, entry?.scheme, STRING);
     const { scheme, id, perms } = entry;
-    check(`acl[${index}].id`, id, STRING);
+    check(`${name}[${index}].id`, id, STRING);
     if (scheme === 'digest' && !hasHash(id)) {
       // Omit the id from the message, because it probably contains a password.
       throw badArguments(
-        `acl[${index}].id must be a user, ":" and a Base64 hash, not a password or the mask "x"; ` +
+        `${name}[${index}].id must be a user, ":" and a Base64 hash, not a password or the mask "x"; ` +
           'log in and use scheme "auth" with an empty id',
       );
     }
-    check(`acl[${index}].perms`, perms, [
+    check(`${name}[${index}].perms`, perms, [
       'letters of "cdrwa"',
       () => typeof perms === 'string' && /^[cdrwa]*$/.test(perms),
     ]);

@@ -15,6 +15,7 @@ import type {
   Znode,
 } from '../api.ts';
 import {
+  ARRAY,
   badArguments,
   CALL_RULES,
   check,
@@ -65,13 +66,13 @@ export async function register(
   details: InstanceDetails,
   options: RegisterOptions,
 ): Promise<Registration<InstanceDetails>> {
-  checkOptions(options, { ...RECIPE_RULES, id: NAME, basePath: STRING });
+  checkOptions(options, { ...RECIPE_RULES, id: NAME, basePath: STRING, basePathAcl: ARRAY });
   const { id = crypto.randomUUID() } = options;
   const path = childPath(servicePath(name, options), id);
   const registrationTimeUTC = Date.now();
   const encode = (value: InstanceDetails): Uint8Array =>
     toBytes(JSON.stringify({ name, id, ...encodeDetails(name, id, value), registrationTimeUTC }));
-  const parents = serviceParents(servicePath(name, options), options);
+  const parents = serviceParents(watches.connection, servicePath(name, options), options);
   return await EphemeralRegistration.open(watches, path, details, encode, { ...options, parents });
 }
 

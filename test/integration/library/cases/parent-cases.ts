@@ -1,11 +1,18 @@
 /** The kind and the ACL of the parents that the library creates. */
 import assert from 'node:assert/strict';
-import type { Acl, Client, RecipeOptions } from '../../../../node/library/index.ts';
+import process from 'node:process';
+import type {
+  Acl,
+  Client,
+  RecipeOptions,
+  RegisterOptions,
+} from '../../../../node/library/index.ts';
 import { type Cases, eventually, fails } from './library-bench.ts';
 
 type Recipe = (zk: Client, parent: string, options?: RecipeOptions) => Promise<AsyncDisposable>;
 
 const MINE: Acl = [{ scheme: 'auth', id: '', perms: 'cdrwa' }];
+const OPEN: Acl = [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }];
 const login = { user: 'ann', password: 'hunter2' };
 const INSTANCE = { address: 'h', port: 1 };
 /** Each recipe's own path is `own`, below the parent. */
@@ -77,6 +84,64 @@ export const PARENT_CASES: Cases = {
     }
     await zk.create('/cdr/base/other');
     await fails(zk.create('/c/base/other'), 'NoAuth');
+  },
+
+  async 'warns once if a private service gets an open base path'({ zk, open }) {
+    const warnings: string[] = [];
+    const onWarning = ({ message }: Error) => message.includes('"/warn') && warnings.push(message);
+    process.on('warning', onWarning);
+    try {
+      const ann = await open({ login });
+      const register = (basePath: string, options: RegisterOptions) =>
+        ann.register('own', INSTANCE, { ...options, basePath });
+      await zk.create('/warn-existing');
+      await ann.create('/warn-inherited', '', { acl: MINE });
+      await register('/warn-existing', { acl: MINE });
+      await register('/warn-no-acl', {});
+      await register('/warn-public', { acl: OPEN });
+      await register('/warn-inherited/base', { acl: MINE });
+      await register('/warn-chosen', { acl: MINE, basePathAcl: OPEN });
+      for (const path of ['/warn-1', '/warn-1', '/warn-2']) await register(path, { acl: MINE });
+      assert.deepEqual(await zk.children('/warn-1'), ['own']);
+      assert.equal(warnings.length, 1, warnings.join());
+      assert.match(warnings.join(), /"\/warn-1" .*basePathAcl/);
+    } finally {
+      process.off('warning', onWarning);
+    }
+  },
+
+  async 'gives basePathAcl to a missing base path, and to nothing else'({ zk, open }) {
+    const ann = await open({ login });
+    await ann.register('own', INSTANCE, { acl: MINE, basePathAcl: MINE });
+    await ann.register('own', INSTANCE, { acl: MINE, basePath: '/base', basePathAcl: MINE });
+    await ann.register('own', INSTANCE, { acl: MINE, basePath: '/app/base', basePathAcl: OPEN });
+    for (const path of ['/services', '/services/own', '/base', '/app', '/app/base/own']) {
+      await fails(zk.children(path), 'NoAuth');
+    }
+    assert.deepEqual(await zk.children('/app/base'), ['own']);
+    const basePathAcl = [{ scheme: 'auth', id: '', perms: 'all' }];
+    await fails(ann.register('own', INSTANCE, { basePathAcl }), 'BadArguments', {
+      detail: /^basePathAcl\[0\]\.perms/,
+    });
+  },
+
+  async 'names the private ancestor that keeps a client out, and the remedy'({ open }) {
+    const ann = await open({ login });
+    await ann.lock('/locks/ann', { acl: MINE }, () => undefined);
+    const bob = await open({ login: { user: 'bob', password: 'x' } });
+    const inChroot = await open({}, '/locks/chroot');
+    const calls = [
+      ...RECIPES.flatMap(([name, start]) => [
+        () => start(bob, `/locks${name}`),
+        () => start(bob, `/locks${name}-private`, { acl: MINE }),
+      ]),
+      () => bob.lock('/locks/bob', { acl: MINE }),
+      () => bob.node('/locks/value').set('', { acl: MINE }),
+      () => inChroot.lock('/l'),
+    ];
+    for (const call of calls) await fails(call, 'NoAuth', { detail: /of "[^"]*\/locks" .*setAcl/ });
+    await ann.setAcl('/locks', OPEN);
+    for (const call of calls) await call();
   },
 
   async "gives a value's ACL to its ancestors only if it allows children"({ zk, open }) {
