@@ -28,7 +28,9 @@ print_additions() { # FILE
   for flag in $(print_flags "$(dirname "$1")"); do
     # Only the name is ever printed, because the value may be a password.
     case $flag in
-      -Dzookeeper.?*=* | -Djute.maxbuffer=*) key=${flag#-D} key=${key#zookeeper.} ;;
+      -Dzookeeper.?*=* | -Djute.maxbuffer=* | -Dreadonlymode.enabled=* | -Dznode.container.?*=*)
+        key=${flag#-D} key=${key#zookeeper.}
+        ;;
       -Djava.security.auth.login.config=*) key=picket.sasl.jaasFile ;;
       -*) ignored+=("${flag%%=*}") && continue ;;
       *) ignored+=('(text after a blank)') && continue ;;

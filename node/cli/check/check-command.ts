@@ -7,6 +7,8 @@ import process from 'node:process';
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import { ConfigError, type ConfigProblem, formatProblem } from '../../config/config-error.ts';
 import { buildQuorumVerifier, configText } from '../../config/config-text.ts';
+import { listDifferences } from '../../config/jvm/flag-warnings.ts';
+import { findInstallation } from '../../config/jvm/installation.ts';
 import { type ConfigReadResult, readConfig, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import {
@@ -20,6 +22,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { deviceOf } from '../board/device-of.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
 import { withPicketInvocation } from '../invocation.ts';
+import { findServerByConfig } from '../storage/running-server.ts';
 import { checkData, checkStart } from './data-findings.ts';
 import { exposureLines, listExposures } from './exposures.ts';
 import { checkReconfigAccess, checkStoredMembers } from './member-findings.ts';
@@ -73,6 +76,9 @@ export async function checkConfig(file: string, names?: NameResolver): Promise<C
   const whitelistWarning = unknownWordsWarning(readResult.config.fourLetterWhitelist);
   if (whitelistWarning !== undefined)
     readResult.settings.warn(WHITELIST_KEY, whitelistWarning.replace(`${WHITELIST_KEY}: `, ''));
+  const installation = findInstallation(file, { running: findServerByConfig(file) });
+  for (const warning of listDifferences(readResult.settings, installation))
+    readResult.findings.add('warning', warning);
   checkPortNumbers(readResult);
   await checkStores(readResult);
   checkReconfigAccess(readResult);

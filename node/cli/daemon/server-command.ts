@@ -2,6 +2,7 @@
 
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import { ConfigError } from '../../config/config-error.ts';
+import { formatMissingKeys } from '../../config/jvm/flag-warnings.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { Cancel } from '../../core/clock.ts';
 import { errorMessage } from '../../core/system-error.ts';
@@ -29,7 +30,7 @@ export async function runServer(file: string): Promise<number> {
     const { config, warnings, note } = loadConfigFile(file);
     stopSizingHeap = keepHeapSmall(measureSnapshots(config), largeRecordBytes);
     const whitelistWarning = unknownWordsWarning(config.fourLetterWhitelist);
-    for (const warning of warnings) log.warn(warning);
+    for (const warning of [...warnings, ...formatMissingKeys(file)]) log.warn(warning);
     if (whitelistWarning !== undefined) log.warn(whitelistWarning);
     if (note !== undefined) log.info(note);
     return await serve(config, log, packageVersion(), systemClock, manager);

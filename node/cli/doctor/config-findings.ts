@@ -59,6 +59,14 @@ function rate({ key: writtenKey, id }: ConfigProblem, config: PeerConfig): Ratin
     case 'data-in-use':
     case 'port-in-use':
       return null;
+    case 'jvm-flag':
+      return ['warning', 'config'];
+    // These matter before a migration. Afterwards, no key could silence them.
+    case 'jvm-flag-unsupported':
+    case 'jvm-flags-unread':
+      return null;
+    case 'default-differs':
+      return key === 'admin.serverAddress' ? null : ['warning', 'config-advice'];
     case 'myid-missing':
       return ['warning', 'config'];
     case 'data-unusable':

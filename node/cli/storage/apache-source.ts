@@ -7,6 +7,7 @@ import path from 'node:path';
 import { ApacheDataMissingError } from '../../apache/errors.ts';
 import { isApacheLog, isApacheSnapshot, stripVersionDirectory } from '../../apache/files.ts';
 import { ConfigError } from '../../config/config-error.ts';
+import { DEFAULT_CONFIGS } from '../../config/jvm/installation.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { listOrEmpty, realPath } from '../../formats/optional-files.ts';
 import { VERSION_DIRECTORY } from '../../log/layout.ts';
@@ -62,15 +63,6 @@ function resolveDirectories(
     [it.dataDir, it.dataLogDir].every((dir) => fs.existsSync(path.join(dir, VERSION_DIRECTORY))),
   );
 }
-
-/** Default zoo.cfg paths of Debian, the ZooKeeper tarball, its container image and the BSDs. */
-const DEFAULT_CONFIGS = [
-  '/etc/zookeeper/conf/zoo.cfg',
-  '/etc/zookeeper/zoo.cfg',
-  '/opt/zookeeper/conf/zoo.cfg',
-  '/conf/zoo.cfg',
-  '/usr/local/etc/zookeeper/zoo.cfg',
-];
 
 const HINTS_MAX = 3;
 

@@ -8,6 +8,7 @@ import process from 'node:process';
 import { isBackupFile, restoreBackup } from '../../apache/backup-file.ts';
 import { ApacheDataInUseError, ApacheDataMissingError } from '../../apache/errors.ts';
 import { type RestoredTree, type RestoreOptions, restoreApacheTree } from '../../apache/restore.ts';
+import { formatDifferences } from '../../config/jvm/flag-warnings.ts';
 import { memberLines } from '../../config/members-in-force.ts';
 import { readMyId } from '../../config/my-id.ts';
 import { SID_RANGE } from '../../config/sid.ts';
@@ -18,6 +19,7 @@ import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { isReconfiguration } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { formatZxid } from '../../core/zxid.ts';
+import { attempt } from '../../formats/optional-files.ts';
 import { type DataDirs, MY_ID_FILE_NAME } from '../../log/layout.ts';
 import {
   isFile,
@@ -28,6 +30,7 @@ import { writePicketData } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { warn } from '../common/report.ts';
+import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import {
   type ApacheSource,
   expectNoLogElsewhere,
@@ -69,6 +72,9 @@ export function runImport(location: string, options: ImportOptions): Promise<num
     for (const warning of restored.warnings) warn(warning);
     await writePicketData(directories, sid, restored.tree, restored);
     process.stdout.write(`${formatReport(restored, directories, sid, isBackup)}\n`);
+    const config = findTargetConfig(options.to, directories.dataDir);
+    const source = !isBackup && isFile(location) ? location : undefined;
+    if (!isBackup) for (const it of formatDifferences(config ?? source ?? '', source)) warn(it);
     return ExitCode.ok;
   });
 }
@@ -100,6 +106,13 @@ function resolveTarget(location: string, options: ImportOptions): DataDirs {
   if (to !== undefined) return resolvePicketDirectories(to, toLogDir);
   const source = resolveApacheSource(location, logDir);
   return resolvePicketDirectories(source.dataDir, toLogDir ?? source.dataLogDir);
+}
+
+/** The zoo.cfg with which Picket will run, if it is known. */
+function findTargetConfig(to: string | undefined, dataDir: string): string | undefined {
+  if (to !== undefined && isFile(to)) return to;
+  const packaged = attempt(() => resolvePicketDirectories(BOARD_CONFIG_DEFAULT, undefined));
+  return packaged?.dataDir === dataDir ? BOARD_CONFIG_DEFAULT : undefined;
 }
 
 /** Returns the sid, or an error message. The target's `myid` takes precedence. */

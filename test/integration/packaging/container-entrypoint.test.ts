@@ -81,11 +81,12 @@ describe("the container's entry point", { skip }, () => {
     const { stdout, stderr } = start({
       JVMFLAGS: `-Xmx1g -Dzookeeper.maxCnxns=9 -Dzookeeper.skipACL=yes -Djute.maxbuffer=4096
         -Djavax.net.ssl.keyStorePassword=two words -Dzookeeper.ssl.keyStore.password=a\\b=c
-        -Dzookeeper.admin.serverAddress=127.0.0.1`,
+        -Dzookeeper.admin.serverAddress=127.0.0.1 -Dreadonlymode.enabled=true`,
     });
     assert.deepEqual(stdout.match(/^[^#\r\n]+/gm), [
       ...['dataDir=/d', 'maxCnxns=5', 'picket.sasl.jaasFile=/conf/jaas', 'skipACL=yes'],
       ...['jute.maxbuffer=4096', 'ssl.keyStore.password=a\\\\b=c', 'admin.serverAddress=127.0.0.1'],
+      'readonlymode.enabled=true',
     ]);
     assert.match(stderr, /ignoring -Dzookeeper.maxCnxns in JVMFLAGS/);
     assert.match(

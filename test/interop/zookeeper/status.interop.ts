@@ -58,7 +58,7 @@ if (!onApache) {
   );
 
   interopTest(
-    'the first step of a migration, with the default whitelist and no client ports in the server lines',
+    'the first step of a migration, with the default whitelist and unknown client ports',
     ['zookeeper'],
     async () => {
       const config = ['4lw.commands.whitelist=srvr'];

@@ -103,7 +103,8 @@ class Takeover(unittest.TestCase):
     def test_properties_of_java_become_settings(self):
         argv = ['java', '-Dzookeeper.log.dir=/x', '-Dzookeeper.extendedTypesEnabled=true',
                 '-Djute.maxbuffer=9', '-Dcom.sun.management.jmxremote.local.only=true']
-        former = Former('apache', 'z', 'dataDir=/d\ndataLogDir=/l\n', '/', argv=argv)
+        text = 'dataDir=/d\ndataLogDir=/l\njute.maxbuffer=5\n'
+        former = Former('apache', 'z', text, '/', argv=argv)
         self.assertEqual(zoo_cfg.settings_of(former.text_for_peer()), {
             'dataDir': '/var/lib/picket', 'extendedTypesEnabled': 'true', 'jute.maxbuffer': '9',
             'enforceQuota': 'false',

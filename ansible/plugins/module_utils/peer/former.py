@@ -25,6 +25,8 @@ ConditionPathExists=!/
 '''
 # Picket has these on unless told otherwise, Apache off. All servers of an ensemble have to agree.
 APACHE_DEFAULTS = {'extendedTypesEnabled': 'false', 'enforceQuota': 'false'}
+# ZooKeeper reads these only as properties, whatever its zoo.cfg says.
+_UNPREFIXED = ('jute.', 'readonlymode.', 'znode.')
 _PROPERTY = re.compile(
     r'-D(?:zookeeper\.|(?=jute\.|readonlymode\.|znode\.|java\.security\.auth\.))([^=]+)=(.*)'
 )
@@ -59,7 +61,8 @@ class Former:
             found = filter(None, map(_PROPERTY.fullmatch, self.argv))
             given = {each[1]: each[2] for each in found}
             for key, value in {**APACHE_DEFAULTS, **given}.items():
-                if key not in settings and not key.startswith(('log.', 'root.logger', 'jmx.')):
+                is_in_force = key not in settings or key.startswith(_UNPREFIXED)
+                if is_in_force and not key.startswith(('log.', 'root.logger', 'jmx.')):
                     values[key] = value
         elif all(map(is_open_to_service, self.data.directories)):
             values['dataDir'] = self.data.data_dir
