@@ -21,7 +21,7 @@ export class VotersFileError extends StorageError {
   constructor(file: string) {
     super(
       'VotersFileError',
-      `${file} does not contain a valid list of the last known voters`,
+      `${file} is damaged: it does not contain a valid list of the last known voters`,
       'Copy the file from another board of the ensemble. If there is none, run picket members ' +
         "--forget with this server's zoo.cfg",
     );

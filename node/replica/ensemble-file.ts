@@ -21,7 +21,7 @@ import type { Zxid } from '../core/zxid.ts';
 import type { Disk } from '../log/disk.ts';
 import { segmentSeq } from '../log/journal/segment-header.ts';
 import { type DataDirs, ENSEMBLE_FILE_NAME, journalDirectoryOf } from '../log/layout.ts';
-import { fieldOf, readStateLines } from './state-file.ts';
+import { fieldOf, formatStateFile, readStateLines } from './state-file.ts';
 
 const JOURNAL_ID_MARKER = /^[0-9a-f]{32}\.id$/;
 
@@ -136,16 +136,17 @@ export function formatEnsembleFile(
 ): string {
   const { id, isSettled, epoch, restore } = ensemble;
   const { previousIds } = origin ?? ensemble;
-  return [
-    '# The ensemble to which this data belongs. To join another one: picket set-aside',
+  const comment =
+    '# The ensemble to which this data belongs. To join another one: picket set-aside';
+  return formatStateFile(comment, [
     `id=${id}`,
     `state=${isSettled ? 'settled' : 'provisional'}`,
     `epoch=${epoch}`,
     ...(previousIds === undefined ? [] : [`previousIds=${previousIds.join()}`]),
     ...(origin === undefined ? [] : formatOrigin(origin)),
     ...(restore ? [`backup=${restore.backup}`, `replacedIds=${restore.replacedIds.join()}`] : []),
-    `journal=${journalId}\n`,
-  ].join('\n');
+    `journal=${journalId}`,
+  ]);
 }
 
 function formatOrigin({ zxid, founders }: RecoveryOrigin): string[] {

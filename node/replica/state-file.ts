@@ -3,9 +3,12 @@
  * start with # are comments. If several writes are queued, only the last one is performed.
  */
 import path from 'node:path';
+import { crc32 } from 'node:zlib';
 import type { Disk } from '../log/disk.ts';
 import { TEMPORARY_SUFFIX } from '../log/journal/segment-pool.ts';
 import { removeIfExists, replaceFile, replaceFileSync } from '../log/replace-file.ts';
+
+const CHECKSUM_PREFIX = '# checksum ';
 
 /** Returns the lines without comments, or null if the file does not exist. */
 export function readStateLines(disk: Disk, dataDir: string, name: string): string[] | null {
@@ -13,9 +16,24 @@ export function readStateLines(disk: Disk, dataDir: string, name: string): strin
   return parseStateLines(disk.readFileSync(path.join(dataDir, name)));
 }
 
+/** Returns no lines if they do not match their checksum. Files up to version 0.4.0 have none. */
 export function parseStateLines(bytes: Uint8Array): string[] {
-  const lines = new TextDecoder().decode(bytes).split('\n');
-  return lines.map((line) => line.trim()).filter((line) => !/^(#|$)/.test(line));
+  const all = new TextDecoder()
+    .decode(bytes)
+    .split('\n')
+    .map((line) => line.trim());
+  const lines = all.filter((line) => !/^(#|$)/.test(line));
+  const stored = all.find((line) => line.startsWith(CHECKSUM_PREFIX));
+  return stored === undefined || stored === checksumLineOf(lines) ? lines : [];
+}
+
+/** The checksum is a comment, which earlier versions ignore. It comes first, to survive a cut. */
+export function formatStateFile(comment: string, lines: readonly string[]): string {
+  return [comment, checksumLineOf(lines), ...lines, ''].join('\n');
+}
+
+function checksumLineOf(lines: readonly string[]): string {
+  return `${CHECKSUM_PREFIX}${crc32(lines.join('\n'))}`;
 }
 
 /** The value of a `key=value` line, or an empty string. */

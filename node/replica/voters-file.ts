@@ -9,11 +9,10 @@ import { parseVoterList, type VoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';
 import { VotersFileError } from '../log/errors.ts';
 import { VOTERS_FILE_NAME } from '../log/layout.ts';
-import { readStateLines } from './state-file.ts';
+import { formatStateFile, readStateLines } from './state-file.ts';
 
 const FILE_HEADER = `# The servers with a vote when this peer last served.
-# It needs a majority of them even with an old zoo.cfg: see picket members.
-`;
+# It needs a majority of them even with an old zoo.cfg: see picket members.`;
 
 /** Returns no lists if the file does not exist. Throws VotersFileError if it is invalid. */
 export function readVoters(disk: Disk, dataDir: string): readonly VoterList[] {
@@ -26,5 +25,5 @@ export function readVoters(disk: Disk, dataDir: string): readonly VoterList[] {
 }
 
 export function formatVotersFile(lists: readonly VoterList[]): string {
-  return `${FILE_HEADER}${lists.join('\n')}\n`;
+  return formatStateFile(FILE_HEADER, lists);
 }

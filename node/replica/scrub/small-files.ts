@@ -1,6 +1,6 @@
 /**
- * Checks the small files in dataDir that a start reads against the server's copy in memory. Most
- * have no checksum, and one flipped bit can turn them into another valid file.
+ * Checks the small files in dataDir that a start reads against the server's copy in memory.
+ * Without a checksum, as in myid or the files of version 0.4.0, damage can look like a valid file.
  *
  * `snapshots/ages`, `fault-history`, `last-backup` and the repair record are left out: a start
  * ignores their damage.

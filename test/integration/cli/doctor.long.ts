@@ -384,7 +384,9 @@ describe('picket doctor on three boards', () => {
     const text = fs.readFileSync(file, 'utf8');
     fs.writeFileSync(
       file,
-      text.replace(/^id=(.)/m, (_, digit) => `id=${digit === '1' ? 2 : 1}`),
+      text
+        .replace(/^# checksum.*/m, '')
+        .replace(/^id=(.)/m, (_, digit) => `id=${digit === '1' ? 2 : 1}`),
     );
     await three.expect('foreign-data', /data of server 3 belongs to another ensemble/);
     await three.restart();

@@ -35,7 +35,12 @@ const DAMAGES: Record<string, [Damage, RestartOutcome | undefined]> = {
   'a zeroed voters file': [zero('/data/voters'), 'fails'],
   'a missing voters file': [({ drive }) => drive.disk.removeSync('/data/voters'), undefined],
   'a zeroed ensemble file': [zero('/data/ensemble'), undefined],
-  'another ensemble id': [edit('/data/ensemble', /^id=.{6}/m, 'id=000000'), 'fails'],
+  'a changed ensemble id': [edit('/data/ensemble', /^id=.{6}/m, 'id=000000'), undefined],
+  'a changed ensemble id without a checksum': [
+    edit('/data/ensemble', /checksum(.*\n)id=.{6}/, 'ch3cksum$1id=000000'),
+    'fails',
+  ],
+  'changed voters': [edit('/data/voters', /^1:2:3/m, '1:2:7'), 'fails'],
   'the journal': [damageJournal, 'fails'],
   'the newest snapshot': [flipSnapshots(-1), undefined],
   'the older snapshot': [flipSnapshots(-2, -1), undefined],
