@@ -54,12 +54,12 @@ export class FlashMonitor {
   private hasWarned = false;
 
   static of(
-    directory: string,
+    deviceNumber: number,
     options: Pick<FlashMonitorOptions, 'config' | 'timers' | 'log' | 'processBytes'>,
   ): FlashMonitor {
     return new FlashMonitor({
       ...options,
-      readDevice: () => readFlashDevice(directory),
+      readDevice: () => readFlashDevice('/', '/', deviceNumber),
       uptimeSeconds: () => os.uptime(),
     });
   }

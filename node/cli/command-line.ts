@@ -112,6 +112,16 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
     });
 
   program
+    .command('await-space')
+    .description('wait until a server that halted on a full disk can start again')
+    .argument('<file>', "the server's configuration file (zoo.cfg)")
+    .addHelpText('after', '\nExample:\n  picket await-space /etc/picket/zoo.cfg')
+    .action(async (file: string) => {
+      const { runAwaitSpace } = await import('./daemon/await-space-command.ts');
+      setExitCode(await runAwaitSpace(file));
+    });
+
+  program
     .command('host')
     .description('run the host agent, which monitors a server and controls board power')
     .argument('<file>', "the server's configuration file (zoo.cfg)")

@@ -1,6 +1,7 @@
 /** Finds the file system that a path is on, or would be created on, and what backs it. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { listOrEmpty, readOrEmpty } from '../formats/optional-files.ts';
 import { isDirectoryChanging, isDiskStalled } from './disk-stalls.ts';
 
 interface Mount {
@@ -16,6 +17,8 @@ const O_PATH = 0o10000000;
 const MEMORY_TYPES = ['tmpfs', 'ramfs', 'devtmpfs', 'rootfs'];
 /** The path of a backing file may lead back to its own mount, in another mount namespace. */
 const LAYERS_MAX = 4;
+const BLOCK_DEVICES = '/sys/class/block';
+const BTRFS = '/sys/fs/btrfs';
 
 /** The type as shown by `mount`, such as `exfat`; `unknown` without /proc. */
 export function detectFileSystem(file: string): string {
@@ -34,16 +37,34 @@ export function detectVolatileStorage(file: string, layers = LAYERS_MAX): string
   if (layers === 0) return null;
   try {
     const existing = findExistingAncestor(path.resolve(file));
-    const { device, type, source, options } = findMount(existing);
+    const mount = findMount(existing);
+    const { type, options } = mount;
     if (MEMORY_TYPES.includes(type)) return type;
     if (type === 'overlay') return inspectOverlay(existing, options, layers - 1);
-    // Btrfs reports a device number of its own, so also try the name.
-    const entries = [`/sys/dev/block/${device}`, source.replace(/^\/dev\//, '/sys/class/block/')];
-    const entry = entries.find((it) => it.startsWith('/sys/') && fs.existsSync(it));
+    const entry = findDeviceEntry(mount);
     return entry === undefined ? null : inspectDevice(entry, layers - 1);
   } catch {
     return null;
   }
+}
+
+/**
+ * The number of the block device that holds `file`, or else its `st_dev`. They differ on file
+ * systems with anonymous device numbers, such as an overlay, or Btrfs with one for each subvolume.
+ */
+export function findDeviceNumber(file: string): number {
+  const existing = findExistingAncestor(path.resolve(file));
+  try {
+    const mount = findMount(existing);
+    const entry = findDeviceEntry(findUpperMount(existing, mount) ?? mount);
+    if (entry !== undefined) {
+      const [major = 0, minor = 0] = fs.readFileSync(`${entry}/dev`, 'utf8').split(':').map(Number);
+      return (major << 8) + (minor & 0xff) + (minor >>> 8) * 2 ** 20;
+    }
+  } catch {
+    // There is no /proc.
+  }
+  return fs.statSync(existing, { throwIfNoEntry: false })?.dev ?? 0;
 }
 
 /** `file` or its nearest ancestor that this user can see. */
@@ -71,6 +92,44 @@ function findMount(file: string): Mount {
   }
 }
 
+/** The directory in /sys. It avoids /dev, where the server's systemd unit hides all disks. */
+function findDeviceEntry({ device, type, source }: Mount): string | undefined {
+  if (fs.existsSync(`/sys/dev/block/${device}`)) return `/sys/dev/block/${device}`;
+  if (!source.startsWith('/dev/')) return undefined;
+  const named = findNamedDevice(source);
+  if (named !== undefined || type !== 'btrfs') return named;
+  // The source may be /dev/root. Btrfs lists its devices, but not by mount, so exclude the others.
+  const sources = fs.readFileSync('/proc/self/mountinfo', 'utf8').matchAll(/ - btrfs (\S+)/g);
+  const taken = Array.from(sources, ([, it = '']) => path.basename(findNamedDevice(it) ?? ''));
+  const [only, other] = listOrEmpty(BTRFS)
+    .map((id) => listOrEmpty(`${BTRFS}/${id}/devices`))
+    .filter((names) => names.length > 0 && names.every((name) => !taken.includes(name)));
+  return only === undefined || other !== undefined ? undefined : `${BLOCK_DEVICES}/${only[0]}`;
+}
+
+function findNamedDevice(source: string): string | undefined {
+  // Bcachefs joins its devices with colons.
+  const [first = ''] = unescapeOctal(source).split(':/');
+  const name = path.basename(fs.existsSync(first) ? fs.realpathSync(first) : first);
+  const entries = listOrEmpty(BLOCK_DEVICES).map((it) => `${BLOCK_DEVICES}/${it}`);
+  return entries.find((entry) =>
+    first.startsWith('/dev/mapper/') && readOrEmpty(`${entry}/dm/name`).trim() === name
+      ? true
+      : path.basename(entry) === name,
+  );
+}
+
+/** The mount of an overlay's upper layer; null if that is not visible from here. */
+function findUpperMount(file: string, { options }: Mount): Mount | null {
+  const upper = upperDirectoryOf(options);
+  if (upper === undefined || !fs.existsSync(upper)) return null;
+  return fs.statfsSync(upper).blocks === fs.statfsSync(file).blocks ? findMount(upper) : null;
+}
+
+function upperDirectoryOf(options: readonly string[]): string | undefined {
+  return options.find((it) => it.startsWith('upperdir='))?.slice('upperdir='.length);
+}
+
 function unescapeOctal(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8)));
 }
@@ -79,7 +138,7 @@ function unescapeOctal(text: string): string {
 function inspectOverlay(file: string, options: readonly string[], layers: number): string | null {
   if (options.some((it) => /^(fsync=)?volatile$/.test(it)))
     return 'an overlay that ignores flushes';
-  const upper = options.find((it) => it.startsWith('upperdir='))?.slice('upperdir='.length);
+  const upper = upperDirectoryOf(options);
   if (upper === undefined) return null;
   const { blocks, bfree, bavail, files } = fs.statfsSync(file);
   const visible = findExistingAncestor(path.resolve(upper));

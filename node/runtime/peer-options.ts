@@ -37,6 +37,8 @@ export interface PeerHooks {
   readonly onMembers?: () => void;
   /** The reason why the server is not serving, or its client port is closed, may have changed. */
   readonly onWaiting?: () => void;
+  /** The server is about to halt because of ENOSPC or EDQUOT. */
+  readonly onDiskFull?: () => void;
   /** The server has halted; the process must exit with this code. */
   readonly onHalt: (exitCode: ExitCode, reason: string) => void;
 }

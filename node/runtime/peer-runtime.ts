@@ -24,7 +24,7 @@ import type { Input } from '../core/zab/inputs.ts';
 import type { Output, Role } from '../core/zab/outputs.ts';
 import { ZabPeer } from '../core/zab/peer.ts';
 import { watchDiskStalls } from '../log/disk-stalls.ts';
-import { DiskFullError } from '../log/errors.ts';
+import { DiskFullError, explainDiskError } from '../log/errors.ts';
 import { ENSEMBLE_FILE_NAME, VOTERS_FILE_NAME } from '../log/layout.ts';
 import { MetricsRegistry } from '../metrics/metrics.ts';
 import { PeerMetrics } from '../metrics/peer-metrics.ts';
@@ -137,7 +137,10 @@ export class PeerRuntime {
       onProgress: (token, share) => this.step({ type: 'snapshotProgress', token, share }),
       onFlushed: (flushMs) => this.slowFlushes.recordFlush(flushMs),
       onFailed: (exitCode, error) => this.onStorageFailed(exitCode, error),
-      stop: () => this.stop(),
+      stop: () => {
+        hooks.onDiskFull?.();
+        return this.stop();
+      },
     };
     this.repair = new StartupRepair(
       options,
@@ -749,11 +752,15 @@ export class PeerRuntime {
   }
 
   /** A failed write or flush is never retried, because the state of the disk is unknown. */
-  private onStorageFailed(exitCode: ExitCode, error: Error): void {
+  private onStorageFailed(exitCode: ExitCode, cause: Error): void {
+    const explained = explainDiskError(cause, this.config.dataDir);
+    const isFull = explained instanceof DiskFullError;
+    const error = isFull ? explained : cause;
+    if (isFull) this.options.hooks.onDiskFull?.();
     this.notifyPeers(`its disk has failed: ${error.message}`);
     this.halt(exitCode, `storage failed: ${error.message}`);
     this.options.log.error('storage failed; halting', { error: error.message });
-    if (!(error instanceof DiskFullError)) this.monitor.recordFault('card', error.message);
+    if (!isFull) this.monitor.recordFault('card', error.message);
   }
 
   private handleCoreHalt({ cause, text, facts }: Extract<Output, { readonly type: 'halt' }>): void {

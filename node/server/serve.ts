@@ -13,7 +13,7 @@ import type { PeerConfig } from '../config/peer-config.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { openDataDirs } from '../log/data-dir.ts';
-import { explainOwnership } from '../log/errors.ts';
+import { DiskFullError, explainOwnership } from '../log/errors.ts';
 import type { DirectoryLock } from '../log/lock/lock-file.ts';
 import { OsDisk } from '../log/os-disk.ts';
 import type { ServiceManager } from '../net/local/service-manager.ts';
@@ -25,6 +25,7 @@ import { createLogger } from '../runtime/logger.ts';
 import { monitorPauses } from '../runtime/pause-monitor.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { AuditLog } from '../sessions/audit-log.ts';
+import { markFullDisk, refuseFullDisk } from './free-space.ts';
 import { mayWriteHistory, openHistory, writeFinalHistory } from './history-wiring.ts';
 import { type PreviousRun, readPreviousRun } from './previous-run.ts';
 import { monitorRenames } from './renamed-boards.ts';
@@ -56,6 +57,7 @@ export async function serve(
   const faults = config.faults.isTrial ? undefined : new RunDirectoryFaultStore(config.dataDir);
   // Check for a recorded disk failure before anything is written to the disk.
   const fault = faults?.read() ?? null;
+  refuseFullDisk(config);
   refuseFailedDisk(fault);
   const previousRun = readPreviousRun(config, fault);
   const lock = lockDataDirs(config, log);
@@ -79,6 +81,7 @@ export async function serve(
     );
   } catch (thrown) {
     const error = explainOwnership(thrown, [config.dataDir, config.dataLogDir]);
+    if (error instanceof DiskFullError) markFullDisk(config);
     // Notify systemd now, because the exit timer below would not wait for the notification.
     await reportFailedStart(manager, exitCodeOf(error), error);
     throw error;
@@ -92,6 +95,7 @@ function lockDataDirs(config: PeerConfig, log: Log): DirectoryLock {
   try {
     return openDataDirs(config, { warn: (message) => log.warn(message) }).lock;
   } catch (error) {
+    if (error instanceof DiskFullError) markFullDisk(config);
     throw explainOwnership(error, [config.dataDir, config.dataLogDir]);
   }
 }

@@ -2,7 +2,6 @@
  * Creates the parts of one server and connects them; `serve.ts` starts and stops them. The runtime
  * and the parts that it calls refer to each other, so no constructor may invoke their callbacks.
  */
-import fs from 'node:fs';
 import { BoardSensors } from '../../firmware-host/signals/board.ts';
 import { FlashMonitor } from '../../firmware-host/signals/flash-monitor.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
@@ -20,8 +19,11 @@ import { privateSettings } from '../config/private-settings.ts';
 import { type BoardFacts, parseBoardFacts } from '../core/boards/board-facts.ts';
 import { LIMITS } from '../core/limits.ts';
 import type { Log } from '../core/log-sink.ts';
+import { findDeviceNumber } from '../log/file-system.ts';
+import { journalDirectoryOf } from '../log/layout.ts';
 import { writtenBytes } from '../log/os-disk.ts';
 import { findVolatileData } from '../log/volatile-data.ts';
+import { findWriteAmplification } from '../log/write-amplification.ts';
 import type { ServiceManager } from '../net/local/service-manager.ts';
 import { computeConnectionLimit, openFilesMax } from '../net/open-files.ts';
 import { systemClock } from '../net/system-clock.ts';
@@ -34,6 +36,7 @@ import type { SaslUserTable } from '../sessions/sasl-users.ts';
 import { loadedExpiries } from '../tls/expiry.ts';
 import type { ClientTls } from './client-tls.ts';
 import type { FaultHistory } from './fault-history.ts';
+import { markFullDisk } from './free-space.ts';
 import type { HistoryContext } from './history-wiring.ts';
 import { HostAgentSocket } from './host-agent-socket.ts';
 import { HttpPorts, httpReservedFiles } from './http-ports.ts';
@@ -63,10 +66,13 @@ export async function createParts(
   const { version, startedAtMs, manager, faults } = server;
   const volatileData = config.faults.isTrial ? [] : findVolatileData(config);
   for (const { warning } of volatileData) log.warn(warning);
+  const amplification = config.faults.isTrial ? null : findWriteAmplification(config);
+  if (amplification !== null) log.warn(amplification);
   const clusterKey = readClusterKey(config);
   const peerSecurity = await openPeerSecurity(config, clusterKey, systemClock, log);
   const saslUsers = await readSaslUsers(config);
-  const flash = FlashMonitor.of(config.dataLogDir, {
+  const device = findDeviceNumber(journalDirectoryOf(config));
+  const flash = FlashMonitor.of(device, {
     config: config.flash,
     timers: systemClock,
     log,
@@ -83,7 +89,7 @@ export async function createParts(
     rules: config.faults,
     timers: boardClock,
     wallMs: boardClock.wallMs,
-    device: fs.statSync(config.dataLogDir).dev,
+    device,
     longestPauseMs: () => runtime.metrics.longest.pause.take(),
     longestFlushMs: () => runtime.longestFlushMs(),
     host: hostReadings,
@@ -130,6 +136,7 @@ export async function createParts(
         agentSocket.refresh();
       },
       onWaiting: () => manager?.setStatus(formatServerStatus(runtime.boards.view(), runtime)),
+      onDiskFull: () => markFullDisk(config),
       onHalt: (exitCode, reason) => shutdown.request(exitCode, reason),
     },
   });

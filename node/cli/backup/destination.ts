@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
+import { findDeviceNumber } from '../../log/file-system.ts';
 import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -39,7 +40,7 @@ export class Destination {
       throw invalid(`the directory ${this.directory} does not exist`, remedy);
     }
     const dataDevices = data === null ? [] : dataDirectoriesOf(data).map(deviceOf);
-    this.isOnDataDisk = dataDevices.includes(fs.statSync(this.directory).dev);
+    this.isOnDataDisk = dataDevices.includes(findDeviceNumber(this.directory));
     if (this.isOnDataDisk && !allowsSameDisk) {
       throw invalid(
         `${this.directory} is on the same file system as the data in ${data?.dataDir}, so one ` +
@@ -89,10 +90,5 @@ function dataDirectoriesOf(data: DataDirs): string[] {
 }
 
 function deviceOf(directory: string): number | null {
-  try {
-    return fs.statSync(directory).dev;
-  } catch (error) {
-    if (['ENOENT', 'EACCES'].includes(errorCode(error))) return null;
-    throw error;
-  }
+  return fs.existsSync(directory) ? findDeviceNumber(directory) : null;
 }

@@ -15,9 +15,9 @@ import type { RunProgram } from '../../../firmware-host/signals/sources/vcgencmd
 import type { SupplyConfig } from '../../config/peer-config.ts';
 import type { BoardFacts } from '../../core/boards/board-facts.ts';
 import type { Health } from '../../core/boards/board-report.ts';
+import { findDeviceNumber } from '../../log/file-system.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { type Fault, readBoardFaults } from '../../runtime/board/fault-store.ts';
-import { deviceOf } from './device-of.ts';
 import { formatPolicy } from './policy-lines.ts';
 
 export interface BoardInspection {
@@ -60,7 +60,7 @@ export interface InspectionOptions {
 
 export async function inspectBoard(options: InspectionOptions): Promise<BoardInspection> {
   const { rules, directory, run, readHardwareInfo, supplies, root = '/' } = options;
-  const { device = deviceOf(directory) } = options;
+  const { device = findDeviceNumber(directory) } = options;
   const timers = systemClock;
   const base = { rules, timers, root, device };
   const hostReadings = await queryUps(supplies);

@@ -17,9 +17,9 @@ import {
   formatSharedDomain,
 } from '../../core/boards/domains.ts';
 import { printable } from '../../core/printable.ts';
+import { findDeviceNumber } from '../../log/file-system.ts';
 import type { NameResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { deviceOf } from '../board/device-of.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { findServerByConfig } from '../storage/running-server.ts';
@@ -139,5 +139,7 @@ async function summaryLines({ config, ownSid }: ConfigReadResult): Promise<strin
     lines.push(NO_CLUSTER_KEY_NOTE);
   if (mode === 'replicated') lines.push(...configText(config).split('\n'));
   if (!isLocal) return lines;
-  return lines.concat(await formatPolicy({ rules, supplies, device: deviceOf(config.dataLogDir) }));
+  return lines.concat(
+    await formatPolicy({ rules, supplies, device: findDeviceNumber(config.dataLogDir) }),
+  );
 }

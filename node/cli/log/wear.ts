@@ -20,6 +20,8 @@ export interface WearReport {
   readonly device: FlashDevice | null;
   readonly estimate: WearEstimate | null;
   readonly journal: JournalTotals;
+  /** Absent unless the file system writes much more than the journal does. */
+  readonly warning?: string;
 }
 
 /** Throws JournalDamagedError. */
@@ -39,7 +41,8 @@ export function measureJournalCost(directory: string): JournalTotals {
   return cost;
 }
 
-export function* wearLines({ device, estimate, journal }: WearReport): Generator<string> {
+export function* wearLines(report: WearReport): Generator<string> {
+  const { device, estimate, journal, warning } = report;
   if (device === null || estimate === null) {
     yield 'device    unknown: the kernel has no write counters for this file system';
   } else yield* deviceLines(device, estimate);
@@ -52,6 +55,7 @@ export function* wearLines({ device, estimate, journal }: WearReport): Generator
     yield `          per transaction: ${bytes} (${amplification} times the payload), ` +
       `${(flushes / txns).toFixed(2)} flushes`;
   }
+  if (warning !== undefined) yield `warning   ${warning}`;
 }
 
 function* deviceLines(device: FlashDevice, estimate: WearEstimate): Generator<string> {

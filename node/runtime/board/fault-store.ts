@@ -65,7 +65,7 @@ export function clearBoardFaults(): Fault[] {
   return faults;
 }
 
-/** A small file that outlasts a server's process, but not a reboot. It never touches the disk. */
+/** A small file that outlasts a server's process, but not a reboot. */
 export class RamFile {
   private readonly name: string;
 
@@ -100,6 +100,18 @@ export class RamFile {
         fs.writeFileSync(`${file}.tmp`, text);
         fs.renameSync(`${file}.tmp`, file);
         return;
+      } catch {
+        // Try the next directory.
+      }
+    }
+  }
+
+  /** Creates an empty file, which needs no space. Unlike `write`, it accepts a container's volume. */
+  touch(): void {
+    for (const file of this.paths) {
+      try {
+        fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o755 });
+        return fs.writeFileSync(file, '');
       } catch {
         // Try the next directory.
       }

@@ -12,6 +12,7 @@ import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../../../node/admin/word
 import { FourLetterService } from '../../../node/admin/words/service.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import { openDataDirs } from '../../../node/log/data-dir.ts';
+import { findDeviceNumber } from '../../../node/log/file-system.ts';
 import { OsDisk, writtenBytes } from '../../../node/log/os-disk.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import type { PeerRuntimeOptions } from '../../../node/runtime/peer-options.ts';
@@ -55,7 +56,7 @@ export class LocalServer {
     this.clientPort = config.clientPort;
     this.lock = openDataDirs(config).lock;
     const { log } = this;
-    const flash = FlashMonitor.of(config.dataLogDir, {
+    const flash = FlashMonitor.of(findDeviceNumber(config.dataLogDir), {
       config: config.flash,
       timers: systemClock,
       log,

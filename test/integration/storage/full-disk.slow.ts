@@ -1,0 +1,134 @@
+/** The restart after a full disk, with real processes on a small tmpfs. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, it } from 'node:test';
+import { planRestart } from '../../../node/cli/daemon/await-space-command.ts';
+import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { assertExit } from '../../helpers/commands/recover-command.ts';
+import { startPicket } from '../../helpers/commands/run-picket.ts';
+import { claimPorts } from '../../helpers/net/ports.ts';
+import {
+  awaitExit,
+  mountSkipReason,
+  mountTmpfs,
+  remount,
+  ServerHome,
+  unmount,
+} from '../../helpers/servers/server-home.ts';
+import { killAll, type Program } from '../../helpers/system/processes.ts';
+
+describe('a full disk', { skip: mountSkipReason() }, () => {
+  let home: ServerHome;
+  let port: number;
+  let env: { RUNTIME_DIRECTORY: string };
+
+  beforeEach(async () => {
+    home = new ServerHome();
+    [port = 0] = await claimPorts(1);
+    env = { RUNTIME_DIRECTORY: path.join(home.dir, 'run') };
+    for (const it of [env.RUNTIME_DIRECTORY, home.dataDir]) mountTmpfs(it, 'size=1m');
+    home.configure(port, ['picket.journal.segmentBytes=65536']);
+  });
+  afterEach(() => {
+    killAll();
+    for (const it of [env.RUNTIME_DIRECTORY, home.dataDir]) unmount(it);
+    home.remove();
+  });
+
+  const awaitSpace = () => startPicket(['await-space', home.configFile], { env });
+
+  async function serve(): Promise<Program> {
+    const server = home.start(home.configFile, env);
+    await server.waitFor(/picket is up/);
+    return server;
+  }
+
+  /** Returns the last znode that was acknowledged. */
+  async function writeUntilHalt(valueBytes: number): Promise<string> {
+    const client = new ZooKeeperClient({ connectString: `127.0.0.1:${port}` });
+    await client.connect();
+    let last = '';
+    await assert.rejects(async () => {
+      for (let i = 0; i < 1000; i += 1)
+        last = await client.create(`/n${i}`, randomBytes(valueBytes));
+    });
+    await client.close();
+    return last;
+  }
+
+  function listFiles(): string[] {
+    return fs
+      .readdirSync(home.dataDir, { recursive: true, encoding: 'utf8' })
+      .map((name) => `${name} ${fs.statSync(path.join(home.dataDir, name)).mtimeMs}`);
+  }
+
+  it('halts the server until there is enough space, and no start writes meanwhile', async () => {
+    const filler = path.join(home.dataDir, 'filler');
+    fs.writeFileSync(filler, Buffer.alloc(600_000));
+    const server = await serve();
+    const last = await writeUntilHalt(10_000);
+    assertExit(await awaitExit(server), ExitCode.journalIo, /not enough free space/);
+    const waiter = awaitSpace();
+    await waiter.waitFor(/^Waiting: .*journal needs 279 kB/);
+
+    // This would be enough to start, and to halt again after a few writes.
+    fs.truncateSync(filler, 450_000);
+    const before = listFiles();
+    assertExit(await home.runToExit(home.configFile, env), ExitCode.journalIo, /needs 279 kB/);
+    assert.deepEqual(listFiles(), before);
+    fs.rmSync(filler);
+    assertExit(await awaitExit(waiter), ExitCode.ok, /free space again/);
+    await serve();
+    const client = new ZooKeeperClient({ connectString: `127.0.0.1:${port}` });
+    await client.connect();
+    assert.ok(await client.exists(last));
+    await client.close();
+    assertExit(await awaitExit(awaitSpace()), ExitCode.journalIo, /not waiting/);
+  });
+
+  it('ends the restarts after a snapshot that does not fit', async () => {
+    home.configure(port, [`dataLogDir=${home.dir}/log`]);
+    const server = await serve();
+    await writeUntilHalt(500_000);
+    assertExit(await awaitExit(server), ExitCode.snapshotIo, /not enough free space/);
+    assertExit(await home.runToExit(home.configFile, env), ExitCode.journalIo, /snapshots needs/);
+    remount(home.dataDir, 'size=64m');
+    assertExit(await awaitExit(awaitSpace()), ExitCode.ok, /free space again/);
+    await serve();
+  });
+
+  it('is no reason to start after another failure, or after an operator took over', async () => {
+    const server = await serve();
+    await writeUntilHalt(10_000);
+    await awaitExit(server);
+    const waiter = awaitSpace();
+    await waiter.waitFor(/^Waiting/);
+    await startPicket(['set-aside', home.configFile, '--new-ensemble']).awaitSuccess();
+    assertExit(await awaitExit(waiter), ExitCode.journalIo, /not waiting/);
+
+    remount(home.dataDir, 'size=16m');
+    const second = await serve();
+    fs.rmSync(path.join(home.dataDir, 'journal'), { recursive: true });
+    await writeUntilHalt(10_000);
+    assertExit(await awaitExit(second), ExitCode.journalIo, /storage failed/);
+    assertExit(await awaitExit(awaitSpace()), ExitCode.journalIo, /not waiting/);
+  });
+});
+
+it('restarts become rarer while the disk keeps filling up', () => {
+  let last = '';
+  let nowSeconds = 100;
+  const restartAfter = (seconds: number): number => {
+    const { dueSeconds, nextBackoffSeconds } = planRestart(last, nowSeconds + seconds);
+    const previous = nowSeconds;
+    nowSeconds = Math.max(nowSeconds + seconds, dueSeconds);
+    last = `${nowSeconds} ${nextBackoffSeconds}`;
+    return nowSeconds - previous;
+  };
+  const gaps = Array.from({ length: 11 }, () => restartAfter(1));
+  assert.deepEqual(gaps, [1, 15, 30, 60, 120, 240, 480, 960, 1920, 3600, 3600]);
+  assert.deepEqual([restartAfter(4000), restartAfter(1)], [4000, 15]);
+});
