@@ -74,6 +74,11 @@ export class Nemesis implements Checker {
       board.setTemperature(ROOM_CELSIUS);
       board.setLowVoltage(false);
       board.sensors.restoreMains();
+      // Past undervoltage would go on halting these servers in turn for several minutes.
+      if (this.plan.voters?.replacementMs !== undefined) {
+        board.sensors.processStarted();
+        board.faults.clear();
+      }
       board.drive.heal(this.plan.repair?.isEnabled);
       board.driftClock(1);
       board.thaw();

@@ -1,5 +1,4 @@
 /** Bugs in automatic voters: see node/core/boards/voter-policy.ts. */
-import { generateStandbyPlan } from '../self-care/standby-plans.ts';
 import type { Bug } from './bug.ts';
 import { inScenario } from './narrow.ts';
 
@@ -167,8 +166,7 @@ export const VOTER_BUGS: readonly Bug[] = [
     file: 'runtime/board/rejoin-backoff',
     from: 'isStandbyNeeded?.(Number.isFinite(recoveredInMs)) === true',
     to: 'false',
-    narrow: ({ seed }) => generateStandbyPlan(seed),
-    seedsMax: 30,
+    ...inScenario('the voltage dips on all boards, and two voters die in turn'),
   },
   {
     name: 'standby-returns-only-for-the-last-failure',

@@ -55,7 +55,6 @@ export function generateStandbyPlan(seed: number): Plan {
   return { ...withStandbys(seed, max, sids.length, faults, { volatileSids }), durationMs };
 }
 
-/** The long tick gives servers that wait for their boards the time to rejoin after the faults. */
 export function withStandbys(
   seed: number,
   max: 3 | 5,
