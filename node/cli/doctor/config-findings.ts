@@ -72,7 +72,8 @@ function rate({ key: writtenKey, id }: ConfigProblem, config: PeerConfig): Ratin
     case 'data-unusable':
       return ['error', 'data'];
     case 'data-volatile':
-      return ['warning', 'data-volatile'];
+    case 'write-amplification':
+      return ['warning', id.code];
     case 'cannot-vote':
       return ['error', key === 'dataDir' ? 'foreign-data' : 'config'];
     case 'port-denied':

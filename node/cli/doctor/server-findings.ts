@@ -46,7 +46,7 @@ const BROKER_PORTS: Readonly<Record<string, number>> = {
 };
 /** systemd's `ExecMainCode` for a process that exited by itself. */
 const EXITED = '1';
-const DAMAGE_REMEDY = 'until this is fixed, keep the other servers running; see docs/repair.md';
+const DAMAGE_REMEDY = 'until this is fixed, keep all servers running; see docs/repair.md';
 const RESTART = 'restart the server, if picket spare says that it is safe to take down';
 
 export function* processFindings(local: LocalServer, survey: Survey): Findings {
