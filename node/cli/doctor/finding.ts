@@ -52,6 +52,7 @@ export const FINDING_CODES = [
   'not-enabled',
   'file-readable',
   'backup',
+  'write-amplification',
   'name-is-loopback',
   // The remaining warnings of `picket check`, which rarely explain an outage.
   'config-advice',

@@ -100,6 +100,19 @@ describe('a full disk', { skip: mountSkipReason() }, () => {
     await serve();
   });
 
+  it('includes a quota, which only an allocation shows', async () => {
+    const server = await serve();
+    await writeUntilHalt(10_000);
+    await awaitExit(server);
+    remount(home.dataDir, 'size=16m');
+    // Few kernels have quotas on tmpfs, so this stands in for util-linux's program.
+    const script = '#!/bin/sh\necho "fallocate: fallocate failed: Disk quota exceeded" >&2; exit 1\n';
+    fs.writeFileSync(path.join(home.dir, 'fallocate'), script, { mode: 0o755 });
+    const limited = { ...env, PATH: home.dir };
+    assertExit(await home.runToExit(home.configFile, limited), ExitCode.journalIo, /its quota/);
+    await serve();
+  });
+
   it('is no reason to start after another failure, or after an operator took over', async () => {
     const server = await serve();
     await writeUntilHalt(10_000);

@@ -186,9 +186,11 @@ function defineSingleBoardTests(board: Board): void {
     await assertStaysDown(20, 'journal');
   });
 
-  it('is not restarted with a full disk', async () => {
+  it('is restarted after a full disk only once there is space', async () => {
     await board.sh(`rm -r ${DATA}/*; cat /dev/zero >${DATA}/ballast || true`);
     await assertStaysDown(21, 'not enough free space');
+    await board.sh(`rm ${DATA}/ballast`);
+    await waitForStatus(board, /^Serving standalone$/);
   });
 
   it('empties a mounted data directory on purge, and leaves no unit enabled', async () => {
