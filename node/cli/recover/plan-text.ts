@@ -89,11 +89,16 @@ export function nextStepLines(members: Membership, waiting: readonly number[]): 
   const names = members.servers
     .filter(({ sid }) => waiting.includes(sid))
     .map(({ sid, host }) => `server ${sid} (${host})`);
+  const observer = members.servers.find(({ role }) => role === 'observer');
+  const growth =
+    observer === undefined
+      ? 'Add servers'
+      : `Add voters, as with picket members promote ${observer.sid}`;
   const steps = [
     'Start this server.',
     ...names.map((name) => `Stop ${name}, run picket recover on its board, and start it.`),
     'Check the result with picket status.',
-    ...(voters.length < 3 ? ['Add servers: the ensemble tolerates no failure until then.'] : []),
+    ...(voters.length < 3 ? [`${growth}: the ensemble tolerates no failure until then.`] : []),
   ];
   return ['Next steps:', ...steps.map((step, index) => `  ${index + 1}. ${step}`)];
 }
