@@ -51,6 +51,8 @@ export interface Disk {
   syncDirectorySync(directory: string): void;
   /** Free space for this user, ignoring quotas. Infinity if the file system does not report it. */
   freeBytesSync(directory: string): number;
+  /** Whether the file system rewrites its metadata trees even for a block that is overwritten. */
+  isCopyOnWriteSync?(directory: string): boolean;
 
   list(directory: string, done: (error: Error | null, names: string[]) => void): void;
   open(path: string, mode: OpenMode, done: FileDone): void;

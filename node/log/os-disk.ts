@@ -7,6 +7,7 @@ import { deflateRaw } from 'node:zlib';
 import { errorCode } from '../core/system-error.ts';
 import type { Disk, DiskFile, Done, FileDone, OpenMode, Permissions, ReadDone } from './disk.ts';
 import { trackDirectoryLock } from './disk-stalls.ts';
+import { detectFileSystem } from './file-system.ts';
 import {
   createPrivateFile,
   findOwnerToInherit,
@@ -24,6 +25,7 @@ const FLAGS: Readonly<Record<OpenMode, string | number>> = {
 };
 /** Windows cannot flush a directory, so the NTFS journal must make file names durable. */
 const CAN_FLUSH_DIRECTORIES = process.platform !== 'win32';
+const COPY_ON_WRITE_TYPES = ['btrfs', 'zfs', 'bcachefs'];
 const WASM_PAGE_BYTES = 65_536;
 /** The smallest chunk that node:zlib accepts. */
 const DEFLATE_CHUNK_BYTES_MIN = 64;
@@ -99,6 +101,10 @@ export class OsDisk implements Disk {
       // Assume that there is space. The next write to the directory reports the error.
     }
     return Number.POSITIVE_INFINITY;
+  }
+
+  isCopyOnWriteSync(directory: string): boolean {
+    return COPY_ON_WRITE_TYPES.includes(detectFileSystem(directory));
   }
 
   list(directory: string, done: (error: Error | null, names: string[]) => void): void {

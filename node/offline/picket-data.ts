@@ -60,7 +60,7 @@ export function readHistory(
 export function tryReadStoredMembership(directories: DataDirs): StoredMembership | null {
   const directory = journalDirectoryOf(directories);
   const disk = new OsDisk();
-  const journal = unlessUnreadable(() => readJournalSummary(disk, directory));
+  const journal = unlessUnreadable(() => readJournalSummary(disk, directory, directories));
   const repair = journal?.hasVote
     ? null
     : unlessUnreadable(() => readRepairRecord(disk, directories));

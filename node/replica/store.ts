@@ -17,6 +17,11 @@ import type { JournalRecord, StoredMembership } from '../core/zab/journal-record
 import { formatZxid, type Zxid } from '../core/zxid.ts';
 import type { Disk, Done } from '../log/disk.ts';
 import type { BatchReport, Journal, JournalOptions } from '../log/journal/journal.ts';
+import {
+  COPY_ON_WRITE_MARK_INTERVAL_MS,
+  MARK_INTERVAL_MS,
+  MarkSchedule,
+} from '../log/journal/mark-schedule.ts';
 import { valueCrc } from '../log/journal/payload-crc.ts';
 import { type Recovered, recoverJournal } from '../log/journal/recovery.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../log/layout.ts';
@@ -73,13 +78,18 @@ export class Store {
   readonly journal: Journal;
   /** Recovery skipped a damaged snapshot. */
   readonly hasSkippedSnapshot: boolean;
+  /** Recovery skipped damage in a part of the journal that it did not need. */
+  readonly hasSkippedDamage: boolean;
+  private readonly marks: MarkSchedule;
+  /** The commit point, for the seal of an idle journal. */
+  private committed = (): Zxid => 0;
   private readonly appends: AppendBatcher;
   private readonly throttle: SnapshotThrottle;
   private snapshotBytes: number;
   /** Logged while the last snapshot was being written. It precedes the record, but is not covered. */
   private lagBytes = 0;
   private isSnapshotting = false;
-  private isSnapshotRequested = false;
+  private isSnapshotRequested: boolean;
   private startedSnapshots = 0;
   private isClosed = false;
   private isAbandoned = false;
@@ -97,12 +107,28 @@ export class Store {
   private constructor(options: StoreOptions, recovered: Recovered) {
     const { journal, snapshotBytes } = recovered;
     this.hasSkippedSnapshot = recovered.damagedSnapshots.length > 0;
+    this.hasSkippedDamage = recovered.skippedDamage.length > 0;
+    // The older snapshot is of no use without the damaged records.
+    this.isSnapshotRequested = this.hasSkippedDamage;
     this.options = options;
     this.journal = journal;
     this.appends = new AppendBatcher({
       ...options,
       journal,
       onDurable: (it) => this.onDurable(it),
+    });
+    const isCopyOnWrite = [snapshotDirectoryOf(options), journalDirectoryOf(options)].some((it) =>
+      options.disk.isCopyOnWriteSync?.(it),
+    );
+    this.marks = new MarkSchedule({
+      timers: options.timers,
+      intervalMs: isCopyOnWrite ? COPY_ON_WRITE_MARK_INTERVAL_MS : MARK_INTERVAL_MS,
+      mark: (done) => journal.mark(done),
+      seal: () => {
+        // The commit point may refer to records that are still in the batcher.
+        this.appends.flush();
+        journal.seal(this.committed());
+      },
     });
     this.snapshotBytes = snapshotBytes;
     this.throttle = new SnapshotThrottle(options.timers);
@@ -128,6 +154,7 @@ export class Store {
       onFull: options.onFull,
       onBatch: (report) => {
         recordBatchMetrics(options.metrics, report);
+        if (report.records > 0) store.marks.onWritten();
         options.onFlushed?.(report.flushMs);
       },
     };
@@ -135,6 +162,12 @@ export class Store {
     const { tree } = recoveredTree;
     recoveredTree.recordMetrics(options.metrics);
     for (const damage of recovered.damagedSnapshots) options.log.warn(damage);
+    for (const { file, problem } of recovered.skippedDamage) {
+      const message = 'the journal is damaged, but no data is missing; check the disk';
+      options.log.warn(message, { event: 'damaged', file, problem });
+    }
+    if (recovered.isMarkTorn)
+      options.log.warn("replaced the journal's end mark, which was unreadable");
     if (recovered.tornBytesDropped > 0) {
       options.log.warn('truncated a torn journal tail after the last valid record', {
         bytes: recovered.tornBytesDropped,
@@ -157,7 +190,7 @@ export class Store {
       logged: formatZxid(recovered.txns.at(-1)?.zxid ?? recovered.committed),
       znodes: tree.nodeCount,
     });
-    const store = new Store(options, recovered);
+    const store: Store = new Store(options, recovered);
     return { store, tree, history, members: recovered.members };
   }
 
@@ -175,8 +208,9 @@ export class Store {
     this.appends.flush();
   }
 
-  /** Starts a snapshot of `tree` when enough has been logged since the last one. */
+  /** Starts a snapshot of `tree` when enough has been logged. Call this after each commit. */
   snapshotIfDue(tree: DataTree, committed: () => Zxid): void {
+    this.committed = committed;
     if (!this.canSnapshot) return;
     const { snapshotLogBytesMin } = this.options;
     const { writtenBytes, allocatedBytes } = this.journal.sinceSnapshot;
@@ -371,6 +405,7 @@ export class Store {
   abandon(): void {
     this.isClosed = true;
     this.isAbandoned = true;
+    this.marks.stop();
     this.journal.abandon();
   }
 
@@ -380,6 +415,7 @@ export class Store {
    */
   close(done: () => void): void {
     this.isClosed = true;
+    this.marks.stop();
     this.throttle.hold(CLOSED_ERROR.message);
     this.appends.flush();
     this.journal.close(() => {
@@ -414,6 +450,8 @@ function recordBatchMetrics(metrics: MetricsRegistry, batch: BatchReport): void 
   const { summaries, detailed, journal } = metrics;
   journal.flushes += 1;
   journal.journalBytes += batch.bytes;
+  // A seal wears the disk, but is no request.
+  if (batch.records === 0) return;
   const { startedAtMs, durableAtMs } = batch;
   summaries.fsynctime.record(batch.flushMs);
   metrics.longest.flush.record(batch.flushMs);

@@ -218,7 +218,7 @@ test('a full disk does not replace good snapshots with empty ones', () => {
   // ZOOKEEPER-3082, 2420, 2574, 3231, 3701. Any file with the right name counted as a snapshot.
   const journalOptions = { segmentBytes: 2048 };
   for (let bytesLeft = 0; bytesLeft <= 300; bytesLeft += 25) {
-    const capacityBytes = bytesLeft + 8000;
+    const capacityBytes = bytesLeft + 12_096;
     const disk = new SimDisk({ capacityBytes });
     const context = { disk, recovered: recover(disk, journalOptions) };
     appendNow(context, txns(1, 1, 8), at(1, 8));

@@ -16,8 +16,8 @@ import {
   StorageError,
 } from '../../log/errors.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
-import { findJournal } from '../../log/journal/journal-files.ts';
-import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
+import { checkJournalHeads } from '../../log/journal/journal-reader.ts';
+import { snapshotDirectoryOf } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { readRepairFence } from '../../log/repair-fence.ts';
@@ -90,7 +90,7 @@ export function checkStart({ config, settings }: ConfigReadResult): void {
 function checkJournal(disk: OsDisk, config: PeerConfig, sid: number | null): string | null {
   try {
     if (readRepairFence(disk, snapshotDirectoryOf(config)) === null)
-      findJournal(disk, journalDirectoryOf(config), sid);
+      checkJournalHeads(disk, config, sid);
   } catch (error) {
     if (!isDamage(error)) throw error;
     const refusal = refuseRepair(disk, config, error);

@@ -115,9 +115,12 @@ function printLockNote(owner: number | null | undefined): void {
 function* formatReport({ files, state, canStart, problem }: DataReport): Generator<string> {
   for (const report of files) yield formatFileReport(report);
   if (problem !== null) yield `damaged: ${problem}`;
-  else if (state === 'damaged' && canStart)
-    yield 'a snapshot is damaged; the server can start without it';
-  else if (state === 'torn')
+  else if (state === 'damaged' && canStart) {
+    const isSegment = files.some((it) => it.state === 'damaged' && it.file.endsWith('.seg'));
+    yield isSegment
+      ? 'the journal is damaged, but no data is missing; the server can start'
+      : 'a snapshot is damaged; the server can start without it';
+  } else if (state === 'torn')
     yield 'whole, except for an unacknowledged write that a crash interrupted';
   else yield 'whole';
 }

@@ -19,12 +19,13 @@ import {
   SnapshotDamagedError,
   type StorageError,
 } from '../../log/errors.ts';
-import { findJournal, readLiveSegment } from '../../log/journal/journal-files.ts';
+import { END_MARK_NAME } from '../../log/journal/end-mark.ts';
+import { readLiveSegment, surveyJournal } from '../../log/journal/journal-files.ts';
 import { readJournal } from '../../log/journal/journal-reader.ts';
 import { RecordType } from '../../log/journal/record.ts';
 import { decodeRecord } from '../../log/journal/record-body.ts';
 import { rejectOrphanSnapshot } from '../../log/journal/recovery.ts';
-import type { CommittedSink } from '../../log/journal/replay.ts';
+import { DISCARDING_SINK } from '../../log/journal/replay.ts';
 import { segmentSeq } from '../../log/journal/segment-header.ts';
 import {
   type OpenedSegment,
@@ -49,7 +50,7 @@ export interface FileReport extends DumpFields {
 export interface DataReport {
   readonly files: readonly FileReport[];
   readonly state: FileState;
-  /** Whether a server can start from this data. A damaged snapshot need not prevent that. */
+  /** Whether a server can start from this data. Not all damage prevents that. */
   readonly canStart: boolean;
   readonly problem: string | null;
 }
@@ -79,7 +80,13 @@ export function verifyData(
     const zxid = snapshotZxid(name);
     if (zxid !== null) files.push(verifySnapshotFile(path.join(snapshots, name), zxid));
   }
-  const states = new Set(files.map(({ state }) => state));
+  const states = new Set<FileState>();
+  // A file on its own can look whole or torn although the marks show that records are missing.
+  const addDamage = (file: string, problem: string): void => {
+    const index = files.findIndex((it) => it.file === file);
+    if (files[index]?.state === 'damaged') return;
+    files.splice(index < 0 ? files.length : index, 1, { file, state: 'damaged', problem });
+  };
   const problem = catchProblem(() => {
     if (readRepairFence(disk, snapshots)) throw new RepairUnfinishedError(path.dirname(snapshots));
     const location = { disk, directory: journal, snapshotDirectory: snapshots, sid: null };
@@ -87,10 +94,17 @@ export function verifyData(
     if (contents === null) {
       rejectOrphanSnapshot(disk, journal, snapshots);
       checkJournalNotLost(journal, snapshots);
+      return;
     }
+    const { damagedSnapshots, skippedDamage, isMarkTorn } = contents.history;
     // Also count the snapshots that the replay skipped: a missing one has no entry in `files`.
-    else if (contents.history.damagedSnapshots.length > 0) states.add('damaged');
+    if (damagedSnapshots.length > 0) states.add('damaged');
+    for (const damage of skippedDamage) addDamage(damage.file, damage.problem);
+    if (isMarkTorn) files.push({ file: path.join(snapshots, END_MARK_NAME), state: 'torn' });
   });
+  if (problem instanceof JournalDamagedError && files.some(({ file }) => file === problem.file))
+    addDamage(problem.file, problem.problem);
+  for (const file of files) states.add(file.state);
   if (problem !== null) states.add('damaged');
   const state = states.has('damaged') ? 'damaged' : states.has('torn') ? 'torn' : 'whole';
   return { files, state, canStart: problem === null, problem: problem && explain(problem) };
@@ -116,14 +130,11 @@ export async function verifyFile(file: string): Promise<FileReport> {
   return { file, state: 'whole', znodes, sessions };
 }
 
-/** Discards verified transactions, because keeping them could take as much memory as the tree. */
-const DISCARDING_SINK: CommittedSink = { begin() {}, apply() {} };
-
 /** The seals: the end of each segment, as recorded in the next one. */
 function readSeals(journal: string): ReadonlyMap<number, Seal> {
   let seals: ReadonlyMap<number, Seal> = new Map();
   catchProblem(() => {
-    seals = findJournal(disk, journal, null).seals;
+    seals = surveyJournal(disk, journal, null, null).seals;
   });
   return seals;
 }

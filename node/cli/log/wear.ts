@@ -11,7 +11,7 @@ import {
   formatDays,
   type WearEstimate,
 } from '../../../firmware-host/signals/flash-wear.ts';
-import { readSegments } from '../../log/journal/journal-files.ts';
+import { isUnreadable, readLiveSegment, surveyJournal } from '../../log/journal/journal-files.ts';
 import { RecordType } from '../../log/journal/record.ts';
 import { scanSegment } from '../../log/journal/segment-reader.ts';
 import { OsDisk } from '../../log/os-disk.ts';
@@ -24,18 +24,26 @@ export interface WearReport {
   readonly warning?: string;
 }
 
-/** Throws JournalDamagedError. */
+/** Leaves out damaged segments: a server may be running despite them, and `verify` reports them. */
 export function measureJournalCost(directory: string): JournalTotals {
   const cost = { txns: 0, txnBytes: 0, flushes: 0, journalBytes: 0 };
-  for (const { segment, seal } of readSegments(new OsDisk(), directory)) {
-    if (segment === null) continue;
-    const { records, batch, end } = scanSegment(segment, seal);
-    cost.flushes += batch;
-    cost.journalBytes += end - (records[0]?.offset ?? end);
-    for (const { type, payload } of records) {
-      if (type !== RecordType.txn) continue;
-      cost.txns += 1;
-      cost.txnBytes += payload.length;
+  const disk = new OsDisk();
+  const { seqs, seals } = surveyJournal(disk, directory, null, null);
+  for (const seq of seqs) {
+    try {
+      const seal = seals.get(seq) ?? null;
+      const segment = readLiveSegment(disk, directory, seq, seal);
+      if (segment === null) continue;
+      const { records, batch, end } = scanSegment(segment, seal);
+      cost.flushes += batch;
+      cost.journalBytes += end - (records[0]?.offset ?? end);
+      for (const { type, payload } of records) {
+        if (type !== RecordType.txn) continue;
+        cost.txns += 1;
+        cost.txnBytes += payload.length;
+      }
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
     }
   }
   return cost;

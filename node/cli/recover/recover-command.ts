@@ -22,8 +22,8 @@ import { parseServerLine } from '../../core/zab/membership/server-line.ts';
 import { explainUnchecked } from '../../ensemble/probe-port.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import { DataDirLockedError, StorageError } from '../../log/errors.ts';
-import { findJournal } from '../../log/journal/journal-files.ts';
-import { journalDirectoryOf, SUPERSEDED_FILE_NAME } from '../../log/layout.ts';
+import { checkJournalHeads } from '../../log/journal/journal-reader.ts';
+import { SUPERSEDED_FILE_NAME } from '../../log/layout.ts';
 import { type DirectoryLock, lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
@@ -199,7 +199,7 @@ function readOwnData(
 ): { local: Survivor; damage: Error | null } {
   try {
     // Throws if the disk is that of another server.
-    findJournal(new OsDisk(), journalDirectoryOf(config), config.sid);
+    checkJournalHeads(new OsDisk(), config, config.sid);
     return { local: readLocalSurvivor(config, known), damage: null };
   } catch (error) {
     if (!isDamage(error)) throw error;

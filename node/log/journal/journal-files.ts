@@ -9,6 +9,8 @@ import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import type { Disk } from '../disk.ts';
 import { ForeignJournalError, JournalDamagedError } from '../errors.ts';
+import type { EndMark } from './end-mark.ts';
+import { findRecord, HEADER_KEY, readSegmentRecord } from './record.ts';
 import { type SegmentBegin, segmentName, segmentSeq } from './segment-header.ts';
 import { type OpenedSegment, openSegment, type Seal, scanSegment } from './segment-reader.ts';
 
@@ -36,25 +38,62 @@ export interface JournalFiles {
   readonly isLastFlushed: boolean;
 }
 
-/** Throws JournalDamagedError or ForeignJournalError. */
+export interface JournalSurvey extends JournalFiles {
+  /** By sequence number. The oldest segment has none if its head is damaged. */
+  readonly begins: ReadonlyMap<number, SegmentBegin>;
+  /** By sequence number, the files that are missing or have a damaged head. */
+  readonly damaged: ReadonlyMap<number, Error>;
+  /** Null if there is none, or if it belongs to another journal. */
+  readonly mark: EndMark | null;
+}
+
+/** Throws JournalDamagedError, even for a file that a start does not need, or ForeignJournalError. */
 export function findJournal(disk: Disk, directory: string, sid: number | null): JournalFiles {
+  const survey = surveyJournal(disk, directory, sid, null);
+  for (const damage of survey.damaged.values()) throw damage;
+  return survey;
+}
+
+/** Like `findJournal`, but the caller decides whether a damaged file is needed. */
+export function surveyJournal(
+  disk: Disk,
+  directory: string,
+  sid: number | null,
+  endMark: EndMark | null,
+): JournalSurvey {
   const result = readHeads(disk, directory, sid);
-  const { heads } = result;
-  const all = [...heads.keys()].sort((a, b) => a - b);
-  if (all.length === 0) return { seqs: [], seals: new Map(), unusedSeqs: [], isLastFlushed: false };
-  const last = all.findLast((seq) => heads.get(seq)?.begin !== null);
+  const { heads, damaged } = result;
+  const all = [...heads.keys(), ...damaged.keys()].sort((a, b) => a - b);
+  const markedSeed = heads.get(endMark?.seq ?? 0)?.header.seed ?? endMark?.seed;
+  const mark = endMark?.seed === markedSeed ? endMark : null;
+  const last = all.findLast((seq) => heads.get(seq)?.begin || seq === mark?.seq);
   let isLastFlushed = false;
-  for (const seq of all.filter((it) => last === undefined || it > last)) {
+  for (const seq of all.filter((it) => heads.has(it) && (last === undefined || it > last))) {
     // This segment has no begin record, so its first batch is missing or torn. Power loss can tear
     // only the last batch, so `scanSegment` reports damage if it finds a later one.
-    const { records, tornBytes } = scanSegment(readSegment(disk, directory, seq), null);
-    if (records.length > 0 || tornBytes > 0) isLastFlushed = true;
+    const segment = readSegment(disk, directory, seq);
+    try {
+      const { records, tornBytes } = scanSegment(segment, null);
+      if (records.length > 0 || tornBytes > 0) isLastFlushed = true;
+    } catch (error) {
+      const { bytes, header, key } = segment;
+      const isUsed = !mark?.isFinal && findRecord(bytes, header.start, key) !== null;
+      if (!isUnreadable(error) || isUsed) throw error;
+      damaged.set(seq, error);
+    }
   }
-  if (last === undefined) {
-    throw new JournalDamagedError(directory, 0, 'a segment with a begin record');
+  if (last === undefined && all.length > 0) {
+    const [damage] = damaged.values();
+    throw damage ?? new JournalDamagedError(directory, 0, 'a segment with a begin record');
   }
-  const { seqs, seals } = followChain(last, result, directory);
-  return { seqs, seals, unusedSeqs: all.filter((seq) => !seqs.includes(seq)), isLastFlushed };
+  const chain = followChain(last, result, directory);
+  const unusedSeqs = all.filter((seq) => !chain.seqs.includes(seq));
+  return { ...chain, unusedSeqs, isLastFlushed, damaged, mark };
+}
+
+/** Whether `error` says that a segment is corrupt, or that the device cannot read it. */
+export function isUnreadable(error: unknown): error is Error {
+  return error instanceof JournalDamagedError || errorCode(error) === 'EIO';
 }
 
 export interface SealedSegment {
@@ -109,31 +148,38 @@ function readBackwards(disk: Disk, path: string): Uint8Array {
   return bytes;
 }
 
+/** The chain ends at a damaged head, and before a missing file. It adds both to `damaged`. */
 function followChain(
-  last: number,
-  { heads, purged }: Heads,
+  last: number | undefined,
+  { heads, purged, damaged }: Heads,
   directory: string,
-): Pick<JournalFiles, 'seqs' | 'seals'> {
+): Pick<JournalSurvey, 'seqs' | 'seals' | 'begins'> {
   const seqs: number[] = [];
   const seals = new Map<number, Seal>();
-  const oldest = Math.min(...heads.keys());
-  for (let seq: number | undefined = last; seq !== undefined; ) {
+  const begins = new Map<number, SegmentBegin>();
+  const oldest = Math.min(...heads.keys(), ...damaged.keys());
+  for (let seq = last; seq !== undefined; ) {
     const head = heads.get(seq);
-    if (head === undefined) {
+    if (head === undefined && !damaged.has(seq)) {
       // Segments are purged oldest first, so the chain ends at a purged segment.
       if (oldest > seq || purged.has(seq)) break;
       const file = path.join(directory, segmentName(seq));
-      throw new JournalDamagedError(file, 0, 'this segment, because earlier and later ones exist');
-    }
-    if (head.begin === null) {
-      throw new JournalDamagedError(head.path, head.header.start, 'a begin record');
+      const expected = 'this segment, because earlier and later ones exist';
+      damaged.set(seq, new JournalDamagedError(file, 0, expected));
+      break;
     }
     seqs.unshift(seq);
+    if (head === undefined) break;
+    if (head.begin === null) {
+      damaged.set(seq, new JournalDamagedError(head.path, head.header.start, 'a begin record'));
+      break;
+    }
+    begins.set(seq, head.begin);
     const { previous }: SegmentBegin = head.begin;
     if (previous !== null) seals.set(previous.seq, previous);
     seq = previous?.seq;
   }
-  return { seqs, seals };
+  return { seqs, seals, begins };
 }
 
 interface Heads {
@@ -141,12 +187,14 @@ interface Heads {
   readonly heads: ReadonlyMap<number, Head>;
   /** Segments that a running server purged during the scan. */
   readonly purged: ReadonlySet<number>;
+  readonly damaged: Map<number, Error>;
 }
 
 /** Repeats until it finds nothing new, because a running server creates and purges segments. */
 function readHeads(disk: Disk, directory: string, sid: number | null): Heads {
   const heads = new Map<number, Head>();
   const purged = new Set<number>();
+  const damaged = new Map<number, Error>();
   const buffer = Buffer.allocUnsafe(HEAD_BYTES);
   for (let hasFoundNew = true; hasFoundNew; ) {
     hasFoundNew = false;
@@ -154,35 +202,49 @@ function readHeads(disk: Disk, directory: string, sid: number | null): Heads {
     for (const seq of heads.keys()) if (!listedSeqs.includes(seq)) purged.add(seq);
     for (const seq of listedSeqs) {
       if (seq === null || purged.has(seq) || (heads.get(seq)?.begin ?? null) !== null) continue;
-      const head = readHead(disk, path.join(directory, segmentName(seq)), buffer);
+      const head = readHead(disk, directory, seq, sid, buffer);
       if (head === null) purged.add(seq);
+      else if (head instanceof Error) damaged.set(seq, head);
       else {
         hasFoundNew ||= head.begin !== null || !heads.has(seq);
-        heads.set(seq, validateHead(head, seq, sid));
+        heads.set(seq, head);
       }
     }
   }
-  for (const seq of purged) heads.delete(seq);
-  return { heads, purged };
+  for (const seq of [...purged, ...damaged.keys()]) heads.delete(seq);
+  return { heads, purged, damaged };
 }
 
-function readHead(disk: Disk, path: string, buffer: Buffer): Head | null {
-  const bytes = readUnlessPurged(disk, path, () => {
-    const file = disk.openSync(path, 'read');
-    const length = file.readSync(buffer, 0);
-    file.closeSync();
-    return buffer.subarray(0, length);
-  });
+/** Returns damage, but throws for an intact header of another server or of a newer version. */
+function readHead(
+  disk: Disk,
+  directory: string,
+  seq: number,
+  sid: number | null,
+  buffer: Buffer,
+): Head | Error | null {
+  const file = path.join(directory, segmentName(seq));
+  let bytes: Buffer | null;
+  try {
+    bytes = readUnlessPurged(disk, file, () => {
+      const handle = disk.openSync(file, 'read');
+      try {
+        return buffer.subarray(0, handle.readSync(buffer, 0));
+      } finally {
+        handle.closeSync();
+      }
+    });
+  } catch (error) {
+    if (isUnreadable(error)) return error;
+    throw error;
+  }
   if (bytes === null) return null;
-  const { header, begin } = openSegment(path, bytes);
-  return { path, header, begin };
-}
-
-function validateHead(head: Head, seq: number, sid: number | null): Head {
-  const { path, header, begin } = head;
-  if (sid !== null && header.sid !== sid) throw new ForeignJournalError(path, header.sid, sid);
-  if (header.seq === seq && (begin?.previous?.seq ?? 0) < seq) return head;
-  throw new JournalDamagedError(path, 0, `the header of segment ${seq}`);
+  if (readSegmentRecord(bytes, 0, HEADER_KEY) === null)
+    return new JournalDamagedError(file, 0, 'a segment header');
+  const { header, begin } = openSegment(file, bytes);
+  if (sid !== null && header.sid !== sid) throw new ForeignJournalError(file, header.sid, sid);
+  if (header.seq === seq && (begin?.previous?.seq ?? 0) < seq) return { path: file, header, begin };
+  return new JournalDamagedError(file, 0, `the header of segment ${seq}`);
 }
 
 /** Null if the segment was purged. Checks after reading, as the file may be recycled mid-read. */

@@ -1,23 +1,32 @@
 /**
  * Reads a journal without modifying it: validates and replays every record, selects the base
- * snapshot, and computes the first batch of the next segment.
+ * snapshot, and computes the first batch of the next segment. Damage is skipped if a later record
+ * repeats the journal's state, and no transaction above the base snapshot is missing.
  */
+import path from 'node:path';
+import { errorMessage } from '../../core/system-error.ts';
 import type { Ancestor, HistoryEntry } from '../../core/zab/history.ts';
 import { membersIn, type StoredMembership } from '../../core/zab/journal-record.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { Disk } from '../disk.ts';
-import { JournalDamagedError, OldJournalError } from '../errors.ts';
+import { JournalDamagedError } from '../errors.ts';
+import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../layout.ts';
 import type { LogSize } from '../snapshots/retention.ts';
-import { Fold, type FoldState } from './fold.ts';
+import { END_MARK_NAME, readEndMark } from './end-mark.ts';
+import { Fold, type FoldState, lastZxidOf } from './fold.ts';
 import { readHighWaterMarks } from './high-water-mark.ts';
-import { findJournal, readSegment } from './journal-files.ts';
+import { findJournal, isUnreadable, readSegment, surveyJournal } from './journal-files.ts';
+import { readLastSegment } from './last-segment.ts';
 import { type RecordKey, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
-import { type CommittedSink, chooseBaseSnapshot, Replay } from './replay.ts';
+import { type CommittedSink, chooseBaseSnapshot, DISCARDING_SINK, Replay } from './replay.ts';
+import { type SegmentBegin, segmentName } from './segment-header.ts';
 import type { FirstBatch } from './segment-image.ts';
 import {
+  beginOf,
   decodePayload,
   type OpenedSegment,
+  openSegment,
   type ScannedSegment,
   type Seal,
   scanSegment,
@@ -29,6 +38,14 @@ export interface JournalLocation {
   readonly directory: string;
   readonly snapshotDirectory: string;
   readonly sid: number;
+}
+
+/** For reading. A null `sid` accepts the journal of any server. */
+export type ReadLocation = Omit<JournalLocation, 'sid'> & { readonly sid: number | null };
+
+export interface SkippedDamage {
+  readonly file: string;
+  readonly problem: string;
 }
 
 /** A segment that exists; `precedingZxid` is the last zxid of the history before it. */
@@ -59,6 +76,10 @@ export interface JournalHistory {
   readonly tornBytesDropped: number;
   /** Error messages for the snapshots that were skipped. Callers should log them. */
   readonly damagedSnapshots: readonly string[];
+  /** Damage to segments in places that a start does not need. Callers should log it. */
+  readonly skippedDamage: readonly SkippedDamage[];
+  /** The end mark was unreadable, as after power loss during its write. */
+  readonly isMarkTorn: boolean;
   /** False in a new journal until the server has synchronized: see amnesia.ts. */
   readonly hasVote: boolean;
   /** Null if the ensemble was never reconfigured. */
@@ -74,72 +95,87 @@ export interface JournalReadResult {
   readonly next: FirstBatch;
   /** The record key (checksum seed and mask) of the segment that `next` seals. */
   readonly previousKey: RecordKey | null;
-  /** Segments that are empty or whose records are all in `next`. */
+  /** Segments that are empty or whose records are all in `next` or the snapshot, oldest first. */
   readonly unusedSeqs: readonly number[];
   readonly sinceSnapshot: LogSize;
 }
 
-/** Returns null if there is no journal. A null `sid` accepts the journal of any server. */
+/** Returns null if there is no journal. */
 export function readJournal(
-  location: Omit<JournalLocation, 'sid'> & { readonly sid: number | null },
+  location: ReadLocation,
   sink: CommittedSink | null = null,
 ): JournalReadResult | null {
   const { disk, directory, snapshotDirectory, sid } = location;
   // Read the marks before the segments. Otherwise, a snapshot that a running server writes in
   // between could point past the segments that were read, and make the journal look outdated.
   const highWaterMarks = readHighWaterMarks(disk, snapshotDirectory);
-  const { seqs, unusedSeqs, isLastFlushed } = findJournal(disk, directory, sid);
-  const lastSeq = seqs.at(-1);
-  if (lastSeq === undefined) return null;
-  const last = readSegment(disk, directory, lastSeq);
-  const scan = scanSegment(last, null);
-  if (scan.isSealed) {
-    const expected = 'the next segment, because this one is sealed';
-    throw new JournalDamagedError(last.path, scan.end, expected);
-  }
-  if (isLastFlushed && scan.tornBytes > 0) {
-    const expected = 'a record of a batch that was flushed before the next segment was started';
-    throw new JournalDamagedError(last.path, scan.end, expected);
-  }
-  const newestSeq = Math.max(lastSeq, ...unusedSeqs);
-  for (const [markFile, { seq, offset }] of highWaterMarks) {
-    const end = seq === lastSeq ? scan.end : 0;
-    if (seq > newestSeq || (seq >= lastSeq && offset > end)) {
-      throw new OldJournalError(directory, markFile);
-    }
-  }
+  const endMark = readEndMark(disk, snapshotDirectory);
+  const survey = surveyJournal(disk, directory, sid, endMark === 'torn' ? null : endMark);
+  const { seqs, begins, mark } = survey;
+  const [firstSeq, lastSeq] = [seqs[0], seqs.at(-1)];
+  if (firstSeq === undefined || lastSeq === undefined) return null;
+  if (mark !== null) highWaterMarks.set(path.join(snapshotDirectory, END_MARK_NAME), mark);
+  const open = readLastSegment(disk, directory, survey, highWaterMarks);
+  const { segment: last, scan } = open;
   const base = chooseBaseSnapshot(disk, snapshotDirectory, findCurrentSnapshots(last, scan));
   sink?.begin(base.zxid);
+  const replay = new Replay(base, begins.get(firstSeq)?.state ?? null, sink);
+  const damaged = new Map(survey.damaged);
+  const unusedSeqs = [...survey.unusedSeqs];
   const segments: SegmentInfo[] = [];
-  let replay: Replay | null = null;
-  let current: OpenedSegment | null = null;
-  let previousSegment: OpenedSegment | null = null;
-  for (const seq of seqs) {
-    const segment = seq === lastSeq ? last : readSegment(disk, directory, seq);
-    const { previous, state } = beginOf(segment);
-    if (current !== null) replay?.replaySealed(current, previous);
-    replay ??= new Replay(base, state, sink);
-    replay.expectState(segment.path, state);
-    segments.push({ seq, precedingZxid: replay.fold.last, previous });
-    previousSegment = current;
-    current = segment;
+  let sealedKey: RecordKey | null = null;
+  /** The damage that has cost transactions above the base, unless a later snapshot replaces them. */
+  let loss = damaged.get(begins.get(firstSeq)?.previous?.seq ?? 0);
+  for (const [index, seq] of seqs.entries()) {
+    const begin = begins.get(seq);
+    const precedingZxid = begin === undefined ? base.zxid : replay.fold.last;
+    segments.push({ seq, precedingZxid, previous: begin?.previous ?? null });
+    if (seq === lastSeq && !open.isResumed) break;
+    const nextSeq = seqs[index + 1];
+    const successor = begins.get(nextSeq ?? 0) ?? beginOf(last);
+    const { key, damage } = replaySealed(location, replay, seq, successor, damaged.get(seq));
+    replay.expectState(path.join(directory, segmentName(nextSeq ?? seq)), successor.state);
+    sealedKey = key;
+    if (damage === null) continue;
+    damaged.set(seq, damage);
+    if (!replay.isContiguous) loss = damage;
+    if (seq === lastSeq || lastZxidOf(successor.state) > base.zxid) continue;
+    // The snapshot covers the whole segment, and no replay can pass it, so it is purged early.
+    unusedSeqs.push(...segments.splice(0).map((it) => it.seq));
+    sealedKey = null;
   }
-  if (replay === null) return null;
   const provenRecords = scan.records.filter((record) => record.offset < scan.provenEnd);
   replay.replaySegment(last, { records: provenRecords, end: scan.provenEnd });
   const next = buildFirstBatch(last, scan, replay.fold.state);
   replay.replaySegment(last, { records: scan.records.slice(provenRecords.length), end: scan.end });
+  if (loss !== undefined && !replay.isContiguous) throw loss;
   // A segment with only one batch is carried over entirely, which frees its file.
   const isReplaced = next.previous?.seq !== lastSeq;
+  if (isReplaced) unusedSeqs.push(lastSeq);
+  const skippedDamage = [
+    ...[...damaged].map(([seq, error]) => describe(path.join(directory, segmentName(seq)), error)),
+    ...open.damage.map((error) => describe(error.file, error)),
+  ];
+  const history = buildHistory(last.header.sid, replay, directory, scan.tornBytes);
   return {
-    history: buildHistory(last.header.sid, replay, directory, scan.tornBytes),
+    history: { ...history, skippedDamage, isMarkTorn: endMark === 'torn' },
     state: replay.fold.state,
     segments: isReplaced ? segments.slice(0, -1) : segments,
     next,
-    previousKey: (isReplaced ? previousSegment : last)?.key ?? null,
-    unusedSeqs: isReplaced ? [...unusedSeqs, lastSeq] : unusedSeqs,
+    previousKey: isReplaced ? sealedKey : last.key,
+    unusedSeqs: unusedSeqs.sort((a, b) => a - b),
     sinceSnapshot: replay.sinceSnapshot,
   };
+}
+
+/** Throws as `readJournal` would for the heads of the segments. A server may be running. */
+export function checkJournalHeads(disk: Disk, dirs: DataDirs, sid: number | null): void {
+  try {
+    findJournal(disk, journalDirectoryOf(dirs), sid);
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    readState(disk, dirs, sid);
+  }
 }
 
 export interface JournalSummary {
@@ -148,8 +184,29 @@ export interface JournalSummary {
   readonly members: StoredMembership | null;
 }
 
-/** Null if there is no journal. It reads only the last segment, so a server may be running. */
-export function readJournalSummary(disk: Disk, directory: string): JournalSummary | null {
+/** Null if there is no journal. Unless it finds damage, it reads only the last segment. */
+export function readJournalSummary(
+  disk: Disk,
+  directory: string,
+  dirs?: DataDirs,
+): JournalSummary | null {
+  try {
+    return summarizeLastSegment(disk, directory);
+  } catch (error) {
+    if (!isUnreadable(error) || dirs === undefined) throw error;
+  }
+  const state = readState(disk, dirs, null);
+  if (state === undefined) return null;
+  const { hasVote, members = null } = state;
+  return { hasVote, hasTransactions: lastZxidOf(state) > 0, members };
+}
+
+function readState(disk: Disk, dirs: DataDirs, sid: number | null): FoldState | undefined {
+  const [directory, snapshotDirectory] = [journalDirectoryOf(dirs), snapshotDirectoryOf(dirs)];
+  return readJournal({ disk, directory, snapshotDirectory, sid }, DISCARDING_SINK)?.state;
+}
+
+function summarizeLastSegment(disk: Disk, directory: string): JournalSummary | null {
   const lastSeq = findJournal(disk, directory, null).seqs.at(-1);
   if (lastSeq === undefined) return null;
   const last = readSegment(disk, directory, lastSeq);
@@ -174,12 +231,43 @@ const SUMMARIZED_TYPES: ReadonlySet<number> = new Set([
   RecordType.members,
 ]);
 
+/** Replays segment `seq` up to `successor`, skipping damage. The key is null if it is unknown. */
+function replaySealed(
+  { disk, directory }: ReadLocation,
+  replay: Replay,
+  seq: number,
+  { previous, state }: SegmentBegin,
+  headDamage: Error | undefined,
+): { readonly key: RecordKey | null; readonly damage: Error | null } {
+  const file = path.join(directory, segmentName(seq));
+  let bytes: Buffer = Buffer.alloc(0);
+  let key: RecordKey | null = null;
+  try {
+    const content = disk.readFileSync(file);
+    bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+    if (headDamage !== undefined) throw headDamage;
+    const segment = openSegment(file, bytes);
+    ({ key } = segment);
+    replay.replaySealed(segment, previous);
+    return { key, damage: null };
+  } catch (error) {
+    if (!isUnreadable(error) || previous === null) throw error;
+    replay.skipDamage(error, { bytes, key }, previous, state);
+    return { key, damage: error };
+  }
+}
+
+function describe(file: string, error: Error): SkippedDamage {
+  if (error instanceof JournalDamagedError) return { file, problem: error.problem };
+  return { file, problem: `cannot read ${file}: ${errorMessage(error)}` };
+}
+
 function buildHistory(
   sid: number,
   replay: Replay,
   directory: string,
   tornBytesDropped: number,
-): JournalHistory {
+): Omit<JournalHistory, 'skippedDamage' | 'isMarkTorn'> {
   const txns = replay.finish(directory);
   const { base, fold } = replay;
   const { state } = fold;
@@ -231,9 +319,4 @@ function buildFirstBatch(
   if (isOnlyBatch) return { ...beginOf(segment), committed, bodies };
   const previous = { seq: segment.header.seq, end: scan.provenEnd, crc: scan.provenCrc };
   return { previous, state: stateAtProvenEnd, committed, bodies };
-}
-
-function beginOf({ begin, path, header }: OpenedSegment): NonNullable<OpenedSegment['begin']> {
-  if (begin !== null) return begin;
-  throw new JournalDamagedError(path, header.start, 'a begin record');
 }

@@ -13,11 +13,12 @@ import { performance } from 'node:perf_hooks';
 import { assertNever, failInvariant, invariant } from '../../core/invariant.ts';
 import { type JournalRecord, membersIn } from '../../core/zab/journal-record.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import type { Done } from '../disk.ts';
+import type { DiskFile, Done } from '../disk.ts';
 import { DiskFullError, explainDiskError } from '../errors.ts';
 import type { LogSize } from '../snapshots/retention.ts';
 import { filterSnapshots, type JournalEnd } from '../snapshots/snapshot-format.ts';
 import type { BlockLayout } from './batch.ts';
+import { EndMarkWriter } from './end-mark.ts';
 import type { FileRemover } from './file-remover.ts';
 import { Fold, type FoldState } from './fold.ts';
 import type { JournalLocation } from './journal-reader.ts';
@@ -90,6 +91,8 @@ export function blockLayoutOf({ blockBytes, isPacked }: JournalOptions): BlockLa
 export interface JournalStart extends SegmentWriterStart {
   readonly state: FoldState;
   readonly sinceSnapshot: LogSize;
+  /** The end mark, open for durable writes. */
+  readonly markFile: DiskFile;
 }
 
 interface Append {
@@ -111,6 +114,9 @@ export class Journal {
   private readonly batchBytesMax: number;
   private readonly segmentBytes: number;
   private readonly segments: SegmentWriter;
+  private readonly marks: EndMarkWriter;
+  /** Starts a mark that waits for the batch in flight. */
+  private pendingMark: (() => void) | null = null;
   private phase: Phase = 'idle';
   private queue: Append[] = [];
   private queuedByteCount = 0;
@@ -135,6 +141,7 @@ export class Journal {
     const files = { disk, directory, sid, newSeed, segmentBytes: this.segmentBytes };
     const onNextFailed = (error: Error): void => this.onNextSegmentFailed(error);
     this.segments = new SegmentWriter({ ...files, ...blockLayoutOf(options), onNextFailed }, start);
+    this.marks = new EndMarkWriter(start.markFile);
     this.accepted = new Fold(start.state);
     this.written = new Fold(start.state);
     this.durablePurgeableZxid = this.written.purgeableZxid;
@@ -241,6 +248,33 @@ export class Journal {
     });
   }
 
+  /**
+   * Records the durable end in the end mark. Appends never wait for it. Call this again only after
+   * `done`, which does not run after a failure or `close`.
+   */
+  mark(done: () => void): void {
+    if (this.phase === 'failed' || this.phase === 'closed') return;
+    const start = (): void => {
+      this.pendingMark = null;
+      this.writeMark(false, (error) => {
+        if (error !== null) this.fail(error, this.options.snapshotDirectory);
+        else if (this.phase !== 'failed' && this.phase !== 'closed') done();
+      });
+    };
+    // Only between two batches does `written` describe the durable end.
+    if (this.phase === 'busy') this.pendingMark = start;
+    else start();
+  }
+
+  /**
+   * Appends an empty batch to an idle journal. It stores the commit point, and proves that the
+   * previous batch was flushed. It is not worth a new segment.
+   */
+  seal(committed: Zxid): void {
+    if (this.phase !== 'idle' || this.segments.remainingBytes < 0) return;
+    this.append([], committed, () => {});
+  }
+
   /** Returns true once an append with `startsSegment` would not make later appends wait. */
   prepareSegment(): boolean {
     return this.segments.prepare();
@@ -286,6 +320,7 @@ export class Journal {
     if (this.phase === 'failed') return;
     this.phase = 'closed';
     this.segments.abandon();
+    this.marks.abandon();
     this.queue = [];
     this.queuedByteCount = 0;
     this.queuedRecords = 0;
@@ -378,12 +413,17 @@ export class Journal {
       const durableAtMs = performance.now();
       const times = { startedAtMs, durableAtMs, flushMs: durableAtMs - startedAtMs };
       this.options.onBatch?.({ appends, queuedRecords, records: bodies.length, bytes, ...times });
+      this.pendingMark?.();
       // The disk is the bottleneck, so submit the next batch before running this one's callbacks.
       this.writeNext();
       for (const append of appends) append.onDurable();
     });
     for (const append of appends) for (const record of append.records) this.written.apply(record);
     this.written.commit(committed);
+  }
+
+  private writeMark(isFinal: boolean, done: Done): void {
+    this.marks.write({ ...this.segments.position, state: this.written.state, isFinal }, done);
   }
 
   private onNextSegmentFailed(error: Error): void {
@@ -393,7 +433,7 @@ export class Journal {
     if (this.phase !== 'failed' && this.phase !== 'closed') onFull(explained);
   }
 
-  private fail(error: Error): void {
+  private fail(error: Error, directory = this.options.directory): void {
     switch (this.phase) {
       case 'failed':
       case 'closed':
@@ -403,9 +443,10 @@ export class Journal {
       case 'busy':
         this.phase = 'failed';
         this.segments.abandon();
+        this.marks.abandon();
         this.queue = [];
         this.queuedByteCount = 0;
-        this.options.onFailed(explainDiskError(error, this.options.directory));
+        this.options.onFailed(explainDiskError(error, directory));
         // Complete a pending `close`: a failed journal counts as closed.
         this.onClosed?.();
         return;
@@ -418,12 +459,19 @@ export class Journal {
     invariant(this.queue.length === 0, 'a journal is sealed after its last append');
     const done = this.onClosed;
     this.phase = 'closed';
-    this.segments.sealForShutdown(this.written.state, (sealError) => {
-      this.segments.close((closeError) => {
-        const error = sealError ?? closeError;
-        if (error !== null) this.options.onFailed(error);
-        done?.();
-      });
+    const finish: Done = (writeError) =>
+      this.segments.close((segmentError) =>
+        this.marks.close((markError) => {
+          const error = writeError ?? segmentError ?? markError;
+          if (error !== null) this.options.onFailed(error);
+          done?.();
+        }),
+      );
+    this.writeMark(true, (error) => {
+      // Like the seal, the mark is not worth failing a shutdown on a full disk.
+      const isFailure = error !== null && !(explainDiskError(error, '') instanceof DiskFullError);
+      if (isFailure) finish(error);
+      else this.segments.sealForShutdown(this.written.state, finish);
     });
   }
 }

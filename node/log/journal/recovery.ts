@@ -15,6 +15,8 @@ import { makeDirectory } from '../data-dir.ts';
 import type { Disk } from '../disk.ts';
 import { explainDiskError, JournalDamagedError } from '../errors.ts';
 import { filterSnapshots, snapshotZxid } from '../snapshots/snapshot-format.ts';
+import { alignmentOf } from './batch.ts';
+import { createEndMark } from './end-mark.ts';
 import { EMPTY_STATE, lastZxidOf } from './fold.ts';
 import { writeStartMarker } from './high-water-mark.ts';
 import {
@@ -53,12 +55,7 @@ export function recoverJournal(
     removeTemporaryFiles(disk, directory);
     removeTemporaryFiles(disk, snapshotDirectory);
     const result = readJournal(options, sink);
-    const recovered = result === null ? beginJournal(options) : continueJournal(options, result);
-    // Write the start marker (see high-water-mark.ts) last: it asserts that the journal exists, so
-    // it must not be durable before the journal is.
-    makeDirectory(disk, snapshotDirectory);
-    writeStartMarker(disk, snapshotDirectory, recovered.journal.end.seq);
-    return recovered;
+    return result === null ? beginJournal(options) : continueJournal(options, result);
   } catch (error) {
     throw explainDiskError(error, directory);
   }
@@ -84,9 +81,11 @@ function beginJournal(options: JournalOptions): Recovered {
     snapshotZxid: 0,
     snapshotBytes: 0,
     txns: [],
-    journal: new Journal(options, { ...start, state: EMPTY_STATE, sinceSnapshot: EMPTY_LOG_SIZE }),
+    journal: openJournal(options, { ...start, state: EMPTY_STATE, sinceSnapshot: EMPTY_LOG_SIZE }),
     tornBytesDropped: 0,
     damagedSnapshots: [],
+    skippedDamage: [],
+    isMarkTorn: false,
     hasVote: EMPTY_STATE.hasVote,
     members: null,
     isNew: true,
@@ -113,10 +112,23 @@ function continueJournal(options: JournalOptions, result: JournalReadResult): Re
   // The new segment may need the space. But a record of the last batch is durable only afterwards.
   const areSnapshotsDurable = next.bodies.every(({ type }) => type !== RecordType.snapshot);
   if (areSnapshotsDurable) removeUnusedSnapshots(options, result);
-  const start = startSegment(options, seq, next, result);
+  const damagedFiles = history.skippedDamage.map(({ file }) => file);
+  const start = startSegment(options, seq, next, result, damagedFiles);
   if (!areSnapshotsDurable) removeUnusedSnapshots(options, result);
-  const journal = new Journal(options, { ...start, state, sinceSnapshot });
+  const journal = openJournal(options, { ...start, state, sinceSnapshot });
   return { ...history, journal, isNew: false };
+}
+
+/** The marks come last: they assert that the journal exists, so it must be durable first. */
+function openJournal(options: JournalOptions, start: Omit<JournalStart, 'markFile'>): Journal {
+  const { disk, snapshotDirectory, sid } = options;
+  const { chain, state, segments } = start;
+  const seq = segments.at(-1)?.seq ?? 0;
+  makeDirectory(disk, snapshotDirectory);
+  writeStartMarker(disk, snapshotDirectory, seq);
+  const alignment = alignmentOf(blockLayoutOf(options));
+  const mark = { sid, seq, alignment, ...chain, state, isFinal: false };
+  return new Journal(options, { ...start, markFile: createEndMark(disk, snapshotDirectory, mark) });
 }
 
 /** Durably creates the next segment, and only then recycles the segments that it makes obsolete. */
@@ -125,6 +137,7 @@ function startSegment(
   seq: number,
   first: FirstBatch,
   existing: Pick<JournalReadResult, 'segments' | 'unusedSeqs' | 'previousKey' | 'state'>,
+  damagedFiles: readonly string[] = [],
 ): Pick<JournalStart, 'file' | 'chain' | 'segments' | 'spares' | 'version'> {
   const { disk, directory, sid, newSeed } = options;
   const { segments, unusedSeqs, previousKey } = existing;
@@ -151,6 +164,7 @@ function startSegment(
     file.writeSync([block], sealedBlockOffset(previous.end, 0, layout));
     file.closeSync();
   }
+  for (const file of damagedFiles) pool.remover.damaged.set(file, 'keep');
   for (const unusedSeq of unusedSeqs) pool.recycle(unusedSeq, segments.length + 1, throwOnError);
   return {
     file: disk.openSync(path.join(directory, segmentName(seq)), 'durable'),

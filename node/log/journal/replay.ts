@@ -11,9 +11,11 @@ import type { Disk } from '../disk.ts';
 import { JournalDamagedError, SnapshotDamagedError } from '../errors.ts';
 import type { LogSize } from '../snapshots/retention.ts';
 import { verifySnapshot } from '../snapshots/snapshot-reader.ts';
-import { Fold, type FoldState } from './fold.ts';
-import { type PlacedRecord, RecordType } from './record.ts';
+import { EMPTY_STATE, Fold, type FoldState, lastZxidOf } from './fold.ts';
+import { type PlacedRecord, type RecordKey, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
+import { findIntactRecords, salvageTxns } from './salvage.ts';
+import type { PreviousSegment } from './segment-header.ts';
 import {
   decodePayload,
   type OpenedSegment,
@@ -29,6 +31,9 @@ export interface CommittedSink {
   /** The next transaction. Its bytes are valid only during the call. */
   apply(txn: HistoryEntry): void;
 }
+
+/** For verifying: keeping the transactions could take as much memory as the tree. */
+export const DISCARDING_SINK: CommittedSink = { begin() {}, apply() {} };
 
 /** The snapshot from which replay starts. */
 export interface BaseSnapshot {
@@ -60,7 +65,7 @@ export function chooseBaseSnapshot(
 }
 
 export class Replay {
-  readonly fold: Fold;
+  fold: Fold;
   readonly base: BaseSnapshot;
   private readonly sink: CommittedSink | null;
   /** The journal contains every transaction after this zxid. */
@@ -72,12 +77,15 @@ export class Replay {
   private size: LogSize = { writtenBytes: 0, allocatedBytes: 0 };
   /** The read position in the current segment. */
   private position = { seq: 0, end: 0 };
+  /** True after a record has been rejected whose checksum is valid. That cannot be skipped. */
+  private isWithinBatch = false;
 
-  constructor(base: BaseSnapshot, state: FoldState, sink: CommittedSink | null) {
+  /** `state` is null if the head of the first segment is damaged. */
+  constructor(base: BaseSnapshot, state: FoldState | null, sink: CommittedSink | null) {
     this.base = base;
     this.sink = sink;
-    this.fold = new Fold(state);
-    this.contiguousAfter = this.fold.last;
+    this.fold = new Fold(state ?? EMPTY_STATE);
+    this.contiguousAfter = state === null ? Number.POSITIVE_INFINITY : this.fold.last;
   }
 
   get sinceSnapshot(): LogSize {
@@ -96,6 +104,30 @@ export class Replay {
     this.detach(segment.bytes.buffer);
   }
 
+  /**
+   * Takes what is intact from the rest of a damaged segment, and continues with `state`, the state
+   * at its end. `isContiguous` then tells whether a transaction above the base may be missing.
+   */
+  skipDamage(
+    damage: Error,
+    { bytes, key }: { readonly bytes: Buffer; readonly key: RecordKey | null },
+    end: PreviousSegment,
+    state: FoldState,
+  ): void {
+    if (this.isWithinBatch) throw damage;
+    const { last, committed } = this.fold;
+    const known = { base: this.base.zxid, txns: this.isContiguous ? this.txns : null };
+    const offset = this.position.seq === end.seq ? this.position.end : 0;
+    const records = findIntactRecords(bytes, offset, end, key);
+    const txns = salvageTxns({ ...known, last, committed }, records, lastZxidOf(state));
+    this.fold = new Fold(state);
+    this.markCommitted = 0;
+    this.txns = txns ?? [];
+    this.contiguousAfter = txns === null ? this.fold.last : this.base.zxid;
+    this.drainToSink();
+    this.detach(bytes.buffer);
+  }
+
   /** Throws unless `state`, a segment's initial state, is the state after the previous segments. */
   expectState(path: string, state: FoldState): void {
     if (JSON.stringify(state) === JSON.stringify(this.fold.state)) return;
@@ -110,12 +142,14 @@ export class Replay {
     throw new JournalDamagedError(directory, 0, expected + reasons);
   }
 
-  private get isContiguous(): boolean {
+  get isContiguous(): boolean {
     return this.base.zxid >= this.contiguousAfter;
   }
 
   private replayRecords(segment: OpenedSegment, scan: ScannedRecords): void {
+    this.isWithinBatch = true;
     for (const record of scan.records) this.replayRecord(segment.path, record);
+    this.isWithinBatch = false;
     this.fold.commit(this.markCommitted);
     this.drainToSink();
     this.updateLogSize(segment, scan);

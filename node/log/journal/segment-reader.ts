@@ -32,7 +32,7 @@ export interface OpenedSegment {
   readonly path: string;
   readonly bytes: Buffer;
   readonly header: SegmentHeader;
-  readonly headerRecord: PlacedRecord;
+  readonly headerRecord: Pick<PlacedRecord, 'offset' | 'end' | 'crc' | 'batch'>;
   readonly key: RecordKey;
   /** Null if the start of the first batch is missing or torn. */
   readonly begin: SegmentBegin | null;
@@ -81,6 +81,11 @@ export function openSegment(path: string, content: Uint8Array): OpenedSegment {
   const key = header.version === 1 ? { seed: header.seed, mask: 0 } : recordKey(header.seed);
   const opened = { path, bytes, header, headerRecord: record, key };
   return { ...opened, begin: begin ?? findBegin(path, bytes, header, key) };
+}
+
+export function beginOf({ begin, path, header }: OpenedSegment): SegmentBegin {
+  if (begin !== null) return begin;
+  throw new JournalDamagedError(path, header.start, 'a begin record');
 }
 
 function findBegin(
@@ -139,7 +144,7 @@ class SegmentScanner {
   isBetweenBatches = true;
   private readonly segment: OpenedSegment;
   private readonly records: PlacedRecord[] = [];
-  private batch = 0;
+  private batch: number;
   private batchEnd = 0;
   private provenEnd: number;
   private provenCrc: number;
@@ -148,6 +153,7 @@ class SegmentScanner {
     this.segment = segment;
     this.position = segment.header.start;
     this.lastCrc = segment.headerRecord.crc;
+    this.batch = segment.headerRecord.batch;
     this.provenEnd = this.position;
     this.provenCrc = this.lastCrc;
   }

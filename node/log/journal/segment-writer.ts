@@ -8,7 +8,15 @@ import type { Zxid } from '../../core/zxid.ts';
 import type { Disk, DiskFile, Done } from '../disk.ts';
 import { DiskFullError, explainDiskError } from '../errors.ts';
 import type { JournalEnd } from '../snapshots/snapshot-format.ts';
-import { alignUp, type BlockLayout, batchBytes, type ChainState, encodeBatch } from './batch.ts';
+import {
+  alignmentOf,
+  alignUp,
+  type BlockLayout,
+  batchBytes,
+  type ChainState,
+  encodeBatch,
+} from './batch.ts';
+import type { SegmentPosition } from './end-mark.ts';
 import type { FileRemover } from './file-remover.ts';
 import { type FoldState, lastZxidOf } from './fold.ts';
 import type { SegmentInfo } from './journal-reader.ts';
@@ -132,6 +140,12 @@ export class SegmentWriter {
   /** The journal is durable up to this position. */
   get end(): JournalEnd {
     return { seq: this.openSegment.seq, offset: this.isEmpty ? 0 : this.chain.offset };
+  }
+
+  /** Like `end`. The open segment must have a batch. */
+  get position(): SegmentPosition {
+    const { options, openSegment, chain } = this;
+    return { sid: options.sid, seq: openSegment.seq, alignment: alignmentOf(options), ...chain };
   }
 
   /** Oldest first, including the next segment if it is ready. */

@@ -80,7 +80,7 @@ export function readSnapshotJournalEnd(disk: Disk, file: string): JournalEnd | n
     return reader.journal;
   } catch (error) {
     // Ignore damage here. It is reported when the snapshot is loaded.
-    if (error instanceof SnapshotDamagedError) return null;
+    if (error instanceof SnapshotDamagedError || errorCode(error) === 'EIO') return null;
     throw error;
   } finally {
     handle.closeSync();

@@ -88,7 +88,7 @@ export class Scrubber {
     this.smallFiles = listSmallFiles(disk, config, options.stateFiles);
     this.settings = { isValid: true, isRepairEnabled: config.repair.isEnabled };
     this.scale = Math.min(1, config.repair.scrubIntervalMs / DAY_MS);
-    this.isUrgent = store.hasSkippedSnapshot;
+    this.isUrgent = store.hasSkippedSnapshot || store.hasSkippedDamage;
   }
 
   get status(): DataStatus {

@@ -83,11 +83,13 @@ export class RepairScene extends SimEnsemble {
     await this.runFor(500);
   }
 
-  /** Cuts the power, and flips a byte in the first record of each segment. */
+  /** Cuts the power, and flips a byte in the first record of each segment and in the end mark. */
   damage(sid: number): SimBoard {
     const board = this.board(sid);
     board.cutPower();
     for (const file of listFiles(board, /\.seg$/)) flipByte(board, file, 4100);
+    // With the mark, the start might prove that it needs none of these records.
+    for (const file of listFiles(board, /\/0+\.start$/)) flipByte(board, file, 10);
     return board;
   }
 }

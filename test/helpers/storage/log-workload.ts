@@ -1,6 +1,6 @@
 /**
- * A seeded journal workload (appends, commits, epochs, truncations, snapshots, resets and purges,
- * with completions at any time) and a reference model that folds a plain list of records. After a
+ * A seeded journal workload (appends, commits, epochs, truncations, snapshots, resets, purges, end
+ * marks and seals, with completions at any time) and a reference model that folds a plain list of records. After a
  * crash, the recovered state must match the model for some prefix that includes every acknowledged
  * record.
  */
@@ -52,6 +52,7 @@ export class Workload {
   private committed: Zxid = 0;
   private epoch = 0;
   private isSnapshotting = false;
+  private isMarking = false;
   private readonly seed: number;
   /** An operation failed and the server halted, so nothing more may be acknowledged. */
   private hasHalted = false;
@@ -94,6 +95,7 @@ export class Workload {
       `${context}: recovered ${actual}\nfrom ${this.acknowledged} acknowledged of ` +
         `${this.records.length} records; acknowledged was ${candidates[0]}`,
     );
+    assert.deepEqual(recovered.skippedDamage, [], `${context}: false damage`);
     assert.ok(recovered.committed >= this.acknowledgedCommit, `${context}: a commit is forgotten`);
     for (const entry of recovered.txns) {
       assert.deepEqual(Buffer.from(entry.txn), Buffer.from(txnBytes(entry.zxid)), context);
@@ -108,12 +110,24 @@ export class Workload {
   }
 
   private step(journal: Journal): void {
+    if (this.prng.oneIn(4)) this.mark(journal);
     const roll = this.prng.below(20);
     if (roll < 13) this.appendTxns(journal, 1 + this.prng.below(4));
     else if (roll === 13) this.joinEpoch(journal, true);
     else if (roll < 18) this.snapshot(journal, false);
     else if (roll === 18) this.snapshot(journal, true);
     else journal.purge();
+  }
+
+  private mark(journal: Journal): void {
+    if (this.isMarking) return;
+    this.isMarking = true;
+    journal.mark(() => {
+      this.isMarking = false;
+      journal.seal(this.committed);
+    });
+    // Only an idle journal is sealed.
+    if (this.prng.oneIn(2)) this.disk.run();
   }
 
   private get last(): Zxid {

@@ -1,6 +1,7 @@
 /** Damages a board's files in place, as a failing SD card does, and checks whether they are intact. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { END_MARK_NAME } from '../../../node/log/journal/end-mark.ts';
 import { readSegments } from '../../../node/log/journal/journal-files.ts';
 import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../../node/log/layout.ts';
@@ -25,16 +26,35 @@ export function partsOf(board: Board): Part[] {
 export function damagePart(board: Board, part: Part): () => void {
   const places = part === 'snapshots' ? findSnapshots(board) : findInJournal(board, part);
   if (places.length === 0) throw new Error(`server ${board.sid} has no ${part} to damage`);
+  const fatalPlaces = board.isRunning || part === 'snapshots' ? [] : findFatalPlaces(board);
   const invert = () => places.forEach(invertByte);
   invert();
+  // The operations expect a repair, but a start skips damage that it does not need.
+  if (readBoardHistory(board) !== null) {
+    fatalPlaces.forEach(invertByte);
+    places.push(...fatalPlaces);
+  }
   board.damageCount += 1;
   return invert;
 }
 
 /** Reads the files as a start would. It can be wrongly false while the server writes. */
-export function isIntact({ files: { dataDir } }: Board): boolean {
-  const history = unlessUnreadable(() => readHistory({ dataDir, dataLogDir: dataDir }));
-  return history?.damagedSnapshots.length === 0;
+export function isIntact(board: Board): boolean {
+  const history = readBoardHistory(board);
+  return history?.damagedSnapshots.length === 0 && history.skippedDamage.length === 0;
+}
+
+function readBoardHistory({ files: { dataDir } }: Board) {
+  return unlessUnreadable(() => readHistory({ dataDir, dataLogDir: dataDir }));
+}
+
+/** The header of the open segment, and the end mark, which could stand in for it. */
+function findFatalPlaces({ files }: Board): Place[] {
+  const directory = journalDirectoryOf({ dataLogDir: files.dataDir });
+  const header = [...readSegments(new OsDisk(), directory)].at(-1)?.segment?.path ?? directory;
+  const mark = path.join(snapshotDirectoryOf(files), END_MARK_NAME);
+  const hasMark = (fs.statSync(mark, { throwIfNoEntry: false })?.size ?? 0) > 0;
+  return [header, ...(hasMark ? [mark] : [])].map((file) => ({ file, offset: 1 }));
 }
 
 function findSnapshots({ files }: Board): Place[] {

@@ -22,6 +22,7 @@ import {
 import { picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
 import { hostPort } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { damageJournal } from '../../helpers/storage/damage-journal.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
@@ -36,9 +37,7 @@ async function start(context: TestContext, options: PicketOptions = {}): Promise
 
 async function damage(ensemble: PicketEnsemble, sid: number): Promise<void> {
   await ensemble.kill(sid);
-  const journal = fileOf(ensemble, sid, 'data/journal');
-  const name = fs.readdirSync(journal).find((it) => it.endsWith('.seg')) ?? '';
-  fs.writeFileSync(path.join(journal, name), 'damage', { flag: 'r+' });
+  damageJournal(fileOf(ensemble, sid, 'data'));
 }
 
 /** Leaves the files of a stopped server as a power cut before its new journal would. */

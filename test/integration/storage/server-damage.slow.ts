@@ -91,7 +91,7 @@ test('a journal damaged before its tail is refused, with the location and the re
   const files = segments();
   assert.ok(files.length > 3);
   for (const [file = '', offset] of [
-    [files[0], SEGMENT_BYTES / 2],
+    [files[0], SEGMENT_BYTES / 2 + 100],
     [files[1], 40],
     [files.at(-3), SEGMENT_BYTES / 3],
   ] as const) {

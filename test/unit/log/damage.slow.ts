@@ -17,8 +17,11 @@ import {
 import {
   appendNow,
   recover,
+  SNAPSHOTS,
   segmentPaths,
+  snapshotFiles,
   snapshotNow,
+  summary,
   txn,
   txns,
   zxidsOf,
@@ -93,6 +96,7 @@ function findRecordSpans(disk: SimDisk, path: string, next: string | undefined):
 }
 
 const intact = buildJournal();
+const intactSummary = summary(recover(intact.disk.clone()));
 
 /** Recovers the journal with one file changed. Returns null if recovery reports damage. */
 function recoverChanged(path: string, change: (content: Buffer) => Uint8Array): Recovered | null {
@@ -110,6 +114,7 @@ function recoverChanged(path: string, change: (content: Buffer) => Uint8Array): 
 
 /**
  * Asserts that a change is reported as damage unless it touches only the last batch or no record.
+ * If recovery continues after such a report, nothing may be missing.
  */
 function assertOutcome(
   path: string,
@@ -122,7 +127,11 @@ function assertOutcome(
   const context = `${description} at ${from} of ${path}`;
   const isLast = path === intact.paths.at(-1);
   const isProven = touched.some((span) => !isLast || span.from < intact.lastBatch);
-  if (isProven) return assert.equal(recovered, null, `${context} goes unnoticed`);
+  if (isProven) {
+    if (recovered === null) return;
+    assert.ok(recovered.skippedDamage.length > 0, `${context} goes unnoticed`);
+    return assert.deepEqual(summary(recovered), intactSummary, context);
+  }
   assert.ok(recovered !== null, context);
   const actual = zxidsOf(recovered);
   assert.deepEqual(actual, intact.all.slice(0, actual.length), context);
@@ -191,22 +200,20 @@ test('a sealed segment truncated anywhere is damage', () => {
   for (const path of intact.paths.slice(0, -1)) {
     const end = intact.records.get(path)?.at(-1)?.to ?? 0;
     for (let length = 0; length < end; length += 1) {
-      assert.equal(
-        recoverChanged(path, (content) => content.subarray(0, length)),
-        null,
-      );
+      const recovered = recoverChanged(path, (content) => content.subarray(0, length));
+      assertOutcome(path, 'a cut', { from: length, to: end }, recovered);
     }
   }
 });
 
-test('a segment file that has shrunk is damage, wherever it ends', () => {
+test('a segment file that has shrunk is refused, unless it still shows where the journal ends', () => {
   const path = intact.paths.at(-1) ?? '';
-  const { length } = intact.disk.peek(path);
-  for (const to of [intact.lastBatch, length - 1]) {
-    assert.equal(
-      recoverChanged(path, (content) => content.subarray(0, to)),
-      null,
-    );
+  const { end } = scanLast(intact.disk);
+  for (let to = intact.lastBatch; to < intact.disk.peek(path).length; to += 1) {
+    const recovered = recoverChanged(path, (content) => content.subarray(0, to));
+    assert.equal(recovered === null, to < end + MARK_BYTES, `${to} bytes`);
+    if (recovered === null) continue;
+    assert.deepEqual([zxidsOf(recovered), recovered.skippedDamage.length], [intact.all, 1]);
   }
 });
 
@@ -329,8 +336,10 @@ test('invalid records are rejected on append', () => {
 test('the error has the file, the offset, what was expected and the remedy', () => {
   const disk = intact.disk.clone();
   const path = intact.paths[1] ?? '';
+  // Without the newest snapshot, the start needs this segment.
+  disk.removeSync(`${SNAPSHOTS}/${snapshotFiles(disk).at(-1)}`);
   const content = Buffer.from(disk.peek(path));
-  content.writeUInt8(content.readUInt8(700) ^ 1, 700);
+  content.fill(0, 701, 1000).writeUInt8(content.readUInt8(700) ^ 1, 700);
   disk.poke(path, content);
   assert.throws(
     () => recover(disk),

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
 import { DiskFullError } from '../../../node/log/errors.ts';
+import { END_MARK_BYTES } from '../../../node/log/journal/end-mark.ts';
 import { type BatchReport, largeRecordBytes } from '../../../node/log/journal/journal.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
 import {
@@ -169,7 +170,7 @@ for (const [step, operation] of [
 
 test('a nearly full disk is reported while the open segment still has space', () => {
   for (const hasOnFull of [true, false]) {
-    const disk = new SimDisk({ capacityBytes: 2500 });
+    const disk = new SimDisk({ capacityBytes: 2500 + END_MARK_BYTES });
     const events: string[] = [];
     const onFull = (error: Error): void => {
       assert.ok(error instanceof DiskFullError);
@@ -203,7 +204,7 @@ test('a nearly full disk is reported while the open segment still has space', ()
 });
 
 test('a startup without space for its segment writes nothing', () => {
-  const disk = new SimDisk({ capacityBytes: 20_000 });
+  const disk = new SimDisk({ capacityBytes: 20_000 + END_MARK_BYTES });
   recover(disk);
   const before = disk.listSync(JOURNAL);
   const { flushes } = disk;

@@ -87,15 +87,22 @@ test('the journal continues in the new format, and old files are purged after sn
 
 test('damage in a version 1 journal is still detected', () => {
   const disk = loadFixture();
+  const { txns } = readJournal(options(disk))?.history ?? assert.fail();
   for (const file of segmentPaths(disk).slice(0, -1)) {
     const content = Buffer.from(disk.peek(file));
     for (let offset = 0; offset < content.length; offset += 5) {
       const flipped = Buffer.from(content);
       flipped.writeUInt8(flipped.readUInt8(offset) ^ 1, offset);
       disk.poke(file, flipped);
-      assert.throws(() => readJournal(options(disk)), JournalDamagedError, `${file}, ${offset}`);
+      try {
+        const { history } = readJournal(options(disk)) ?? assert.fail();
+        assert.equal(history.skippedDamage[0]?.file, file, `${offset}`);
+        assert.deepEqual(history.txns, txns, `${file}, ${offset}`);
+      } catch (error) {
+        if (!(error instanceof JournalDamagedError)) throw error;
+      }
     }
     disk.poke(file, content);
   }
-  assert.equal(readJournal(options(disk))?.history.txns.length, 21);
+  assert.equal(txns.length, 21);
 });

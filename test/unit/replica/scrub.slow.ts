@@ -255,6 +255,8 @@ test('without picket.repair, damage is reported once, until its file is purged',
 
 test('one failed read, a permission error and unused bytes are not damage', () => {
   const server = setUp();
+  // The end mark and the seal.
+  server.run(4000);
   const { operations } = server.disk;
   server.flip(server.file('.seg', 2), server.store.journal.end.offset + 1);
   server.flip(server.file('.seg', 0), 3 * BLOCK - 1);

@@ -30,7 +30,7 @@ async function createBoardWithHistory(): Promise<SimBoard> {
   return board;
 }
 
-function recover(disk: SimDisk, { config }: SimBoard) {
+function recover(disk: SimDisk, { config }: SimBoard, onSkipped = (): void => {}) {
   const reading = readJournal({
     disk,
     directory: path.join(config.dataLogDir, 'journal'),
@@ -38,6 +38,7 @@ function recover(disk: SimDisk, { config }: SimBoard) {
     sid: config.sid,
   });
   assert.ok(reading !== null);
+  if (reading.history.skippedDamage.length > 0) onSkipped();
   const { promisedEpoch, currentEpoch, committed, snapshotZxid, txns } = reading.history;
   const bytes = txns.map(({ zxid, txn }) => `${zxid} ${Buffer.from(txn).toString('hex')}`);
   return { promisedEpoch, currentEpoch, committed, snapshotZxid, bytes };
@@ -47,7 +48,7 @@ test('recovery either reports bit rot or returns the intact history', async () =
   const board = await createBoardWithHistory();
   const intact = recover(board.drive.disk.durableView(), board);
   assert.ok(intact.bytes.length > 5);
-  const refused = { bit: 0, 'zeroed sector': 0 };
+  const reported = { bit: 0, 'zeroed sector': 0 };
   const files = new Set<string>();
   for (let at = 0; at < 2000; at += 1) {
     for (const how of ['bit', 'zeroed sector'] as const) {
@@ -56,16 +57,17 @@ test('recovery either reports bit rot or returns the intact history', async () =
       assert.ok(damage !== null);
       files.add(damage.replace(/.*\/(\d+\.seg).*/, '$1'));
       try {
-        assert.deepEqual(recover(disk, board), intact, damage);
+        const recovered = recover(disk, board, () => (reported[how] += 1));
+        assert.deepEqual(recovered, intact, damage);
       } catch (error) {
         if (!(error instanceof JournalDamagedError)) throw error;
-        refused[how] += 1;
+        reported[how] += 1;
       }
       disk.undoCorruption();
       if (at % 100 === 0) assert.deepEqual(recover(disk, board), intact, `${damage}, healed`);
     }
   }
   assert.ok(files.size >= 2, 'both a sealed and an open segment were corrupted');
-  // Recovery must reject all damage, except damage past the end of a sealed segment.
-  assert.ok(refused.bit > 1500 && refused['zeroed sector'] > 1500, JSON.stringify(refused));
+  // Recovery must report all damage, except damage past the end of a sealed segment.
+  assert.ok(reported.bit > 1500 && reported['zeroed sector'] > 1500, JSON.stringify(reported));
 });

@@ -1,9 +1,11 @@
 /** Damages the journal of a stopped server, as a failing SD card would. */
 import fs from 'node:fs';
+import path from 'node:path';
 import { JournalDamagedError } from '../../../log/errors.ts';
+import { END_MARK_NAME } from '../../../log/journal/end-mark.ts';
 import { readSegments } from '../../../log/journal/journal-files.ts';
 import { scanSegment } from '../../../log/journal/segment-reader.ts';
-import { journalDirectoryOf } from '../../../log/layout.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../../../log/layout.ts';
 import { OsDisk } from '../../../log/os-disk.ts';
 import { BoardsError } from '../boards.ts';
 import type { LocalBoard } from './local-board.ts';
@@ -20,6 +22,8 @@ export function damageJournal({ name, dataDir }: LocalBoard): void {
     const { offset } = flushed[flushed.length >> 1] ?? segment.headerRecord;
     segment.bytes.writeUInt8(segment.bytes.readUInt8(offset) ^ 1, offset);
     fs.writeFileSync(segment.path, segment.bytes, { flag: 'r+', flush: true });
+    // With the end mark, the server might prove that it does not need this record, and start.
+    fs.rmSync(path.join(snapshotDirectoryOf({ dataDir }), END_MARK_NAME), { force: true });
   } catch (error) {
     // The journal is still damaged from an earlier step.
     if (!(error instanceof JournalDamagedError)) throw error;

@@ -1,0 +1,175 @@
+/** Real servers detect damage at the journal's end, and start despite damage that they can skip. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { END_MARK_NAME } from '../../../node/log/journal/end-mark.ts';
+import { readSegments } from '../../../node/log/journal/journal-files.ts';
+import { RecordType } from '../../../node/log/journal/record.ts';
+import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
+import { OsDisk } from '../../../node/log/os-disk.ts';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { connectClient } from '../../helpers/clients/client-tree.ts';
+import { MAIN, picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
+import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { flipByte } from '../../helpers/servers/server-home.ts';
+import { until } from '../../helpers/system/processes.ts';
+
+const ERASE_BYTES = 128 * 1024;
+const WITHOUT_MARKS = RELEASES.find(({ version }) => version === '0.4.0') ?? assert.fail();
+
+async function start(context: TestContext, count: number, options: PicketOptions = {}) {
+  const config = [...STABLE_LEADER, ...(options.config ?? [])];
+  const ensemble = await PicketEnsemble.start(count, { ...options, config });
+  context.after(() => ensemble.stop());
+  return ensemble;
+}
+
+const dataOf = (ensemble: PicketEnsemble, sid: number): string =>
+  path.join(ensemble.server(sid).dir, 'data');
+const configOf = (ensemble: PicketEnsemble, sid: number): string =>
+  path.join(ensemble.server(sid).dir, 'zoo.cfg');
+
+async function withClient<T>(
+  ensemble: PicketEnsemble,
+  sid: number,
+  body: (client: ZooKeeperClient) => Promise<T>,
+): Promise<T> {
+  const client = await connectClient(ensemble, [sid]);
+  return await body(client).finally(() => client.close());
+}
+
+function readEnd(dataDir: string) {
+  const { segment } = [...readSegments(new OsDisk(), path.join(dataDir, 'journal'))].at(-1) ?? {};
+  assert.ok(segment);
+  return { file: segment.path, ...scanSegment(segment, null) };
+}
+
+/** The seal is an empty batch, which follows the end mark. */
+async function awaitSeal(dataDir: string): Promise<void> {
+  const isSealed = async () => readEnd(dataDir).records.at(-1)?.type === RecordType.mark;
+  await until('the seal', 20_000, isSealed);
+}
+
+async function awaitRefusal(ensemble: PicketEnsemble, sid: number): Promise<void> {
+  await ensemble.restart(sid, false);
+  await until('a refusal', 30_000, async () => ensemble.exitCode(sid) === ExitCode.journalDamaged);
+}
+
+test('a bit flip in the last write of an idle follower does not lose it', async (context) => {
+  const ensemble = await start(context, 3);
+  const leader = (await ensemble.leader()) ?? assert.fail();
+  const [follower = 0, absent = 0] = [1, 2, 3].filter((sid) => sid !== leader);
+  await ensemble.kill(absent);
+  const client = await connectClient(ensemble, [leader]);
+  await client.create('/last', 'acknowledged');
+  await awaitSeal(dataOf(ensemble, follower));
+  await Promise.all([ensemble.kill(follower), ensemble.kill(leader)]);
+  await client.close();
+  const { file, records } = readEnd(dataOf(ensemble, follower));
+  flipByte(file, (records.findLast(({ type }) => type === RecordType.txn)?.offset ?? 0) + 40);
+  const verified = await runPicket(['log', 'verify', dataOf(ensemble, follower)]);
+  assert.equal(verified.code, ExitCode.journalDamaged, verified.output);
+  await ensemble.restart(absent, false);
+  await awaitRefusal(ensemble, follower);
+  await ensemble.restart(leader);
+  await ensemble.awaitServing([absent]);
+  const { data } = await withClient(ensemble, absent, (it) => it.getData('/last'));
+  assert.equal(String(data), 'acknowledged');
+});
+
+test('a killed server detects that the 128 KiB at its end are garbled', async (context) => {
+  const ensemble = await start(context, 1);
+  const dataDir = dataOf(ensemble, 1);
+  await withClient(ensemble, 1, async (client) => {
+    for (let i = 0; i < 43; i += 1) await client.create(`/n${i}`, 'x');
+  });
+  await awaitSeal(dataDir);
+  await ensemble.kill(1);
+  const { file, end } = readEnd(dataDir);
+  const from = end - (end % ERASE_BYTES);
+  assert.ok(from > 0 && from < end);
+  fs.writeFileSync(file, fs.readFileSync(file).fill(0xa5, from, from + ERASE_BYTES));
+  const { code, output } = await runPicket(['log', 'verify', dataDir]);
+  assert.equal(code, ExitCode.journalDamaged, output);
+  assert.match(output, /^damaged \w+\.seg .* which was flushed up to byte/m);
+  await awaitRefusal(ensemble, 1);
+});
+
+test('a majority with damage that its snapshots cover serves, and the tools agree', async (context) => {
+  const ensemble = await start(context, 3, { config: ['reconfigEnabled=true'] });
+  await withClient(ensemble, 1, async (client) => {
+    await client.create('/large', '');
+    await until('snapshots', 60_000, async () => {
+      await client.setData('/large', Buffer.alloc(900_000, 7));
+      return [1, 2].every((sid) => ensemble.log(sid).includes('wrote a snapshot'));
+    });
+    await client.create('/last', 'acknowledged');
+  });
+  await Promise.all([1, 2, 3].map((sid) => ensemble.kill(sid)));
+  for (const [sid, offset] of [
+    [1, 20],
+    [2, 500_000],
+  ] as const) {
+    flipByte(path.join(dataOf(ensemble, sid), 'journal/0000000000000001.seg'), offset);
+  }
+  const verified = await runPicket(['log', 'verify', dataOf(ensemble, 1)]);
+  assert.equal(verified.code, ExitCode.snapshotIo, verified.output);
+  assert.match(verified.output, /no data is missing; the server can start/);
+  await picketOutput(['check', configOf(ensemble, 1)]);
+  await picketOutput(['log', 'wear', dataOf(ensemble, 1)]);
+  const recovery = await runPicket(['recover', configOf(ensemble, 1), '--dry-run']);
+  assert.match(recovery.output, /server 1.*0x[0-9a-f]{9}/i);
+  assert.doesNotMatch(recovery.output, /damaged/);
+  await ensemble.restart(1, false);
+  await ensemble.restart(2);
+  await ensemble.awaitServing([1]);
+  const { data } = await withClient(ensemble, 1, (it) => it.getData('/last'));
+  assert.equal(String(data), 'acknowledged');
+  for (const sid of [1, 2]) {
+    assert.match(ensemble.log(sid, 200), /"event":"damaged".*no data is missing/);
+    await picketOutput(['log', 'verify', dataOf(ensemble, sid)]);
+  }
+});
+
+test('what 0.4.0 does to a marked journal is no damage after the upgrade', {
+  skip: releaseSkipReason(WITHOUT_MARKS),
+}, async (context) => {
+  const main = new Map<number, string>();
+  const old = buildReleased(WITHOUT_MARKS).main;
+  const config = ['picket.repair=true', 'picket.journal.segmentBytes=65536'];
+  const ensemble = await start(context, 3, { main, config });
+  const dataDir = dataOf(ensemble, 1);
+  const write = (count: number) =>
+    withClient(ensemble, 1, async (client) => {
+      for (let i = 0; i < count; i += 1) await client.setData('/', `${i}`);
+    });
+  const setAside = ['set-aside', configOf(ensemble, 1)];
+  const changes = [
+    async () => {},
+    // The repair replaces the journal with a shorter one, and keeps both directories.
+    async () => flipByte(readEnd(dataDir).file, 20),
+    () => picketOutput(setAside, { program: [process.execPath, old] }),
+  ];
+  for (const [round, change] of changes.entries()) {
+    await write(40);
+    await awaitSeal(dataDir);
+    await ensemble.kill(1, round === 0 ? 'SIGTERM' : 'SIGKILL');
+    await change();
+    main.set(1, old);
+    await ensemble.restart(1);
+    await ensemble.awaitServing();
+    await write(1);
+    await ensemble.kill(1);
+    assert.ok(!fs.existsSync(path.join(dataDir, 'snapshots', END_MARK_NAME)));
+    await picketOutput(['log', 'verify', dataDir]);
+    const earlierLog = ensemble.log(1, 10_000);
+    assert.equal(earlierLog.includes('"event":"repaired"'), round > 0);
+    main.set(1, MAIN);
+    await ensemble.restart(1);
+    await ensemble.awaitServing();
+    assert.doesNotMatch(ensemble.log(1, 10_000).slice(earlierLog.length), /damaged|end mark/);
+  }
+});
