@@ -112,6 +112,10 @@ export const SUITES: Suites = {
     about: "seeds bugs in the library and checks that the recipes' checkers find them [BUG...]",
     steps: ['integration/library/recipes/bugs'],
   },
+  'old-programs': {
+    about: "each release's tests of the library, against today's package [VERSION...]",
+    steps: ['integration/library/released/main'],
+  },
   lab: {
     about: 'servers in network namespaces under random faults; root [--minutes N --seed S --gap N]',
     steps: ['integration/lab/random-faults/main'],

@@ -1,0 +1,59 @@
+/** A release's tests, helpers and manual, with today's package in place of its own. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { transformSync } from 'esbuild';
+import type { Release } from '../../../helpers/apache/released.ts';
+import { REPO_DIR } from '../../../helpers/servers/picket.ts';
+import { run } from '../../../helpers/system/processes.ts';
+import { tempDir } from '../../../helpers/system/temp-dir.ts';
+
+const LIBRARY_TEST = /^test\/integration\/.*(library|testing-ensemble).*\.(test|slow)\.ts$/;
+/** Tests run the programs in these, so they stay the release's. */
+const MANUAL = ['README.md', 'docs'];
+const RELATIVE_IMPORT = /((?:from |import ?\(?)"\.[^"]*)\.ts"/g;
+
+/** Resolves to the compiled test files of the library. */
+export async function checkOutWithTodaysPackage({ commit }: Release): Promise<string[]> {
+  const root = tempDir();
+  const archive = path.join(tempDir(), 'release.tar');
+  await run('git', ['archive', '--output', archive, commit], { cwd: REPO_DIR });
+  await run('tar', ['xf', archive], { cwd: root });
+  const sources = fs
+    .readdirSync(root, { recursive: true, encoding: 'utf8' })
+    .filter((it) => /(?<!\.d)\.ts$/.test(it));
+  const compiled = (source: string) => path.join(root, 'dist', source.replace(/ts$/, 'js'));
+  // The helpers need the release's internal modules, such as its wire format.
+  for (const source of sources) compile(path.join(root, source), compiled(source));
+  await unpackTodaysPackage(root);
+  fs.writeFileSync(compiled('node/library/index.ts'), "export * from 'picket-zk';\n");
+  fs.symlinkSync(path.join(REPO_DIR, 'node_modules'), path.join(root, 'node_modules'));
+  return sources.filter((it) => LIBRARY_TEST.test(it)).map(compiled);
+}
+
+/** Does not check types: the release has done that. */
+function compile(source: string, target: string): void {
+  const text = fs.readFileSync(source, 'utf8');
+  const { code } = transformSync(source.endsWith('client-link.ts') ? tolerateProbes(text) : text, {
+    loader: 'ts',
+    target: 'es2023',
+    tsconfigRaw: { compilerOptions: { useDefineForClassFields: false } },
+  });
+  fs.mkdirSync(path.dirname(target), { recursive: true });
+  fs.writeFileSync(target, code.replace(RELATIVE_IMPORT, '$1.js"'));
+}
+
+/** Up to 0.4.0, the tests' proxy takes `srvr` for a frame length. It now closes such connections. */
+function tolerateProbes(proxy: string): string {
+  const word = "chunk.toString('latin1')";
+  return proxy.replace(`${word} === 'isro'`, `['isro', 'srvr'].includes(${word})`);
+}
+
+async function unpackTodaysPackage(root: string): Promise<void> {
+  const packed = tempDir();
+  await run('npm', ['pack', '--ignore-scripts', '--pack-destination', packed], { cwd: REPO_DIR });
+  const [tarball = ''] = fs.readdirSync(packed);
+  const excluded = MANUAL.map((it) => `--exclude=package/${it}`);
+  await run('tar', ['xzf', tarball, '-C', root, '--strip-components=1', ...excluded], {
+    cwd: packed,
+  });
+}
