@@ -95,8 +95,8 @@ export function toWireAcl(acl: Acl, name = 'acl'): AclList {
     if (scheme === 'digest' && !hasHash(id)) {
       // Omit the id from the message, because it probably contains a password.
       throw badArguments(
-        `${name}[${index}].id must be a user, ":" and a Base64 hash, not a password or the mask "x"; ` +
-          'log in and use scheme "auth" with an empty id',
+        `${name}[${index}].id must be a user, ":" and a Base64 hash, not a password or the ` +
+          'mask "x"; log in and use scheme "auth" with an empty id',
       );
     }
     check(`${name}[${index}].perms`, perms, [
