@@ -82,6 +82,8 @@ export interface ConfigReadResult extends Omit<LoadedConfig, 'warnings'> {
   readonly settings: Settings;
 }
 
+export const PLAYBOOK_BLOCK = /^# BEGIN picket\.cluster/m;
+
 /** Reads and validates a file. Throws ConfigError if it is invalid or unreadable. */
 export function loadConfigFile(
   file: string,
@@ -164,6 +166,8 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     dataLogDir,
     journal: readJournalConfig(settings),
     mayStartEmpty: settings.flag('db.autocreate', true),
+    isFromSetup: /^# Added by picket (init|join)\b/m.test(text) && !PLAYBOOK_BLOCK.test(text),
+    hasLeft: servers.length === 0 && /^# Before picket leave: \s*server\./m.test(text),
     ...readMemoryLimits(settings, availableMemory()),
     heartbeats: readHeartbeats(settings),
     clusterKeyFile: settings.text(CLUSTER_KEY.key),

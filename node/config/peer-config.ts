@@ -198,6 +198,10 @@ export interface PeerConfig extends Membership {
   readonly dynamicConfigFile: string | undefined;
   /** db.autocreate: a server without data may start a new ensemble with no `initialize` file. */
   readonly mayStartEmpty: boolean;
+  /** `picket init` or `picket join` has written the file, and the playbooks have not adopted it. */
+  readonly isFromSetup: boolean;
+  /** `picket leave` has turned the server lines into comments, and the file has no new ones. */
+  readonly hasLeft: boolean;
   /** Memory limit for the tree. The leader rejects requests that would exceed it. */
   readonly treeBytesMax: number;
   /** Memory limit for the watches on this server. One client may use half of it. */

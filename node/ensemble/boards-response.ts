@@ -35,7 +35,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
   const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseFields(text);
   const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
   const { ensembleId, foreignServers, splitBrain, previousIds, lastBackupSeconds: backedUp } = view;
-  const { keyTestedSids: tested } = view;
+  const { keyTestedSids: tested, isFromBackup, isExpectedElsewhere } = view;
   const lastBackupSeconds = integerOf(backedUp);
   const { lethal, shared } = fieldsOf(domains);
   const sid = decodeSid(askedSid);
@@ -80,6 +80,8 @@ export function decodeBoards(text: string): BrdsResponse | null {
       ? {}
       : { splitBrain: decodeList(splitBrain, decodeForeignServer) }),
     ...(previousIds === undefined ? {} : { previousIds: decodeIds(previousIds) }),
+    ...(isFromBackup === true && { isFromBackup }),
+    ...(isExpectedElsewhere === true && { isExpectedElsewhere }),
     ...(idConflicts === undefined
       ? {}
       : { idConflicts: decodeList(idConflicts, decodeIdConflict) }),

@@ -36,6 +36,7 @@ export interface EnsembleStatus
     | 'ensembleId'
     | 'foreignServers'
     | 'splitBrain'
+    | 'isExpectedElsewhere'
     | 'reconfigured'
     | 'automaticVoters'
     | 'heartbeat'
@@ -115,6 +116,7 @@ export async function queryEnsembleStatus(
     ...(ensembleId === undefined ? {} : { ensembleId }),
     ...(foreignServers.length === 0 ? {} : { foreignServers }),
     ...(splitBrain && { splitBrain }),
+    ...(first.isExpectedElsewhere && { isExpectedElsewhere: true }),
     ...(idConflicts === undefined ? {} : { idConflicts }),
     ...(first.reconfigurable === undefined ? {} : { isReconfigurable: true }),
     ...(reconfigured === undefined ? {} : { reconfigured }),

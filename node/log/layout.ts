@@ -12,6 +12,7 @@ export const MY_ID_FILE_NAME = 'myid';
 export const ENSEMBLE_FILE_NAME = 'ensemble';
 export const SUPERSEDED_FILE_NAME = 'superseded';
 export const VOTERS_FILE_NAME = 'voters';
+export const LINEAGE_FILE_NAME = 'lineage';
 export const HISTORY_FILE_NAME = 'fault-history';
 export const LAST_BACKUP_FILE_NAME = 'last-backup';
 export const POWER_FILE_NAME = 'picket-power.json';

@@ -42,11 +42,18 @@ export function predictStartAfter(
   const next = decideStart(config, { ...fresh, hasVote: isRestored, hasTransactions: isRestored });
   if (wantsNewEnsemble) return next;
   if (config.servers.length === 0) {
+    // A board that has left has no members to split off from.
     const refusal = [state, fresh]
-      .map((it) => decideStart(config, it))
+      .map((it) => decideStart({ ...config, hasLeft: false }, it))
       .find((it) => it.kind === 'refuse');
     if (refusal === undefined) return next;
     throw new SplitOffError(refusal.reason, `Nothing was changed; ${refusal.remedy}`);
+  }
+  if (state.successor?.isOldCopy && next.kind === 'found' && next.isAlone) {
+    throw new SplitOffError(
+      `${path.resolve(membersFile(config))} lists no other voter, although the ensemble has grown`,
+      'Nothing was changed. Put the current server lines into the file, and try again',
+    );
   }
   const omitted = findOmittedVoters(config, state);
   if (omitted.length === 0 || (next.kind === 'join' && !next.hasVote)) return next;

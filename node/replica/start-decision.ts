@@ -27,7 +27,7 @@ export interface StartState {
   readonly hasMyId: boolean;
   /** Such data remembers no voters until it has served. */
   readonly isRestoredOrRecovered: boolean;
-  /** The recovered ensemble that has replaced this server's. */
+  /** The recovered or reconfigured ensemble that has replaced this server's. */
   readonly successor: SuccessorEnsemble | null;
 }
 
@@ -62,6 +62,8 @@ export const EMPTY_START_STATE: StartState = {
   successor: null,
 };
 
+export const OLD_COPY = 'data is an old copy';
+
 export function decideStart(config: PeerConfig, state: StartState): StartDecision {
   if (state.isRepairing && config.mode === 'standalone') {
     return {
@@ -75,6 +77,8 @@ export function decideStart(config: PeerConfig, state: StartState): StartDecisio
   if (conflict !== null) return { kind: 'refuse', ...conflict };
   const { hasBootstrapMarker, members, successor } = state;
   const isNew = !state.hasVote && !state.hasTransactions;
+  if (config.hasLeft && isNew && !hasBootstrapMarker)
+    return { kind: 'refuse', ...explainLeft(config) };
   // A file without server lines is deliberate, for example to inspect a copy of the data.
   if (config.servers.length === 0) {
     const leavesEnsemble = otherVoters(config, { ...state, members: null }).length > 0;
@@ -113,6 +117,7 @@ export function formatObstacle({ reason, remedy }: Omit<Obstacle, 'key'>): strin
 export function explainSuccessor(config: PeerConfig, successor: SuccessorEnsemble): Obstacle {
   const { reportedBy, ensembleId, listsThisServer } = successor;
   const file = path.resolve(config.file);
+  if (successor.isOldCopy) return explainOldCopy(config, successor);
   return {
     key: 'dataDir',
     reason:
@@ -139,6 +144,33 @@ export function membersFile({ file, dynamicConfigFile }: PeerConfig): string {
 }
 
 const FOUND_ALONE: StartDecision = { kind: 'found', hasVote: true, isAlone: true };
+
+function explainOldCopy(config: PeerConfig, successor: SuccessorEnsemble): Obstacle {
+  const file = shellQuote(path.resolve(config.file));
+  const join = `picket join${successor.listsThisServer ? ' --replace' : ''}`;
+  return {
+    key: 'dataDir',
+    reason:
+      `this server's ${OLD_COPY}, from before the ensemble changed its members, as reported by ` +
+      `server ${successor.reportedBy}`,
+    remedy: config.isFromSetup
+      ? `to keep the data and rejoin, run picket leave --local --config ${file} and then ${join} ` +
+        'with an invitation from a member'
+      : `to keep the data and rejoin, put the current server lines into ${membersFile(config)}, ` +
+        `stop this server and run: picket set-aside ${file}`,
+  };
+}
+
+/** Clients still have the board's address, and would get locks from an empty tree. */
+function explainLeft({ file }: PeerConfig): Obstacle {
+  return {
+    key: 'dataDir',
+    reason: 'this board has left its ensemble, whose clients would find an empty tree here',
+    remedy:
+      'run picket init to start a new ensemble, or picket join to join one; to run standalone, ' +
+      `delete the commented-out server lines from ${file}`,
+  };
+}
 
 /** Detects a zoo.cfg that would make the server ignore the members in its journal. */
 function findMembershipConflict(config: PeerConfig, { members }: StartState): Obstacle | null {

@@ -1,7 +1,8 @@
 /**
  * The `superseded` file in dataDir records that `picket recover` has replaced this server's
  * ensemble. It keeps the server from voting, so that lost boards cannot form their old quorum while
- * the survivors are unreachable. It applies only to the ensemble id that it names.
+ * the survivors are unreachable. It also marks an old copy of a server's data, whose successor has
+ * the same id (runtime/fork-watch.ts). It applies only to the ensemble id that it names.
  */
 import { isEnsembleIdText } from '../core/zab/identity.ts';
 import type { Disk } from '../log/disk.ts';
@@ -16,6 +17,8 @@ export interface SuccessorEnsemble {
   readonly reportedBy: string;
   /** This server is among its members, as a survivor that has not been recovered yet. */
   readonly listsThisServer: boolean;
+  /** It is this server's own ensemble, which has changed its members since this data was copied. */
+  readonly isOldCopy?: boolean;
 }
 
 /** `ownId` is this server's settled ensemble id. If either id is unreadable, the file applies. */
@@ -33,12 +36,16 @@ export function readSuccessor(
     epoch: /^\d{1,7}$/.test(epoch) ? Number(epoch) : 0,
     reportedBy: fieldOf(lines, 'reportedBy') || '?',
     listsThisServer: fieldOf(lines, 'member') === 'true',
+    ...(fieldOf(lines, 'successor') === id && id !== '' && { isOldCopy: true }),
   };
 }
 
 export function formatSupersededFile(ownId: string, successor: SuccessorEnsemble): string {
+  const comment = successor.isOldCopy
+    ? 'This data is an old copy. If all newer data is lost'
+    : 'A recovery has replaced this ensemble. After undoing it';
   return [
-    '# A recovery has replaced this ensemble. After undoing it: picket recover FILE --reinstate',
+    `# ${comment}: picket recover FILE --reinstate`,
     `id=${ownId}`,
     `successor=${successor.ensembleId}`,
     `epoch=${successor.epoch}`,

@@ -65,6 +65,16 @@ export function explainSplitBrain(
 ): Advice {
   const ids = [...new Set(rivals.map(({ ensembleId }) => ensembleId))].join(' and ');
   const servers = formatServers(rivals.map(({ sid }) => sid));
+  if (ids === ownId) {
+    return {
+      reason:
+        `split brain: a copy of ensemble ${ownId} with other members (${servers}) also accepts ` +
+        'writes',
+      remedy:
+        'stop the side that was started from an old copy of its data, and see docs/recovery.md, ' +
+        '"Split brain"',
+    };
+  }
   const related = rivals.find(({ relation }) => relation !== undefined);
   const replacedId = related?.relation === 'successor' ? ownId : related?.ensembleId;
   const side =
@@ -74,6 +84,38 @@ export function explainSplitBrain(
     remedy: `stop the servers of ${side}, and see docs/recovery.md, "Split brain"`,
   };
 }
+
+/** Whether a recovery or restore has made that ensemble, in order to replace the local one. */
+export function isDeliberate(
+  other: { readonly previousIds?: readonly string[]; readonly isFromBackup?: boolean },
+  hasLocalLeader: boolean,
+): boolean {
+  return other.previousIds !== undefined || (other.isFromBackup === true && !hasLocalLeader);
+}
+
+/** Explains a board that has a member's address, but serves an ensemble of its own. */
+export function explainNewcomer(board: string, isOldCopy: boolean, hasQuorum: boolean): Advice {
+  const reason = isOldCopy
+    ? `${board} serves an old copy of the ensemble on its own`
+    : `${board} has started a new ensemble, as after picket init on a new card`;
+  const rejoin = hasQuorum
+    ? 'picket join --replace, with an invitation from another member'
+    : 'picket join --replace, once the others have a leader. If they are no quorum, or the new ' +
+      'ensemble is intended, see docs/joining.md, "A new card or an old image"';
+  return {
+    reason,
+    remedy:
+      'keep the data of the other members. Run picket leave --local on that board, and then ' +
+      rejoin,
+  };
+}
+
+/** For the only member of an ensemble, which cannot tell whether it is such a newcomer. */
+export const NEWCOMER_REMEDY =
+  'if this board was a member of another ensemble, run picket leave --local, and return with ' +
+  'picket join --replace';
+export const EXPECTED_ELSEWHERE =
+  'servers with another cluster key keep connecting, so another ensemble may still list this board';
 
 export function formatSetAsideCommand({ file }: Pick<PeerConfig, 'file'>): string {
   return `picket set-aside ${shellQuote(path.resolve(file))}`;

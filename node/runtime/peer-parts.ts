@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
+import type { PeerConfig } from '../config/peer-config.ts';
 import { formatServers } from '../core/boards/domains.ts';
 import type { Limits } from '../core/limits.ts';
 import { printable } from '../core/printable.ts';
@@ -13,7 +14,13 @@ import type { QuorumVerifier } from '../core/zab/quorum-verifier.ts';
 import type { VoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';
 import { explainDiskError } from '../log/errors.ts';
-import { ENSEMBLE_FILE_NAME, snapshotDirectoryOf, VOTERS_FILE_NAME } from '../log/layout.ts';
+import { segmentSeq } from '../log/journal/segment-header.ts';
+import {
+  ENSEMBLE_FILE_NAME,
+  journalDirectoryOf,
+  snapshotDirectoryOf,
+  VOTERS_FILE_NAME,
+} from '../log/layout.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
 import { ClientPort } from '../net/client/client-port.ts';
 import type { ListenPolicy } from '../net/listener.ts';
@@ -37,9 +44,11 @@ import { moveDamagedData } from '../replica/repair/repair-steps.ts';
 import type { Replica } from '../replica/replica.ts';
 import {
   decideStart,
+  EMPTY_START_STATE,
   formatObstacle,
   otherVoters,
   type StartDecision,
+  type StartState,
 } from '../replica/start-decision.ts';
 import { readStartState } from '../replica/start-state.ts';
 import { writeStateFileSync } from '../replica/state-file.ts';
@@ -102,6 +111,12 @@ function recover(
     const halt = (): void => hooks.onHalt(ExitCode.journalIo, error.message);
     handlers.stop().then(halt, halt);
   };
+  // Refuse before a journal is created: `picket init` and `picket join` would take it for data.
+  if (
+    config.hasLeft &&
+    !disk.listSync(journalDirectoryOf(config)).some((it) => segmentSeq(it) !== null)
+  )
+    decideOrRefuse(config, readStartState(disk, config, EMPTY_START_STATE));
   // Must precede opening the journal, which may truncate records that are needed for diagnosis.
   const quarantine = new Quarantine({ disk, ...config });
   const isDiverged = quarantine.open();
@@ -128,9 +143,7 @@ function recover(
   const { store, history, members } = opened;
   const hasTransactions = (history.entries.at(-1)?.zxid ?? history.base) > 0;
   const state = readStartState(disk, config, { ...history, hasTransactions, members });
-  const decision = decideStart(config, state);
-  if (decision.kind === 'refuse')
-    throw new HaltError(ExitCode.invalidInvocation, formatObstacle(decision));
+  const decision = decideOrRefuse(config, state);
   const journal = knownJournalId ?? writeJournalId(disk, config, incarnation);
   const gainsVote = decision.kind !== 'wait' && decision.hasVote && !history.hasVote;
   // No need to wait for the flush: this record becomes durable before any later epoch record.
@@ -164,6 +177,12 @@ function recover(
     voters: state.voters,
     members: state.members,
   };
+}
+
+function decideOrRefuse(config: PeerConfig, state: StartState) {
+  const decision = decideStart(config, state);
+  if (decision.kind !== 'refuse') return decision;
+  throw new HaltError(ExitCode.invalidInvocation, formatObstacle(decision));
 }
 
 /** The state of a server whose journal is unusable. Null if it has no valid ensemble id. */

@@ -346,6 +346,12 @@ export class PeerRuntime {
     return this.options.peerSecurity?.refusals.explanations ?? [];
   }
 
+  /** Another ensemble seems to take this board for one of its members. */
+  get isExpectedElsewhere(): boolean {
+    const isAlone = this.config.servers.length === 1;
+    return isAlone && this.options.peerSecurity?.hasOtherKeyCallers === true;
+  }
+
   get keyMismatchSids(): readonly number[] {
     return this.net?.keys.mismatchedSids ?? [];
   }
@@ -599,6 +605,7 @@ export class PeerRuntime {
           this.zab.verifier.participants.size,
         );
         this.memberList?.update();
+        this.splitBrainGuard.onMembership();
         return this.options.hooks.onMembers?.();
       case 'fromLearner':
         this.guard.onLearnerMessage(output.link, output.sid, output.message);
@@ -622,6 +629,7 @@ export class PeerRuntime {
         return this.service.leaderService?.stop();
       case 'syncDone':
         this.grants.syncDone(output.token);
+        this.splitBrainGuard.syncDone(output.token);
         return this.service.leaderService?.syncDone(output.token);
       case 'log':
         return this.options.log[output.level](output.text, { ...output.facts });

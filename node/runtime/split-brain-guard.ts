@@ -5,25 +5,35 @@
  * since it started, the server is superseded: it stops voting for good. A server that has served
  * may hold writes that the successor lacks, and only a person can choose between the two. It keeps
  * running, and both sides report a split brain.
+ *
+ * Reports with this server's own ensemble id go to fork-watch.ts, which can supersede it too.
  */
 
+import { authenticatesServers } from '../config/config-text.ts';
 import { isServingRole } from '../core/boards/board-report.ts';
 import type { Cancel } from '../core/clock.ts';
+import { PeerState } from '../core/zab/election/vote.ts';
 import { areForeign, relationOf } from '../core/zab/identity.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
-import type { EnsembleReport } from '../jute/ensemble-report.ts';
+import type { EnsembleReport, Succession } from '../jute/ensemble-report.ts';
 import { SUPERSEDED_FILE_NAME } from '../log/layout.ts';
-import { explainSuccessor, formatObstacle, type Obstacle } from '../replica/start-decision.ts';
+import {
+  explainSuccessor,
+  formatObstacle,
+  type Obstacle,
+  OLD_COPY,
+} from '../replica/start-decision.ts';
 import { writeStateFileSync } from '../replica/state-file.ts';
 import { formatSupersededFile, type SuccessorEnsemble } from '../replica/superseded-file.ts';
 import type { BoardReports } from './board/board-reports.ts';
 import { explainSplitBrain, type RivalServer } from './data-advice.ts';
 import type { EnsembleNet } from './ensemble-net.ts';
+import { ForkWatch } from './fork-watch.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
 
 export interface SplitBrainGuardOptions
-  extends Pick<PeerRuntimeOptions, 'config' | 'disk' | 'clock' | 'log'> {
+  extends Pick<PeerRuntimeOptions, 'config' | 'disk' | 'clock' | 'log' | 'clusterKey'> {
   readonly boot: string;
   /** Why the server must wait, according to the startup decision. */
   readonly obstacle: Obstacle | null;
@@ -45,6 +55,7 @@ export class SplitBrainGuard {
   private readonly reports = new Map<number, { report: EnsembleReport; atMs: number }>();
   private readonly pendingSids = new Set<number>();
   private readonly heldVotes = new Map<number, Extract<Input, { type: 'notification' }>>();
+  private readonly forks: ForkWatch;
   private obstacle: Obstacle | null;
   private hasServed = false;
   private hasLogged = false;
@@ -55,6 +66,13 @@ export class SplitBrainGuard {
   constructor(options: SplitBrainGuardOptions) {
     this.options = options;
     this.obstacle = options.obstacle;
+    this.forks = new ForkWatch({
+      ...options,
+      isAuthenticated: options.clusterKey !== undefined || authenticatesServers(options.config),
+      probe: options.net?.ensembleProbe,
+      onReport: (report) => this.record(report),
+      onOldCopy: (succession) => this.stopOldCopy(succession),
+    });
   }
 
   get mayVote(): boolean {
@@ -64,7 +82,7 @@ export class SplitBrainGuard {
   get waitReason(): string | null {
     const { obstacle, successor } = this;
     const reason = successor === null ? obstacle : explainSuccessor(this.options.config, successor);
-    return reason && formatObstacle(reason);
+    return reason === null ? this.forks.waitReason : formatObstacle(reason);
   }
 
   /** The recovered ensemble that has replaced this server's, if one of its members is reachable. */
@@ -88,7 +106,7 @@ export class SplitBrainGuard {
       if (!isSplit) return [];
       return { sid: report.from, ensembleId: report.ensemble.id, ...(relation && { relation }) };
     });
-    return rivals.sort((a, b) => a.sid - b.sid);
+    return [...rivals, ...this.forks.rivals].sort((a, b) => a.sid - b.sid);
   }
 
   /**
@@ -107,23 +125,38 @@ export class SplitBrainGuard {
   stop(): void {
     this.isStopped = true;
     this.cancelTimer();
+    this.forks.close();
   }
 
   onServing(): void {
     this.hasServed = true;
+    this.forks.onServing();
+  }
+
+  onMembership(): void {
+    this.forks.onMembership();
+  }
+
+  syncDone(token: number): void {
+    this.forks.syncDone(token);
   }
 
   /** Passes a network event to the core. Votes are held until the server may respond to them. */
   forward(input: Input): void {
     const { step, zab } = this.options;
-    if (input.type === 'electionLink' && !input.isUp) this.heldVotes.delete(input.sid);
+    if (input.type === 'electionLink' && !input.isUp) {
+      this.heldVotes.delete(input.sid);
+      this.forks.onLinkDown(input.sid);
+    }
     if (input.type !== 'notification') return step(input);
-    if (this.onCleared === null) step(input);
+    if (this.onCleared === null) this.forks.screen(input);
     else this.heldVotes.set(input.from, input);
     // A vote is not authenticated, so it only prompts a probe.
-    const { ensemble } = input.notification;
+    const { ensemble, state, config } = input.notification;
     const isNews = this.reports.get(input.from)?.report.ensemble.id !== ensemble?.id;
     if (isNews && areForeign(ensemble, zab.ensembleId)) this.probe([input.from]);
+    const leadsOldMembers = state === PeerState.leading && zab.configurations?.isOutdated(config);
+    if (leadsOldMembers && ensemble?.id === zab.ensembleId?.id) this.probe([input.from]);
   }
 
   reportFor(to: number): EnsembleReport | null {
@@ -132,17 +165,27 @@ export class SplitBrainGuard {
     if (ensemble?.isSettled !== true) return null;
     const listsReceiver = config.servers.some(({ sid }) => sid === to);
     const { hasServed } = this;
-    const report = { from: config.sid, to, boot, ensemble, isServing, hasServed, listsReceiver };
+    const report = {
+      ...{ from: config.sid, to, boot, ensemble, isServing, hasServed, listsReceiver },
+      configuration: this.forks.configuration,
+      ...(this.obstacle?.reason.includes(OLD_COPY) && { isOldCopy: true }),
+    };
     const { servers = [], configVersion: version = 0 } = zab.configurations?.committed ?? {};
     const host = servers.find(({ sid }) => sid === to)?.host;
     return host === undefined ? report : { ...report, stored: { host, version } };
   }
 
   record(report: EnsembleReport): void {
-    const { zab, clock, log } = this.options;
-    if (!areForeign(report.ensemble, zab.ensembleId)) return;
+    const { zab, clock, log, boards } = this.options;
+    if (this.isStopped) return;
     if (this.rivals.length === 0) this.hasLogged = false;
-    this.reports.set(report.from, { report, atMs: clock.nowMs() });
+    if (areForeign(report.ensemble, zab.ensembleId))
+      this.reports.set(report.from, { report, atMs: clock.nowMs() });
+    else if (report.ensemble.id === zab.ensembleId?.id) {
+      this.forks.record(report);
+      if (report.isOldCopy && zab.leading !== null && this.absentSids().includes(report.from))
+        boards.recordRejection(report.from, `its ${OLD_COPY}; run picket doctor on that board`);
+    }
     const { rivals } = this;
     if (rivals.length === 0 || this.hasLogged) return;
     this.hasLogged = true;
@@ -175,6 +218,13 @@ export class SplitBrainGuard {
     if (this.pendingSids.size === 0) this.clear();
   }
 
+  private stopOldCopy({ reportedBy, isMember: listsThisServer }: Succession): void {
+    const own = this.options.zab.ensembleId;
+    if (own === null || !this.mayVote) return;
+    const successor = { ensembleId: own.id, epoch: own.epoch, reportedBy: `${reportedBy}` };
+    this.supersede(own.id, { ...successor, listsThisServer, isOldCopy: true });
+  }
+
   private supersede(ownId: string, successor: SuccessorEnsemble): void {
     const { config, disk, log, step, onStorageFailed } = this.options;
     this.obstacle = explainSuccessor(config, successor);
@@ -200,13 +250,13 @@ export class SplitBrainGuard {
     this.cancelTimer();
     if (this.options.net !== null) this.schedule();
     onCleared();
-    const { zab, step } = this.options;
+    const { zab } = this.options;
     const knownSids = () => zab.configurations?.knownServers(false).map(({ sid }) => sid) ?? [];
     const knownOnArrival = knownSids();
     for (const [sid, vote] of this.heldVotes) {
       // An earlier vote may have brought a configuration without this sender.
       const isRemoved = knownOnArrival.includes(sid) && !knownSids().includes(sid);
-      step(isRemoved ? { ...vote, isTrusted: false } : vote);
+      this.forks.screen(isRemoved ? { ...vote, isTrusted: false } : vote);
     }
     this.heldVotes.clear();
   }
@@ -218,6 +268,7 @@ export class SplitBrainGuard {
       for (const [sid, { atMs }] of this.reports)
         if (clock.nowMs() - atMs > REPORT_TTL_MS) this.reports.delete(sid);
       this.probe([...this.absentSids(), ...this.reports.keys()]);
+      this.forks.poll();
     };
     this.cancelTimer = clock.after(INTERVAL_MS, poll, 'coarse');
   }

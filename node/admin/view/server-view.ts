@@ -142,6 +142,8 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
         ...(foreignServers.length === 0 ? {} : { foreignServers }),
         ...(rivals.length === 0 ? {} : { splitBrain: rivals }),
         ...(ensembleId?.previousIds && { previousIds: ensembleId.previousIds }),
+        ...(ensembleId?.restore && { isFromBackup: true }),
+        ...(runtime.isExpectedElsewhere && { isExpectedElsewhere: true }),
         ...(idConflicts.length === 0 ? {} : { idConflicts }),
         ...(runtime.memberList && { reconfigurable: runtime.memberList.portsInFile }),
         ...(runtime.memberList?.reconfigured && { reconfigured: runtime.memberList.reconfigured }),

@@ -45,6 +45,10 @@ export interface BoardsView extends EnsembleView {
   readonly splitBrain?: readonly RivalServer[];
   /** The ensembles that this one has replaced through recoveries; absent if none. */
   readonly previousIds?: readonly string[];
+  /** The ensemble began with `picket restore`; absent otherwise. */
+  readonly isFromBackup?: boolean;
+  /** This server is the only member, and servers with another cluster key keep connecting. */
+  readonly isExpectedElsewhere?: boolean;
   /** Server ids claimed from an address other than the configured one; absent if none. */
   readonly idConflicts?: readonly IdConflict[];
   /** The ports in this server's own line in zoo.cfg; absent without dynamic reconfiguration. */

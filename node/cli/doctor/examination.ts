@@ -33,6 +33,7 @@ import { firewallFindings } from './firewall-findings.ts';
 import { type FlushResult, flushFindings, testFlushes } from './flush-test.ts';
 import { findLocalServer, type LocalServer, outputOf } from './local-server.ts';
 import { idFindings, mtuFindings, nameFindings, reachabilityFindings } from './network-findings.ts';
+import { separateNewcomers } from './newcomers.ts';
 import {
   brokerFindings,
   portFindings,
@@ -119,10 +120,12 @@ export async function examine(file: string, options: ExaminationOptions): Promis
   ];
   const firewallRules = outputOf('iptables-save') + outputOf('nft', 'list', 'ruleset');
   const { endpoint, extra, notes } = await findEndpoints(local, options);
-  const survey = await surveyEnsemble(local, endpoint, extra);
+  const wholeSurvey = await surveyEnsemble(local, endpoint, extra);
+  const { findings: newcomers, survey } = separateNewcomers(local, wholeSurvey);
   const { findings: addressFindings, unexplained } = await examineAddresses(local, survey);
   findings.push(
     ...notes,
+    ...newcomers,
     ...addressFindings,
     ...nameFindings(local, unexplained),
     ...idFindings(local, unexplained),
@@ -132,7 +135,7 @@ export async function examine(file: string, options: ExaminationOptions): Promis
     ...(await settingFindings(local, survey)),
     ...clusterKeyFindings(survey),
     ...firewallFindings(local, survey, firewallRules),
-    ...reachabilityFindings(local, unexplained, survey.members.length),
+    ...reachabilityFindings(local, unexplained, wholeSurvey.members.length),
     ...(await mtuFindings(local, survey)),
     ...(await brokerFindings(local, survey)),
     ...reportedFindings(local, survey),
@@ -154,12 +157,12 @@ export async function examine(file: string, options: ExaminationOptions): Promis
     isRunning: local.isRunning,
     user: local.user?.name ?? null,
     findings: rankFindings([...findings, ...flushFindings(flush, config)]),
-    servers: summarizeServers(local, survey),
+    servers: summarizeServers(local, { ...survey, members: wholeSurvey.members }),
     heartbeat: survey.views.get(local.sid ?? -1)?.heartbeat,
     flush,
     board: summarizeBoard(board),
   };
-  return { report, evidence: { checked, local, survey } };
+  return { report, evidence: { checked, local, survey: wholeSurvey } };
 }
 
 /** A disk that cannot be read is a finding, and must not end the examination. */

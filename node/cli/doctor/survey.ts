@@ -86,9 +86,11 @@ export async function surveyEnsemble(
   // Ignore standalone servers: they report themselves as leaders, but not of this ensemble.
   const others = viewsOf(members).filter((it) => it.askedSid !== local.sid && !isStandalone(it));
   const views = [...(ownView === undefined ? [] : [ownView]), ...others];
+  return { members, own, ...indexViews(views) };
+}
+
+export function indexViews(views: readonly BrdsResponse[]): Pick<Survey, 'views' | 'leaderView'> {
   return {
-    members,
-    own,
     views: new Map(views.map((view) => [view.askedSid, view])),
     leaderView:
       views.find(({ leaderSid, askedSid }) => leaderSid === askedSid) ??

@@ -9,8 +9,10 @@ import {
   formatMembership,
   type Membership,
 } from '../../core/zab/membership/configuration.ts';
+import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
+import { explainNewcomer, isDeliberate } from '../../runtime/data-advice.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { isSameAddress, RENAME_REMEDY, requireOpenPorts, resolve } from './addresses.ts';
@@ -100,6 +102,11 @@ export async function makeOffer(
     throw new CommandError(`${problem}; ${ROTATION_REMEDY}`, ExitCode.rejected);
   }
   const { config, settings } = board.read();
+  refuseAsNewcomer(request, members, view);
+  if (request.hasData && request.sid === null) {
+    const remedy = `To set it aside, ${LEAVE_REMEDY}. Then join again`;
+    throw new CommandError('the joining board has data already', ExitCode.conflict, remedy);
+  }
   await checkName(request, members);
   const onlineSids = view.boards.filter(({ role }) => isServingRole(role)).map(({ sid }) => sid);
   const used = Array.from(readConfigText(board.file).matchAll(USED_ID), ([, sid]) => Number(sid));
@@ -133,6 +140,21 @@ async function checkName(
   if (isOnLoopback || resolved.some((it) => addresses.includes(it))) return;
   const problem = `for the ensemble, ${host} is another machine, ${resolved.join(', ')}`;
   throw new CommandError(`${problem}; ${RENAME_REMEDY}`, ExitCode.conflict);
+}
+
+/** If the joining board lists this one, but not the reverse, the data that matters is there. */
+function refuseAsNewcomer({ membership }: Request, own: Membership, view: BrdsResponse): void {
+  const known = parseConfiguration(membership?.members ?? '');
+  if (membership === null || known === null) return;
+  const shared = known.servers.filter((it) => own.servers.some((ours) => isSameAddress(it, ours)));
+  const [newcomer] = shared;
+  if (newcomer === undefined || shared.some(({ sid }) => sid === membership.sid)) return;
+  const isOldCopy = membership.ensembleId === view.ensembleId;
+  const { hasLeader } = membership;
+  if (isOldCopy ? known.configVersion <= own.configVersion : isDeliberate(view, hasLeader)) return;
+  const board = `server ${newcomer.sid} (${newcomer.host}) of the joining board's ensemble`;
+  const { reason, remedy } = explainNewcomer(board, isOldCopy, hasLeader);
+  throw new CommandError(`${reason}; ${remedy}`, ExitCode.conflict);
 }
 
 function chooseId(

@@ -4,6 +4,7 @@ import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
 import { otherVoters } from '../../replica/start-decision.ts';
+import { NEWCOMER_REMEDY } from '../../runtime/data-advice.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { chooseAddress, isSameAddress, whileListening, withClientAddress } from './addresses.ts';
@@ -36,6 +37,7 @@ export function runInit(options: InitOptions): Promise<number> {
       `Serving as server ${installation.sid}.`,
       ...(await summarize(board, await accessEnsemble(board))),
     );
+    if (installation.isFounder) print(`This is a new, empty ensemble; ${NEWCOMER_REMEDY}.`);
     if (options.invite) await invite(board, options);
   });
 }

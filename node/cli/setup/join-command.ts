@@ -2,11 +2,17 @@
  * `picket join`. The files are written before the server becomes a member, so that a repeated
  * command recognizes that member as its own. It joins as an observer, which cannot cost the quorum.
  */
-import { findServer, sidsWithRole } from '../../core/zab/membership/configuration.ts';
+import {
+  type Configuration,
+  findServer,
+  sidsWithRole,
+} from '../../core/zab/membership/configuration.ts';
+import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { listInterfaces } from '../../names/interfaces.ts';
+import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -21,12 +27,12 @@ import {
   whileListening,
   withClientAddress,
 } from './addresses.ts';
-import { accessEnsemble, awaitOwnServer, summarize } from './ensemble-state.ts';
+import { accessEnsemble, awaitOwnServer, queryOwnServer, summarize } from './ensemble-state.ts';
 import { type Channel, connect } from './invitation.ts';
 import { readInvitation } from './invitation-argument.ts';
 import { STEP_TIMEOUT_MS } from './limits.ts';
 import { LEAVE_REMEDY, type LocalBoard } from './local-board.ts';
-import { decodeOffer, type JoinRequest } from './messages.ts';
+import { decodeOffer, type JoinerMembership, type JoinRequest } from './messages.ts';
 import { isRunning, startServer } from './services.ts';
 import { checkDomainOption, print, retryChange, runSetup } from './setup-run.ts';
 import { adoptSharedKeys } from './shared-keys.ts';
@@ -53,7 +59,9 @@ export function runJoin(invitation: string, options: JoinOptions): Promise<numbe
     checkDomainOption(options.domain);
     const { inviter, secret } = await readInvitation(invitation, options.secretFile);
     const address = await chooseAddress(options.address);
-    if (board.hasData && earlierId(board, address) === null) throw existingData(board);
+    // Only the inviter can tell whether a member should give up its data.
+    if (board.hasData && earlierId(board, address) === null && storedMembers(board) === null)
+      throw existingData(board);
     for (let count = 0; count < OFFERS_MAX; count += 1) {
       const channel = await connect(inviter, secret);
       if (await join(board, channel, address, options).finally(() => channel.close())) return;
@@ -105,6 +113,7 @@ async function requestOffer(
 ): Promise<Offer> {
   const { config, hasData } = board;
   const server = withClientAddress(address, config.clientPort);
+  const membership = await describeMembership(board);
   const exchange = () => {
     channel.send({
       version: packageVersion(),
@@ -113,6 +122,7 @@ async function requestOffer(
       isReplacement: options.replace,
       sid: earlierId(board, address),
       hasData,
+      membership,
     } satisfies JoinRequest);
     return channel.receive(2 * STEP_TIMEOUT_MS);
   };
@@ -128,6 +138,23 @@ async function requestOffer(
   if (isSameEnsemble && offer.sid === config.sid && offer.clusterKey === board.clusterKey)
     return offer;
   throw existingData(board);
+}
+
+async function describeMembership(board: LocalBoard): Promise<JoinerMembership | null> {
+  const { config } = board;
+  const members = storedMembers(board);
+  const ensembleId = members && peekEnsembleId(new OsDisk(), config);
+  if (members === null || ensembleId === null) return null;
+  const view = isRunning(board) ? await queryOwnServer(board) : undefined;
+  const hasLeader = view !== undefined && view.leaderSid !== null;
+  return { sid: config.sid, ensembleId, members: members.text, hasLeader };
+}
+
+/** Null unless they are this server and at least one other. */
+function storedMembers({ config }: LocalBoard): Configuration | null {
+  const members = storedInForce(config, tryReadStoredMembership(config));
+  const isMember = members !== null && findServer(members, config.sid) !== undefined;
+  return isMember && config.servers.length > 0 && members.servers.length > 1 ? members : null;
 }
 
 /** A server line has no secure port, so a TLS-only ensemble must use one for all. Returns that. */

@@ -61,7 +61,10 @@ export function runLeave(options: LeaveOptions): Promise<number> {
     const isRemoved = !board.hasData && board.superLogin === undefined;
     const lines =
       options.local || isRemoved
-        ? ['If the ensemble still lists this server, run picket members remove on a member.']
+        ? [
+            'If the ensemble still lists this server, return with picket join --replace, or run ' +
+              'picket members remove on a member.',
+          ]
         : await removeMember(board, options.force);
     await reset(board);
     print(

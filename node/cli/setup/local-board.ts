@@ -4,7 +4,12 @@ import path from 'node:path';
 import process from 'node:process';
 import { ConfigError } from '../../config/config-error.ts';
 import { canonicalKey } from '../../config/keys/known-keys.ts';
-import { type ConfigReadResult, readConfig, readConfigText } from '../../config/load-config.ts';
+import {
+  type ConfigReadResult,
+  PLAYBOOK_BLOCK,
+  readConfig,
+  readConfigText,
+} from '../../config/load-config.ts';
 import { isMembershipKey } from '../../config/membership.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../config/secret-file.ts';
@@ -52,7 +57,6 @@ export interface Installation {
 export const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
 export const LEAVE_REMEDY =
   'run picket leave, with --local for a cloned disk or an ensemble that is gone';
-const PLAYBOOK_BLOCK = /^# BEGIN picket\.cluster/m;
 
 export class LocalBoard {
   readonly command: string;
@@ -129,7 +133,9 @@ export class LocalBoard {
   withConfigOption(text: string): string {
     if (this.file === BOARD_CONFIG_DEFAULT) return text;
     const commands =
-      this.command === 'join' ? /picket leave/g : /picket (init|invite|leave)(?! on)/g;
+      this.command === 'join'
+        ? /picket leave(?! --local on)/g
+        : /picket (init|invite|leave)(?! on)/g;
     return text.replace(commands, (it) => `${it} --config ${shellQuote(this.file)}`);
   }
 

@@ -29,6 +29,16 @@ export interface JoinRequest {
   readonly sid: number | null;
   /** Whether the joiner has data, and so can use no other id. */
   readonly hasData: boolean;
+  /** Null unless the joiner's data makes it a member of an ensemble with other servers. */
+  readonly membership: JoinerMembership | null;
+}
+
+export interface JoinerMembership {
+  readonly sid: number;
+  readonly ensembleId: string;
+  /** As in /zookeeper/config. */
+  readonly members: string;
+  readonly hasLeader: boolean;
 }
 
 export interface Offer {
@@ -54,7 +64,7 @@ const ADDRESSES_MAX = 256;
 
 /** Throws CommandError. */
 export function decodeRequest(message: JsonObject): JoinRequest & { readonly server: ServerSpec } {
-  const { version, line, addresses, isReplacement, sid, hasData } = message;
+  const { version, line, addresses, isReplacement, sid, hasData, membership } = message;
   if (version !== packageVersion()) {
     throw new CommandError(
       `the joining board has Picket ${textOf(version, 40)}, and the inviting one ` +
@@ -73,6 +83,7 @@ export function decodeRequest(message: JsonObject): JoinRequest & { readonly ser
     isReplacement: isReplacement === true,
     sid: integerOf(sid, 0, SID_MAX),
     hasData: hasData === true,
+    membership: decodeMembership(membership),
   };
 }
 
@@ -105,6 +116,12 @@ export function decodeOffer(
     clusterKey,
     superLogin,
   };
+}
+
+function decodeMembership(value: unknown): JoinerMembership | null {
+  const { sid, ensembleId, members, hasLeader } = fieldsOf(value);
+  if (!isInteger(sid, 0, SID_MAX) || typeof members !== 'string') return null;
+  return { sid, ensembleId: textOf(ensembleId, TEXT_MAX), members, hasLeader: hasLeader === true };
 }
 
 function malformed(kind: string): CommandError {

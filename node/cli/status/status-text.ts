@@ -22,7 +22,13 @@ import { bridgeNotes, hasBridgeProblem } from '../../ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { explainLostQuorum } from '../../ensemble/lost-quorum.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
-import { explainRecovery, explainSplitBrain } from '../../runtime/data-advice.ts';
+import { OLD_COPY } from '../../replica/start-decision.ts';
+import {
+  EXPECTED_ELSEWHERE,
+  explainRecovery,
+  explainSplitBrain,
+  NEWCOMER_REMEDY,
+} from '../../runtime/data-advice.ts';
 
 const COLUMNS_MAX = 80;
 const GAP = '  ';
@@ -73,6 +79,8 @@ function formatHeadline(status: EnsembleStatus): string {
     const { reason, remedy } = explainSplitBrain(status.ensembleId, status.splitBrain);
     return `Unhealthy. There is a ${reason}; ${remedy}.`;
   }
+  if (leaderSid === null && status.waitsFor?.includes(OLD_COPY))
+    return `Unhealthy. This server has stopped serving, because its ${OLD_COPY}.`;
   if (leaderSid === null && remembered.some((list) => list !== own)) {
     return (
       'Unhealthy. This server has no leader, and the voters in its zoo.cfg differ from its ' +
@@ -217,6 +225,7 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
     if (sensorProblem) yield `Warning: server ${sid}: ${sensorProblem}.`;
     if (failoverRisk) yield `Warning: ${formatFailoverRisk(sid, failoverRisk)}.`;
   }
+  if (status.isExpectedElsewhere) yield `Warning: ${EXPECTED_ELSEWHERE}; ${NEWCOMER_REMEDY}.`;
   if (status.heartbeat) yield formatHeartbeatTimeout(status.heartbeat);
   yield* encryptionNotes(boards);
   if (otherKeySids !== undefined) {

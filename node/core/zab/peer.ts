@@ -710,8 +710,10 @@ export class ZabPeer {
 
   private abstain(): void {
     const reason = 'this server must not vote';
+    const { isServing } = this;
     this.isAbstaining = true;
     this.leaveRole(reason);
+    if (isServing) this.ctx.put({ type: 'role', role: 'looking', leader: -1, epoch: 0 });
     this.ctx.closeSuccessorLink(reason);
     this.closeEarlyLinks(reason);
     this.startProbe();

@@ -24,6 +24,7 @@ import { encodeProbe } from '../../jute/initial-message.ts';
 import type { Network, Socket } from '../network.ts';
 import type { NetAddress } from '../sockets.ts';
 import { encodeProbeResponse } from './election-identity.ts';
+import { Refusal } from './security/refusals.ts';
 
 export interface EnsembleProbeOptions {
   readonly sid: number;
@@ -40,6 +41,9 @@ export interface EnsembleProbeOptions {
   /** Responds to an authenticated caller whose data is damaged. */
   readonly onRepairRequest?: (report: EnsembleReport, done: (it: RepairResponse) => void) => void;
 }
+
+/** `isRefused`: something answers at the address, but the TLS or SASL handshake has failed. */
+type Done = (report: EnsembleReport | null, isRefused?: boolean) => void;
 
 const CHARS_MAX = 2048;
 /** A response to a request for repair has the members, of up to 16 KiB. */
@@ -65,9 +69,20 @@ export class EnsembleProbe {
 
   /** Asks where a member expects this server. It needs neither an open port nor an ensemble id. */
   askStoredHost(to: number, done: (stored: EnsembleReport['stored']) => void): void {
+    this.askStranger(to, undefined, (report) => done(report?.stored));
+  }
+
+  /** Asks without naming this server's ensemble, so the callee takes no note of the call. */
+  askStranger(to: number, address: NetAddress | undefined, done: Done): void {
     const { sid: from, boot } = this.options;
     const state = { ensemble: NO_ID, isServing: false, hasServed: false, listsReceiver: true };
-    this.call(to, { from, to, boot, ...state }, (report) => done(report?.stored));
+    this.call(to, { from, to, boot, ...state }, done, address);
+  }
+
+  /** Like `ask`, with more fields in this server's report. */
+  askWith(sid: number, fields: Partial<EnsembleReport>, done: Done, address?: NetAddress): void {
+    const own = this.options.reportFor(sid);
+    this.call(sid, own && { ...own, ...fields }, done, address);
   }
 
   /** Like `ask`, for a server with damaged data. It may know more addresses than `peers` has. */
@@ -76,14 +91,13 @@ export class EnsembleProbe {
     address: NetAddress,
     done: (report: EnsembleReport | null) => void,
   ): void {
-    const own = this.options.reportFor(sid);
-    this.call(sid, own && { ...own, needsRepair: true }, done, address);
+    this.askWith(sid, { needsRepair: true }, done, address);
   }
 
   private call(
     sid: number,
     own: EnsembleReport | null,
-    done: (report: EnsembleReport | null) => void,
+    done: Done,
     address = this.options.peers.get(sid),
   ): void {
     const { network, clusterKey } = this.options;
@@ -92,7 +106,11 @@ export class EnsembleProbe {
     let calleeBoot: string | undefined;
     let result: EnsembleReport | null = null;
     socket.once('connect', () => socket.write(encodeProbe('ensemble')));
-    socket.on('close', () => done(result));
+    let isRefused = false;
+    socket.on('error', (error) => {
+      isRefused = error instanceof Refusal;
+    });
+    socket.on('close', () => done(result, isRefused));
     this.readLines(socket, this.calls, own.needsRepair ? RESPONSE_CHARS_MAX : CHARS_MAX, (line) => {
       if (calleeBoot === undefined) {
         calleeBoot = line;

@@ -7,7 +7,7 @@ import { NO_FAULT_STORE_ENV } from '../boards/no-fault-store.ts';
 import { claimPorts } from '../net/ports.ts';
 import { STABLE_LEADER } from '../servers/picket.ts';
 import type { ServerExit } from '../servers/server-home.ts';
-import type { Program } from '../system/processes.ts';
+import { type Program, until } from '../system/processes.ts';
 import { tempDir } from '../system/temp-dir.ts';
 import { assertExit } from './recover-command.ts';
 import { type RunOptions, startPicket } from './run-picket.ts';
@@ -155,4 +155,21 @@ export async function form(first: SetupBoard, ...others: SetupBoard[]) {
     await invitation.program.waitFor(/has joined/);
   }
   return invitation;
+}
+
+/** Waits until the output of `picket status`, as one line, matches. */
+export async function awaitStatus(board: SetupBoard, pattern: RegExp): Promise<void> {
+  const args = ['status', '--server', `127.0.0.1:${board.clientPort}`];
+  let text = '';
+  const matches = async (): Promise<boolean> => {
+    text = (await board.launch(args).awaitExit(30_000)).output.replace(/\s+/g, ' ');
+    return pattern.test(text);
+  };
+  await until('the status', 40_000, matches, 1000).catch(() => assert.match(text, pattern));
+}
+
+/** The output of `picket doctor`, as one line. */
+export async function diagnose(board: SetupBoard): Promise<string> {
+  const { output } = await board.launch(['doctor', board.file]).awaitExit(30_000);
+  return output.replace(/\s+/g, ' ');
 }

@@ -75,7 +75,7 @@ export class ClusterTls implements TlsMethod {
     const identity = findKeyIdentity(socket.received.toString('latin1'));
     if (identity === null || !this.keysById.has(identity.keyId)) {
       const reason = `it has a different cluster key; ${KEY_REMEDY}`;
-      throw new Refusal(reason, encodeAlert('unknownPskIdentity'));
+      throw new KeyRefusal(reason, encodeAlert('unknownPskIdentity'));
     }
     if (identity.sid !== this.sid) {
       const reason = `it expects server ${identity.sid} here; check myid and the server lines`;

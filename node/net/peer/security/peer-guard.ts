@@ -15,7 +15,7 @@ import { GuardedSocket } from './guarded-socket.ts';
 import type { PeerPortName, PeerSecurity } from './peer-security.ts';
 import { PendingHandshakes } from './pending-handshakes.ts';
 import type { QuorumSasl } from './quorum-sasl.ts';
-import { type DialRefusals, Refusal } from './refusals.ts';
+import { type DialRefusals, KeyRefusal, Refusal } from './refusals.ts';
 import type { DialTarget, TlsMethod } from './tls-method.ts';
 
 export interface PeerPolicy {
@@ -48,6 +48,9 @@ export interface PeerGuardOptions {
 const HANDSHAKE_RECORD = 0x16;
 const RECORD_HEADER_BYTES = 5;
 const RECORD_BYTES_MAX = 16_384;
+/** An ensemble asks an absent member every 5 s, and a former member far less often. */
+const OTHER_KEY_SPAN_MS = 3000;
+const OTHER_KEY_TTL_MS = 12_000;
 
 export class PeerGuard implements PeerSecurity {
   readonly refusals: DialRefusals;
@@ -55,6 +58,7 @@ export class PeerGuard implements PeerSecurity {
   private readonly logLimiter: LogLimiter;
   private readonly pending: PendingHandshakes<GuardedSocket>;
   private readonly openCounts = { plain: 0, encrypted: 0 };
+  private otherKeyCalls = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
   private isClosed = false;
 
   constructor(options: PeerGuardOptions) {
@@ -74,6 +78,12 @@ export class PeerGuard implements PeerSecurity {
   get isEncrypted(): boolean | undefined {
     const { plain, encrypted } = this.openCounts;
     return plain + encrypted === 0 ? undefined : plain === 0;
+  }
+
+  get hasOtherKeyCallers(): boolean {
+    const { firstMs, lastMs } = this.otherKeyCalls;
+    const isRecent = this.options.timers.nowMs() - lastMs < OTHER_KEY_TTL_MS;
+    return isRecent && lastMs - firstMs >= OTHER_KEY_SPAN_MS;
   }
 
   protect(network: Network, port: PeerPortName): Network {
@@ -151,6 +161,7 @@ export class PeerGuard implements PeerSecurity {
       if (error instanceof InvariantError) throw error;
       // An error other than a Refusal means that the connection was lost.
       if (!(error instanceof Refusal)) return socket.fail();
+      if (error instanceof KeyRefusal) this.recordOtherKeyCall();
       this.warn('refused', socket, error.message);
       return error.notice === undefined ? socket.fail() : socket.refuse(error.notice);
     }
@@ -183,6 +194,13 @@ export class PeerGuard implements PeerSecurity {
       log.debug('the TLS warm-up failed', { error: errorMessage(error) });
       socket.fail();
     }
+  }
+
+  private recordOtherKeyCall(): void {
+    const { firstMs, lastMs } = this.otherKeyCalls;
+    const nowMs = this.options.timers.nowMs();
+    const isContinued = nowMs - lastMs < OTHER_KEY_TTL_MS;
+    this.otherKeyCalls = { firstMs: isContinued ? firstMs : nowMs, lastMs: nowMs };
   }
 
   private countOpenConnection(socket: GuardedSocket, isEncrypted: boolean): void {

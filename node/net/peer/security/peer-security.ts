@@ -8,6 +8,8 @@ export interface PeerSecurity {
   readonly refusals: DialRefusals;
   /** Whether all open connections to other servers are encrypted; undefined if there are none. */
   readonly isEncrypted: boolean | undefined;
+  /** Servers with another cluster key keep connecting. Anyone can cause this. */
+  readonly hasOtherKeyCallers?: boolean;
   /** Wraps `network` so that a port sees only connections whose handshakes have succeeded. */
   protect(network: Network, port: PeerPortName): Network;
   /** The hosts that certificates must match, by sid. Absent if there are no certificates. */

@@ -27,7 +27,7 @@ export class Refusal extends Error {
 /** The peer closed the connection without a notice. It may have refused it, or just stopped. */
 export class SuspectedRefusal extends Refusal {}
 
-/** The dialed server does not have this server's cluster key. */
+/** The other server does not have this server's cluster key. */
 export class KeyRefusal extends Refusal {}
 
 const ALERT_RECORD = 0x15;

@@ -1,0 +1,84 @@
+/** A board that was a member does not serve on its own: after `leave`, a new card or an old one. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { afterEach, test } from 'node:test';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { assertExit } from '../../helpers/commands/recover-command.ts';
+import {
+  awaitStatus,
+  diagnose,
+  form,
+  type SetupBoard,
+  threeBoards,
+} from '../../helpers/commands/setup-board.ts';
+import { killAll } from '../../helpers/system/processes.ts';
+
+afterEach(killAll);
+
+test('after leave, a server refuses to start until the board has a new purpose', async () => {
+  const [a, b] = await threeBoards();
+  const { join } = await form(a, b);
+  const backup = a.path('tree.backup');
+  await picket(a, 'backup', backup, '--config', a.file, '--allow-same-disk');
+  const leave = async (flag: string): Promise<void> => {
+    await b.server?.stop();
+    await b.succeeds(`leave ${flag}`);
+    const exit = await b.startServer().awaitExit(10_000);
+    assertExit(exit, ExitCode.invalidInvocation, /has left .* init to start.* join to join/);
+  };
+  await b.succeeds('leave --force');
+  await leave('');
+  assertExit(
+    await b.launch(['check', b.file]).awaitExit(30_000),
+    ExitCode.invalidInvocation,
+    /has left/,
+  );
+  // The refused start has left no data behind, which `join` and `init` would take for a tree.
+  await b.succeeds(join);
+  await b.assertHas('/kept');
+  await leave('--local');
+  await b.succeeds('init --no-invite');
+  await leave('--force');
+
+  for (const args of [
+    ['restore', backup, '--config', b.file, '--yes'],
+    ['import', backup, '--to', b.file],
+  ]) {
+    await picket(b, ...args);
+    await b.restart();
+    await b.assertHas('/kept');
+    await leave('--local');
+  }
+  fs.writeFileSync(b.file, b.read().replace(/^# Before picket leave.*\n/gm, ''));
+  await b.restart();
+  await b.write('/alone');
+});
+
+test('after init on a new card, every board names the newcomer and join --replace', async () => {
+  const [a, b, c] = await threeBoards();
+  await (await form(a, b, c)).program.stop('SIGINT');
+  await a.server?.stop();
+  a.flash();
+  const { program, join } = await a.invite('init');
+  assert.match(program.output, /new, empty ensemble.*join --replace/s);
+  const remedy = /server 1\b.* new ensemble.*leave --local.*join --replace/s;
+  const doctor = await b.launch(['doctor', b.file, '--json']).awaitExit(30_000);
+  const { findings } = JSON.parse(doctor.stdout);
+  assert.match(`${findings[0].text} ${findings[0].remedy}`, remedy);
+  assert.doesNotMatch(JSON.stringify(findings), /set-aside|same picket.cluster.keyFile/);
+  const refusal = await b.run(join);
+  assertExit(refusal, ExitCode.conflict, remedy);
+  assert.doesNotMatch(refusal.output, /set it aside/);
+  await program.waitFor(/refused .*join --replace/);
+  await awaitStatus(a, /another ensemble may .*join --replace/);
+  assert.match(await diagnose(a), /another ensemble may .*join --replace/);
+
+  await program.stop('SIGINT');
+  await a.succeeds('leave --local');
+  await a.succeeds(`${(await b.invite()).join} --replace`, /Joined as server 1/);
+  await a.assertHas('/kept');
+});
+
+async function picket(board: SetupBoard, ...args: string[]): Promise<void> {
+  assertExit(await board.launch(args).awaitExit(30_000), 0, /^/);
+}
