@@ -79,6 +79,10 @@ export const SUITES: Suites = {
     steps: ['--quick replication/writes'],
     env: { PICKET_WRITES: '100000' },
   },
+  'all-damage': {
+    about: 'starts a simulated server after each damage to each region of each file; 5 minutes',
+    steps: ['--long damage/all-damage'],
+  },
   long: {
     about: 'more simulator seeds of each kind, and seeded bugs that need many seeds; 10 minutes',
     steps: [

@@ -1,0 +1,4 @@
+/** Every case of damage-trial.ts. */
+import { testDamage } from './damage-trial.ts';
+
+testDamage(() => true);
