@@ -26,7 +26,7 @@ export function generateStandbyPlan(seed: number): Plan {
   const durationMs = firstDeathMs + deaths * STEP_MS;
   const left = [...sids];
   for (let step = 0; step < deaths; step += 1) {
-    const [target = 0] = left.splice(prng.below(max), 1);
+    const [target = 0] = left.splice(prng.below(Math.min(max, left.length)), 1);
     const timing = { atMs: firstDeathMs + step * STEP_MS, forMs: durationMs };
     faults.push({ kind: 'powerCut', target, ...timing });
   }
