@@ -2,6 +2,7 @@
  * `picket join`. The files are written before the server becomes a member, so that a repeated
  * command recognizes that member as its own. It joins as an observer, which cannot cost the quorum.
  */
+import { hasDurableStorage } from '../../core/boards/board-report.ts';
 import {
   type Configuration,
   findServer,
@@ -9,6 +10,7 @@ import {
 } from '../../core/zab/membership/configuration.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { listInterfaces } from '../../names/interfaces.ts';
@@ -95,7 +97,7 @@ async function join(
   channel.send({ step: 'added' });
   await startServer(board);
   await awaitOwnServer(board, options.wait);
-  if (board.config.voters.isEligible) await retryChange(() => promote(ensemble, own, options.wait));
+  if (await mayVote(board, ensemble)) await retryChange(() => promote(ensemble, own, options.wait));
   const { current } = await ensemble.findLeader();
   await awaitOwnServer(board, options.wait, current.verifier.isParticipant(own.sid));
   board.update(current.servers);
@@ -206,6 +208,17 @@ async function addObserver(ensemble: EnsembleAccess, own: ServerSpec): Promise<b
   }))
     await ensemble.commit(members, current.configVersion);
   return true;
+}
+
+/** The leader's rule for standbys: volatile storage excludes a server, unless none has a disk. */
+async function mayVote(board: LocalBoard, ensemble: EnsembleAccess): Promise<boolean> {
+  if (!board.config.voters.isEligible) return false;
+  const own = await queryOwnServer(board);
+  if (!own?.boards.some((it) => it.sid === own.askedSid && it.volatileStorage)) return true;
+  const { boards: view } = await queryEndpoint((await ensemble.findLeader()).leader);
+  if (!view?.boards.some(hasDurableStorage)) return true;
+  print('This server stays an observer, because a power loss erases its data.');
+  return false;
 }
 
 /** Makes the second and the third board voters, with the steps of `picket members promote`. */

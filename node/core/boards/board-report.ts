@@ -81,6 +81,13 @@ export function isServingRole(role: string | null | undefined): boolean {
   return SERVING_ROLES.some((serving) => serving === role);
 }
 
+/** Whether a server is known to be running with its data on a disk. */
+export function hasDurableStorage(
+  board: Pick<BoardSummary, 'health' | 'volatileStorage'>,
+): boolean {
+  return board.health !== null && board.health !== 'failed' && board.volatileStorage === undefined;
+}
+
 /** The status of one board, as the leader reports it to its learners. Null means unknown. */
 export interface BoardSummary extends LinkProtection {
   readonly sid: number;

@@ -18,6 +18,7 @@ import {
   type BoardView,
   type EnsembleView,
   type Health,
+  hasDurableStorage,
   isServingRole,
 } from '../../core/boards/board-report.ts';
 import { type LinkProtection, pickLinkProtection } from '../../core/boards/cluster-tls.ts';
@@ -601,9 +602,7 @@ export class BoardReports {
     const others =
       this.leaderView?.message.news ??
       this.learners().flatMap(({ sid }) => this.latestReport(sid) ?? []);
-    const hasDisk = ({ health, volatileStorage: storage }: BoardSummary | BoardReport): boolean =>
-      health !== null && health !== 'failed' && storage === undefined;
-    const isDegraded = zab.isServing && !config.isObserver && others.some(hasDisk);
+    const isDegraded = zab.isServing && !config.isObserver && others.some(hasDurableStorage);
     if (isDegraded === (this.volatileSinceMs !== null)) return;
     this.volatileSinceMs = isDegraded ? this.nowMs : null;
     this.reportedAtMs = Number.NEGATIVE_INFINITY;

@@ -1,7 +1,9 @@
 /** `picket init`, `join` and `leave`: from a standalone server to three boards, and back. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
+import os from 'node:os';
 import { afterEach, test } from 'node:test';
+import { detectVolatileStorage } from '../../../node/log/file-system.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll } from '../../helpers/system/processes.ts';
@@ -57,4 +59,14 @@ test('boards join a standalone server, get a new card and leave, and its data st
   await b.assertHas('/kept');
   await b.refuses('leave', ExitCode.boardNeeded, /last member.* --force/);
   await b.succeeds('leave --force', /no longer exists/);
+});
+
+const skip = detectVolatileStorage(os.tmpdir()) !== null && 'needs TMPDIR on a disk';
+test('a board with its data on tmpfs joins without a vote', { skip }, async (t) => {
+  const [a, b] = await threeBoards();
+  const memory = fs.mkdtempSync('/dev/shm/picket-join-');
+  t.after(() => fs.rmSync(memory, { recursive: true, force: true }));
+  fs.symlinkSync(memory, b.path('data'));
+  const { join } = await a.invite('init');
+  await b.succeeds(join, /stays an observer.*Voters: server 1\. Observers: server 2\./s);
 });
