@@ -249,7 +249,11 @@ export async function bundle(out) {
   results.push(
     await build({
       ...COMMON,
-      entryPoints: ['node/lab/boards/programs/*.ts', 'node/log/lock/heartbeat-worker.ts'],
+      entryPoints: [
+        'node/lab/boards/programs/*.ts',
+        'node/log/lock/heartbeat-worker.ts',
+        'node/replica/scrub/dry-run-worker.ts',
+      ],
       outbase: 'node',
       outdir: out,
       format: 'esm',

@@ -45,6 +45,7 @@ export async function addProgram(
     ...listMatchingFiles('dist/node/shared', /\.c?js$/),
     ...listMatchingFiles('dist/node/lab/boards/programs', /\.js$/),
     'dist/node/log/lock/heartbeat-worker.js',
+    'dist/node/replica/scrub/dry-run-worker.js',
     ...listMatchingFiles('deploy/lab', /\.yaml$/),
     serialPort,
   ];

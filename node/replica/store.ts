@@ -229,6 +229,11 @@ export class Store {
     });
   }
 
+  /** Has the end mark written again, as after a write. */
+  requestEndMark(): void {
+    this.marks.onWritten();
+  }
+
   /** Makes a snapshot due at the next commit. */
   requestSnapshot(): void {
     this.isSnapshotRequested = true;

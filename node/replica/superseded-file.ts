@@ -7,7 +7,7 @@
 import { isEnsembleIdText } from '../core/zab/identity.ts';
 import type { Disk } from '../log/disk.ts';
 import { SUPERSEDED_FILE_NAME } from '../log/layout.ts';
-import { fieldOf, readStateLines } from './state-file.ts';
+import { fieldOf, formatStateFile, readStateLines } from './state-file.ts';
 
 export interface SuccessorEnsemble {
   readonly ensembleId: string;
@@ -44,12 +44,11 @@ export function formatSupersededFile(ownId: string, successor: SuccessorEnsemble
   const comment = successor.isOldCopy
     ? 'This data is an old copy. If all newer data is lost'
     : 'A recovery has replaced this ensemble. After undoing it';
-  return [
-    `# ${comment}: picket recover FILE --reinstate`,
+  return formatStateFile(`# ${comment}: picket recover FILE --reinstate`, [
     `id=${ownId}`,
     `successor=${successor.ensembleId}`,
     `epoch=${successor.epoch}`,
     `reportedBy=${successor.reportedBy}`,
-    `member=${successor.listsThisServer}\n`,
-  ].join('\n');
+    `member=${successor.listsThisServer}`,
+  ]);
 }

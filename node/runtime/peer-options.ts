@@ -15,6 +15,7 @@ import type { ClientConnection } from '../net/client/client-connection.ts';
 import type { Network } from '../net/network.ts';
 import type { PeerSecurity } from '../net/peer/security/peer-security.ts';
 import type { ChangeListener } from '../replica/replica.ts';
+import type { DryRun } from '../replica/scrub/dry-run.ts';
 import type { StartSettings } from '../replica/scrub/scrubber.ts';
 import type { BoardSource } from './board/board-monitor.ts';
 import type { FaultStore } from './board/fault-store.ts';
@@ -53,6 +54,8 @@ export interface PeerRuntimeOptions {
   readonly clusterKey?: ClusterKey;
   /** TLS and SASL between servers. If omitted, the links are unprotected. */
   readonly peerSecurity?: PeerSecurity;
+  /** These two let the scrubber predict the next start. */
+  readonly dryRun?: DryRun;
   readonly readSettings?: (() => StartSettings) | undefined;
   /** Returns a 32-bit random number, for journal segment seeds and the incarnation id. */
   readonly newSeed?: () => number;

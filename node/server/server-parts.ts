@@ -44,7 +44,7 @@ import { LastBackup } from './last-backup.ts';
 import { LocalBackups } from './local-backups.ts';
 import { openPeerSecurity } from './peer-security.ts';
 import { formatServerStatus } from './server-status.ts';
-import { startSettingsOf } from './start-settings.ts';
+import { dryRunInWorker, startSettingsOf } from './start-check.ts';
 import { StatsSampler } from './stats-sampler.ts';
 
 export interface ServerContext extends HistoryContext {
@@ -106,6 +106,7 @@ export async function createParts(
     board,
     boardClock,
     readSettings: startSettingsOf(config.file),
+    dryRun: dryRunInWorker,
     describeDisk: () => flash.text,
     volatileStorage: volatileData[0]?.storage,
     facts: () => facts,

@@ -114,7 +114,7 @@ function encodeEndMark({ sid, seq, state, ...fields }: EndMark): Buffer {
   return Buffer.concat([frameHeader(payload, 0), payload], END_MARK_BYTES);
 }
 
-function decodeEndMark(bytes: Buffer): EndMark {
+export function decodeEndMark(bytes: Buffer): EndMark {
   const header = bytes.subarray(0, FRAME_HEADER_BYTES);
   const length = header.length === FRAME_HEADER_BYTES ? header.readUInt32BE(0) : 0;
   const payload = bytes.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + length);

@@ -9,6 +9,7 @@ import type { DataStatus, RestartOutcome } from '../../core/boards/self-care.ts'
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
+import { CborError } from '../../formats/cbor.ts';
 import {
   describeRepairCount,
   listDamagedFiles,
@@ -18,11 +19,13 @@ import {
   TOO_MANY_REPAIRS,
 } from '../../log/damaged-files.ts';
 import type { Disk, Done } from '../../log/disk.ts';
+import { decodeEndMark } from '../../log/journal/end-mark.ts';
 import { journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import type { StateFile } from '../state-file.ts';
+import { type DryRun, dryRun, type StartVerdict } from './dry-run.ts';
 import { type RewriteContext, rewrite } from './rewrite.ts';
 import { listSmallFiles, type SmallFile } from './small-files.ts';
-import { type FileDamage, type StoredFile, StoredFiles } from './stored-files.ts';
+import { type StoredFile, StoredFiles } from './stored-files.ts';
 import { call, runTask, sleep, type Task } from './task.ts';
 
 /** zoo.cfg and the cluster key as they are now. Their owner is the operator, who may edit them. */
@@ -39,6 +42,8 @@ export interface ScrubberOptions extends Pick<RewriteContext, 'store' | 'servedT
   /** The small files that the server changes while it runs. */
   readonly stateFiles: readonly StateFile[];
   readonly readSettings?: (() => StartSettings) | undefined;
+  /** Default: in this thread. */
+  readonly dryRun?: DryRun | undefined;
   readonly disk: Disk;
   readonly clock: Timers;
   readonly log: Log;
@@ -67,9 +72,10 @@ export class Scrubber {
   private readonly options: ScrubberOptions;
   private readonly files: StoredFiles;
   private readonly smallFiles: readonly SmallFile[];
-  private readonly unreadable = new Set<string>();
   private readonly scale: number;
   private settings: StartSettings;
+  /** What a start would make of the segments and snapshots, and the files that this holds for. */
+  private forecast: { readonly verdict: StartVerdict; readonly key: string } | null = null;
   private isStopped = false;
   private cancel: Cancel | null = null;
   private isUrgent: boolean;
@@ -133,11 +139,11 @@ export class Scrubber {
   private get onRestart(): RestartOutcome | undefined {
     const { smallFiles, settings, damagedFiles } = this;
     if (!settings.isValid || smallFiles.some(({ damage }) => damage?.stopsStart)) return 'fails';
-    if (damagedFiles.some(({ path }) => this.unreadable.has(path))) return 'fails';
-    if (!this.files.stopsStart(damagedFiles)) return undefined;
+    const verdict = damagedFiles.length === 0 ? 'starts' : this.forecast?.verdict;
+    if (verdict === 'starts') return undefined;
     const hasSource = this.otherVoters >= (this.options.config.isObserver ? 1 : 2);
     const isIdentified = smallFiles.every(({ damage }) => damage === null);
-    const mayRepair = settings.isRepairEnabled && this.refusal === null;
+    const mayRepair = verdict === 'damaged' && settings.isRepairEnabled && this.refusal === null;
     return mayRepair && hasSource && isIdentified ? 'repairs' : 'fails';
   }
 
@@ -172,24 +178,56 @@ export class Scrubber {
 
   private *scrub(): Task {
     const { damaged } = this.options.store.journal.remover;
+    // A damaged file may have got worse since the last pass.
+    this.forecast &&= { ...this.forecast, key: '' };
     yield* this.checkSmallFiles(this.smallFiles);
     for (const file of this.files.list()) {
-      const damage = yield* this.files.findDamage(file);
-      if (damage === null) damaged.delete(file.path);
-      if (damage?.isUnreadable) this.unreadable.add(file.path);
-      else this.unreadable.delete(file.path);
+      const problem = yield* this.files.findDamage(file);
+      if (problem === null) damaged.delete(file.path);
+      if (problem !== null && this.damagedFiles.length === 0 && this.files.includes(file))
+        yield* this.updateForecast([file]);
       // The file may have been purged or recycled during the reads.
-      if (damage === null || !this.files.includes(file) || damaged.has(file.path)) continue;
+      if (problem === null || !this.files.includes(file) || damaged.has(file.path)) continue;
       damaged.set(file.path, 'delete');
-      this.report(file, damage);
+      this.report(file, problem);
     }
+    yield* this.checkEndMark();
+    yield* this.updateForecast(this.damagedFiles);
     this.scrubs += 1;
     yield* this.repair();
+  }
+
+  /** Reads all the data at full speed, so it runs once per pass, unless the files change. */
+  private *updateForecast(damaged: readonly StoredFile[]): Task {
+    const { config, disk } = this.options;
+    const run: DryRun = this.options.dryRun ?? ((files, done) => done(dryRun(disk, files)));
+    while (damaged.length > 0) {
+      const { signature } = this.files;
+      const key = `${signature} ${damaged.map((it) => it.path)}`;
+      if (key === this.forecast?.key) return;
+      const files = yield* this.files.freeze(config.sid);
+      const [verdict] = yield* call<[StartVerdict]>((done) => run(files, done));
+      if (signature === this.files.signature) this.forecast = { verdict, key };
+    }
+  }
+
+  /** A start does not need the mark, but without it, damage at the journal's end goes unnoticed. */
+  private *checkEndMark(): Task {
+    for (let reads = 0; reads < 2; reads += 1) {
+      try {
+        return void decodeEndMark(yield* this.files.readEndMark());
+      } catch (error) {
+        if (!(error instanceof CborError)) throw error;
+      }
+    }
+    this.options.log.warn("the journal's end mark is damaged; writing it again");
+    this.options.store.requestEndMark();
   }
 
   /** Notices an operator's remedy. It never repeats a repair that has failed. */
   private *recheck(): Task {
     yield* this.checkSmallFiles(this.smallFiles.filter(({ damage }) => damage !== null));
+    yield* this.updateForecast(this.damagedFiles);
     if (this.refusal === null && this.allDamaged.length > 0) return;
     this.isUrgent = true;
     yield* this.repair();
@@ -201,7 +239,7 @@ export class Scrubber {
     for (const file of files) {
       const wasIntact = file.damage === null;
       yield* file.check(() => this.pause());
-      if (wasIntact && file.damage !== null) this.report(file, file.damage);
+      if (wasIntact && file.damage !== null) this.report(file, file.damage.problem);
     }
     // A damaged myid also makes zoo.cfg invalid.
     const isExplained = this.smallFiles.some(({ damage }) => damage?.stopsStart);
@@ -210,7 +248,7 @@ export class Scrubber {
     this.settings = settings;
   }
 
-  private report(file: SmallFile | StoredFile, { problem }: FileDamage): void {
+  private report(file: SmallFile | StoredFile, problem: string): void {
     const isFirst = this.allDamaged.length === 1;
     const fields = { ...(isFirst && { event: 'damaged' }), file: file.path, problem };
     this.options.log.error(`${describe(file)} on disk; the data in memory is not affected`, fields);

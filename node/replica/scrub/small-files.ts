@@ -2,8 +2,8 @@
  * Checks the small files in dataDir that a start reads against the server's copy in memory.
  * Without a checksum, as in myid or the files of version 0.4.0, damage can look like a valid file.
  *
- * `snapshots/ages`, `fault-history`, `last-backup` and the repair record are left out: a start
- * ignores their damage.
+ * `snapshots/ages`, `fault-history`, `last-backup`, `lineage` and the repair record are left out: a
+ * start ignores their damage.
  */
 import path from 'node:path';
 import type { PeerConfig } from '../../config/peer-config.ts';
@@ -22,10 +22,11 @@ import {
 import { removeIfExists, replaceFile } from '../../log/replace-file.ts';
 import { fieldOf, parseStateLines, type StateFile } from '../state-file.ts';
 import { DeviceReader } from './device-reader.ts';
-import { type FileDamage, isDamageCode } from './stored-files.ts';
+import { isDamageCode } from './stored-files.ts';
 import type { Task } from './task.ts';
 
-export interface SmallFileDamage extends FileDamage {
+export interface SmallFileDamage {
+  readonly problem: string;
   readonly stopsStart: boolean;
 }
 
@@ -81,13 +82,13 @@ export class SmallFile {
     } catch (error) {
       if (!isDamageCode(error)) throw error;
       problem = errorMessage(error);
-      if (errorCode(error) !== 'ENOENT') return { problem, isUnreadable: true, stopsStart: true };
+      if (errorCode(error) !== 'ENOENT') return { problem, stopsStart: true };
     }
     // A write during the read has replaced the file anyway.
     if (generation === null || generation !== writer?.generation) return null;
     const verdict = found?.equals(expected) ? 'intact' : this.judge(found, expected);
     if (verdict === 'intact') return null;
-    return { problem, isUnreadable: false, stopsStart: verdict === 'fatal' };
+    return { problem, stopsStart: verdict === 'fatal' };
   }
 }
 

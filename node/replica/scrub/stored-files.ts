@@ -5,24 +5,20 @@ import type { Zxid } from '../../core/zxid.ts';
 import { CborError } from '../../formats/cbor.ts';
 import type { Disk } from '../../log/disk.ts';
 import { JournalDamagedError } from '../../log/errors.ts';
+import { END_MARK_NAME } from '../../log/journal/end-mark.ts';
 import { segmentName } from '../../log/journal/segment-header.ts';
 import type { StoredSegment } from '../../log/journal/segment-writer.ts';
 import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
 import { snapshotName } from '../../log/snapshots/snapshot-format.ts';
 import type { Store } from '../store.ts';
 import { DeviceReader, MismatchError } from './device-reader.ts';
+import type { FrozenFiles } from './dry-run.ts';
 import { checkSegment, checkSnapshot } from './file-checks.ts';
 import type { Task } from './task.ts';
 
 export type StoredFile =
   | ({ readonly kind: 'segment'; readonly path: string } & StoredSegment)
   | { readonly kind: 'snapshot'; readonly path: string; readonly zxid: Zxid };
-
-export interface FileDamage {
-  readonly problem: string;
-  /** The device reports an error. A start then exits, and does not repair the data. */
-  readonly isUnreadable: boolean;
-}
 
 /** Node.js has no names for the errors of a corrupt file system, EBADMSG and EUCLEAN. */
 const DAMAGE_CODE = /^(EIO|ENODATA|EILSEQ|ENOENT|Unknown system error -(74|117))$/;
@@ -62,7 +58,7 @@ export class StoredFiles {
    * Returns the damage that a second read confirms, or null. Throws system errors that say nothing
    * about the data, such as EMFILE or EACCES.
    */
-  *findDamage(file: StoredFile): Task<FileDamage | null> {
+  *findDamage(file: StoredFile): Task<string | null> {
     if ((yield* this.read(file)) === null) return null;
     for (;;) {
       const generation = this.store.snapshotGeneration;
@@ -74,18 +70,42 @@ export class StoredFiles {
     }
   }
 
-  /** Whether recovery would reject the data, if the `damaged` files are all that is wrong. */
-  stopsStart(damaged: readonly StoredFile[]): boolean {
-    const isIntact = ({ path }: StoredFile): boolean => damaged.every((it) => it.path !== path);
-    if (damaged.some(({ kind }) => kind === 'segment')) return true;
-    return damaged.length > 0 && !this.list().some((it) => it.kind === 'snapshot' && isIntact(it));
+  /** Changes when a segment is purged or a snapshot is added. */
+  get signature(): string {
+    const files = this.list();
+    const snapshots = files.filter(({ kind }) => kind === 'snapshot');
+    return [...snapshots, files[snapshots.length]].map((it) => it?.path).join();
+  }
+
+  /** Empty if the mark is missing or unreadable. */
+  *readEndMark(): Task<Buffer> {
+    const file = path.join(snapshotDirectoryOf(this.dirs), END_MARK_NAME);
+    try {
+      return Buffer.from(yield* new DeviceReader(this.disk, file, this.pause).peek());
+    } catch (error) {
+      if (isDamageCode(error)) return Buffer.alloc(0);
+      throw error;
+    }
+  }
+
+  *freeze(sid: number): Task<FrozenFiles> {
+    const endMark = yield* this.readEndMark();
+    const { dataDir, dataLogDir } = this.dirs;
+    const stored = this.list();
+    const paths = [journalDirectoryOf(this.dirs), snapshotDirectoryOf(this.dirs)].flatMap((it) =>
+      this.disk.listSync(it).map((name) => path.join(it, name)),
+    );
+    const ends = stored.flatMap((it) =>
+      it.kind === 'segment' && !it.isSealed ? [[it.path, it.end] as const] : [],
+    );
+    return { sid, dataDir, dataLogDir, paths, ends: new Map(ends), endMark };
   }
 
   includes(file: StoredFile): boolean {
     return this.list().some((it) => it.path === file.path);
   }
 
-  private *read(file: StoredFile): Task<FileDamage | null> {
+  private *read(file: StoredFile): Task<string | null> {
     const reader = new DeviceReader(this.disk, file.path, this.pause);
     try {
       yield* file.kind === 'segment'
@@ -93,12 +113,10 @@ export class StoredFiles {
         : checkSnapshot(reader, file.zxid);
       return null;
     } catch (error) {
-      if (error instanceof JournalDamagedError)
-        return { problem: `expected ${error.expected}`, isUnreadable: false };
+      if (error instanceof JournalDamagedError) return `expected ${error.expected}`;
       const isMismatch = error instanceof MismatchError || error instanceof CborError;
-      if (!isMismatch && !isDamageCode(error)) throw error;
-      const isUnreadable = !isMismatch && errorCode(error) !== 'ENOENT';
-      return { problem: errorMessage(error), isUnreadable };
+      if (isMismatch || isDamageCode(error)) return errorMessage(error);
+      throw error;
     }
   }
 }

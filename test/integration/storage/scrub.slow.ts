@@ -30,7 +30,7 @@ function damage(directory: string, suffix: string, offset: number): void {
 }
 
 function awaitData(ensemble: PicketEnsemble, sid: number, pattern: RegExp) {
-  return until(`data like ${pattern}`, 60_000, async () =>
+  return until(`data like ${pattern}`, 30_000, async () =>
     pattern.test(JSON.stringify((await awaitBoards(ensemble, sid)).data)),
   );
 }
@@ -53,7 +53,8 @@ for (const isStandalone of [true, false]) {
       assert.ok((await assertEqualTrees(ensemble)).has('/kept'));
     };
     await writeTo(ensemble, [1], '/kept');
-    damage(journal, '.seg', 4100);
+    const segments = () => fs.readdirSync(journal).filter((it) => it.endsWith('.seg'));
+    for (const it of segments()) zero(path.join(journal, it));
     await awaitData(ensemble, 1, /set picket.repair=true in its zoo.cfg.*"fails"/);
     fs.appendFileSync(file, 'picket.repair=true\n');
     await awaitData(ensemble, 1, /"intact".*"repairs":1/);
@@ -61,7 +62,12 @@ for (const isStandalone of [true, false]) {
     await assertKept();
 
     fs.writeFileSync(fileOf(ensemble, 1, 'data/snapshots/repaired.3'), '');
-    for (const it of fs.readdirSync(journal)) if (it.endsWith('.seg')) damage(journal, it, 20);
+    // The rewrite has left a snapshot that covers the oldest segment.
+    await writeTo(ensemble, [1], '/later');
+    damage(journal, '.seg', 20);
+    await awaitData(ensemble, 1, /replace it","repairs"/);
+    await writeTo(ensemble, [1], '/last');
+    for (const it of segments()) zero(path.join(journal, it));
     await awaitData(ensemble, 1, /replace it; take a backup before you stop this server/);
     const backup = fileOf(ensemble, 1, 'tree.backup');
     await picketOutput(['backup', backup, '--config', file, '--allow-same-disk']);

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
+import { attempt } from '../../../node/formats/optional-files.ts';
 import { JournalDamagedError } from '../../../node/log/errors.ts';
+import { readEndMark } from '../../../node/log/journal/end-mark.ts';
 import { ScrubbedStore } from '../../helpers/storage/scrubbed-store.ts';
 import { simError } from '../../helpers/storage/sim-file.ts';
 
@@ -106,6 +108,48 @@ for (const [name, damage] of Object.entries(DAMAGES)) {
     assert.deepEqual(restarted.events, []);
   });
 }
+
+test('the report predicts whether a restart succeeds', () => {
+  const outcomes = new Set<boolean>();
+  const random = Array.from(
+    { length: 60 },
+    (_, seed): Damage =>
+      (it) => {
+        const prng = new Prng(seed);
+        const files = [...it.files('.seg'), ...it.files('.snap')];
+        for (let left = 1 + prng.below(3); left > 0; left -= 1) {
+          const file = files[prng.below(files.length)] ?? '';
+          const offset = prng.below(it.disk.peek(file).length);
+          it.flip(file, offset - (offset % BLOCK) + (offset % 120));
+        }
+      },
+  );
+  for (const [index, damage] of [...Object.values(DAMAGES), ...random].entries()) {
+    const server = setUp({ isEnabled: false });
+    server.write(index % 40);
+    server.run(4000);
+    if (index >= Object.keys(DAMAGES).length || server.files('.seg').length === 4) damage(server);
+    for (const it of ['journal', 'snapshots']) server.disk.syncDirectorySync(`/data/${it}`);
+    server.scrub();
+    const isPredicted = server.scrubber.status.onRestart === undefined;
+    const restarts = attempt(() => restart(server)) !== undefined;
+    assert.equal(isPredicted, restarts, `case ${index}`);
+    if (server.events.length > 0) outcomes.add(restarts);
+  }
+  assert.equal(outcomes.size, 2);
+});
+
+test('a damaged end mark is written again, which is no repair', () => {
+  const server = setUp({ isEnabled: false });
+  server.run(4000);
+  server.flip(server.file('0000.start', 0), 20);
+  server.scrub();
+  server.scrubber.stop();
+  server.run(4000);
+  server.disk.powerCut(new Prng(1));
+  assert.notEqual(readEndMark(server.disk, '/data/snapshots'), 'torn');
+  assert.deepEqual(server.events, []);
+});
 
 for (const [name, flip] of Object.entries(FLIPS)) {
   test(`a power cut at any step of a rewrite loses nothing: ${name}`, () => {
@@ -265,7 +309,7 @@ test('one failed read, a permission error and unused bytes are not damage', () =
   server.scrub();
   failReads(server, 'EACCES', () => true);
   server.run(3000);
-  assert.deepEqual([server.events, server.disk.operations, seen.size], [[], operations, 6]);
+  assert.deepEqual([server.events, server.disk.operations, seen.size], [[], operations, 7]);
   assert.equal(server.scrubber.status.scrubs, 1);
 });
 

@@ -27,8 +27,12 @@ const flipSnapshots =
     for (const file of listFiles(board, /\.snap$/).slice(start, end)) flipByte(board, file, 100);
   };
 
+const flipOldestSegment: Damage = (board) =>
+  flipByte(board, listFiles(board, /\.seg$/)[0] ?? '', 4100);
+
+/** It includes transactions that no snapshot covers. */
 const damageJournal: Damage = (board) => {
-  for (const file of listFiles(board, /\.seg$/)) flipByte(board, file, 4100);
+  for (const file of listFiles(board, /\.seg$/)) zero(file)(board);
 };
 
 const DAMAGES: Record<string, [Damage, RestartOutcome | undefined]> = {
@@ -42,6 +46,15 @@ const DAMAGES: Record<string, [Damage, RestartOutcome | undefined]> = {
   ],
   'changed voters': [edit('/data/voters', /^1:2:3/m, '1:2:7'), 'fails'],
   'the journal': [damageJournal, 'fails'],
+  'a segment that the snapshot covers': [flipOldestSegment, undefined],
+  'a segment that only the newest snapshot covers, and that snapshot': [
+    (board) => {
+      flipOldestSegment(board);
+      zero(listFiles(board, /\.seg$/)[1] ?? '')(board);
+      flipSnapshots(-1)(board);
+    },
+    'fails',
+  ],
   'the newest snapshot': [flipSnapshots(-1), undefined],
   'the older snapshot': [flipSnapshots(-2, -1), undefined],
   'all snapshots': [flipSnapshots(0), 'fails'],

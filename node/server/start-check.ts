@@ -1,10 +1,28 @@
-/** Rereads zoo.cfg and the cluster key as the next start would, for the scrubber. */
+/** Tries the settings and the data as the next start would, for the scrubber. */
 import fs from 'node:fs';
+import { Worker } from 'node:worker_threads';
 import { readClusterKey } from '../config/cluster-key.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { readConfig, readConfigText } from '../config/load-config.ts';
 import { SecretFileError } from '../config/secret-file.ts';
+import type { DryRun, StartVerdict } from '../replica/scrub/dry-run.ts';
 import type { StartSettings } from '../replica/scrub/scrubber.ts';
+
+/** Root of the compiled program. Bundling changes this module's path, but not the worker's. */
+const COMPILED_DIR = import.meta.url.slice(0, import.meta.url.lastIndexOf('/node/') + 6);
+
+/** A worker that fails, as after an upgrade has replaced its file, proves no start. */
+export const dryRunInWorker: DryRun = (files, done) => {
+  const program = new URL('replica/scrub/dry-run-worker.js', COMPILED_DIR);
+  const worker = new Worker(program, { workerData: files, execArgv: [] });
+  let verdict: StartVerdict = 'damaged';
+  worker.once('message', (message: StartVerdict) => {
+    verdict = message;
+  });
+  worker.once('error', () => undefined);
+  worker.once('exit', () => done(verdict));
+  worker.unref();
+};
 
 /** Undefined if `file` cannot be read twice, such as a pipe. */
 export function startSettingsOf(file: string): (() => StartSettings) | undefined {
