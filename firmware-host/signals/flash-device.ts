@@ -1,5 +1,5 @@
 /**
- * Reads the kernel's statistics for the disk that holds a directory: the bytes written and, for an
+ * Reads the kernel's statistics for a disk: the bytes written and, for an
  * eMMC, the wear level. Plain SD cards do not report wear.
  */
 import fs from 'node:fs';
@@ -24,14 +24,10 @@ export interface FlashDevice {
 }
 
 /**
- * Returns null unless the directory is on a block device with write statistics. sysfs is read from
- * `<root>/sys`. `device` is the file system's device number.
+ * Returns null unless this is a block device with write statistics. sysfs is read from
+ * `<root>/sys`. `device` is a device number.
  */
-export function readFlashDevice(
-  directory: string,
-  root = '/',
-  device = fs.statSync(directory).dev,
-): FlashDevice | null {
+export function readFlashDevice(device: number, root = '/'): FlashDevice | null {
   const block = findBlockDevice(root, device);
   if (block === null) return null;
   const { name, disk, partition } = block;

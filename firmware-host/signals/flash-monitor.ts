@@ -59,7 +59,7 @@ export class FlashMonitor {
   ): FlashMonitor {
     return new FlashMonitor({
       ...options,
-      readDevice: () => readFlashDevice('/', '/', deviceNumber),
+      readDevice: () => readFlashDevice(deviceNumber),
       uptimeSeconds: () => os.uptime(),
     });
   }

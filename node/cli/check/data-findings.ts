@@ -22,6 +22,7 @@ import { lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { readRepairFence } from '../../log/repair-fence.ts';
 import { findVolatileData } from '../../log/volatile-data.ts';
+import { findWriteAmplification } from '../../log/write-amplification.ts';
 import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
 import { isDamage, refuseRepair } from '../../replica/repair/damage-survey.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
@@ -45,6 +46,10 @@ export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in u
   }
   for (const { key, warning } of config.faults.isTrial ? [] : findVolatileData(config))
     settings.warn(key, warning, { code: 'data-volatile' });
+  const amplification = config.faults.isTrial ? null : findWriteAmplification(config);
+  const journalKey = config.dataLogDir === config.dataDir ? 'dataDir' : 'dataLogDir';
+  if (amplification !== null)
+    settings.warn(journalKey, amplification, { code: 'write-amplification' });
   const owners = [...new Set([config.dataDir, config.dataLogDir])].map((it) => lockOwner(it));
   const owner = owners.find((it) => it !== undefined);
   if (owner !== undefined) {

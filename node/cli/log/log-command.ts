@@ -13,8 +13,10 @@ import { isApacheLog, isApacheSnapshot, stripVersionDirectory } from '../../apac
 import { loadConfigFile } from '../../config/load-config.ts';
 import { printable, printableLines } from '../../core/printable.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { findDeviceNumber } from '../../log/file-system.ts';
 import { type DataDirs, journalDirectoryOf, VERSION_DIRECTORY } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
+import { findWriteAmplification } from '../../log/write-amplification.ts';
 import { NotPicketDataError } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -93,11 +95,14 @@ export function runWear(target: string, options: LogOptions): Promise<number> {
   return runTool('log', async () => {
     const isConfig = fs.statSync(target, { throwIfNoEntry: false })?.isFile() === true;
     const config = isConfig ? loadConfigFile(target).config : undefined;
-    const journal = journalDirectoryOf(config ?? resolveDirectories(target, options));
-    const device = readFlashDevice(journal);
+    const directories = config ?? resolveDirectories(target, options);
+    const journal = journalDirectoryOf(directories);
+    const device = readFlashDevice(findDeviceNumber(journal));
     const flash = config?.flash ?? { ratedTerabytes: undefined, dailyBudgetMb: undefined };
     const estimate = device === null ? null : estimateWear(device, flash, os.uptime());
-    const report = { device, estimate, journal: measureJournalCost(journal) };
+    const warning = findWriteAmplification(directories);
+    const cost = measureJournalCost(journal);
+    const report = { device, estimate, journal: cost, ...(warning !== null && { warning }) };
     const text = options.json ? JSON.stringify(report, null, 2) : [...wearLines(report)].join('\n');
     process.stdout.write(`${text}\n`);
     return ExitCode.ok;

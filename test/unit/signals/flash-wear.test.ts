@@ -55,16 +55,16 @@ describe('disk statistics', () => {
       lifetimeBytes: 1_024_000,
       usedPercent: 30,
     };
-    assert.deepEqual(readFlashDevice('/', root, (179 << 8) + 2), expected);
+    assert.deepEqual(readFlashDevice((179 << 8) + 2, root), expected);
     const wholeDevice = { ...expected, lifetimeBytes: null };
     assert.deepEqual(
-      readFlashDevice('/', root, 179 << 8),
+      readFlashDevice(179 << 8, root),
       wholeDevice,
       'a device without ext4 has no lifetime counter',
     );
     put('sys/devices/mmc0/block/mmcblk0/device/life_time', '0x00 0x00\n');
-    assert.equal(readFlashDevice('/', root, 179 << 8)?.usedPercent, null);
-    assert.equal(readFlashDevice('/', root, 40), null, 'the file system has no block device');
+    assert.equal(readFlashDevice(179 << 8, root)?.usedPercent, null);
+    assert.equal(readFlashDevice(40, root), null, 'the file system has no block device');
   });
 
   it('count the writes of this process in whole blocks', () => {
