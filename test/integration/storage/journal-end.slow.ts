@@ -120,8 +120,8 @@ test('a majority with damage that its snapshots cover serves, and the tools agre
   assert.match(verified.output, /no data is missing; the server can start/);
   await picketOutput(['check', configOf(ensemble, 1)]);
   await picketOutput(['log', 'wear', dataOf(ensemble, 1)]);
-  const recovery = await runPicket(['recover', configOf(ensemble, 1), '--dry-run']);
-  assert.match(recovery.output, /server 1.*0x[0-9a-f]{9}/i);
+  const recovery = await runPicket(['recover', configOf(ensemble, 1)]);
+  assert.match(recovery.output, /^1 .*zxid 0x[0-9a-f]{9}/m);
   assert.doesNotMatch(recovery.output, /damaged/);
   await ensemble.restart(1, false);
   await ensemble.restart(2);

@@ -60,9 +60,9 @@ export const DISK_BUGS: readonly Bug[] = [
     name: 'read-means-durable',
     description: 'recovery treats data as durable that may be only in the page cache',
     file: 'log/journal/journal-reader',
-    from: 'const scan = scanSegment(last, null);',
+    from: 'const { segment: last, scan } = open;',
     to:
-      'const found = scanSegment(last, null); const scan = { ...found, provenEnd: found.end,' +
+      'const { segment: last, scan: found } = open; const scan = { ...found, provenEnd: found.end,' +
       'provenCrc: found.lastCrc, batch: found.batch + 1 };',
     seedsMax: 300,
   },
@@ -106,8 +106,25 @@ export const DISK_BUGS: readonly Bug[] = [
     file: 'log/journal/segment-reader',
     from: 'if (found.batch !== holeBatch || found.type === RecordType.mark) {',
     to: 'if (false) {',
+    extraPatch: { file: 'log/journal/last-segment', from: 'scan.end < mark.offset', to: 'false' },
     seedsMax: 80,
     narrow: addBitRot,
+  },
+  {
+    name: 'end-mark-ahead-of-the-journal',
+    description: 'a running server marks a batch that it has not written',
+    file: 'log/journal/journal',
+    from: 'state: this.written.state, isFinal }',
+    to: 'state: this.written.state, isFinal, ...(!isFinal && { offset: 2 ** 30 }) }',
+    seedsMax: 20,
+  },
+  {
+    name: 'seal-commits-every-proposal',
+    description: 'the seal of an idle journal calls its uncommitted transactions committed',
+    file: 'replica/store',
+    from: 'journal.seal(this.committed())',
+    to: 'journal.seal(journal.last)',
+    seedsMax: 100,
   },
   {
     name: 'new-segment-not-flushed',

@@ -1,10 +1,10 @@
 /**
  * Bit rot, injected only where recovery can distinguish it from a power cut. The last flushed batch
- * is never damaged: no later record proves that it was flushed, so damage there would look like a
- * torn tail to any single-disk journal.
+ * is damaged only once the end mark covers it, because it would otherwise look like a torn tail.
  */
 import path from 'node:path';
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
+import { readEndMark } from '../../../node/log/journal/end-mark.ts';
 import { findJournal, readSegment } from '../../../node/log/journal/journal-files.ts';
 import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
 import { snapshotZxid } from '../../../node/log/snapshots/snapshot-format.ts';
@@ -87,10 +87,12 @@ function computeOffset(ranges: readonly ByteRange[], place: number): number {
   return (ranges.at(-1)?.to ?? 1) - 1;
 }
 
-function journalFiles(disk: SimDisk, { dataLogDir, sid }: PeerConfig): EligibleFile[] {
+function journalFiles(disk: SimDisk, { dataDir, dataLogDir, sid }: PeerConfig): EligibleFile[] {
   const copy = disk.durableView();
   const journal = path.join(dataLogDir, 'journal');
   const { seqs } = findJournal(copy, journal, sid);
+  const mark = readEndMark(copy, path.join(dataDir, 'snapshots'));
+  const markedEnd = mark !== 'torn' && mark?.seq === seqs.at(-1) ? (mark?.offset ?? 0) : 0;
   const segments = seqs.map((seq) => readSegment(copy, journal, seq));
   return segments.map((segment, index): EligibleFile => {
     const { headerRecord, path: file } = segment;
@@ -99,7 +101,7 @@ function journalFiles(disk: SimDisk, { dataLogDir, sid }: PeerConfig): EligibleF
       segments[index + 1]?.begin?.previous ?? null,
     );
     const isLast = index === segments.length - 1;
-    const proven = isLast ? records.filter(({ offset }) => offset < provenEnd) : records;
+    const proven = isLast ? records.filter(({ offset }) => offset < Math.max(provenEnd, markedEnd)) : records;
     const ranges = [headerRecord, ...proven].map(({ offset, end }) => ({ from: offset, to: end }));
     return { file, parts: ranges };
   });
