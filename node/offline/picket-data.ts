@@ -60,7 +60,9 @@ export function readHistory(
 export function tryReadStoredMembership(directories: DataDirs): StoredMembership | null {
   const directory = journalDirectoryOf(directories);
   const disk = new OsDisk();
-  const journal = unlessUnreadable(() => readJournalSummary(disk, directory, directories));
+  const journal = unlessUnreadable(() =>
+    readJournalSummary(disk, directory, snapshotDirectoryOf(directories)),
+  );
   const repair = journal?.hasVote
     ? null
     : unlessUnreadable(() => readRepairRecord(disk, directories));

@@ -8,7 +8,7 @@ import { findServer } from '../core/zab/membership/configuration.ts';
 import { storedInForce } from '../core/zab/membership/configurations.ts';
 import { StorageError } from '../log/errors.ts';
 import { readJournalSummary } from '../log/journal/journal-reader.ts';
-import { journalDirectoryOf } from '../log/layout.ts';
+import { journalDirectoryOf, snapshotDirectoryOf } from '../log/layout.ts';
 import { OsDisk } from '../log/os-disk.ts';
 import {
   decideStart,
@@ -78,7 +78,9 @@ export class SplitOffError extends StorageError {
 /** An unreadable part counts as empty, because these commands must also work on damaged data. */
 export function readLocalState(config: PeerConfig): StartState {
   const disk = new OsDisk();
-  const journal = unlessUnreadable(() => readJournalSummary(disk, journalDirectoryOf(config)));
+  const journal = unlessUnreadable(() =>
+    readJournalSummary(disk, journalDirectoryOf(config), snapshotDirectoryOf(config)),
+  );
   const voters = unlessUnreadable(() => readVoters(disk, config.dataDir)) ?? [];
   const known = { ...EMPTY_START_STATE, ...journal, voters };
   return unlessUnreadable(() => readStartState(disk, config, known, voters)) ?? known;

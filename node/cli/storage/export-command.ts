@@ -38,6 +38,7 @@ export function runExport(source: string, options: ExportOptions): Promise<numbe
   return runTool('export', async (progress) => {
     const { tree, history } = readPicketData(resolvePicketDirectories(source, options.logDir));
     for (const damage of history.damagedSnapshots) warn(damage);
+    for (const { problem } of history.skippedDamage) warn(`${problem}; no data is missing`);
     const { dataDir: target, dataLogDir } = resolvePicketDirectories(options.to, undefined);
     refuseOldLog(dataLogDir);
     const currentEpoch = Math.max(history.currentEpoch, epochOf(tree.lastZxid));

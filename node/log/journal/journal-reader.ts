@@ -170,11 +170,12 @@ export function readJournal(
 
 /** Throws as `readJournal` would for the heads of the segments. A server may be running. */
 export function checkJournalHeads(disk: Disk, dirs: DataDirs, sid: number | null): void {
+  const [directory, snapshotDirectory] = [journalDirectoryOf(dirs), snapshotDirectoryOf(dirs)];
   try {
-    findJournal(disk, journalDirectoryOf(dirs), sid);
+    findJournal(disk, directory, sid);
   } catch (error) {
     if (!isUnreadable(error)) throw error;
-    readState(disk, dirs, sid);
+    readJournal({ disk, directory, snapshotDirectory, sid }, DISCARDING_SINK);
   }
 }
 
@@ -188,22 +189,20 @@ export interface JournalSummary {
 export function readJournalSummary(
   disk: Disk,
   directory: string,
-  dirs?: DataDirs,
+  snapshotDirectory: string,
 ): JournalSummary | null {
   try {
     return summarizeLastSegment(disk, directory);
   } catch (error) {
-    if (!isUnreadable(error) || dirs === undefined) throw error;
+    if (!isUnreadable(error)) throw error;
   }
-  const state = readState(disk, dirs, null);
+  const state = readJournal(
+    { disk, directory, snapshotDirectory, sid: null },
+    DISCARDING_SINK,
+  )?.state;
   if (state === undefined) return null;
   const { hasVote, members = null } = state;
   return { hasVote, hasTransactions: lastZxidOf(state) > 0, members };
-}
-
-function readState(disk: Disk, dirs: DataDirs, sid: number | null): FoldState | undefined {
-  const [directory, snapshotDirectory] = [journalDirectoryOf(dirs), snapshotDirectoryOf(dirs)];
-  return readJournal({ disk, directory, snapshotDirectory, sid }, DISCARDING_SINK)?.state;
 }
 
 function summarizeLastSegment(disk: Disk, directory: string): JournalSummary | null {

@@ -101,7 +101,9 @@ function journalFiles(disk: SimDisk, { dataDir, dataLogDir, sid }: PeerConfig): 
       segments[index + 1]?.begin?.previous ?? null,
     );
     const isLast = index === segments.length - 1;
-    const proven = isLast ? records.filter(({ offset }) => offset < Math.max(provenEnd, markedEnd)) : records;
+    const proven = isLast
+      ? records.filter(({ offset }) => offset < Math.max(provenEnd, markedEnd))
+      : records;
     const ranges = [headerRecord, ...proven].map(({ offset, end }) => ({ from: offset, to: end }));
     return { file, parts: ranges };
   });

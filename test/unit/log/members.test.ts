@@ -16,6 +16,7 @@ import {
   JOURNAL,
   recover,
   SID,
+  SNAPSHOTS,
   snapshotNow,
   txn,
   zxidsOf,
@@ -90,7 +91,7 @@ test('the members outlive the segment of their record', () => {
   harness.recovered.journal.purge();
   harness.disk.run();
   assert.ok(segmentsOf(harness.disk).every(({ header }) => header.seq > seq));
-  assert.deepEqual(readJournalSummary(harness.disk, JOURNAL)?.members, MEMBERS);
+  assert.deepEqual(readJournalSummary(harness.disk, JOURNAL, SNAPSHOTS)?.members, MEMBERS);
   assert.deepEqual(recover(harness.disk).members, MEMBERS);
 });
 
