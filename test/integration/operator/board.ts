@@ -141,6 +141,26 @@ export class Board {
     fs.copyFileSync(`${dir}/super-login`, login);
   }
 
+  /** Copies the card of a stopped board, and returns the copy's directory. */
+  saveImage(): string {
+    const directory = path.join(this.files.dir, 'image');
+    copyCard(this.files.dir, directory);
+    return directory;
+  }
+
+  loadImage(directory: string, sid: number, keyStep: number): void {
+    copyCard(directory, this.files.dir);
+    this.sid = sid;
+    this.keyStep = keyStep;
+    this.settings = {};
+    this.damageCount = 0;
+  }
+
+  get hasLeft(): boolean {
+    const text = fs.existsSync(this.files.config) ? fs.readFileSync(this.files.config, 'utf8') : '';
+    return text.includes('# Before picket leave: server.') && this.serverLines.length === 0;
+  }
+
   /** Undefined removes a key. */
   configure(settings: Settings): void {
     this.settings = { ...this.settings, ...settings };
@@ -305,6 +325,14 @@ export class Board {
     this.env.log(text);
     if (REFUSALS.includes(how)) this.refusal = text;
     else if (how !== 'SIGKILL' || this.killAt === undefined) this.crash = text;
+  }
+}
+
+function copyCard(from: string, to: string): void {
+  for (const name of ['card', 'zoo.cfg', 'cluster-key', 'super-login']) {
+    const [source, target] = [path.join(from, name), path.join(to, name)];
+    fs.rmSync(target, { recursive: true, force: true });
+    fs.cpSync(source, target, { recursive: true, filter: (it) => !it.endsWith('.sock') });
   }
 }
 

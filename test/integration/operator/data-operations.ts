@@ -119,6 +119,7 @@ export async function restoreOn(
   const isReplacedSinceBackup = clients.discarded !== discarded;
   // The restored ensemble is no successor of the lost boards', so they return only as new members.
   site.lost.clear();
+  site.images.clear();
   site.members = new Map(site.members);
   const keepsFiles = site.isJoined || haveUsableFiles(site, boards);
   for (const board of boards) {
@@ -172,6 +173,7 @@ async function recoverFrom(
   if (unplugs) for (const board of others) await board.setCable(false);
   for (const board of lost) site.lost.set(board, former);
   site.down.clear();
+  site.images.clear();
   await site.start(...survivors);
   await awaitLockLoss(site);
 

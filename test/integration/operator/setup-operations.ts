@@ -6,6 +6,7 @@ import type { Board } from './board.ts';
 import { repairAll, takeKeyStep } from './board-operations.ts';
 import { restoreOn } from './data-operations.ts';
 import { outsiders, without } from './member-operations.ts';
+import { bringIntoService } from './remedies.ts';
 import {
   AT_START,
   complete,
@@ -15,7 +16,15 @@ import {
   runLeave,
   runSetup,
 } from './setup-commands.ts';
-import { choice, expectSuccess, isQuorum, type Operation, type Site, stopAll } from './site.ts';
+import {
+  choice,
+  expectSuccess,
+  isQuorum,
+  type Operation,
+  type Site,
+  stopAll,
+  votersOf,
+} from './site.ts';
 
 /** In a `star`, the founder invites all boards. In a `chain`, each board invites the next. */
 export const foundJoined: Operation = (site) =>
@@ -48,17 +57,11 @@ export const joinReplace: Operation = (site) =>
     site,
     site.memberBoards.filter((board) => site.canSpare(board)),
     async (board, inviter) => {
-      const { sid } = board;
       // A later repair would start the new card as a standalone server.
-      if (
-        site.keyStep % 3 !== 0 ||
-        site.running.some((it) => it.keyStep !== site.keyStep || it.blockedPort)
-      )
-        await removeObstacles(site);
+      if (hasJoinObstacle(site)) await removeObstacles(site);
       await plugIn(site, board);
       board.flash();
-      expectSuccess(await completeJoin(site, board, inviter, '--replace'));
-      if (board.sid !== sid) throw new Violation('command', `server ${sid} became ${board.sid}`);
+      await replaceMember(site, board, inviter);
     },
   );
 
@@ -98,11 +101,32 @@ export const restoreInit: Operation = (site) => {
   );
 };
 
+export async function replaceMember(site: Site, board: Board, inviter: Board): Promise<void> {
+  const { sid } = board;
+  expectSuccess(await completeJoin(site, board, inviter, '--replace'));
+  if (board.sid !== sid) throw new Violation('command', `server ${sid} became ${board.sid}`);
+}
+
+export async function takeImage(site: Site, board: Board): Promise<void> {
+  const voters = votersOf(site.members);
+  const isAlone = voters.length === 1 && voters[0] === board;
+  await board.stop();
+  const { sid, keyStep } = board;
+  site.images.set(board, { directory: board.saveImage(), sid, keyStep, isAlone });
+  await site.start(board);
+  await bringIntoService(site, [board]);
+}
+
+export function hasJoinObstacle({ keyStep, running }: Site): boolean {
+  return keyStep % 3 !== 0 || running.some((it) => it.keyStep !== keyStep || it.blockedPort);
+}
+
 async function setUp(site: Site, [first, ...rest]: Board[], isChain: boolean): Promise<void> {
   if (first === undefined) return;
   expectSuccess(await complete(() => runSetup(site, first, ['init', '--no-invite'])));
   first.adoptSetup(site.keyStep);
   site.members = new Map([[first, 'participant']]);
+  await takeImage(site, first);
   let inviter = first;
   for (const board of rest) {
     await joinAsAdvised(site, board, inviter);
@@ -139,14 +163,14 @@ async function leaveAsAdvised(site: Site, board: Board): Promise<void> {
   site.members = without(site.members, board);
 }
 
-async function removeObstacles(site: Site): Promise<void> {
+export async function removeObstacles(site: Site): Promise<void> {
   site.count('remedy: repair before a change');
   await repairAll(site);
   while (site.keyStep % 3 !== 0) await takeKeyStep(site);
 }
 
 /** Stops a board's server and opens its network. Its keys stay as they are. */
-async function plugIn(site: Site, board: Board): Promise<void> {
+export async function plugIn(site: Site, board: Board): Promise<void> {
   site.lost.get(board)?.intact.delete(board);
   site.lost.delete(board);
   site.down.delete(board);

@@ -38,6 +38,15 @@ export interface FormerEnsemble {
   readonly informed: readonly Board[];
 }
 
+/** A copy of a board's card. */
+export interface Image {
+  readonly directory: string;
+  readonly sid: number;
+  readonly keyStep: number;
+  /** The board was the only voter. */
+  readonly isAlone: boolean;
+}
+
 export class Site {
   readonly env: BoardEnvironment;
   readonly boards: readonly Board[];
@@ -47,6 +56,8 @@ export class Site {
   /** Members that stay down until a repair, each with the members that it last knew. */
   readonly down = new Map<Board, Members>();
   readonly lost = new Map<Board, FormerEnsemble>();
+  /** Only those of the present ensemble. */
+  readonly images = new Map<Board, Image>();
   members: Members = new Map();
   backup: Backup | undefined;
   keyStep = 0;

@@ -3,6 +3,7 @@ import type { Prng } from '../../../node/core/prng.ts';
 import * as automatic from './automatic-operations.ts';
 import * as boards from './board-operations.ts';
 import * as data from './data-operations.ts';
+import * as former from './former-operations.ts';
 import * as members from './member-operations.ts';
 import { JOIN_INTERRUPTIONS } from './setup-commands.ts';
 import * as setup from './setup-operations.ts';
@@ -53,9 +54,13 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   'join-undo': [setup.joinUndo, 3, JOIN_INTERRUPTIONS],
   leave: [setup.leave, 10, 24],
   'restore-init': [setup.restoreInit, 5, 24],
+  image: [former.image, 3],
+  'boot-image': [former.bootImage, 8],
+  'init-again': [former.initAgain, 3],
+  'start-left': [former.startLeft, 10],
 };
 
-const ONLY_JOINED = /^(join|leave|restore-init)/;
+const ONLY_JOINED = /^(join|leave|restore-init|image|boot-image|init-again|start-left)/;
 /** These need hand-written files. */
 const NEVER_JOINED = /^(add|replace|move|empty-file)/;
 
