@@ -49,9 +49,27 @@ test('after leave, a server refuses to start until the board has a new purpose',
     await b.assertHas('/kept');
     await leave('--local');
   }
-  fs.writeFileSync(b.file, b.read().replace(/^# Before picket leave.*\n/gm, ''));
+  // The playbooks keep the comments, and add a block with server lines.
+  const left = b.read();
+  fs.writeFileSync(b.path('data/myid'), '1');
+  fs.appendFileSync(b.file, `# BEGIN picket.cluster\nserver.1=${b.address}\n`);
+  await picket(b, 'check', b.file);
+  fs.writeFileSync(b.file, left.replace(/^#.*server\..*\n/gm, ''));
   await b.restart();
   await b.write('/alone');
+});
+
+test('a removed member does not serve alone, with or without its data', async () => {
+  const [a, b] = await threeBoards();
+  await (await form(a, b)).program.stop('SIGINT');
+  await b.succeeds(`members remove 1 --force --login-file ${b.path('super-login')}`);
+  await b.server?.stop();
+  await a.restart();
+  await awaitStatus(a, /^Unhealthy.* not serving/);
+  await a.server?.stop();
+  await a.succeeds('set-aside');
+  await a.restart();
+  await awaitStatus(a, /^Unhealthy.* not serving/);
 });
 
 test('after init on a new card, every board names the newcomer and join --replace', async () => {

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, test } from 'node:test';
 import { connect } from '../../../node/library/index.ts';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import {
   awaitStatus,
@@ -132,6 +134,69 @@ fullRunTest('one image from a larger ensemble catches up like any lagging member
   await a.assertHas('/later');
   await awaitStatus(a, /Healthy/);
 });
+
+fullRunTest('with a hand-written file, the image rejoins through set-aside', async () => {
+  const [a, b, c] = await threeBoards();
+  const image = await growAfterImage(a, b, c);
+  fs.writeFileSync(image.file, image.read().replace(/^#.*\n/gm, ''));
+  image.set('db.autocreate', 'picket.voters', 'picket.repair');
+  await boot(a, image);
+  await awaitStatus(a, /old copy.*current server lines into .* set-aside/);
+  await a.server?.stop();
+  await a.refuses('set-aside', ExitCode.invalidInvocation, /lists no other voter/);
+  a.set(...(c.read().match(/^server\..*/gm) ?? []));
+  await b.write('/later');
+  await a.succeeds('set-aside');
+  await a.restart();
+  await a.assertHas('/later');
+});
+
+fullRunTest('in an ensemble of two, the image stops, and the other board recovers', async () => {
+  const [a, b] = await threeBoards();
+  const { join } = await form(a);
+  const image = await takeImage(a);
+  await b.succeeds(join);
+  await b.write('/later');
+  await boot(a, image);
+  await a.server?.waitFor(STOPPED, 20_000);
+
+  await Promise.all([a, b].map((it) => it.server?.stop()));
+  await a.succeeds('recover --reinstate', /votes again/);
+  await a.restart();
+  await a.assertHas('/kept');
+  await b.restart();
+  await a.server?.waitFor(STOPPED, 20_000);
+
+  await a.succeeds('leave --local');
+  await b.server?.stop();
+  await b.succeeds('recover --off server.1 --yes');
+  await b.restart();
+  await a.succeeds((await b.invite()).join);
+  await a.assertHas('/later');
+});
+
+for (const release of RELEASES.filter(({ version }) => version === '0.4.0' && !isShortRun)) {
+  const skip = releaseSkipReason(release) ?? false;
+  test('an ensemble from 0.4.0 reports an old image, and stops it once upgraded', {
+    skip,
+  }, async () => {
+    const [a, b, c] = await threeBoards();
+    const program = [process.execPath, buildReleased(release).main];
+    for (const board of [a, b, c]) board.options = { program };
+    const image = await growAfterImage(a, b, c);
+    for (const board of [b, c]) board.options = {};
+    await Promise.all([b, c].map((it) => it.restart()));
+    await boot(a, image);
+    await awaitStatus(b, SPLIT_BRAIN);
+    a.options = {};
+    await a.restart();
+    await a.server?.waitFor(STOPPED, 20_000);
+    // A rollback keeps it stopped.
+    a.options = { program };
+    await a.restart();
+    await awaitStatus(a, /Unhealthy.* not serving/);
+  });
+}
 
 /** Returns the image of the first board when it was alone. That board is stopped afterward. */
 async function growAfterImage(first: SetupBoard, ...others: SetupBoard[]): Promise<SetupBoard> {
