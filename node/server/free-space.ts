@@ -48,8 +48,8 @@ export function refuseFullDisk(config: SpaceConfig): void {
   if (shortage === null) return marker.remove();
   throw new HaltError(
     ExitCode.journalIo,
-    `not enough free space to write after the disk was full: ${shortage.text}. Free up space, but ` +
-      `never delete the journal or the snapshots by hand. To try with less, delete ${file}`,
+    `not enough free space to write after the disk was full: ${shortage.text}. Free up space, ` +
+      `but never delete the journal or the snapshots by hand. To try with less, delete ${file}`,
   );
 }
 

@@ -16,7 +16,8 @@ const MOUNTS = `cd "$0"
   mkdir disk lower overlay; mount -o loop image disk
   btrfs -q subvolume create disk/data; btrfs -q subvolume create disk/backups
   mkdir disk/upper disk/work
-  mount -t overlay -o "lowerdir=$0/lower,upperdir=$0/disk/upper,workdir=$0/disk/work" overlay overlay
+  layers="lowerdir=$0/lower,upperdir=$0/disk/upper,workdir=$0/disk/work"
+  mount -t overlay -o "$layers" overlay overlay
   device=$(findmnt -no SOURCE "$0/disk")
   mount -t tmpfs tmpfs /dev; mknod -m 666 /dev/null c 1 3
   echo "ready \${device#/dev/}"; exec sleep infinity`;

@@ -106,7 +106,7 @@ describe('a full disk', { skip: mountSkipReason() }, () => {
     await awaitExit(server);
     remount(home.dataDir, 'size=16m');
     // Few kernels have quotas on tmpfs, so this stands in for util-linux's program.
-    const script = '#!/bin/sh\necho "fallocate: fallocate failed: Disk quota exceeded" >&2; exit 1\n';
+    const script = '#!/bin/sh\necho "fallocate: Disk quota exceeded" >&2; exit 1\n';
     fs.writeFileSync(path.join(home.dir, 'fallocate'), script, { mode: 0o755 });
     const limited = { ...env, PATH: home.dir };
     assertExit(await home.runToExit(home.configFile, limited), ExitCode.journalIo, /its quota/);
