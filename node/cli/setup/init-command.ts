@@ -22,6 +22,7 @@ export interface InitOptions extends InviteOptions {
   readonly invite: boolean;
 }
 
+const NEW_ENSEMBLE_NOTE = `This is a new, empty ensemble; ${NEWCOMER_REMEDY}.`;
 const RESET_REMEDY = 'To start over, first run picket leave';
 
 export function runInit(options: InitOptions): Promise<number> {
@@ -37,8 +38,9 @@ export function runInit(options: InitOptions): Promise<number> {
       `Serving as server ${installation.sid}.`,
       ...(await summarize(board, await accessEnsemble(board))),
     );
-    if (installation.isFounder) print(`This is a new, empty ensemble; ${NEWCOMER_REMEDY}.`);
-    if (options.invite) await invite(board, options);
+    const notes = installation.isFounder ? [NEW_ENSEMBLE_NOTE] : [];
+    if (options.invite) await invite(board, options, notes);
+    else for (const note of notes) print(note);
   });
 }
 

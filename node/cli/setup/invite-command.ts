@@ -35,9 +35,11 @@ export function runInvite(options: InviteOptions): Promise<number> {
   return runSetup('invite', options.config, (board) => invite(board, options));
 }
 
+/** `notes` follow the invitation, because scripts take the first `picket join` in the output. */
 export async function invite(
   board: LocalBoard,
   { port, for: validMs }: InviteOptions,
+  notes: readonly string[] = [],
 ): Promise<void> {
   const secrets = readSecrets(board);
   // The secret must not outlive a key rotation, or lead into this board's next ensemble.
@@ -86,6 +88,7 @@ export async function invite(
       ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
       : []),
     'Anyone with this secret can take over the ensemble. Press Ctrl-C when all boards have joined.',
+    ...notes,
   );
   const reason = await ended;
   listener.close();

@@ -78,7 +78,7 @@ test('after init on a new card, every board names the newcomer and join --replac
   await a.server?.stop();
   a.flash();
   const { program, join } = await a.invite('init');
-  assert.match(program.output, /new, empty ensemble.*join --replace/s);
+  await program.waitFor(/this secret.*new, empty ensemble.*join --replace/s);
   const remedy = /server 1\b.* new ensemble.*leave --local.*join --replace/s;
   const doctor = await b.launch(['doctor', b.file, '--json']).awaitExit(30_000);
   const { findings } = JSON.parse(doctor.stdout);
