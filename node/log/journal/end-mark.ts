@@ -1,6 +1,6 @@
 /**
  * The end mark records, outside the segments, how far the journal was durable. A segment cannot
- * prove that about its own end, so damage there would look like a write that power loss interrupted.
+ * prove that about its own end, so damage there would look like a torn write.
  *
  * The file is one block with one frame in the snapshot format, and is overwritten in place. It only
  * ever lags behind the journal, so a torn or missing mark causes no error.

@@ -1,8 +1,8 @@
 /**
  * A seeded journal workload (appends, commits, epochs, truncations, snapshots, resets, purges, end
- * marks and seals, with completions at any time) and a reference model that folds a plain list of records. After a
- * crash, the recovered state must match the model for some prefix that includes every acknowledged
- * record.
+ * marks and seals, with completions at any time) and a reference model that folds a plain list of
+ * records. After a crash, the recovered state must match the model for some prefix that includes
+ * every acknowledged record.
  */
 import assert from 'node:assert/strict';
 import { Prng } from '../../../node/core/prng.ts';

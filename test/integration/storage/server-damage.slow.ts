@@ -99,7 +99,7 @@ test('a journal damaged before its tail is refused, with the location and the re
     const { code, output } = await home.runToExit();
     assert.equal(code, ExitCode.journalDamaged, output);
     assert.ok(output.includes(`the journal is damaged: ${file} at byte`), output);
-    assert.match(output, /Move the journal and snapshots directories/);
+    assert.match(output, /Restore a backup/);
     flipByte(file, Math.floor(offset));
   }
   const [, missing = ''] = files;

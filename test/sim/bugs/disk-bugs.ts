@@ -62,8 +62,8 @@ export const DISK_BUGS: readonly Bug[] = [
     file: 'log/journal/journal-reader',
     from: 'const { segment: last, scan } = open;',
     to:
-      'const { segment: last, scan: found } = open; const scan = { ...found, provenEnd: found.end,' +
-      'provenCrc: found.lastCrc, batch: found.batch + 1 };',
+      'const { segment: last, scan: found } = open; const scan = { ...found,' +
+      'provenEnd: found.end, provenCrc: found.lastCrc, batch: found.batch + 1 };',
     seedsMax: 300,
   },
   {
