@@ -25,7 +25,7 @@ import {
 } from '../jute/ensemble-report.ts';
 import type { Disk } from '../log/disk.ts';
 import { LINEAGE_FILE_NAME } from '../log/layout.ts';
-import { readStateLines, StateFile } from '../replica/state-file.ts';
+import { formatStateFile, readStateLines, StateFile } from '../replica/state-file.ts';
 
 export interface LineageOptions {
   readonly disk: Disk;
@@ -110,7 +110,7 @@ export class Lineage {
     this.stored = ancestry;
     const file = path.join(dataDir, LINEAGE_FILE_NAME);
     this.file ??= new StateFile(disk, file, () => undefined, onStorageFailed);
-    this.file.store(`${HEADING}\n${json}\n`, 0);
+    this.file.store(formatStateFile(HEADING, [json]), 0);
   }
 }
 

@@ -15,6 +15,7 @@ import { OsDisk } from '../../../node/log/os-disk.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { ForkWatch } from '../../../node/runtime/fork-watch.ts';
 import { Lineage } from '../../../node/runtime/lineage.ts';
+import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 import { PeerDriver } from '../../helpers/zab/zab-driver.ts';
@@ -70,8 +71,28 @@ test('the lineage keeps the smallest configurations across a restart', async () 
   const report = reportOf({ ...ancestry, voters: '1:2:3', leader: 1 });
   assert.deepEqual(decodeEnsembleReport(encodeEnsembleReport(report)), report);
 
-  fs.writeFileSync(file, '{"fingerprints":[\0');
-  assert.deepEqual(new Lineage(options).ancestry.fingerprints, [lineage.own]);
+  const text = fs.readFileSync(file, 'utf8');
+  for (const damaged of ['{"fingerprints":[\0', text.replace(alone, OTHER)]) {
+    fs.writeFileSync(file, damaged);
+    assert.deepEqual(new Lineage(options).ancestry.fingerprints, [lineage.own]);
+  }
+});
+
+test('a stored lineage keeps its format and its fingerprints', () => {
+  const { driver, options } = leadThree();
+  const { configurations } = driver.peer;
+  assert.ok(configurations);
+  const first = new Lineage(options).own;
+  configurations.propose(configuration([1, 2], 1));
+  configurations.commitTo(configurations.latest.configVersion);
+  const lineage = new Lineage({
+    ...options,
+    dataDir: path.join(REPO_DIR, 'test/fixtures/lineage'),
+  });
+  assert.deepEqual(lineage.ancestry, {
+    fingerprints: ['1aaaaaaaaaaa', first, lineage.own],
+    soleVoters: [{ sid: 1, host: 'board1', port: 3888 }],
+  });
 });
 
 /** Server 1 leads, and server 2 follows it. */
