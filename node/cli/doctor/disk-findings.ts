@@ -5,6 +5,7 @@ import path from 'node:path';
 import { formatBytes } from '../../../firmware-host/signals/flash-wear.ts';
 import { formatVoters, parseVoterList } from '../../core/zab/voter-list.ts';
 import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
+import { listDamagedFiles, readRepairCount } from '../../log/damaged-files.ts';
 import { accessErrorCode } from '../../log/denied-access.ts';
 import { findExistingAncestor } from '../../log/file-system.ts';
 import { journalDirectoryOf, MY_ID_FILE_NAME, snapshotDirectoryOf } from '../../log/layout.ts';
@@ -78,6 +79,11 @@ export function* dataFindings({ config, isRunning }: LocalServer): Findings {
       `${config.dataDir}/myid suggests that it belongs to an ensemble`;
     const remedy = "copy the other boards' server.N lines. If it should be standalone, delete myid";
     yield finding('warning', 'members-differ', text, remedy);
+  }
+  // Without a repair, only a start that has skipped damage leaves such a file.
+  for (const file of readRepairCount(disk, config) === 0 ? listDamagedFiles(disk, config) : []) {
+    const text = `the server has set the damaged file ${file} aside; no data is missing`;
+    yield finding('warning', 'data', text, 'look for disk errors in dmesg, then delete the file');
   }
   // Reading the whole journal would slow down a running server's disk.
   if (isRunning) return;

@@ -14,6 +14,7 @@ import { loadConfigFile } from '../../config/load-config.ts';
 import { printable, printableLines } from '../../core/printable.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { findDeviceNumber } from '../../log/file-system.ts';
+import { END_MARK_NAME } from '../../log/journal/end-mark.ts';
 import { type DataDirs, journalDirectoryOf, VERSION_DIRECTORY } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { findWriteAmplification } from '../../log/write-amplification.ts';
@@ -25,7 +26,13 @@ import { runTool } from '../storage/tool-errors.ts';
 import { dumpFile, dumpJournal, isDumpable } from './dump.ts';
 import { type DumpFields, formatDumpLine } from './fields.ts';
 import { readStableReport } from './stable-report.ts';
-import { type DataReport, type FileReport, verifyData, verifyFile } from './verify.ts';
+import {
+  type DataReport,
+  type FileReport,
+  verifyData,
+  verifyFile,
+  withSmallFiles,
+} from './verify.ts';
 import { measureJournalCost, wearLines } from './wear.ts';
 
 export interface LogOptions {
@@ -80,7 +87,7 @@ export function runVerify(target: string, options: LogOptions): Promise<number> 
     if (options.json !== true) printLockNote(owner);
     const deadlineMs = performance.now() + VERIFY_TIMEOUT_MS;
     const report = readStableReport(
-      () => verifyData(directories),
+      () => withSmallFiles(verifyData(directories), directories.dataDir),
       () => performance.now() > deadlineMs,
     );
     if (report === null) throw new CommandError(TOO_BUSY_MESSAGE, ExitCode.dataDirInUse);
@@ -125,7 +132,9 @@ function* formatReport({ files, state, canStart, problem }: DataReport): Generat
     yield isSegment
       ? 'the journal is damaged, but no data is missing; the server can start'
       : 'a snapshot is damaged; the server can start without it';
-  } else if (state === 'torn')
+  } else if (files.some((it) => it.state === 'torn' && it.file.endsWith(END_MARK_NAME)))
+    yield "the end mark is unreadable, so damage at the journal's end may go unnoticed";
+  else if (state === 'torn')
     yield 'whole, except for an unacknowledged write that a crash interrupted';
   else yield 'whole';
 }

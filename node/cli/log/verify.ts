@@ -8,6 +8,9 @@ import { ApacheDataDamagedError, NotApacheDataError } from '../../apache/errors.
 import { isApacheLog, isApacheSnapshot } from '../../apache/files.ts';
 import { ApacheLogReader } from '../../apache/log-file.ts';
 import { readApacheSnapshot } from '../../apache/snapshot-file.ts';
+import { readMyId } from '../../config/my-id.ts';
+import { readTextIfExists } from '../../config/text-file.ts';
+import { parseVoterList } from '../../core/zab/voter-list.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import { decodeTxnHeader } from '../../jute/txns.ts';
 import { checkJournalNotLost } from '../../log/data-dir.ts';
@@ -18,6 +21,7 @@ import {
   RepairUnfinishedError,
   SnapshotDamagedError,
   type StorageError,
+  VotersFileError,
 } from '../../log/errors.ts';
 import { END_MARK_NAME } from '../../log/journal/end-mark.ts';
 import { readLiveSegment, surveyJournal } from '../../log/journal/journal-files.ts';
@@ -33,11 +37,18 @@ import {
   type Seal,
   scanSegment,
 } from '../../log/journal/segment-reader.ts';
-import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../../log/layout.ts';
+import {
+  type DataDirs,
+  journalDirectoryOf,
+  MY_ID_FILE_NAME,
+  snapshotDirectoryOf,
+  VOTERS_FILE_NAME,
+} from '../../log/layout.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { readRepairFence } from '../../log/repair-fence.ts';
 import { snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
 import { verifySnapshot } from '../../log/snapshots/snapshot-reader.ts';
+import { readVoters } from '../../replica/voters-file.ts';
 import type { DumpFields } from './fields.ts';
 
 export type FileState = 'whole' | 'torn' | 'damaged';
@@ -110,6 +121,14 @@ export function verifyData(
   return { files, state, canStart: problem === null, problem: problem && explain(problem) };
 }
 
+/** Adds the small files whose damage stops a start. */
+export function withSmallFiles(report: DataReport, dataDir: string): DataReport {
+  const damaged = findFatalSmallFile(dataDir);
+  if (damaged === null) return report;
+  const files = [...report.files, { file: damaged.file, state: 'damaged' } as const];
+  return { files, state: 'damaged', canStart: false, problem: report.problem ?? damaged.problem };
+}
+
 /** Verifies a file whose name `isDumpable` accepts. */
 export async function verifyFile(file: string): Promise<FileReport> {
   const name = path.basename(file);
@@ -128,6 +147,20 @@ export async function verifyFile(file: string): Promise<FileReport> {
     return toDamageReport(file, error);
   }
   return { file, state: 'whole', znodes, sessions };
+}
+
+function findFatalSmallFile(dataDir: string): { file: string; problem: string } | null {
+  try {
+    // A standalone server needs no myid.
+    if (readVoters(disk, dataDir).every((it) => parseVoterList(it)?.participants.size === 1))
+      return null;
+  } catch (error) {
+    if (!(error instanceof VotersFileError)) throw error;
+    return { file: path.join(dataDir, VOTERS_FILE_NAME), problem: error.message };
+  }
+  const file = path.join(dataDir, MY_ID_FILE_NAME);
+  const problem = readMyId(file, readTextIfExists);
+  return typeof problem === 'string' ? { file, problem } : null;
 }
 
 /** The seals: the end of each segment, as recorded in the next one. */

@@ -132,6 +132,22 @@ test('a majority with damage that its snapshots cover serves, and the tools agre
     assert.match(ensemble.log(sid, 200), /"event":"damaged".*no data is missing/);
     await picketOutput(['log', 'verify', dataOf(ensemble, sid)]);
   }
+  const { output } = await runPicket(['doctor', configOf(ensemble, 1)]);
+  assert.match(output, /0001\.seg\.damaged/);
+  await ensemble.kill(1);
+  for (const [name, code, summary] of [
+    ['voters', ExitCode.journalDamaged, /^damaged: .*voters is damaged/m],
+    ['myid', ExitCode.journalDamaged, /^damaged: .*myid/m],
+    [`snapshots/${END_MARK_NAME}`, ExitCode.ok, /^the end mark is unreadable/m],
+  ] as const) {
+    const file = path.join(dataOf(ensemble, 1), name);
+    const content = fs.readFileSync(file);
+    fs.writeFileSync(file, Buffer.alloc(content.length));
+    const result = await runPicket(['log', 'verify', dataOf(ensemble, 1)]);
+    assert.equal(result.code, code, result.output);
+    assert.match(result.output, summary);
+    fs.writeFileSync(file, content);
+  }
 });
 
 test('what 0.4.0 does to a marked journal is no damage after the upgrade', {
