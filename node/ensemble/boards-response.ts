@@ -158,7 +158,7 @@ function decodeReconfigured({ reconfigured }: JsonObject): Pick<BrdsResponse, 'r
 }
 
 function decodeJournal({ journal }: JsonObject): Pick<BrdsResponse, 'journal'> {
-  const { epoch: rawEpoch, zxid: rawZxid, isDiverged, isRestored } = fieldsOf(journal);
+  const { epoch: rawEpoch, zxid: rawZxid, isDiverged, isRestored, isOldCopy } = fieldsOf(journal);
   const [epoch, zxid] = [integerOf(rawEpoch), integerOf(rawZxid)];
   if (epoch === null || zxid === null) return {};
   return {
@@ -167,6 +167,7 @@ function decodeJournal({ journal }: JsonObject): Pick<BrdsResponse, 'journal'> {
       zxid,
       isDiverged: isDiverged === true,
       ...(isRestored === true && { isRestored }),
+      ...(isOldCopy === true && { isOldCopy }),
     },
   };
 }

@@ -79,6 +79,10 @@ export class SplitBrainGuard {
     return this.obstacle === null;
   }
 
+  get isOldCopy(): boolean {
+    return this.obstacle?.reason.includes(OLD_COPY) === true;
+  }
+
   get waitReason(): string | null {
     const { obstacle, successor } = this;
     const reason = successor === null ? obstacle : explainSuccessor(this.options.config, successor);
@@ -168,7 +172,7 @@ export class SplitBrainGuard {
     const report = {
       ...{ from: config.sid, to, boot, ensemble, isServing, hasServed, listsReceiver },
       configuration: this.forks.configuration,
-      ...(this.obstacle?.reason.includes(OLD_COPY) && { isOldCopy: true }),
+      ...(this.isOldCopy && { isOldCopy: true }),
     };
     const { servers = [], configVersion: version = 0 } = zab.configurations?.committed ?? {};
     const host = servers.find(({ sid }) => sid === to)?.host;

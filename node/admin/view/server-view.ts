@@ -159,7 +159,7 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
 
 /** What `picket recover` on another board needs to know about this server. */
 function recoveryView(
-  { peer, config }: PeerRuntime,
+  { peer, config, splitBrainGuard }: PeerRuntime,
   context: ViewContext,
 ): Pick<BoardsView, 'journal' | 'recovery'> {
   const { history, ensembleId, mustResync } = peer;
@@ -168,6 +168,7 @@ function recoveryView(
     zxid: history.last,
     isDiverged: mustResync,
     ...(isFreshRestore(ensembleId) && { isRestored: true }),
+    ...(splitBrainGuard.isOldCopy && { isOldCopy: true }),
   };
   if (!context.origin || context.origin.id !== ensembleId?.id) return { journal };
   const { id: _, ...origin } = context.origin;

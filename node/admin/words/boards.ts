@@ -80,6 +80,8 @@ export interface JournalView {
   readonly isDiverged: boolean;
   /** Present while the data comes from `picket restore`, and has had no leader since. */
   readonly isRestored?: boolean;
+  /** Present if the server has stopped because its data is from before a change of members. */
+  readonly isOldCopy?: boolean;
 }
 
 export interface RecoveryView extends RecoveryOrigin {

@@ -81,6 +81,19 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
     );
   }
 
+  // An old copy has counted epochs of its own, so it may look more recent than the real data.
+  if (own.isOldCopy || own.successor?.isOldCopy) {
+    const remedy =
+      'Recover on the other boards, with this server stopped. Only if all their data is lost, ' +
+      'run this command with --reinstate';
+    return refuse("this server's data is an old copy", remedy);
+  }
+  const oldCopy = related.find((it) => it.isOldCopy);
+  if (oldCopy !== undefined) {
+    const remedy = 'Stop that server, and run this command again';
+    return refuse(`the data of server ${oldCopy.sid} is an old copy`, remedy);
+  }
+
   const restored = all.filter((it) => it.isRestored).map(({ sid }) => sid);
   if (restored.length > 0 && all.some((it) => it.ensembleId !== null)) {
     const servers = formatServers(restored);

@@ -110,6 +110,7 @@ function describeData(survivor: Survivor): string {
   return [
     hasData(survivor) ? `epoch ${epoch}, zxid ${formatZxid(zxid)}` : 'empty',
     ...(isDiverged ? ['diverged'] : []),
+    ...(survivor.isOldCopy ? ['old copy'] : []),
     ...(hasData(survivor) && ensembleId === null ? [missingId] : []),
     ...(recovery?.isPending ? ['recovered'] : []),
   ].join(', ');

@@ -105,7 +105,11 @@ async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> 
   const known = await locateKnownMembers(config);
   const responses = await queryServers(target, known.servers, known.onlyInFile);
   const { survivors, outsiders, lookupErrors } = responses;
-  const running = [...survivors, ...outsiders].find((it) => it.ensembleId === successor.ensembleId);
+  const running = [...survivors, ...outsiders].find(
+    (it) => it.ensembleId === successor.ensembleId && !it.isOldCopy,
+  );
+  if (running !== undefined && successor.isOldCopy)
+    return refuse(`server ${running.sid} still has newer data. Run picket status on its board.`);
   if (running !== undefined) {
     const remedy = 'See docs/recovery.md, "Undoing a recovery"';
     return refuse(`server ${running.sid} still runs the recovered ensemble. ${remedy}.`);

@@ -212,3 +212,12 @@ test('server lines are edited in the dynamicConfigFile', () => {
     fs.writeFileSync(path.join(dir, 'zoo.cfg'), text);
   });
 });
+
+test('an old copy is never the source, although its epoch is higher', () => {
+  const image = { sid: 1, epoch: 7, isOldCopy: true };
+  assert.match(reasonOf(decideFor(5, [{ sid: 2 }, image])), /server 1 is an old copy. Stop/);
+  const successor = { ensembleId: OLD_ID, epoch: 1, reportedBy: '2', listsThisServer: true };
+  const stopped = { sid: 1, epoch: 7, successor: { ...successor, isOldCopy: true } };
+  for (const own of [image, stopped])
+    assert.match(reasonOf(decideFor(5, [own, { sid: 2 }])), /this server's data is an old copy/);
+});
