@@ -15,7 +15,9 @@ import { type CertificateExpiry, isExpiring } from '../core/certificate-expiry.t
 import { relationOf } from '../core/zab/identity.ts';
 import { clientAddressOf, isLoopbackHost } from '../core/zab/membership/client-address.ts';
 import { MajorityVerifier } from '../core/zab/quorum-verifier.ts';
+import { OLD_COPY } from '../replica/start-decision.ts';
 import { type BridgeStatus, collectBridges } from './bridge-status.ts';
+import { classifyOutsider, explainOutsider, type Outsider } from './outsiders.ts';
 import { lookupErrorsOf, queryServer, type StatusResponse, srvrOf } from './query-server.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
@@ -58,8 +60,17 @@ export interface EnsembleStatus
   readonly isReconfigurable?: true;
   /** The MQTT bridge of each server that reports one. */
   readonly mqtt?: readonly BridgeStatus[];
+  /** The members at whose address an outsider answers. They count as offline. Absent if none. */
+  readonly outsiders?: readonly OutsiderStatus[];
   /** Certificates that have expired or are about to; absent if none. */
   readonly expiringCertificates?: readonly ExpiringCertificate[];
+}
+
+interface OutsiderStatus {
+  readonly sid: number;
+  readonly kind: Outsider;
+  readonly reason: string;
+  readonly remedy: string;
 }
 
 interface ExpiringCertificate extends CertificateExpiry {
@@ -75,7 +86,7 @@ export async function queryEnsembleStatus(
   first: BrdsResponse,
   server: Endpoint,
 ): Promise<EnsembleStatus> {
-  const responses = await queryIndividually(first, server);
+  const { responses, outsiders } = separateOutsiders(first, await queryIndividually(first, server));
   const views = [...responses.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
   const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
   const { askedSid, waitsFor, otherKeySids, idConflicts, reconfigured } = first;
@@ -87,10 +98,16 @@ export async function queryEnsembleStatus(
   const isListed = view.boards.some(({ sid }) => sid === askedSid);
   const unlistedBoards = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
   const boards = [...view.boards, ...unlistedBoards].map((board) =>
-    withCatchUp(buildBoardStatus(board, view, responses), views),
+    outsiders.has(board.sid)
+      ? asOffline(withDuration(board, view.timeMs))
+      : withCatchUp(buildBoardStatus(board, view, responses), views),
   );
   const leadingSid = boards.find(({ role }) => role === 'leading')?.sid;
   const leaderSid = view.leaderSid ?? leadingSid ?? null;
+  const explained = [...outsiders].map(([sid, { host, kind, response }]) => {
+    const advice = explainOutsider(`server ${sid} (${host})`, kind, response, leaderSid !== null);
+    return { sid, kind, ...advice };
+  });
   return {
     state:
       leaderSid === null
@@ -115,6 +132,7 @@ export async function queryEnsembleStatus(
     ...(otherKeySids === undefined ? {} : { otherKeySids }),
     ...(ensembleId === undefined ? {} : { ensembleId }),
     ...(foreignServers.length === 0 ? {} : { foreignServers }),
+    ...(explained.length === 0 ? {} : { outsiders: explained }),
     ...(splitBrain && { splitBrain }),
     ...(first.isExpectedElsewhere && { isExpectedElsewhere: true }),
     ...(idConflicts === undefined ? {} : { idConflicts }),
@@ -148,6 +166,27 @@ export function endpointOf(
 export function isDependable({ role, failoverRisk, onRestart }: BoardStatus): boolean {
   if (onRestart !== undefined) return false;
   return role === 'leading' || (isServingRole(role) && failoverRisk === undefined);
+}
+
+/** What an outsider says about its leader, voters and health does not apply to this ensemble. */
+function separateOutsiders(first: BrdsResponse, all: Responses) {
+  const responses = new Map(all);
+  const outsiders = new Map<number, { host: string; kind: Outsider; response: BrdsResponse }>();
+  for (const { sid, host, role } of first.boards) {
+    const response = all.get(sid);
+    // If the leader has this member, the query has reached another server than the member's.
+    const isServing = first.leaderSid !== null && isServingRole(role);
+    if (response?.kind !== 'boards' || sid === first.askedSid || isServing) continue;
+    const kind = classifyOutsider(response.boards, first);
+    if (kind === undefined) continue;
+    outsiders.set(sid, { host, kind, response: response.boards });
+    responses.delete(sid);
+  }
+  return { responses, outsiders };
+}
+
+function asOffline(board: BoardStatus): BoardStatus {
+  return { ...board, role: 'offline', health: null, reason: '', forMs: null };
 }
 
 function findExpiring(
@@ -192,12 +231,17 @@ async function queryIndividually(first: BrdsResponse, server: Endpoint): Promise
   const responses = new Map<number, StatusResponse>([
     [askedSid, { kind: 'boards', boards: first }],
   ]);
-  const needsQuery = ({ sid, role, health }: BoardView): boolean => {
+  const needsQuery = ({ sid, role, health, reason }: BoardView): boolean => {
     if (sid === askedSid) return false;
     // For a server that waits to rejoin, the leader knows why it halted, but not its health now.
     if (role === 'waiting') return true;
     // The lost servers of a recovery contact only the members that they know.
     if (first.previousIds !== undefined && role !== 'offline') return true;
+    // Only an old copy knows the steps that it needs to rejoin.
+    if (reason.includes(OLD_COPY)) return true;
+    // A refused handshake may come from a board that has started another ensemble.
+    if (role === 'offline' && first.refusals?.some((it) => it.includes(`to server ${sid}:`)))
+      return true;
     // Each server reports only its own connection to the broker.
     if (first.mqtt !== undefined && role !== 'offline') return true;
     return leaderSid === null || role === null || (health === null && role !== 'offline');

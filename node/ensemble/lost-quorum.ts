@@ -9,18 +9,24 @@ export interface LostQuorum {
   readonly recovery: string;
 }
 
-/** Null if the voters that are not `missing` are a majority. */
+/** Null if the voters that are not `missing` are a majority. `outsiders` run with other data. */
 export function explainLostQuorum(
   voters: readonly number[],
   missing: readonly number[],
+  outsiders: readonly number[] = [],
 ): LostQuorum | null {
   const needed = Math.floor(voters.length / 2) + 1 - (voters.length - missing.length);
   if (needed <= 0 || missing.length === 0) return null;
   const names = formatServers(missing);
   const choice = needed === missing.length ? names : `${needed} of ${names}`;
+  const replaced = missing.filter((sid) => outsiders.includes(sid));
+  const card =
+    replaced.length === 0
+      ? ''
+      : ` (${formatServers(replaced)} only from the card last used in this ensemble)`;
   return {
     reason: `a leader needs a majority of the voters (${formatServers(voters)})`,
-    restart: `bring back ${choice}, which loses nothing`,
+    restart: `bring back ${choice}${card}, which loses nothing`,
     recovery:
       'a recovery forms a new ensemble from the running servers. It loses any acknowledged ' +
       'writes that only the missing servers have, and may end all sessions. Switch the missing ' +

@@ -11,6 +11,7 @@ import { formatServers } from '../../core/boards/domains.ts';
 import { isAnyAddress } from '../../core/zab/membership/client-address.ts';
 import { formatVoters } from '../../core/zab/voter-list.ts';
 import { srvrOf } from '../../ensemble/query-server.ts';
+import { serversOf, versionOf } from '../../ensemble/reported-members.ts';
 import { statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
@@ -19,14 +20,7 @@ import { explainSplitBrain } from '../../runtime/data-advice.ts';
 import { packageVersion } from '../package-files.ts';
 import { type Findings, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';
-import {
-  type Contact,
-  isEnsembleHealthy,
-  lookUp,
-  type Survey,
-  serversOf,
-  versionOf,
-} from './survey.ts';
+import { type Contact, isEnsembleHealthy, lookUp, type Survey } from './survey.ts';
 
 /** One value for each server that reported it. */
 type Values = ReadonlyMap<number, string>;

@@ -1,22 +1,19 @@
 /**
- * Finds the boards that answer at a member's address, but lead an ensemble without this server:
+ * Finds the boards that answer at a member's address, but take no part in its ensemble:
  * after `picket init` on a new card, or from an old image of their card.
  */
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { findServer } from '../../core/zab/membership/configuration.ts';
+import { explainOutsider, isStoppedOldCopy, listsAddress } from '../../ensemble/outsiders.ts';
+import { versionOf } from '../../ensemble/reported-members.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { unlessUnreadable } from '../../offline/picket-data.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
-import {
-  EXPECTED_ELSEWHERE,
-  explainNewcomer,
-  isDeliberate,
-  NEWCOMER_REMEDY,
-} from '../../runtime/data-advice.ts';
+import { EXPECTED_ELSEWHERE, isDeliberate, NEWCOMER_REMEDY } from '../../runtime/data-advice.ts';
 import { type Finding, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';
-import { indexViews, type Member, type Survey, serversOf, versionOf, viewOf } from './survey.ts';
+import { indexViews, type Member, type Survey, viewOf } from './survey.ts';
 
 export interface Newcomers {
   readonly findings: readonly Finding[];
@@ -40,6 +37,7 @@ export function separateNewcomers(local: LocalServer, survey: Survey): Newcomers
   );
   const newcomers = survey.members.filter(({ sid, contact }) => {
     const view = sid === self.sid ? undefined : viewOf(contact);
+    if (view !== undefined && isStoppedOldCopy(view)) return true;
     if (view?.ensembleId === undefined || !isApart(view)) return false;
     if (view.ensembleId === ownId)
       return versionOf(view) < config.configVersion && !own?.splitBrain;
@@ -55,24 +53,26 @@ export function separateNewcomers(local: LocalServer, survey: Survey): Newcomers
     return { ...rest, ...(others.length > 0 && { refusals: others }) };
   });
   return {
-    findings: newcomers.map((it) => describe(it, ownId, hasLeader)),
+    findings: newcomers.flatMap((it) => describe(it, ownId, hasLeader)),
     survey: {
       ...survey,
       members: survey.members.filter((it) => !newcomers.includes(it)),
       ...indexViews(views),
+      outsiderSids: newcomers.map((it) => it.sid),
     },
   };
 
-  function isApart({ leaderSid, settings = {}, reconfigurable }: BrdsResponse): boolean {
-    const isListed = serversOf(settings).some(
-      ({ host, electionPort }) => host === self?.host && electionPort === self.electionPort,
-    );
-    return leaderSid !== null && reconfigurable !== undefined && !isListed;
+  function isApart(view: BrdsResponse): boolean {
+    const isListed = self !== undefined && listsAddress(view, self);
+    return view.leaderSid !== null && view.reconfigurable !== undefined && !isListed;
   }
 }
 
-function describe({ sid, host, contact }: Member, ownId: string, hasLeader: boolean): Finding {
-  const isOldCopy = viewOf(contact)?.ensembleId === ownId;
-  const { reason, remedy } = explainNewcomer(`server ${sid} (${host})`, isOldCopy, hasLeader);
-  return finding('error', 'foreign-data', reason, remedy);
+function describe({ sid, host, contact }: Member, ownId: string, hasLeader: boolean): Finding[] {
+  const view = viewOf(contact);
+  if (view === undefined) return [];
+  const oldCopy = isStoppedOldCopy(view) ? 'stoppedOldCopy' : 'servingOldCopy';
+  const outsider = view.ensembleId === ownId ? oldCopy : 'otherEnsemble';
+  const { reason, remedy } = explainOutsider(`server ${sid} (${host})`, outsider, view, hasLeader);
+  return [finding('error', 'foreign-data', reason, remedy)];
 }

@@ -14,8 +14,10 @@ import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { findCatchUp } from '../../ensemble/ensemble-status.ts';
 import { explainLostQuorum } from '../../ensemble/lost-quorum.ts';
+import { isMisledByOutsider, isStoppedOldCopy } from '../../ensemble/outsiders.ts';
 import { probePort } from '../../ensemble/probe-port.ts';
 import { srvrOf } from '../../ensemble/query-server.ts';
+import { versionOf } from '../../ensemble/reported-members.ts';
 import { readOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { SERVER_SOCKET } from '../../log/layout.ts';
@@ -27,14 +29,7 @@ import { type Findings, finding } from './finding.ts';
 import type { LocalServer, Unit } from './local-server.ts';
 import { RUN_DOCTOR_THERE } from './network-findings.ts';
 import { describeProcess, findServerOn } from './processes.ts';
-import {
-  boardOf,
-  hasResponded,
-  QUERY_TIMEOUT_MS,
-  type Survey,
-  versionOf,
-  viewOf,
-} from './survey.ts';
+import { boardOf, hasResponded, QUERY_TIMEOUT_MS, type Survey, viewOf } from './survey.ts';
 
 const TREE_WARNING_SHARE = 0.8;
 const TREE_ERROR_SHARE = 0.95;
@@ -250,10 +245,13 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
       yield finding(expiresAtMs < nowMs ? 'error' : 'warning', 'certificate', text, remedy);
     }
   }
-  yield* lostQuorumFindings(local, survey);
+  const lostQuorum = [...lostQuorumFindings(local, survey)];
+  yield* lostQuorum;
+  const isExplained = lostQuorum.length > 0 && survey.outsiderSids !== undefined;
   const sidsByReason = new Map<string, number[]>();
   for (const { askedSid, waitsFor, reconfigured, mqtt, leaderSid } of survey.views.values()) {
-    if (waitsFor !== undefined && !findCatchUp(askedSid, [...survey.views.values()])) {
+    const isMisled = isExplained && isMisledByOutsider(waitsFor);
+    if (waitsFor !== undefined && !isMisled && !findCatchUp(askedSid, [...survey.views.values()])) {
       const text = `server ${askedSid} is not serving: ${waitsFor}`;
       const step =
         askedSid === local.sid ? 'run picket doctor on another board too' : RUN_DOCTOR_THERE;
@@ -286,6 +284,8 @@ function* lostQuorumFindings({ config, sid: ownSid }: LocalServer, survey: Surve
   const [view] = views.sort((a, b) => versionOf(b) - versionOf(a));
   if (view === undefined || survey.leaderView !== undefined || view.hasGroups) return;
   if (views.some((it) => it.foreignServers || it.waitsFor?.includes(AWAITING_ALL_SERVERS))) return;
+  // A recovery must not start from this board.
+  if (views.some(isStoppedOldCopy)) return;
   const voters = view.boards.filter(({ isObserver }) => !isObserver).map(({ sid }) => sid);
   const mayRun = (sid: number): boolean => {
     const member = survey.members.find((it) => it.sid === sid);
@@ -293,7 +293,7 @@ function* lostQuorumFindings({ config, sid: ownSid }: LocalServer, survey: Surve
     return sid === ownSid || isReachable || member?.isLookupUnfinished === true;
   };
   const missing = voters.filter((sid) => !survey.views.has(sid) && !mayRun(sid));
-  const lost = explainLostQuorum(voters, missing);
+  const lost = explainLostQuorum(voters, missing, survey.outsiderSids);
   if (lost === null) return;
   const recovery = `If that is impossible, ${lost.recovery} ${shellQuote(config.file)}`;
   const text = `the quorum is lost: ${lost.reason}`;

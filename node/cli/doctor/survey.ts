@@ -10,9 +10,9 @@ import type { ServerSpec } from '../../config/peer-config.ts';
 import { type BoardView, isServingRole } from '../../core/boards/board-report.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { clientAddressOf } from '../../core/zab/membership/client-address.ts';
-import { parseServerLine } from '../../core/zab/membership/server-line.ts';
 import { type PortState, probePort } from '../../ensemble/probe-port.ts';
 import { queryServer, type StatusResponse } from '../../ensemble/query-server.ts';
+import { serversOf, versionOf } from '../../ensemble/reported-members.ts';
 import { within } from '../../names/waiting.ts';
 import { systemResolver } from '../../net/names.ts';
 import type { LocalServer } from './local-server.ts';
@@ -49,6 +49,8 @@ export interface Survey {
   readonly views: ReadonlyMap<number, BrdsResponse>;
   /** The leader's `brds` response, or else any response that names a leader. */
   readonly leaderView: BrdsResponse | undefined;
+  /** The members that newcomers.ts has taken out of the survey; absent if none. */
+  readonly outsiderSids?: readonly number[];
 }
 
 export const QUERY_TIMEOUT_MS = 2000;
@@ -125,19 +127,6 @@ export function isEnsembleHealthy(survey: Survey): boolean {
     // Under a ZooKeeper leader, the roles of the others are unknown.
     const serves = role === null ? survey.leaderView !== undefined : isServingRole(role);
     return serves && ports?.election === 'open' && ports.quorum === 'open';
-  });
-}
-
-/** A server's configuration version; 0 before the first reconfiguration. */
-export function versionOf({ reconfigured }: BrdsResponse): number {
-  return Number.parseInt(reconfigured?.version ?? '0', 16);
-}
-
-export function serversOf(settings: NonNullable<BrdsResponse['settings']>): ServerSpec[] {
-  return Object.entries(settings).flatMap(([key, line]) => {
-    const [, sid] = /^server\.(\d+)$/.exec(key) ?? [];
-    const parsed = sid === undefined ? '' : parseServerLine(Number(sid), line);
-    return typeof parsed === 'string' ? [] : [parsed.server];
   });
 }
 

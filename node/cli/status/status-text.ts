@@ -21,6 +21,7 @@ import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/vot
 import { bridgeNotes, hasBridgeProblem } from '../../ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';
 import { explainLostQuorum } from '../../ensemble/lost-quorum.ts';
+import { isMisledByOutsider, isStoppedOldCopy } from '../../ensemble/outsiders.ts';
 import { formatIdConflict } from '../../net/peer/election-identity.ts';
 import { OLD_COPY } from '../../replica/start-decision.ts';
 import {
@@ -79,7 +80,7 @@ function formatHeadline(status: EnsembleStatus): string {
     const { reason, remedy } = explainSplitBrain(status.ensembleId, status.splitBrain);
     return `Unhealthy. There is a ${reason}; ${remedy}.`;
   }
-  if (leaderSid === null && status.waitsFor?.includes(OLD_COPY))
+  if (leaderSid === null && isStoppedOldCopy(status))
     return `Unhealthy. This server has stopped serving, because its ${OLD_COPY}.`;
   if (leaderSid === null && remembered.some((list) => list !== own)) {
     return (
@@ -191,12 +192,14 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
   if (toldBySid !== askedSid) {
     yield `The queried server ${askedSid} has no leader; this view is from server ${toldBySid}.`;
   }
-  if (waitsFor !== undefined) {
-    // A period would be copied along with a command.
-    const end = /: picket [^;]*$/.test(waitsFor) ? '' : '.';
-    yield `Server ${askedSid} is not serving: ${waitsFor}${end}`;
+  const { outsiders = [] } = status;
+  for (const { reason, remedy } of outsiders) yield endSentence(`Warning: ${reason}; ${remedy}`);
+  const lostQuorum = [...lostQuorumNotes(status)];
+  const isExplained = lostQuorum.length > 0 && outsiders.length > 0;
+  if (waitsFor !== undefined && !(isExplained && isMisledByOutsider(waitsFor))) {
+    yield `Server ${askedSid} is not serving: ${endSentence(waitsFor)}`;
   }
-  yield* lostQuorumNotes(status);
+  yield* lostQuorum;
   const unreported = boards.filter(
     (it) => it.health === null && it.role !== 'offline' && !it.lookupProblem,
   );
@@ -236,6 +239,7 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
     const { sid, ensembleId } = server;
     // The note on why the queried server is not serving already covers these cases.
     if (sid === askedSid || status.leaderSid === null) continue;
+    if (outsiders.some((it) => it.sid === sid)) continue;
     const recovery = explainRecovery(server);
     if (recovery !== null) {
       yield `Warning: ${recovery.reason}; ${recovery.remedy}`;
@@ -258,14 +262,22 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
   for (const domain of domains.shared) yield `Note: ${formatSharedDomain(domain)}.`;
 }
 
+/** A period would be copied along with a command. */
+function endSentence(text: string): string {
+  return /: picket [^;]*$/.test(text) ? text : `${text}.`;
+}
+
 function* lostQuorumNotes(status: EnsembleStatus): Generator<string> {
   const { leaderSid, boards, hasGroups, waitsFor, foreignServers, splitBrain } = status;
   if (leaderSid !== null || hasGroups || foreignServers || splitBrain) return;
   if (waitsFor?.includes(AWAITING_ALL_SERVERS)) return;
+  // A recovery must not start from this board.
+  if (isStoppedOldCopy(status)) return;
   const voters = boards.filter(({ isObserver }) => !isObserver);
   const lost = explainLostQuorum(
     voters.map(({ sid }) => sid),
     voters.filter(({ role }) => role === 'offline').map(({ sid }) => sid),
+    status.outsiders?.map(({ sid }) => sid),
   );
   if (lost === null) return;
   yield `To restore the quorum, ${lost.restart}.`;

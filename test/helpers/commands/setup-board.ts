@@ -157,8 +157,8 @@ export async function form(first: SetupBoard, ...others: SetupBoard[]) {
   return invitation;
 }
 
-/** Waits until the output of `picket status`, as one line, matches. */
-export async function awaitStatus(board: SetupBoard, pattern: RegExp): Promise<void> {
+/** Waits until the output of `picket status`, as one line, matches, and returns it. */
+export async function awaitStatus(board: SetupBoard, pattern: RegExp): Promise<string> {
   const args = ['status', '--server', `127.0.0.1:${board.clientPort}`];
   let text = '';
   const matches = async (): Promise<boolean> => {
@@ -166,6 +166,7 @@ export async function awaitStatus(board: SetupBoard, pattern: RegExp): Promise<v
     return pattern.test(text);
   };
   await until('the status', 40_000, matches, 1000).catch(() => assert.match(text, pattern));
+  return text;
 }
 
 /** The output of `picket doctor`, as one line. */

@@ -91,6 +91,16 @@ test('after init on a new card, every board names the newcomer and join --replac
   await awaitStatus(a, /another ensemble may .*join --replace/);
   assert.match(await diagnose(a), /another ensemble may .*join --replace/);
 
+  await c.server?.stop();
+  const status = await awaitStatus(b, /^Unhealthy.* 1 of 3 voters is online.* 1 \S+ offline/);
+  assert.match(status, remedy);
+  assert.match(status, /bring back 1 of servers 1 and 3.* picket recover/);
+  for (const text of [status, await diagnose(b)])
+    assert.doesNotMatch(text, /set-aside|same picket.cluster.keyFile/);
+  await c.restart();
+  assert.match(await awaitStatus(b, /^Degraded. Leader: server [23]/), /Voters.* 1, 2 and 3/);
+  await awaitStatus(b, remedy);
+
   await program.stop('SIGINT');
   await a.succeeds('leave --local');
   await a.succeeds(`${(await b.invite()).join} --replace`, /Joined as server 1/);

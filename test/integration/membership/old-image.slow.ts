@@ -37,6 +37,17 @@ test('an image of the first board stops serving, keeps its data, and rejoins', a
   await b.write('/later');
   await awaitStatus(b, /Degraded.*old copy/);
 
+  await c.server?.stop();
+  const named = /server 1 \S+ has stopped serving, because its data is an old copy.*join --replace/;
+  const waysOut = /bring back 1 of servers 1 and 3.* sudo .* recover /;
+  await awaitStatus(b, /^Unhealthy.* 1 of 3 voters is online.* 1 \S+ offline/);
+  for (const text of [await awaitStatus(b, waysOut), await diagnose(b)]) {
+    for (const pattern of [named, waysOut]) assert.match(text, pattern);
+    assert.doesNotMatch(text, /election is in progress/);
+  }
+  await c.restart();
+  await awaitStatus(b, new RegExp(`^Degraded.*${named.source}`));
+
   await whileFrozen([b, c], async () => {
     await a.restart();
     const remedy = /old copy.* leave --local.* join --replace/;
