@@ -178,8 +178,11 @@ fullRunTest('in an ensemble of two, the image stops, and the other board recover
   await b.restart();
   await a.server?.waitFor(STOPPED, 20_000);
 
-  await a.succeeds('leave --local');
   await b.server?.stop();
+  await b.refuses('recover --yes', ExitCode.notRecovered, /server 1 is an old copy. Stop/);
+  await a.server?.stop();
+  await a.refuses('recover --yes', ExitCode.notRecovered, /this server's data is an old copy/);
+  await a.succeeds('leave --local');
   await b.succeeds('recover --off server.1 --yes');
   await b.restart();
   await a.succeeds((await b.invite()).join);
