@@ -54,10 +54,15 @@ export class Sensor {
     if ('read' in this.source && this.isInProcess) return this.source.read();
     this.isPending = true;
     return new Promise((resolve) => {
-      const cancel = this.timers.after(TIMEOUT_MS, () => resolve(TIMED_OUT));
+      let isLate = false;
+      const cancel = this.timers.after(TIMEOUT_MS, () => {
+        isLate = true;
+        this.hasValue = false;
+        resolve(TIMED_OUT);
+      });
       const settle = (reading: Reading): void => {
         this.isPending = false;
-        this.hasValue = reading.state === 'known';
+        this.hasValue = !isLate && reading.state === 'known';
         cancel();
         resolve(reading);
       };

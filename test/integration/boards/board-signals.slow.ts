@@ -211,8 +211,9 @@ async function awaitHealth(sid: number, health: string, reason: RegExp): Promise
 }
 
 async function awaitRecovery(sid: number, signal: string): Promise<void> {
-  const text = `the board signal \\"${signal}\\" has recovered`;
-  await until(`"${signal}" to recover`, WAIT_MS, () => logOf(sid).includes(text));
+  // On the fast clock, a busy machine can make a sensor time out until its fault ends.
+  const end = new RegExp(`signal \\\\"${signal}\\\\" (has recovered|no longer counts as a fault)`);
+  await until(`"${signal}" to recover`, WAIT_MS, () => end.test(logOf(sid)));
 }
 
 function skipReason(): string | false {

@@ -316,6 +316,8 @@ export const SCENARIOS = {
     plan: (prng, seed) => ({
       ...SCRUB,
       ...BUSY,
+      // The damaged snapshots must outlast a pass of the scrubber.
+      snapshotLogBytesMin: 393_216,
       durationMs: 7000,
       faults: [
         at(4000, 100, {
