@@ -8,7 +8,7 @@ import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 
 test('a rarely read sensor is retried after a timeout, before it counts as lost', async () => {
   const clock = new ManualTimers();
-  let respond: (reading: Reading) => void = assert.fail;
+  let respond: (reading: Reading) => void = () => assert.fail();
   const read = () =>
     new Promise<Reading>((resolve) => {
       respond = resolve;
