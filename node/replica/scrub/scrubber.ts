@@ -101,7 +101,8 @@ export class Scrubber {
     const { repairs, scrubs, obstacle, onRestart } = this;
     const rest = { ...(onRestart && { onRestart }), repairs, scrubs };
     const file = this.allDamaged.at(-1);
-    if (obstacle === '' && (this.isRepairing || file !== undefined))
+    // A copy from the leader can remove the damage while a rewrite is postponed.
+    if (file === undefined ? this.isRepairing : obstacle === '')
       return { state: 'repairing', reason: 'damaged files are being rewritten', ...rest };
     if (file === undefined && this.settings.isValid)
       return { state: 'intact', reason: '', ...rest };
