@@ -36,7 +36,8 @@ interface Process {
   readonly startMs: number;
   isWaiting: boolean;
   mayRepair: boolean;
-  isRewriting: boolean;
+  /** The server's count of repairs when a rewrite seemed to begin; null if none did. */
+  repairsBeforeRewrite: number | null;
   scrubs: number;
   /** The drive's damages before the current scrub began. */
   damages: number;
@@ -67,7 +68,7 @@ export class Repairs implements Checker {
       scrubbedDamages: 0,
     };
     const startMs = this.scene.ensemble.time.nowMs;
-    const idle = { mayRepair: false, isRewriting: false, scrubs: 0 };
+    const idle = { mayRepair: false, repairsBeforeRewrite: null, scrubs: 0 };
     const process = { card, startMs, isWaiting, damages: drive.damages, ...idle };
     this.cards.set(drive, card);
     this.processes.set(board, process);
@@ -89,7 +90,7 @@ export class Repairs implements Checker {
       this.activeMs.set(board.sid, this.scene.ensemble.time.nowMs);
     if (peer.role === 'leading')
       this.permitRepairs(sidsWithRole(peer.config.servers, 'participant'));
-    const { state, scrubs } = peer.dataStatus;
+    const { state, scrubs, repairs } = peer.dataStatus;
     if (state !== 'intact' && drive.damages === 0)
       this.fail(board, 'reports intact data as damaged');
     if (process.isWaiting && state !== 'waiting') {
@@ -103,9 +104,11 @@ export class Repairs implements Checker {
       Object.assign(process, { scrubs, damages: drive.damages });
       this.onEvent('scrub');
     }
-    if (process.isRewriting && state === 'intact' && peer.peer.flushPendingSinceMs === null) {
-      process.isRewriting = false;
-      this.checkRewritten(board, process.card);
+    const before = process.repairsBeforeRewrite;
+    if (before !== null && state === 'intact' && peer.peer.flushPendingSinceMs === null) {
+      process.repairsBeforeRewrite = null;
+      // Regular snapshots can purge the damage before the rewrite begins.
+      if (repairs > before) this.checkRewritten(board, process.card);
     }
   }
 
@@ -146,7 +149,8 @@ export class Repairs implements Checker {
       operation !== 'datasync' &&
       board.peer?.dataStatus.state === 'repairing'
     ) {
-      process.isRewriting ||= !hasRecord(disk.durableView());
+      if (!hasRecord(disk.durableView()))
+        process.repairsBeforeRewrite ??= board.peer.dataStatus.repairs;
       const history = readFlushed(board, board.drive);
       if (history instanceof Error) this.fail(board, `breaks its journal: ${history.message}`);
     }
