@@ -23,6 +23,7 @@ const DAEMONS = new Map([
       'node/core/zab/peer.ts',
       'node/replica/store.ts',
       'node/sessions/client-service.ts',
+      'node/runtime/peer-runtime.ts',
     ],
   ],
   ['node/cli/daemon/host-command.ts', [...BASE_LAYERS, 'firmware-host/host/host.ts']],
