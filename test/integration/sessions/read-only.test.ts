@@ -19,6 +19,7 @@ import { WireClient } from '../../helpers/clients/wire-client.ts';
 import { startPicket } from '../../helpers/commands/run-picket.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
+import { awaitSeal } from '../../helpers/storage/journal-end.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
@@ -87,6 +88,7 @@ test('one server of three serves reads, rejects writes, and recovers with the qu
   await ensemble.kill(2);
   await ensemble.kill(3);
   await awaitReadOnly(1);
+  await awaitSeal(path.join(ensemble.server(1).dir, 'data'));
   const diskHash = hashDataFiles(1);
   assert.equal(owner.state, 'CONNECTING', 'a read-write client is not served');
 

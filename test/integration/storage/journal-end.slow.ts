@@ -5,16 +5,14 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { END_MARK_NAME } from '../../../node/log/journal/end-mark.ts';
-import { readSegments } from '../../../node/log/journal/journal-files.ts';
 import { RecordType } from '../../../node/log/journal/record.ts';
-import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
-import { OsDisk } from '../../../node/log/os-disk.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { MAIN, picketOutput, runPicket } from '../../helpers/commands/run-picket.ts';
 import { PicketEnsemble, type PicketOptions, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { flipByte } from '../../helpers/servers/server-home.ts';
+import { awaitSeal, readEnd } from '../../helpers/storage/journal-end.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const ERASE_BYTES = 128 * 1024;
@@ -39,18 +37,6 @@ async function withClient<T>(
 ): Promise<T> {
   const client = await connectClient(ensemble, [sid]);
   return await body(client).finally(() => client.close());
-}
-
-function readEnd(dataDir: string) {
-  const { segment } = [...readSegments(new OsDisk(), path.join(dataDir, 'journal'))].at(-1) ?? {};
-  assert.ok(segment);
-  return { file: segment.path, ...scanSegment(segment, null) };
-}
-
-/** The seal is an empty batch, which follows the end mark. */
-async function awaitSeal(dataDir: string): Promise<void> {
-  const isSealed = async () => readEnd(dataDir).records.at(-1)?.type === RecordType.mark;
-  await until('the seal', 20_000, isSealed);
 }
 
 async function awaitRefusal(ensemble: PicketEnsemble, sid: number): Promise<void> {

@@ -226,7 +226,8 @@ test('a copy aborts a regular snapshot, and replaces earlier ones once its recor
   server.log();
   server.commit();
   server.log();
-  server.store.snapshotIfDue(server.tree, () => assert.fail('the snapshot was completed'));
+  const log = t.mock.method(server.store, 'log');
+  server.store.snapshotIfDue(server.tree, () => 0);
   const remove = server.disk.remove.bind(server.disk);
   t.mock.method(server.disk, 'remove', (...[file, done]: Parameters<typeof remove>) => {
     assert.equal(server.store.journal.isWriting, false);
@@ -234,6 +235,7 @@ test('a copy aborts a regular snapshot, and replaces earlier ones once its recor
   });
   server.copy(leaderTree(2));
   server.run();
+  assert.equal(log.mock.callCount(), 0, 'the regular snapshot is not recorded');
   assert.deepEqual(server.snapshots, [fileOf(2)]);
   assert.ok(server.store.canSnapshot);
 });
