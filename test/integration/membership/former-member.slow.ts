@@ -98,7 +98,7 @@ test('after init on a new card, every board names the newcomer and join --replac
   for (const text of [status, await diagnose(b)])
     assert.doesNotMatch(text, /set-aside|same picket.cluster.keyFile/);
   await c.restart();
-  assert.match(await awaitStatus(b, /^Degraded. Leader: server [23]/), /Voters.* 1, 2 and 3/);
+  await awaitStatus(b, /^Degraded. Leader: server [23].*Voters.* 1, 2 and 3/);
   await awaitStatus(b, remedy);
 
   await program.stop('SIGINT');
