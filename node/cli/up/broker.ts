@@ -11,7 +11,7 @@ import { CommandError } from '../common/command-error.ts';
 
 export class EmbeddedBroker {
   private readonly aedes: Aedes;
-  private readonly server: net.Server;
+  private readonly servers: net.Server[] = [];
   private readonly sockets = new Set<net.Socket>();
 
   /** Throws CommandError when the port cannot be opened. */
@@ -33,19 +33,37 @@ export class EmbeddedBroker {
 
   private constructor(aedes: Aedes, server: net.Server) {
     this.aedes = aedes;
-    this.server = server;
-    server.on('connection', (socket) => {
-      this.sockets.add(socket);
-      socket.once('close', () => this.sockets.delete(socket));
-      aedes.handle(socket);
-    });
+    this.track(server);
+    server.on('connection', (socket) => aedes.handle(socket));
+  }
+
+  /** Resolves to false if the port cannot be opened. The broker then runs without WebSockets. */
+  async offerWebSockets(port: number, print: (text: string) => void): Promise<boolean> {
+    const { listenForWebSockets } = await import('./websocket-listener.ts');
+    try {
+      this.track(await listenForWebSockets(port, (stream) => this.aedes.handle(stream), print));
+      return true;
+    } catch (error) {
+      print(
+        `Note: MQTT over WebSockets is off, so browsers cannot connect: ${errorMessage(error)}`,
+      );
+      return false;
+    }
   }
 
   /** Closes the sockets, too, because aedes does not. */
   async stop(): Promise<void> {
     await new Promise<void>((resolve) => this.aedes.close(() => resolve()));
-    const closed = new Promise((resolve) => this.server.close(resolve));
+    const closed = this.servers.map((server) => new Promise((resolve) => server.close(resolve)));
     for (const socket of this.sockets) socket.destroy();
-    await closed;
+    await Promise.all(closed);
+  }
+
+  private track(server: net.Server): void {
+    this.servers.push(server);
+    server.on('connection', (socket) => {
+      this.sockets.add(socket);
+      socket.once('close', () => this.sockets.delete(socket));
+    });
   }
 }

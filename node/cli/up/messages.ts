@@ -35,6 +35,7 @@ export function formatBanner(
     `Service registry    ${isosUrls.join('  ')}`,
     `Watch all changes   ${watchHint(plan)}`,
     ...setHint(plan),
+    ...browserHints(plan),
     `Data and logs       ${displayPath(plan.dir)}`,
     ...killLeaderHint(plan, processes, leader),
     'Stop all            Ctrl-C',
@@ -102,6 +103,11 @@ function setHint({ mqtt, options }: UpPlan): readonly string[] {
   const topic = shellQuote(pathToTopic(mqtt.topic, 'set', childPath(subtree, 'lamp')));
   const command = mosquittoCommand('pub', mqtt, `${topic} -m on`);
   return [`Write over MQTT     ${command ?? `publish to ${topic} at ${mqtt.url}`}`];
+}
+
+function browserHints({ webSocketPort }: UpPlan): readonly string[] {
+  if (webSocketPort === undefined) return [];
+  return [`MQTT for browsers   ws://127.0.0.1:${webSocketPort}`];
 }
 
 /** Undefined for a broker that needs TLS or WebSockets. */

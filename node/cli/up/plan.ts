@@ -20,6 +20,7 @@ export const SERVERS_MAX = 7;
 const QUORUM_OFFSET = 707;
 const ELECTION_OFFSET = 1707;
 const MQTT_OFFSET = -298;
+const WEBSOCKET_OFFSET = 9001 - BASE_PORT_DEFAULT;
 const WEB_UI_OFFSET = 8080 - BASE_PORT_DEFAULT;
 const REGISTRY_OFFSET = 2058 - BASE_PORT_DEFAULT;
 export const PORT_MIN = 1024;
@@ -71,6 +72,8 @@ export interface UpPlan {
   readonly ports: readonly PlannedPort[];
   /** The embedded broker's port; undefined with an external broker. */
   readonly mqttPort: number | undefined;
+  /** The embedded broker's port for browsers. */
+  readonly webSocketPort: number | undefined;
   readonly mqtt: MqttConfig;
   /** `127.0.0.1:2181,...` for clients. */
   readonly connectString: string;
@@ -113,6 +116,11 @@ export function makePlan(options: UpOptions, chosenPorts: ChosenPorts = {}): UpP
   };
   const mqttPort = options.mqtt === undefined ? add('mqtt', 'MQTT broker', MQTT_OFFSET) : undefined;
   const plans = Array.from({ length: peers }, (_, i) => planServer(root, i + 1, peers === 1, add));
+  // Last, so that it gives way to every other port.
+  const webSocketPort =
+    mqttPort === undefined
+      ? undefined
+      : add('websocket', 'MQTT WebSocket listener', WEBSOCKET_OFFSET, true);
   const tlsFiles = listMqttTlsFiles(options);
   return {
     dir: root,
@@ -120,6 +128,7 @@ export function makePlan(options: UpOptions, chosenPorts: ChosenPorts = {}): UpP
     options,
     ports,
     mqttPort,
+    webSocketPort,
     mqtt: {
       url: options.mqtt ?? `mqtt://127.0.0.1:${mqttPort}`,
       topic: options.mqttTopic ?? DEFAULT_BASE,

@@ -46,6 +46,14 @@ export async function choosePorts(
     const isDuplicate = Object.values(chosenPorts).includes(port);
     const reason = isFixed ? undefined : isDuplicate ? IN_USE : await probePort(port);
     const freePort = reason === undefined ? port : await nextFreePort(port, reserved);
+    if (freePort === undefined) {
+      // The ensemble can run without this port. The broker reports it if it is still in use.
+      if (name === 'websocket') continue;
+      throw new CommandError(
+        `neither port ${port} nor ${STEPS_MAX} others can be opened on 127.0.0.1; check that ` +
+          'the loopback interface is up, or choose a --base-port',
+      );
+    }
     chosenPorts[name] = freePort;
     reserved.add(freePort);
     if (reason !== undefined)
@@ -119,15 +127,15 @@ function readSavedPorts(plan: UpPlan): ChosenPorts {
   );
 }
 
-async function nextFreePort(unavailable: number, reserved: ReadonlySet<number>): Promise<number> {
+async function nextFreePort(
+  unavailable: number,
+  reserved: ReadonlySet<number>,
+): Promise<number | undefined> {
   for (let step = 1; step <= STEPS_MAX; step += 1) {
     const port = wrapPort(unavailable + step * STEP);
     if (!reserved.has(port) && (await probePort(port)) === undefined) return port;
   }
-  throw new CommandError(
-    `neither port ${unavailable} nor ${STEPS_MAX} others can be opened on 127.0.0.1; check ` +
-      'that the loopback interface is up, or choose a --base-port',
-  );
+  return undefined;
 }
 
 async function findUnavailablePorts(

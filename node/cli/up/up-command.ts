@@ -58,18 +58,21 @@ export async function runUp(options: UpArguments, overrides: UpOverrides = {}): 
     checkMqttOptions(defaults.options);
     const existingCount = await checkDirectory(defaults);
     const plan = await choosePorts(defaults, print);
-    const { mqttPort } = plan;
+    const { mqttPort, webSocketPort } = plan;
     const owner = mqttPort === undefined ? await queryTopicOwner(plan, print) : undefined;
     warnAboutEvenSize(plan, print);
     if (existingCount > 0 && existingCount < peers)
       print(`The ensemble grows from ${existingCount} to ${peers} servers.`);
     const login = writeFiles(plan);
-    const onServing: OnServing = async (processes, leader) => {
-      await warnAboutForeignTopic(plan, owner, print);
-      print(formatBanner(plan, processes, leader, login));
-    };
     const broker = mqttPort === undefined ? undefined : await EmbeddedBroker.start(mqttPort);
     try {
+      const hasWebSockets =
+        webSocketPort !== undefined && (await broker?.offerWebSockets(webSocketPort, print));
+      const actual = hasWebSockets ? plan : { ...plan, webSocketPort: undefined };
+      const onServing: OnServing = async (processes, leader) => {
+        await warnAboutForeignTopic(plan, owner, print);
+        print(formatBanner(actual, processes, leader, login));
+      };
       await runServers(plan, overrides.command ?? serverCommand, onServing, stopSignals, print);
     } finally {
       await broker?.stop();

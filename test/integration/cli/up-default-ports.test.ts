@@ -1,6 +1,7 @@
 /** `picket up` when the default ports are in use. Runs in a private network namespace. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
@@ -49,6 +50,8 @@ test('starts although a mosquitto and another ensemble are running', { skip }, a
   const second = await up('b');
   assert.match(second.output, /client port of server 1 is on 2191\.\n.*another Picket server/);
   assert.match(second.output, /127\.0\.0\.1:8090\/.* -p 1903 /s);
+  assert.match(first.output, /ws:\/\/127\.0\.0\.1:9001\n/);
+  assert.match(second.output, /ws:\/\/127\.0\.0\.1:9011\n/);
   await second.stop('SIGTERM');
   const explicitPort = await awaitExit(start('b', '--base-port', '2181'));
   assert.equal(explicitPort.code, 2);
@@ -59,8 +62,27 @@ test('starts although a mosquitto and another ensemble are running', { skip }, a
   const restarted = await up('b', '--mqtt', 'mqtt://127.0.0.1', '--mqtt-topic', 'trial');
   assert.match(restarted.output, /is on 2191, as last time\.\n.*find nothing there/);
   assert.match(restarted.output, /-p 1883 -t 'trial\/#'/);
+  assert.doesNotMatch(restarted.output, /ws:|WebSocket/);
   await broker.waitFor(/ as trial-1 /);
   const login = /password \w+/;
   assert.equal(login.exec(restarted.output)?.[0], login.exec(second.output)?.[0]);
   assert.notEqual(login.exec(restarted.output)?.[0], login.exec(first.output)?.[0]);
+});
+
+test('starts without WebSockets if no port is left for them', { skip }, async (context) => {
+  const dir = tempDir();
+  // As 0.4.0 saved it: without a WebSocket port.
+  fs.writeFileSync(path.join(dir, 'ports.json'), '{"mqtt":1893,"client.1":2191}');
+  const occupy = `for (let port = 9001; port <= 11001; port += 10) net.createServer().listen(port);
+    console.log('listening');`;
+  const script = 'ip link set lo up; exec "$0" -e "$1"';
+  const other = new Program('unshare', ['-n', 'sh', '-c', script, process.execPath, occupy]);
+  context.after(() => other.stop());
+  await other.waitFor(/listening/);
+  const args = [process.execPath, MAIN, 'up', '--peers', '1', '--dir', dir];
+  const up = new Program('nsenter', ['-n', '-t', `${other.pid}`, ...args]);
+  context.after(() => up.stop('SIGTERM'));
+  await up.waitFor(/Ctrl-C/);
+  assert.match(up.output, /WebSockets is off, .*:9001\n.*127\.0\.0\.1:2191\n.* -p 1893 /s);
+  assert.doesNotMatch(up.output, /ws:/);
 });

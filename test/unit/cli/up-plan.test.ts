@@ -15,7 +15,7 @@ test('the default base port yields the default ports', () => {
   assert.equal(plan.connectString, '127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183');
   assert.deepEqual(
     plan.ports.map(({ port }) => port).join(' '),
-    '1883 2181 2888 3888 8080 2058 2182 2889 3889 8081 2057 2183 2890 3890 8082 2056',
+    '1883 2181 2888 3888 8080 2058 2182 2889 3889 8081 2057 2183 2890 3890 8082 2056 9001',
   );
 });
 
