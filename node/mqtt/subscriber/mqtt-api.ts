@@ -55,6 +55,20 @@ export interface Position {
 /** The missed changes are no longer available, or the ensemble's history may have been replaced. */
 export type ReloadReason = 'tooOld' | 'otherStream';
 
+/** A change that was found by comparing states. It can stand for any number of events. */
+export type Difference = {
+  /** `initial`: the first state. `acl`: the data has become private or public. Else a reload. */
+  readonly difference: 'initial' | 'acl' | ReloadReason;
+  readonly path: string;
+  /** For a deletion, the zxid of the state that lacks the znode. */
+  readonly zxid: string;
+} & (
+  | ({ readonly event: 'created' | 'changed' } & Znode)
+  | { readonly event: 'deleted'; readonly data?: undefined }
+);
+
+export type TreeChange = (Change & { readonly difference?: undefined }) | Difference;
+
 export interface FollowOptions {
   /** The root of the subtree, which need not exist. Default: `/`. */
   readonly path?: string | undefined;
@@ -64,7 +78,7 @@ export interface FollowOptions {
   readonly pageBytes?: number | undefined;
   /** Gets the whole subtree: first without `reload`, and again whenever changes were missed. */
   readonly onState?: (znodes: ReadonlyMap<string, Znode>, reload?: ReloadReason) => void;
-  /** Gets each change after the last state, once and in order. */
+  /** Gets each change after the last state, once and in order. It is not awaited. */
   readonly onChange?: (change: Change) => void;
   /** Gets the reason why the state may be stale, and undefined when that ends. Default: a warning. */
   readonly onStatus?: (problem: string | undefined) => void;
@@ -75,6 +89,12 @@ export interface FollowedTree {
   readonly znodes: ReadonlyMap<string, Znode>;
   /** Undefined while the state is being loaded. */
   readonly position: Position | undefined;
-  /** Unsubscribes, and leaves the client connected. */
+  /**
+   * Yields the current state as `created` changes, and then each change in order, at the caller's
+   * pace. Applied to an empty map, they always result in the subtree. Each call is independent.
+   * Ends with `close()` or the client's `end()`. Throws if the client gives up after a refused login.
+   */
+  changes(): AsyncIterableIterator<TreeChange>;
+  /** Unsubscribes, ends all iterations, and leaves the client connected. */
   close(): void;
 }

@@ -3,8 +3,10 @@ import { BASE_RULE, DEFAULT_BASE, isValidBaseTopic } from '../../config/keys/mqt
 import { validatePath } from '../../core/tree/path.ts';
 import { isInteger, isObject } from '../../formats/json.ts';
 import { PAGE_BYTES_MAX, PAGE_BYTES_MIN } from '../catch-up/protocol.ts';
+import { ChangeFeed } from './change-feed.ts';
 import type { FollowedTree, FollowOptions, MqttClientLike } from './mqtt-api.ts';
-import { TICK_MS, TreeFollower } from './tree-follower.ts';
+import { type Member, SharedClient } from './shared-client.ts';
+import { type FollowerOptions, TreeFollower } from './tree-follower.ts';
 
 export type * from './mqtt-api.ts';
 
@@ -12,9 +14,6 @@ const CALLBACKS = ['onState', 'onChange', 'onStatus'] as const;
 const OPTIONS = ['path', 'topic', 'pageBytes', ...CALLBACKS];
 /** Keeps a request within its size limit, at three bytes per character. */
 const PATH_LENGTH_MAX = 1024;
-
-/** The followers of one client share its subscriptions. */
-const followersByClient = new WeakMap<MqttClientLike, Set<TreeFollower>>();
 
 /**
  * Reports the state of a subtree, and then each change once and in order. The servers need
@@ -31,11 +30,15 @@ export function followTree(client: MqttClientLike, options: FollowOptions = {}):
     onChange,
     onStatus = warn,
   } = options;
-  const followers = followersByClient.get(client) ?? new Set();
-  const isConnected = (): boolean => client.connected && !client.disconnecting;
+  const shared = SharedClient.of(client);
+  const feeds = new Set<ChangeFeed>();
+  const problems = new Map<Member | TreeFollower, string | undefined>();
+  let status: string | undefined;
+  let isClosed = false;
+
   const call = (callback: () => void): void => {
     try {
-      if (followers.has(follower)) callback();
+      if (!isClosed) callback();
     } catch (error) {
       // Thrown here, it would interrupt the follower and stall MQTT.js's packet loop.
       queueMicrotask(() => {
@@ -43,49 +46,73 @@ export function followTree(client: MqttClientLike, options: FollowOptions = {}):
       });
     }
   };
-  const follower = new TreeFollower({
-    ...{ path, topic, pageBytes },
-    name: crypto.getRandomValues(new Uint32Array(2)).join('-'),
-    publish: (to, payload) => isConnected() && client.publish(to, payload, ignore),
+  const report = (): void => {
+    const first = [...problems.values()].find((it) => it !== undefined);
+    if (first === status) return;
+    status = first;
+    call(() => onStatus(first));
+  };
+  const join = (callbacks: Partial<FollowerOptions> = {}): Member => {
+    const update = (source: Member | TreeFollower, problem: string | undefined): void => {
+      if (problems.has(source)) problems.set(source, problem);
+      report();
+    };
+    const follower: TreeFollower = new TreeFollower({
+      ...{ path, topic, pageBytes, ...callbacks },
+      name: crypto.getRandomValues(new Uint32Array(2)).join('-'),
+      publish: (to, payload) => shared.publish(to, payload),
+      onStatus: (it) => update(follower, it),
+    });
+    const member: Member = {
+      ...{ follower, topic },
+      onRefusal: (it) => update(member, it),
+      onEnd: (error) => {
+        for (const feed of feeds) feed.end(error);
+      },
+    };
+    // A refusal comes first, because it explains why the leader does not reply.
+    problems.set(member, undefined).set(follower, undefined);
+    shared.add(member);
+    return member;
+  };
+  const leave = (member: Member): void => {
+    shared.remove(member);
+    problems.delete(member);
+    problems.delete(member.follower);
+    report();
+  };
+
+  const main = join({
     onState: (znodes, reload) => call(() => onState?.(znodes, reload)),
     onChange: (change) => call(() => onChange?.(change)),
-    onStatus: (status) => call(() => onStatus(status)),
+    warnsOfReload: () => !onState && (onChange !== undefined || feeds.size === 0),
   });
-  followersByClient.set(client, followers.add(follower));
-
-  const decoder = new TextDecoder();
-  const onMessage = (from: string, payload: Uint8Array): void => {
-    if (from.startsWith(topic)) follower.onMessage(from, decoder.decode(payload));
-  };
-  const onConnect = (): void => {
-    // Without `resubscribe`, MQTT.js skips filters that it believes the broker to have.
-    const filters = Object.fromEntries(follower.filters.map((it) => [it, { qos: 1 as const }]));
-    client.subscribe(Object.assign(filters, { resubscribe: true }), () =>
-      call(() => follower.onConnect()),
-    );
-  };
-  client.on('message', onMessage);
-  client.on('connect', onConnect);
-  if (isConnected()) onConnect();
-  const timer = setInterval(() => client.disconnecting || follower.tick(), TICK_MS);
-  // Only the client keeps a Node.js process alive. In a browser, the timer is a number.
-  timer.unref?.();
-
   return {
-    znodes: follower.znodes,
+    znodes: main.follower.znodes,
     get position() {
-      return follower.position;
+      return main.follower.position;
+    },
+    changes: () => {
+      let own: Member | undefined;
+      const feed: ChangeFeed = new ChangeFeed(main.follower, {
+        newFollower: () => {
+          own = join();
+          return own.follower;
+        },
+        onEnd: () => {
+          feeds.delete(feed);
+          if (own !== undefined) leave(own);
+        },
+      });
+      feeds.add(feed);
+      if (isClosed) void feed.return();
+      else shared.checkEndSoon();
+      return feed;
     },
     close: () => {
-      if (!followers.delete(follower)) return;
-      clearInterval(timer);
-      client.removeListener('message', onMessage);
-      client.removeListener('connect', onConnect);
-      const inUse = [...followers].flatMap(({ filters }) => filters);
-      client.unsubscribe(
-        follower.filters.filter((it) => !inUse.includes(it)),
-        ignore,
-      );
+      isClosed = true;
+      for (const feed of feeds) void feed.return();
+      leave(main);
     },
   };
 }
@@ -117,6 +144,3 @@ function warn(problem: string | undefined): void {
   // biome-ignore lint/suspicious/noConsole: the only output that browsers and Node.js share
   if (problem !== undefined) console.warn(`picket-zk/mqtt: ${problem}`);
 }
-
-/** Without a callback, MQTT.js emits an error event. A failed request is retried anyway. */
-function ignore(): void {}

@@ -13,8 +13,16 @@ import {
   type StreamPosition,
 } from '../catch-up/protocol.ts';
 import { type ChainLink, endOf, isAfter, parseLink, parseZxid } from '../event-chain.ts';
-import type { Change, FollowOptions, Position, ReloadReason, Znode } from './mqtt-api.ts';
-import { applyChange, TreeLoad } from './tree-load.ts';
+import { AclCheck } from './acl-check.ts';
+import type {
+  Change,
+  FollowOptions,
+  Position,
+  ReloadReason,
+  TreeChange,
+  Znode,
+} from './mqtt-api.ts';
+import { applyChange, TreeLoad, znodeOf } from './tree-load.ts';
 
 export const TICK_MS = 500;
 /** The wait for a reply doubles between these bounds. */
@@ -35,6 +43,14 @@ export interface FollowerOptions extends FollowOptions {
   readonly name: string;
   /** May lose the message. */
   readonly publish: (topic: string, payload: string) => void;
+  /** Whether a reload must be reported as a problem. */
+  readonly warnsOfReload?: () => boolean;
+}
+
+/** Called after `znodes` has changed, and before the callbacks in the options. */
+export interface FollowerListener {
+  onState(before: ReadonlyMap<string, Znode>, reason: ReloadReason | 'initial'): void;
+  onChange(change: TreeChange): void;
 }
 
 interface LiveEvent {
@@ -60,10 +76,13 @@ export class TreeFollower {
   readonly znodes = new Map<string, Znode>();
   /** Subscribe to these before each call of `onConnect`. */
   readonly filters: readonly string[];
+  readonly listeners = new Set<FollowerListener>();
   private readonly options: FollowerOptions;
   private load: TreeLoad | undefined = new TreeLoad();
   /** Undefined until a load has its first page. */
   private reached: StreamPosition | undefined;
+  private acls = new AclCheck(0);
+  private isPaused = false;
   private held: LiveEvent[] = [];
   private heldChars = 0;
   /** The last cursor, unless a request for events has been sent since. */
@@ -72,7 +91,9 @@ export class TreeFollower {
   private quietTicks = 0;
   private request: Request | undefined;
   private lastId = 0;
-  private problem: string | undefined;
+  private status: string | undefined;
+  /** The status is about the current request. */
+  private hasProblem = false;
 
   constructor(options: FollowerOptions) {
     const { topic, name } = options;
@@ -84,17 +105,41 @@ export class TreeFollower {
     return this.load || !this.reached ? undefined : encodePosition(this.reached);
   }
 
+  /** Starts with the state and position of another follower, which must not be loading. */
+  continueFrom(other: TreeFollower): void {
+    for (const [path, znode] of other.znodes) this.znodes.set(path, znode);
+    this.load = undefined;
+    this.request = undefined;
+    this.reached = other.reached;
+    this.acls = new AclCheck(other.acls.checkedTo);
+    this.mayBeBehind = true;
+  }
+
+  /** Ignores live events, and makes no new request. A pending reply is still reported. */
+  pause(): void {
+    this.isPaused = true;
+  }
+
+  resume(): void {
+    if (!this.isPaused) return;
+    this.isPaused = false;
+    this.mayBeBehind = true;
+    this.proceed(true);
+  }
+
   onConnect(): void {
     this.mayBeBehind = this.reached !== undefined;
     if (this.request === undefined) this.proceed();
     else this.send(this.request, RETRY_TICKS_MIN);
   }
 
-  onMessage(topic: string, text: string): void {
+  /** `parse` lets several followers share the work. */
+  onMessage(topic: string, text: string, parse = () => parseFields(text)): void {
     const { topic: base, name } = this.options;
-    if (topic === replyTopic(base, name)) this.onReply(parseFields(text));
-    else if (topic === `${base}/cursor`) this.onCursor(parseFields(text));
-    else if (`${topic}/`.startsWith(`${base}/event/`)) this.onEvent(parseFields(text), text.length);
+    if (topic === replyTopic(base, name)) this.onReply(parse());
+    else if (this.isPaused) return;
+    else if (topic === `${base}/cursor`) this.onCursor(parse());
+    else if (`${topic}/`.startsWith(`${base}/event/`)) this.onEvent(parse(), text.length);
   }
 
   /** Call every TICK_MS. */
@@ -109,7 +154,7 @@ export class TreeFollower {
     }
     request.ticks += 1;
     if (request.ticks >= request.retryAtTicks) this.send(request, request.ticks);
-    if (request.ticks < PROBLEM_TICKS || this.problem !== undefined) return;
+    if (request.ticks < PROBLEM_TICKS || this.hasProblem) return;
     this.report(
       'no reply from the leader; check that the ensemble runs with picket.mqtt.catchUp=true, ' +
         `and that the broker is reachable and lets this client use ${options.topic}/catchup/#`,
@@ -161,17 +206,32 @@ export class TreeFollower {
     this.quietTicks = 0;
     if (change === undefined || !isInSubtree(change.path, options.path)) return;
     if (load !== undefined) return load.addChange(change);
+    this.apply(change);
+    options.onChange?.({ ...change });
+  }
+
+  private apply(change: TreeChange): void {
     applyChange(this.znodes, change);
-    options.onChange?.(change);
+    for (const listener of this.listeners) listener.onChange({ ...change });
+  }
+
+  private applyAcl(state: Znode): void {
+    const known = this.znodes.get(state.path);
+    // If the znode was written after the page, its event is more recent.
+    if (known?.zxid !== state.zxid || (known.reason === 'acl') === (state.reason === 'acl')) return;
+    this.apply({ event: 'changed', ...znodeOf(state), difference: 'acl' });
   }
 
   private onCursor(fields: JsonObject): void {
     const { reached } = this;
     this.cursor = parseLink('lastEvent', fields);
-    if (!reached || !this.cursor || !this.isNext(this.cursor)) return;
+    if (!reached || this.cursor?.stream !== reached.stream) return;
+    const zxid = parseZxid(fieldOf(fields, 'zxid')) ?? 0;
     // The transaction is complete. A leader that has restarted since could not confirm that.
-    if ((parseZxid(fieldOf(fields, 'zxid')) ?? 0) >= reached.zxid)
+    if (this.isNext(this.cursor) && zxid >= reached.zxid)
       this.advance({ ...reached, ...endOf(reached.zxid) });
+    this.acls.onAnnounced(fieldOf(fields, 'aclZxid'), Math.min(zxid, reached.zxid));
+    this.proceed();
   }
 
   private onReply(reply: JsonObject): void {
@@ -193,11 +253,16 @@ export class TreeFollower {
       this.quietTicks = 0;
       this.mayBeBehind ||= end !== true;
     } else if (load !== undefined) {
+      if (this.reached === undefined) this.acls = new AclCheck(position.zxid);
       this.reached ??= position;
       for (const znode of itemsOf(znodes).filter(isZnode)) load.addZnode(znode);
       load.next = next;
       if (end === true) load.end = position;
-    }
+    } else if (position.stream === this.reached?.stream) {
+      this.acls.addPage({ position, next, znodes: itemsOf(znodes).filter(isZnode) });
+    } else this.abandonAclCheck();
+    if (position.stream === this.reached?.stream)
+      this.acls.onAnnounced(fieldOf(reply, 'aclZxid'), position.zxid);
     const waiting = this.held.filter((event) => !this.accept(event));
     this.mayBeBehind ||= waiting.length > 0;
     // Keep them while the gap is being filled, or pages would have to outrun the live events.
@@ -208,8 +273,18 @@ export class TreeFollower {
     this.proceed(request.op === 'events');
   }
 
+  /** The leader has changed. Its next page of events shows whether it can answer a new check. */
+  private abandonAclCheck(): void {
+    this.acls = new AclCheck(this.acls.checkedTo);
+    this.mayBeBehind = true;
+    this.request = undefined;
+  }
+
   private onError({ error, message }: JsonObject, request: Request): void {
-    if (error === 'tooOld' && request.from !== this.reached) {
+    if (request.op === 'state' && !this.load && (error === 'expired' || error === 'invalid')) {
+      this.abandonAclCheck();
+      this.proceed();
+    } else if (error === 'tooOld' && request.from !== this.reached) {
       // Live events have advanced the position since, possibly into the buffer.
       this.askForEvents();
     } else if (error === 'tooOld' || error === 'otherStream') this.reload(error);
@@ -225,18 +300,20 @@ export class TreeFollower {
     this.load = new TreeLoad(this.load === undefined ? reason : this.load.reason);
     this.reached = undefined;
     this.request = undefined;
+    this.report(undefined);
     this.proceed();
   }
 
-  /** Completes a load, and sends the next request. During a load, the two kinds take turns. */
+  /** Applies what is complete, and sends the next request. The two kinds take turns. */
   private proceed(prefersState = false): void {
     this.finishLoad();
-    if (this.request !== undefined) return;
-    const { load, reached, mayBeBehind } = this;
-    const needsPage = load !== undefined && load.end === undefined;
+    const { load, reached, mayBeBehind, acls } = this;
+    if (reached && !load) acls.applyPage(reached, (state) => this.applyAcl(state));
+    if (this.request !== undefined || this.isPaused) return;
+    const needsPage = load ? load.end === undefined : acls.needsPage;
     if (reached === undefined || (needsPage && (prefersState || !mayBeBehind))) {
-      this.ask('state', { next: load?.next });
-    } else if (mayBeBehind || load !== undefined) this.askForEvents();
+      this.ask('state', load ? { next: load.next } : acls.request());
+    } else if (mayBeBehind || load !== undefined || acls.needsEvents) this.askForEvents();
   }
 
   private askForEvents(): void {
@@ -249,9 +326,12 @@ export class TreeFollower {
     const { load, reached, znodes } = this;
     if (load?.end === undefined || reached === undefined || isAfter(load.end, reached)) return;
     this.load = undefined;
+    const before = new Map(this.listeners.size > 0 ? znodes : []);
     znodes.clear();
     for (const znode of load.finish()) znodes.set(znode.path, znode);
+    for (const listener of this.listeners) listener.onState(before, load.reason ?? 'initial');
     this.options.onState?.(znodes, load.reason);
+    if (!this.hasProblem) this.report(undefined);
   }
 
   private ask(op: Request['op'], fields: JsonObject): void {
@@ -270,9 +350,17 @@ export class TreeFollower {
   }
 
   private report(problem: string | undefined): void {
-    if (problem === this.problem) return;
-    this.problem = problem;
-    this.options.onStatus?.(problem);
+    const { load, options } = this;
+    this.hasProblem = problem !== undefined;
+    const warning =
+      load?.reason && options.warnsOfReload?.()
+        ? `changes of ${options.path} were missed (${load.reason}), and onChange does not get ` +
+          'them; use changes(), or pass onState to get the reloaded state'
+        : undefined;
+    const status = problem ?? warning;
+    if (status === this.status) return;
+    this.status = status;
+    options.onStatus?.(status);
   }
 }
 
