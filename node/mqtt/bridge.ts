@@ -98,12 +98,12 @@ export class MqttBridge {
   startCatchUp: (() => CatchUpService) | undefined;
   /** Creates another connection to the broker, with the same login and no last will. */
   readonly newExtraLink: NewLink;
+  readonly ring: ChangeRing;
   private readonly base: string;
   private readonly sid: number;
   private readonly log: Log;
   private readonly source: TreeSource;
   private readonly limits: BridgeLimits;
-  private readonly ring: ChangeRing;
   private readonly deleted = new DeletedPaths();
   private readonly refusedPackets: RefusedPackets;
   private readonly outbox: Outbox;

@@ -1,10 +1,12 @@
 /**
  * A ring buffer of committed changes, bounded by count and bytes, from which a leader resumes
  * publishing after a failover or a broker outage. It contains every change after `coveredAfter`.
+ * Evicted changes move to an overflow buffer, which counts toward the same limit on bytes.
  */
 import type { Zxid } from '../core/zxid.ts';
 import type { CommittedChange } from './committed-change.ts';
 import { type ChainPosition, endOf, isAfter, isEventPosition } from './event-chain.ts';
+import { OverflowBuffer } from './overflow/overflow-buffer.ts';
 
 /** Approximate overhead per entry, excluding its data and path. */
 const ENTRY_BYTES = 256;
@@ -15,6 +17,7 @@ const ENTRY_BYTES = 256;
 const LISTED_CHARS_MAX = 4096;
 const CHUNK_BYTES = 16 * 1024;
 const CHUNKED_BYTES_MAX = CHUNK_BYTES / 16;
+const OVERFLOW_SHARE = 1 / 4;
 
 export type ChangePosition = Pick<CommittedChange, 'path' | 'zxid' | 'index'>;
 
@@ -25,6 +28,7 @@ export class ChangeRing {
   private readonly slots: (CommittedChange | undefined)[];
   /** For each path, the newest change in the ring that left the znode not world-readable. */
   private readonly lastPrivate = new Map<string, CommittedChange>();
+  private overflowBuffer: OverflowBuffer;
   private chunk = new ArrayBuffer(0);
   private chunkEnd = 0;
   private firstSeq = 0;
@@ -41,6 +45,7 @@ export class ChangeRing {
     this.countMax = countMax;
     this.bytesMax = bytesMax;
     this.slots = new Array<CommittedChange | undefined>(countMax);
+    this.overflowBuffer = new OverflowBuffer(bytesMax * OVERFLOW_SHARE, 0);
   }
 
   /** The sequence number of the oldest change. Sequence numbers never reset. */
@@ -54,17 +59,17 @@ export class ChangeRing {
   }
 
   get byteCount(): number {
-    return this.bytes;
+    return this.bytes + this.overflowBuffer.byteCount;
+  }
+
+  /** What is left of the changes up to `coveredAfter`. */
+  get overflow(): OverflowBuffer {
+    return this.overflowBuffer;
   }
 
   /** The ring contains every change after this zxid. Undefined before the first push or reset. */
   get coveredAfter(): Zxid | undefined {
     return this.coveredZxid;
-  }
-
-  /** The zxid of the middle entry; undefined if the ring is empty. */
-  get middleZxid(): Zxid | undefined {
-    return this.at(Math.floor((this.firstSeq + this.endSeq) / 2))?.zxid;
   }
 
   /** The newest zxid that the tree is known to have reached. */
@@ -78,6 +83,7 @@ export class ChangeRing {
    */
   reset(zxid: Zxid, lastEventZxid = zxid): void {
     while (this.firstSeq < this.endSeq) this.dropFirst();
+    this.overflowBuffer = new OverflowBuffer(this.bytesMax * OVERFLOW_SHARE, zxid);
     this.lastDropped = endOf(Math.min(zxid, lastEventZxid));
     this.coveredZxid = zxid;
     this.last = zxid;
@@ -89,7 +95,10 @@ export class ChangeRing {
    */
   push(change: CommittedChange): void {
     if (this.coveredZxid === undefined) this.reset(change.zxid - 1);
-    else if (change.zxid <= this.coveredZxid) return;
+    else if (change.zxid <= this.coveredZxid) {
+      if (change.zxid === this.last) this.moveToOverflow(change, true);
+      return;
+    }
     const newest = this.at(this.endSeq - 1);
     if (newest !== undefined && !isAfter(change, newest)) {
       this.reset(newest.zxid);
@@ -100,8 +109,20 @@ export class ChangeRing {
     this.bytes += sizeOf(change);
     this.last = change.zxid;
     if (change.isPrivate && change.kind !== 'deleted') this.lastPrivate.set(change.path, change);
-    while (this.endSeq - this.firstSeq >= this.countMax || this.bytes > this.bytesMax) {
-      this.dropFirstTransaction();
+    while (this.endSeq - this.firstSeq >= this.countMax || this.byteCount > this.bytesMax) {
+      // A transaction that fits the limit by itself must be published.
+      const isOnlyTransaction = (this.at(this.firstSeq)?.zxid ?? change.zxid) === change.zxid;
+      const fits = this.endSeq - this.firstSeq < this.countMax && this.bytes <= this.bytesMax;
+      if (!(isOnlyTransaction && fits && this.overflowBuffer.shrink()))
+        this.evictFirstTransaction();
+    }
+  }
+
+  /** Makes headroom for a publisher that has fallen behind. Keeps the newest transaction. */
+  evictOlderHalf(): void {
+    const middle = (this.firstSeq + this.endSeq) / 2;
+    while (this.firstSeq < middle && this.at(this.firstSeq)?.zxid !== this.last) {
+      this.evictFirstTransaction();
     }
   }
 
@@ -142,8 +163,17 @@ export class ChangeRing {
     return !isAfter(this.lastDropped, position);
   }
 
-  /** In the order of publication. The ring must not change during the iteration. */
+  /** Whether `changesAfter` has every change in the subtree at `path`, including those of ACLs. */
+  hasChangesAfter(position: ChainPosition, path: string): boolean {
+    return this.overflowBuffer.hasSubtreeAfter(position, path);
+  }
+
+  /**
+   * In the order of publication, beginning with what the overflow buffer has kept. The ring must
+   * not change during the iteration.
+   */
   *changesAfter(position: ChainPosition): IterableIterator<CommittedChange> {
+    for (const { change } of this.overflowBuffer.after(position)) yield change;
     const first = this.seqAfter(isEventPosition(position) ? position.zxid - 1 : position.zxid);
     for (let seq = first; seq < this.endSeq; seq += 1) {
       if (this.at(seq - 1)?.zxid !== this.at(seq)?.zxid) this.orderTransaction(seq);
@@ -168,13 +198,15 @@ export class ChangeRing {
   }
 
   /**
-   * Whether the path was private at any time since `change`, which the ring must cover. Checking
-   * the current tree is not enough, because the znode may have been deleted after its ACL was
+   * Whether the path was private at any time since `change`, which must still be kept. Checking the
+   * current tree is not enough, because the znode may have been deleted after its ACL was
    * restricted.
    */
   wasPrivateSince(change: ChangePosition): boolean {
     const last = this.lastPrivate.get(change.path);
-    return last !== undefined && !isAfter(change, last);
+    return last === undefined
+      ? this.overflowBuffer.wasPrivateSince(change)
+      : !isAfter(change, last);
   }
 
   /**
@@ -200,15 +232,22 @@ export class ChangeRing {
   }
 
   /** Evicts a whole transaction, because a new leader resumes only at transaction boundaries. */
-  private dropFirstTransaction(): void {
+  private evictFirstTransaction(): void {
     const zxid = this.at(this.firstSeq)?.zxid;
-    this.orderTransaction(this.firstSeq);
-    while (this.firstSeq < this.endSeq && this.at(this.firstSeq)?.zxid === zxid) this.dropFirst();
     if (zxid === undefined) return;
+    // More changes of the newest transaction may still arrive, so all of it counts as dropped.
+    const isDropped = zxid === this.last;
+    this.orderTransaction(this.firstSeq);
+    for (let it = this.at(this.firstSeq); it?.zxid === zxid; it = this.at(this.firstSeq)) {
+      this.moveToOverflow(it, isDropped);
+      this.dropFirst();
+    }
     this.coveredZxid = zxid;
-    // More changes of this transaction may still arrive. `push` will ignore them, so count them as
-    // dropped too.
-    if (zxid === this.last) this.lastDropped = endOf(zxid);
+    if (isDropped) this.lastDropped = endOf(zxid);
+  }
+
+  private moveToOverflow(change: CommittedChange, isDropped: boolean): void {
+    this.overflowBuffer.add(change, this.lastDropped, sizeOf(change), isDropped);
   }
 
   private dropFirst(): void {

@@ -18,7 +18,7 @@ import {
   encodeState,
   encodeValue,
 } from './envelope.ts';
-import { type ChainLink, endOf } from './event-chain.ts';
+import { type ChainLink, type ChainPosition, endOf } from './event-chain.ts';
 import type { BridgeLimits } from './limits.ts';
 import type { PathFilter } from './path-filter.ts';
 import { cursorTopic, eventTopic, stateTopic, valueTopic } from './topics.ts';
@@ -69,6 +69,8 @@ export class PublishItems {
   private prefersWalk = false;
   /** The walk publishes state at least this new, so older changes need only an event. */
   private walkCoversTo: Zxid = 0;
+  /** The evicted events that go before a resync event: those after `after`, up to `toZxid`. */
+  private replay: { readonly from: ChainPosition; after: ChainPosition; toZxid: Zxid } | undefined;
 
   constructor(options: PublishItemsOptions) {
     this.options = options;
@@ -92,6 +94,29 @@ export class PublishItems {
     this.isStateTaken = false;
   }
 
+  /**
+   * Has the next resync begin with the evicted events after `from` of the znodes that have lost
+   * none. By default, they follow the last event taken. An unfinished replay continues instead.
+   */
+  replayEvicted(from = this.chain.previous): void {
+    this.replay ??= { from, after: from, toZxid: 0 };
+  }
+
+  /** The next event of the replay. Its link is true, so subscribers still detect the gaps. */
+  takeEvicted(): PublishItem | undefined {
+    const { replay } = this;
+    if (replay === undefined) return undefined;
+    const { overflow } = this.options.ring;
+    for (const { change, previous } of overflow.after(replay.after)) {
+      if (change.zxid > replay.toZxid) break;
+      if (change.kind === 'acl' || !overflow.hasZnodeAfter(replay.from, change.path)) continue;
+      replay.after = { zxid: change.zxid, index: change.index };
+      return this.buildEvent(change, { stream: this.chain.stream, previous });
+    }
+    this.replay = undefined;
+    return undefined;
+  }
+
   /** Starts a tree walk, interleaved with the changes after `zxid`. Returns its end marker. */
   walkAndStreamAfter(
     zxid: Zxid,
@@ -101,6 +126,7 @@ export class PublishItems {
   ): PublishItem {
     const { base, ring, source } = this.options;
     this.end();
+    if (this.replay !== undefined) this.replay.toZxid = zxid;
     this.streamAfter(zxid, { stream: link.stream, previous: endOf(zxid) });
     this.pending = {
       topic: `${base}/event`,
@@ -211,15 +237,17 @@ export class PublishItems {
   }
 
   private buildEventItem(change: CommittedChange, isLastOfTransaction: boolean): PublishItem {
-    const { path, zxid, index } = change;
-    const link = this.chain;
-    this.chain = { stream: link.stream, previous: { zxid, index } };
+    const { zxid, index } = change;
+    const item = this.buildEvent(change, this.chain);
+    this.chain = { stream: this.chain.stream, previous: { zxid, index } };
+    return isLastOfTransaction ? { ...item, completes: zxid, chain: this.chain } : item;
+  }
+
+  private buildEvent(change: CommittedChange, link: ChainLink): PublishItem {
     const payloads = this.buildPayloads(change, change, (it, bytesMax) =>
       encodeEvent(it, link, bytesMax),
     );
-    const topic = eventTopic(this.options.base, path);
-    if (!isLastOfTransaction) return { topic, isRetained: false, ...payloads };
-    return { topic, isRetained: false, completes: zxid, chain: this.chain, ...payloads };
+    return { topic: eventTopic(this.options.base, change.path), isRetained: false, ...payloads };
   }
 
   /**

@@ -296,9 +296,10 @@ export class Publisher {
     this.cancelCursorWait?.();
     this.hasStartPosition = true;
     const { leadership, memory, log } = this.options;
-    const { zxid, chain, resyncReason } = findStart(cursor, this.options);
+    const { zxid, publishedZxid, chain, resyncReason } = findStart(cursor, this.options);
     this.ackedTo = zxid;
     this.ackedChain = chain;
+    this.items.replayEvicted(endOf(publishedZxid));
     if (cursor !== undefined && memory.sent !== undefined && cursor.epoch > leadership.epoch) {
       // A cursor with a later epoch can be a leftover from before a restore from backup, but not
       // once this leader has published its own cursor. So this leader may have been deposed.
@@ -325,6 +326,7 @@ export class Publisher {
     });
     onResync();
     this.overwrites.cancelRepair();
+    this.items.replayEvicted(endOf(zxid));
     const { ackedTo, ackedChain: chain } = this;
     this.ackedChain = linkAfter(start, ring, chain.stream, { zxid: ackedTo, chain });
     this.ackedTo = start;
@@ -397,6 +399,9 @@ export class Publisher {
   private nextItem(): PublishItem | undefined {
     const { limits, ring } = this.options;
     if (this.sweep.wasClearedExternally) this.resyncNow('retained state was cleared');
+    // Before the cursor, which would tell a successor that these events need no publishing.
+    const evicted = this.items.takeEvicted();
+    if (evicted !== undefined) return evicted;
     const { isResyncing } = this;
     // A pending item (see publish-items.ts) yields only to the cursor that announces a resync.
     const isPendingDue = this.items.hasPending && !(this.mustClaim && isResyncing);
@@ -416,8 +421,10 @@ export class Publisher {
     if (this.items.position < ring.first) {
       // Unpublished changes were evicted from the ring. Resume from its middle, because the oldest
       // entry is about to be evicted too, which would force another resync.
-      const start = Math.max(this.ackedTo, ring.middleZxid ?? 0);
-      this.resync('the broker could not keep up with the changes', this.ackedTo, start);
+      ring.evictOlderHalf();
+      this.items.replayEvicted();
+      this.resync('the broker could not keep up with the changes', this.ackedTo, this.ackedTo);
+      return this.nextItem();
     }
     const item = this.items.take();
     if (item !== undefined) return item;
@@ -478,7 +485,7 @@ export class Publisher {
     if (completes === undefined) return;
     this.ackedSinceCursor += 1;
     this.ackedTo = Math.max(this.ackedTo, completes);
-    this.options.onPublished(this.ackedTo);
+    this.options.onPublished(completes);
   }
 }
 

@@ -46,6 +46,8 @@ export interface StartOptions {
 
 export interface StartPosition {
   readonly zxid: Zxid;
+  /** What is known to be published. Below `zxid` if the ring has evicted the changes after it. */
+  readonly publishedZxid: Zxid;
   /** The chain link for the first event after `zxid`. */
   readonly chain: ChainLink;
   /** Undefined if the leader can resume without a resync. */
@@ -60,9 +62,10 @@ export function findStart(cursor: Cursor | undefined, options: StartOptions): St
   const trusted =
     latest !== undefined && belongsToThisHistory(latest, options) ? latest : undefined;
   const canResume = resyncReason === undefined && trusted !== undefined;
+  const publishedZxid = Math.max(publishedTo, trusted?.zxid ?? leadership.zxid);
   const zxid = canResume
     ? trusted.zxid
-    : Math.max(publishedTo, trusted?.zxid ?? leadership.zxid, ring.coveredAfter ?? leadership.zxid);
+    : Math.max(publishedZxid, ring.coveredAfter ?? leadership.zxid);
   // Ignore cursors with a different path filter: their chains cover a different set of events.
   const known = [
     memory.sent,
@@ -70,10 +73,10 @@ export function findStart(cursor: Cursor | undefined, options: StartOptions): St
   ].filter((it) => it?.filter === filter.fingerprint);
   const stream = known.find((it) => it?.chain)?.chain?.stream ?? newStreamId();
   if (canResume && trusted.chain?.stream === stream) {
-    return { zxid, chain: trusted.chain, resyncReason };
+    return { zxid, publishedZxid, chain: trusted.chain, resyncReason };
   }
   const base = known.find((it) => it?.chain?.stream === stream && it.zxid <= zxid);
-  return { zxid, chain: linkAfter(zxid, ring, stream, base), resyncReason };
+  return { zxid, publishedZxid, chain: linkAfter(zxid, ring, stream, base), resyncReason };
 }
 
 /**

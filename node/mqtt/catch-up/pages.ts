@@ -67,6 +67,7 @@ export function buildReply(
       invalid('path is not published; see picket.mqtt.include and picket.mqtt.exclude'),
     );
   }
+  history.ring.overflow.follow(path);
   const frameBytes = FRAME_BYTES + Buffer.byteLength(JSON.stringify(echo));
   const entries = new Entries(history.dataBytesMax, {
     pageBytes: Math.min(query.pageBytes, limits.pageBytes, limits.messageBytes) - frameBytes,
@@ -119,7 +120,7 @@ function addEvents(
   after: StreamPosition,
 ): PageEnd | CatchUpError {
   const { ring, stream, appliesAcls } = history;
-  const error = checkPosition(after, history);
+  const error = checkPosition(after, path, history);
   if (error !== undefined) return error;
   let position = after;
   let visits = 0;
@@ -137,7 +138,11 @@ function addEvents(
   return { position: { ...position, ...endOf(lastZxidOf(history)) }, end: true };
 }
 
-function checkPosition(after: StreamPosition, history: PublishedHistory): CatchUpError | undefined {
+function checkPosition(
+  after: StreamPosition,
+  path: string,
+  history: PublishedHistory,
+): CatchUpError | undefined {
   const { ring, stream } = history;
   if (after.stream !== stream) {
     return { error: 'otherStream', message: `the position is from another stream; ${RELOAD}` };
@@ -148,10 +153,11 @@ function checkPosition(after: StreamPosition, history: PublishedHistory): CatchU
       message: `the position is ahead of this leader; if that lasts, ${RELOAD}`,
     };
   }
-  if (!ring.hasEventsAfter(after)) {
+  if (!ring.hasEventsAfter(after) && !ring.hasChangesAfter(after, path)) {
     return { error: 'tooOld', message: `the position is older than the replay buffer; ${RELOAD}` };
   }
-  if ((ring.lastEventUpTo(after.zxid)?.zxid ?? 0) < after.eventZxid) {
+  const last = ring.lastEventUpTo(after.zxid);
+  if (last ? last.zxid < after.eventZxid : !ring.overflow.mayHaveHadEventAt(after.eventZxid)) {
     return { error: 'otherStream', message: `the position is not in this history; ${RELOAD}` };
   }
   return undefined;

@@ -5,6 +5,7 @@ import { after, afterEach, before, describe, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { connectAsync } from 'mqtt';
 import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
 import { followTree } from '../../../node/mqtt/subscriber/mqtt.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
@@ -214,6 +215,30 @@ describe('catch-up requests at Mosquitto', { skip }, () => {
     });
     assert.deepEqual(filters(), new Set(['picket/catchup/request/+']));
     assert.equal((await readRetained(url, 'picket/catchup/#')).size, 0);
+  });
+
+  test("lose none of a quiet znode's changes to a burst, or to large values", async () => {
+    const { url } = await startTestMosquitto();
+    const client = await new BridgedServer().start(url, KEY);
+    for (const path of ['/home', '/home/door', '/home/camera']) await client.create(path, '');
+    const mirror = await Mirror.start(url, '/home/door');
+    const plain = await listen(url, 'picket/event/home/door');
+    const expected: string[] = [];
+    const open = async (): Promise<void> => {
+      expected.push(`changed /home/door ${(await client.setData('/home/door', 'open')).version}`);
+    };
+    const frame = { type: OpCode.setData, path: '/home/camera', data: null, version: -1 } as const;
+    for (let i = 0; i < 80; i += 1) {
+      await Promise.all([open(), client.multi(Array.from({ length: 500 }, () => frame))]);
+    }
+    await mirror.awaitEqual(client);
+    await mirror.client.endAsync();
+    for (let i = 0; i < 10; i += 1) await open();
+    for (let i = 0; i < 10; i += 1) await client.setData('/home/camera', 'x'.repeat(900_000));
+    mirror.client.reconnect();
+    await mirror.awaitEqual(client);
+    assert.deepEqual([mirror.loads.length, mirror.changes], [1, expected]);
+    await plain.until('every event', () => plain.received.length === expected.length);
   });
 
   test('pass a broker that discards large messages, with a lower pageBytes', async () => {

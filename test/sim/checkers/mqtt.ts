@@ -1,8 +1,9 @@
 /**
  * The MQTT bridge publishes every committed change at least once, across leader changes, and starts
  * a transaction only after all earlier ones are completely published. Only an announced resync may
- * skip events. In the end the broker's retained state and values match the selected part of the
- * tree. mqtt-gaps.ts checks what subscribers can tell from the events.
+ * skip events, or the evicted events that precede it. In the end the broker's retained state and
+ * values match the selected part of the tree. mqtt-gaps.ts checks what subscribers can tell from
+ * the events.
  *
  * Data is published only if its znode is world-readable, both at the commit and in the sender's
  * tree. In the end the broker retains the data of exactly those znodes.
@@ -57,6 +58,8 @@ export class MqttChecker implements Checker {
   private readonly scene: Pick<CheckerContext, 'ensemble' | 'plan'>;
   private readonly results: Pick<Results, 'changes'>;
   private readonly events: Message[] = [];
+  /** The payloads of events that had left the sender's ring. */
+  private readonly evicted = new Set<string>();
   private readonly dataMessages: DataMessage[] = [];
 
   constructor(scene: Pick<CheckerContext, 'ensemble' | 'plan'>, results: Pick<Results, 'changes'>) {
@@ -81,6 +84,8 @@ export class MqttChecker implements Checker {
         return;
       }
       const { path, zxid, data, event } = JSON.parse(payload || '{}');
+      if (event !== undefined && Number(zxid) <= (broker.ringOf(senderSid)?.coveredAfter ?? 0))
+        this.evicted.add(payload);
       if (typeof data !== 'string' || tree === undefined) return;
       const sender = { by: senderSid, lastZxid: tree.lastZxid, acl: tree.get(path)?.acl };
       this.dataMessages.push({ path, zxid: Number(zxid), isEvent: event !== undefined, ...sender });
@@ -119,6 +124,7 @@ export class MqttChecker implements Checker {
       const action = `${event} ${path} of ${formatZxid(zxid)}`;
       if (groupIndex === undefined) throw new Violation(RULE, `${action} was never committed`);
       if (groupIndex < next || group === undefined) continue;
+      if (groupIndex > next && this.evicted.has(payload)) continue;
       if (groupIndex > next) {
         const missing = `${group.left[0]} of ${formatZxid(group.zxid)}`;
         throw new Violation(RULE, `board ${senderSid} publishes ${action} before ${missing}`);

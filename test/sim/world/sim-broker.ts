@@ -167,6 +167,10 @@ export class SimBroker {
     bridge.start();
   }
 
+  ringOf(sid: number): MqttBridge['ring'] | undefined {
+    return this.bridges.get(sid)?.ring;
+  }
+
   /** Whether all changes have been published. */
   get isQuiescent(): boolean {
     if (this.time.nowMs < Math.max(this.lastActiveMs, this.downUntilMs) + QUIET_MS) return false;

@@ -166,9 +166,10 @@ describe('the pages of a catch-up request', () => {
 });
 
 describe('the error of a catch-up request', () => {
-  test('is tooOld from the first evicted event on', () => {
-    const { bench, events } = start({ limits: { ringCountMax: 8 } });
-    const paths = bench.createMany('/a/', 7);
+  test('is tooOld from the first dropped event on', () => {
+    // The ring holds 7 of these changes, and the overflow buffer 3.
+    const { bench, events } = start({ limits: { ringCountMax: 8, ringBytesMax: 4000 } });
+    const paths = bench.createMany('/a/', 9);
     assert.deepEqual(pathsOf(bench.pages(events)), paths);
     bench.create('/a/last');
     assert.equal(bench.ask(events).error, 'tooOld');

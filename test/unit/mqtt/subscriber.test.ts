@@ -122,7 +122,7 @@ describe('the MQTT subscriber', () => {
   });
 
   test('reloads once the buffer has lost its position', () => {
-    const { bench, subscriber, assertAfter } = start({ limits: { ringCountMax: 8 } });
+    const { bench, subscriber, assertAfter } = start({ limits: { ringBytesMax: 4000 } });
     assertAfter(100, [bench.create('/a/gone')]);
     bench.driver.write(remove('/a/gone'));
     bench.createMany('/a/', 100);
