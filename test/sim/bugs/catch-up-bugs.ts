@@ -12,7 +12,15 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     ...PAGES,
     from: '!ring.hasEventsAfter(after)',
     to: 'false',
-    extraPatch: { file: PAGES.file, from: '< after.eventZxid', to: '< 0' },
+    seedsMax: 15,
+  },
+  {
+    name: 'dropped-history-called-whole',
+    description: 'the overflow buffer forgets which subtrees have lost changes',
+    file: 'mqtt/overflow/overflow-buffer',
+    narrow: brokerFailoverPlan,
+    from: 'Math.max(this.startZxid, this.lostZxidOf(path))',
+    to: 'this.startZxid',
     seedsMax: 15,
   },
   {

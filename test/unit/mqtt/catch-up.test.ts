@@ -169,7 +169,9 @@ describe('the error of a catch-up request', () => {
   test('is tooOld from the first dropped event on', () => {
     // The ring holds 7 of these changes, and the overflow buffer 3.
     const { bench, events } = start({ limits: { ringCountMax: 8, ringBytesMax: 4000 } });
-    const paths = bench.createMany('/a/', 9);
+    const paths = bench.createMany('/a/', 7);
+    bench.run(100);
+    paths.push(...bench.createMany('/a/evicts', 2));
     assert.deepEqual(pathsOf(bench.pages(events)), paths);
     bench.create('/a/last');
     assert.equal(bench.ask(events).error, 'tooOld');
