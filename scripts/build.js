@@ -17,6 +17,7 @@ const PROGRAM_SOURCES = [
   'node',
   'firmware-host',
   'scripts',
+  'docs/examples/browser',
   'package.json',
   'package-lock.json',
   'tsconfig.json',

@@ -64,7 +64,7 @@ export async function bundleWebUi(out) {
   return { results, plugin };
 }
 
-function entryOf(name, extension, contents) {
+export function entryOf(name, extension, contents) {
   const gzip = gzipSync(contents, { level: 9 }).toString('base64');
   return { name, type: TYPES[extension], gzip };
 }

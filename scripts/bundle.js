@@ -6,6 +6,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
+import { bundleExamplePage } from './bundle-example-page.js';
 import { bundleLibrary } from './bundle-library.js';
 import { bundleWebUi } from './bundle-web-ui.js';
 import { wrapChunk } from './wrap-chunk.js';
@@ -205,7 +206,8 @@ async function bundleSerialPort(out) {
 
 /** Writes the bundles into `out`, next to any compiled modules of node/. */
 export async function bundle(out) {
-  const page = await bundleWebUi(out);
+  const [page] = await Promise.all([bundleWebUi(out), bundleLibrary(`${out}/exports`)]);
+  const example = bundleExamplePage(out);
   const results = [...page.results];
   for (const files of GROUPS) {
     const layers = DAEMONS.get(files[0]) ?? [];
@@ -228,6 +230,7 @@ export async function bundle(out) {
         serialPortFile,
         lazyBuiltins,
         page.plugin,
+        example.plugin,
         ...files.filter((file) => DAEMONS.has(file)).map(wholeDaemon),
       ],
       // The bundled CommonJS packages call `require` only for built-in modules.
@@ -261,10 +264,9 @@ export async function bundle(out) {
     }),
   );
   results.push(await bundleSerialPort(out));
-  await bundleLibrary(`${out}/exports`);
   const inputs = results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
   // node-addon-api is compiled into the native addons.
-  writeLicenses(out, [...inputs, 'node_modules/node-addon-api/napi.h']);
+  writeLicenses(out, [...inputs, ...example.inputs, 'node_modules/node-addon-api/napi.h']);
   // An existing npm link may still point to this file as the executable.
   fs.chmodSync(`${out}/cli/main.js`, 0o755);
 }

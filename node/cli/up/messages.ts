@@ -1,5 +1,6 @@
 /** The messages of `picket up`. */
 import path from 'node:path';
+import { DEFAULT_BASE } from '../../config/keys/mqtt-base.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { childPath } from '../../core/tree/path.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
@@ -105,9 +106,13 @@ function setHint({ mqtt, options }: UpPlan): readonly string[] {
   return [`Write over MQTT     ${command ?? `publish to ${topic} at ${mqtt.url}`}`];
 }
 
-function browserHints({ webSocketPort }: UpPlan): readonly string[] {
+function browserHints({ webSocketPort, mqtt: { topic } }: UpPlan): readonly string[] {
   if (webSocketPort === undefined) return [];
-  return [`MQTT for browsers   ws://127.0.0.1:${webSocketPort}`];
+  const query = topic === DEFAULT_BASE ? '' : `?${new URLSearchParams({ topic })}`;
+  return [
+    `Live example page   http://127.0.0.1:${webSocketPort}/${query}`,
+    `MQTT for browsers   ws://127.0.0.1:${webSocketPort}`,
+  ];
 }
 
 /** Undefined for a broker that needs TLS or WebSockets. */

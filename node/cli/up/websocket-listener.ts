@@ -1,12 +1,14 @@
 /**
- * MQTT over WebSockets for the broker of `picket up`. Listening on loopback is not enough here: a
- * browser lets any web site open a WebSocket to 127.0.0.1, so the listener checks `Origin`.
+ * The port of `picket up` for browsers: MQTT over WebSockets, and the example page. A browser lets
+ * any web site open a WebSocket to 127.0.0.1, so the listener also checks `Origin`.
  */
 import { once } from 'node:events';
 import http from 'node:http';
 import type { Duplex } from 'node:stream';
+import { gunzipSync } from 'node:zlib';
 import { createWebSocketStream, WebSocketServer } from 'ws';
 import { isLoopback } from '../../net/names.ts';
+import { EXAMPLE_FILES } from './example-files.js';
 
 /** Enough for a write of the largest znode. ws would otherwise buffer 100 MiB per connection. */
 const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
@@ -36,14 +38,34 @@ export async function listenForWebSockets(
       done(false, 403, `This origin is not allowed; ${REMEDY}.\n`);
     },
   });
-  const server = http.createServer((_request, response) => response.writeHead(426).end());
+  const server = http.createServer(serveExample);
   server.on('upgrade', (request, socket, head) => {
     webSockets.handleUpgrade(request, socket, head, (webSocket) => {
-      onStream(createWebSocketStream(webSocket));
+      const stream = createWebSocketStream(webSocket);
+      // The broker writes a packet field by field. A message for each would swamp a browser.
+      stream._writev = (writes, done) =>
+        webSocket.send(Buffer.concat(writes.map(({ chunk }) => chunk)), done);
+      onStream(stream);
     });
   });
   await once(server.listen(port, '127.0.0.1'), 'listening');
   return server;
+}
+
+function serveExample(
+  { url = '', headers }: http.IncomingMessage,
+  response: http.ServerResponse,
+): void {
+  const file = EXAMPLE_FILES.find(({ name }) => url.split('?')[0] === `/${name}`);
+  response.setHeader('content-type', 'text/plain');
+  if (!isLocalOrigin(`http://${headers.host}`)) {
+    response.writeHead(421).end('Unknown host name; use localhost or 127.0.0.1.\n');
+  } else if (file === undefined) {
+    response.writeHead(404).end('Not found. The example page is at /.\n');
+  } else {
+    response.writeHead(200, { 'content-type': file.type, 'cache-control': 'no-cache' });
+    response.end(gunzipSync(Buffer.from(file.gzip, 'base64')));
+  }
 }
 
 /**

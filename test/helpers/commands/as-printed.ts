@@ -42,6 +42,10 @@ export async function runPrintedCommands(
     await runInShell(cwd, `${cliCommand} create /osgi hello`, folders).awaitSuccess(),
     /Created/,
   );
+  for (const file of ['', 'mqtt.js', 'mqtt.esm.js']) {
+    const response = await fetch(textAfterLabel(up, 'Live example page') + file);
+    assert.match(await response.text(), /followTree|MqttClient/, file);
+  }
 
   await runInShell(cwd, textAfterLabel(up, 'Kill the leader')).awaitSuccess();
   await up.waitFor(/server \d is now the leader/, WAIT_MS);

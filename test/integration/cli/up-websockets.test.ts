@@ -63,6 +63,14 @@ describe('the WebSocket listener', () => {
     assert.equal(printed.length, 10);
   });
 
+  test('sends a packet in one message', async () => {
+    const socket = new WebSocket(url, 'mqtt');
+    await once(socket, 'open');
+    socket.send(Buffer.from('\x10\x0c\0\x04MQTT\x04\x02\0\0\0\0'));
+    const [connack] = await once(socket, 'message');
+    assert.deepEqual([...connack], [0x20, 2, 0, 0]);
+  });
+
   test('closes a connection after an oversized or invalid message, and serves others', async (t) => {
     const client = await connectAsync(url);
     t.after(() => client.endAsync(true));

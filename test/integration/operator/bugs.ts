@@ -51,6 +51,7 @@ function buildWith(name: string): string {
     'node',
     'firmware-host',
     'scripts',
+    'docs/examples/browser',
     'deploy',
     'package.json',
     'tsconfig.json',

@@ -68,7 +68,7 @@ test('npm test reports a failed installation without a stack trace', async () =>
 });
 
 test('npm start installs and builds; the program is rebuilt only when its sources change', async () => {
-  const clone = copyFiles([...CLONE_FILES, 'node', 'firmware-host', 'tsconfig.json']);
+  const clone = copyFiles([...CLONE_FILES, 'node', 'firmware-host', 'docs', 'tsconfig.json']);
   const env = { ...process.env, npm_config_offline: 'true', NODE_ENV: 'production' };
   const start = new Program('npm', ['start', '--silent', '--', '--help'], { cwd: clone, env });
   assert.equal((await start.exited).code, 0, start.output);

@@ -1,0 +1,29 @@
+/**
+ * Packs the example page of `picket up` and its two scripts into one module, which becomes a chunk
+ * of that command. So the page works offline in every kind of installation.
+ */
+import fs from 'node:fs';
+import { entryOf } from './bundle-web-ui.js';
+
+/** Packages that MQTT.js's browser build contains, although its Node.js build does not. */
+const CONTAINED = 'base64-js buffer events ieee754 worker-factory worker-timers-worker'.split(' ');
+
+/** Call after bundling the library. Returns a plugin that resolves the module for other bundles. */
+export function bundleExamplePage(out) {
+  const files = [
+    entryOf('', '.html', fs.readFileSync('docs/examples/browser/index.html')),
+    entryOf('mqtt.esm.js', '.js', fs.readFileSync('node_modules/mqtt/dist/mqtt.esm.js')),
+    entryOf('mqtt.js', '.js', fs.readFileSync(`${out}/exports/mqtt.js`)),
+  ];
+  const contents = `export const EXAMPLE_FILES = ${JSON.stringify(files)};\n`;
+  fs.mkdirSync(`${out}/cli/up`, { recursive: true });
+  fs.writeFileSync(`${out}/cli/up/example-files.js`, contents);
+  const plugin = {
+    name: 'example-files',
+    setup({ onResolve, onLoad }) {
+      onResolve({ filter: /\/example-files\.js$/ }, () => ({ path: 'all', namespace: 'example' }));
+      onLoad({ filter: /^all$/, namespace: 'example' }, () => ({ contents }));
+    },
+  };
+  return { inputs: CONTAINED.map((name) => `node_modules/${name}`), plugin };
+}
