@@ -1,5 +1,5 @@
 /** Connects all followers of one MQTT.js client to it, with one set of listeners and one timer. */
-import { fieldOf, type JsonObject, parseFields } from '../../formats/json.ts';
+import { fieldOf, itemsOf, type JsonObject, parseFields } from '../../formats/json.ts';
 import type { MqttClientLike } from './mqtt-api.ts';
 import { TICK_MS, type TreeFollower } from './tree-follower.ts';
 
@@ -117,9 +117,13 @@ export class SharedClient {
     const filters = Object.fromEntries(follower.filters.map((it) => [it, { qos: 1 }]));
     this.client.subscribe({ ...filters, resubscribe: true }, (error, granted) => {
       if (!this.members.has(member)) return;
-      // Older versions of MQTT.js report a refusal only in place of the granted QoS.
-      const codes = Array.isArray(granted) ? granted.map((it) => it?.qos) : [];
-      if ([fieldOf(error, 'code'), ...codes].some((it) => it >= REFUSED)) {
+      // Older versions of MQTT.js have the codes elsewhere than in the error's SUBACK packet.
+      const codes = [
+        ...itemsOf(fieldOf(error, 'packet', 'granted')),
+        ...itemsOf(granted).map((it) => fieldOf(it, 'qos')),
+        fieldOf(error, 'code'),
+      ];
+      if (codes.some((it) => Number(it) >= REFUSED)) {
         this.unsubscribed.add(member);
         member.onRefusal(
           `the broker refuses the subscription; let this client read ${member.topic}/event/#, ` +
