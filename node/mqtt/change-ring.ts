@@ -36,6 +36,7 @@ export class ChangeRing {
   private bytes = 0;
   private coveredZxid: Zxid | undefined;
   private last: Zxid | undefined;
+  private aclZxid: Zxid = 0;
   /** The last evicted event, or a later position: no event lies between it and the oldest entry. */
   private lastDropped = endOf(0);
 
@@ -77,6 +78,11 @@ export class ChangeRing {
     return this.last;
   }
 
+  /** The last change of an ACL since a leadership began at `zxid`, or else `zxid`. */
+  lastAclZxid(zxid: Zxid): Zxid {
+    return Math.max(this.aclZxid, zxid);
+  }
+
   /**
    * Clears the ring, because the tree reached `zxid` without its changes being pushed. No
    * transaction after `lastEventZxid` had an event.
@@ -87,6 +93,7 @@ export class ChangeRing {
     this.lastDropped = endOf(Math.min(zxid, lastEventZxid));
     this.coveredZxid = zxid;
     this.last = zxid;
+    this.aclZxid = zxid;
   }
 
   /**
@@ -94,6 +101,7 @@ export class ChangeRing {
    * or belongs to a transaction too large for the ring. An out-of-order change clears the ring.
    */
   push(change: CommittedChange): void {
+    if (change.kind === 'acl') this.aclZxid = change.zxid;
     if (this.coveredZxid === undefined) this.reset(change.zxid - 1);
     else if (change.zxid <= this.coveredZxid) {
       if (change.zxid === this.last) this.moveToOverflow(change, true);

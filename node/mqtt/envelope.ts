@@ -34,6 +34,8 @@ export interface Cursor {
   readonly subtrees?: readonly string[] | undefined;
   /** The broker may retain `value/` topics: they are enabled, or have not all been cleared yet. */
   readonly hasValues?: boolean | undefined;
+  /** No ACL has changed after this zxid. Only subscribers read it. */
+  readonly aclZxid?: Zxid;
 }
 
 export type PeerRole = 'leading' | 'following' | 'observing' | 'looking' | 'offline';
@@ -169,6 +171,7 @@ export function encodeCursor(cursor: Cursor): string {
     ensemble: cursor.ensemble,
     ...(cursor.appliesAcls ? { acl: true } : {}),
     ...(cursor.chain && linkFields('lastEvent', cursor.chain)),
+    aclZxid: cursor.aclZxid === undefined ? undefined : formatZxid(cursor.aclZxid),
     filter: cursor.filter,
     ...(cursor.subtrees?.length ? { subtrees: cursor.subtrees } : {}),
     ...(cursor.hasValues ? { values: true } : {}),

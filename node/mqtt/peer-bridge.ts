@@ -97,6 +97,6 @@ export function stateOf(node: Znode): ZnodeState {
   return { path: node.path, data: node.data, stat: statOf(node), isPrivate: isPrivate(node) };
 }
 
-function isPrivate(node: Znode): boolean {
+export function isPrivate(node: Znode): boolean {
   return !checkAcl(node.acl, Perms.read, ANYONE);
 }

@@ -4,19 +4,21 @@
  */
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { isInSubtree } from '../../core/tree/path.ts';
-import type { Zxid } from '../../core/zxid.ts';
+import type { Znode } from '../../core/tree/table/znode.ts';
+import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import type { ChangeRing } from '../change-ring.ts';
 import { encodeEvent, encodeState } from '../envelope.ts';
 import { endOf, isEventPosition } from '../event-chain.ts';
 import type { PathFilter } from '../path-filter.ts';
 import { stateOf } from '../peer-bridge.ts';
 import type { Leadership } from '../start-position.ts';
+import { listAclChanges, mayHaveBeenPrivate } from './acl-scan.ts';
 import { encodePosition, type StreamPosition } from './protocol.ts';
-import { type CatchUpError, type CatchUpRequest, invalid } from './request.ts';
+import { type CatchUpError, type CatchUpRequest, invalid, type Query } from './request.ts';
 import { scanSubtree } from './subtree-scan.ts';
 
 /** An upper bound for a page without its entries and the repeated request. */
-const FRAME_BYTES = 192;
+const FRAME_BYTES = 224;
 /** Bounds the time of a page for which few changes or znodes qualify. */
 const VISITS_MAX = 4096;
 const RELOAD = 'request the state again';
@@ -76,9 +78,14 @@ export function buildReply(
   const result =
     query.op === 'events'
       ? addEvents(entries, history, path, query.after)
-      : addZnodes(entries, history, tree, path, query.next);
+      : addZnodes(entries, history, tree, query);
   if ('error' in result) return refuse(result);
-  const header = JSON.stringify({ ...echo, ...result, position: encodePosition(result.position) });
+  const header = JSON.stringify({
+    ...echo,
+    ...result,
+    position: encodePosition(result.position),
+    aclZxid: formatZxid(history.ring.lastAclZxid(history.leadership.zxid)),
+  });
   const name = query.op === 'events' ? 'events' : 'znodes';
   const payload = `${header.slice(0, -1)},"${name}":[${entries.texts.join(',')}]}`;
   if (Buffer.byteLength(payload) <= limits.messageBytes)
@@ -167,8 +174,7 @@ function addZnodes(
   entries: Entries,
   history: PublishedHistory,
   tree: DataTree,
-  path: string,
-  next: string | undefined,
+  { path, next, aclAfter }: Extract<Query, { op: 'state' }>,
 ): PageEnd | CatchUpError {
   const { stream, leadership, ring, filter, appliesAcls } = history;
   // Rows differ between servers, and after a restart.
@@ -181,14 +187,19 @@ function addZnodes(
     };
   }
   let visits = 0;
-  const row = scanSubtree(tree, path, Number(firstRow), (node) => {
+  const accept = (node: Znode): boolean => {
     visits += 1;
-    if (!filter.isSelected(node.path)) return visits <= VISITS_MAX;
+    const isWanted = aclAfter === undefined || mayHaveBeenPrivate(node);
+    if (!isWanted || !filter.isSelected(node.path)) return visits <= VISITS_MAX;
     const state = stateOf(node);
     return entries.add((bytesMax) =>
       encodeState(appliesAcls ? state : { ...state, isPrivate: false }, bytesMax),
     );
-  });
+  };
+  const listed = aclAfter === undefined ? undefined : listAclChanges(history, tree, path, aclAfter);
+  const row = listed
+    ? listed.find((node) => node.row >= Number(firstRow) && !accept(node))?.row
+    : scanSubtree(tree, path, Number(firstRow), accept);
   const zxid = lastZxidOf(history);
   const last = ring.lastEventUpTo(zxid);
   const position = {

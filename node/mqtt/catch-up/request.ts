@@ -1,6 +1,8 @@
 /** Parses and validates a catch-up request. */
 import { validatePath } from '../../core/tree/path.ts';
+import type { Zxid } from '../../core/zxid.ts';
 import { isInteger, isObject, type JsonObject, tryParseJson } from '../../formats/json.ts';
+import { parseZxid } from '../event-chain.ts';
 import {
   type CatchUpErrorName,
   decodePosition,
@@ -19,7 +21,7 @@ export interface CatchUpError {
 
 export type Query = { readonly path: string; readonly pageBytes: number } & (
   | { readonly op: 'events'; readonly after: StreamPosition }
-  | { readonly op: 'state'; readonly next: string | undefined }
+  | { readonly op: 'state'; readonly next: string | undefined; readonly aclAfter: Zxid | undefined }
 );
 
 export interface CatchUpRequest {
@@ -47,9 +49,22 @@ export function decodeCatchUpRequest(payload: Uint8Array): CatchUpRequest {
 }
 
 function decodeQuery(fields: JsonObject): Query | CatchUpError {
-  const { op, path = '/', pageBytes = PAGE_BYTES_MAX, next, after: position } = fields;
+  const {
+    op,
+    path = '/',
+    pageBytes = PAGE_BYTES_MAX,
+    next,
+    after: position,
+    aclAfter: aclText,
+  } = fields;
   if (op !== 'state' && op !== 'events') return invalid('op must be "state" or "events"');
-  const known = ['id', 'op', 'path', 'pageBytes', op === 'state' ? 'next' : 'after'];
+  const known = [
+    'id',
+    'op',
+    'path',
+    'pageBytes',
+    ...(op === 'state' ? ['next', 'aclAfter'] : ['after']),
+  ];
   if (Object.keys(fields).some((name) => !known.includes(name))) {
     return invalid(`a request for ${op} has only the fields ${known.join(', ')}`);
   }
@@ -60,7 +75,11 @@ function decodeQuery(fields: JsonObject): Query | CatchUpError {
     return invalid(`pageBytes must be an integer from ${PAGE_BYTES_MIN} to ${PAGE_BYTES_MAX}`);
   }
   if (op === 'state') {
-    if (next === undefined || typeof next === 'string') return { op, path, pageBytes, next };
+    const aclAfter = parseZxid(aclText);
+    if (aclText !== undefined && aclAfter === undefined)
+      return invalid('aclAfter must be a zxid, like "0x100000004"');
+    if (next === undefined || typeof next === 'string')
+      return { op, path, pageBytes, next, aclAfter };
     return invalid('next must be copied from the previous page, or left out for the first page');
   }
   const after = decodePosition(position);

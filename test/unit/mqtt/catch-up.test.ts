@@ -51,7 +51,7 @@ describe('the pages of a catch-up request', () => {
 
   test('repeat the request, and are empty for a missing znode or the newest position', () => {
     const { bench, events } = start();
-    const page = { position: events.after, end: true };
+    const page = { position: events.after, end: true, aclZxid: '0x0' };
     const [first, second] = [
       { id: 0, op: 'state', path: '/none' },
       { id: 'x', ...events },
