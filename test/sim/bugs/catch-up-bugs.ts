@@ -140,6 +140,14 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     seedsMax: 15,
   },
   {
+    name: 'subscriber-ignores-acl-changes',
+    description: 'data stays in the map after it has become private',
+    ...FOLLOWER,
+    from: 'this.applyAcl(state)',
+    to: 'undefined',
+    seedsMax: 10,
+  },
+  {
     name: 'stale-error-causes-a-reload',
     description: 'tooOld counts although live events have since closed the gap',
     file: FOLLOWER.file,

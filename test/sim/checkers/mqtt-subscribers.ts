@@ -3,22 +3,28 @@
  * Every later change follows once and in order, up to a reload or the end of the run. A subscriber
  * reloads only if a leader has another stream, or a buffer that does not cover its position.
  *
+ * In the end, it has the data of exactly the public znodes. All of this also holds for a slow
+ * consumer of `changes()`.
+ *
  * No page has an excluded path or the data of a private znode. An event also lacks its data if the
  * znode was private at any time between the commit and the sender's last transaction.
  */
 import { isInSubtree } from '../../../node/core/tree/path.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { fieldOf } from '../../../node/formats/json.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { type ChainPosition, endOf, isAfter } from '../../../node/mqtt/event-chain.ts';
 import { PathFilter } from '../../../node/mqtt/path-filter.ts';
 import type { Change, Position, Znode } from '../../../node/mqtt/subscriber/mqtt-api.ts';
+import type { TreeFollower } from '../../../node/mqtt/subscriber/tree-follower.ts';
 import { STREAM } from '../ensemble.ts';
 import type { SimBroker } from '../world/sim-broker.ts';
 import { SCALED_TICK_MS, SimSubscriber } from '../world/sim-subscriber.ts';
 import type { Agreement } from './agreement.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 import type { CoverageEvent } from './coverage.ts';
-import { MqttHistory, type Revision } from './mqtt-history.ts';
+import { SlowConsumer } from './mqtt-consumer.ts';
+import { isPublic, MqttHistory, type Revision } from './mqtt-history.ts';
 
 const RULE = 'subscribed';
 /** Every selection of sim-broker.ts publishes at least a part of these. */
@@ -37,6 +43,7 @@ interface Subscription {
   readonly name: string;
   readonly path: string;
   readonly subscriber: SimSubscriber;
+  readonly consumer: SlowConsumer;
   readonly reports: Report[];
 }
 
@@ -70,20 +77,29 @@ export class MqttSubscribers implements Checker {
     );
   }
 
-  /** The names of the subscribers that have not reached the leader's last event. */
+  /** The names of the subscribers that have not reached the leader's last event and ACLs. */
   get lagging(): string[] {
     const { stream, ring } = this.broker.historyOf(this.scene.ensemble.leader?.sid ?? 0) ?? {};
     const last = ring?.lastEventUpTo(ring.lastZxid ?? 0) ?? endOf(0);
-    return this.subscriptions.flatMap(({ name, subscriber }) => {
-      const { position } = subscriber.follower;
-      return position && position.stream === stream && !isAfter(last, parse(position)) ? [] : name;
-    });
+    const tree = this.scene.ensemble.leader?.peer?.replica.tree;
+    const isCurrent = ({ position, znodes }: TreeFollower): boolean =>
+      position !== undefined &&
+      position.stream === stream &&
+      !isAfter(last, parse(position)) &&
+      [...znodes.values()].every(
+        (it) => isPublic(tree?.get(it.path)?.acl) !== (it.reason === 'acl'),
+      );
+    return this.subscriptions.flatMap(({ name, subscriber, consumer }) => [
+      ...(isCurrent(subscriber.follower) ? [] : [name]),
+      ...(consumer.isIdle && isCurrent(consumer.follower) ? [] : [consumer.name]),
+    ]);
   }
 
   finish(): void {
     const history = new MqttHistory(this.agreement.committed);
     this.checkPages(history);
-    for (const { name, path, reports, subscriber } of this.subscriptions) {
+    for (const { name, path, reports, subscriber, consumer } of this.subscriptions) {
+      this.checkConsumer(consumer, path, history);
       if (reports.length === 0) fail(`${name} reports no state`);
       for (const report of reports) {
         const { position, znodes, changes } = report;
@@ -96,7 +112,8 @@ export class MqttSubscribers implements Checker {
         if (report !== reports.at(-1)) continue;
         const missed = events[count + changes.length];
         if (missed !== undefined) fail(`${name} never reports ${describe(missed)}`);
-        checkState(`${name} at the end`, subscriber.follower.znodes, events, history);
+        checkEnd(name, subscriber.follower.znodes, events, history);
+        checkEnd(consumer.name, consumer.znodes, events, history);
       }
     }
   }
@@ -135,7 +152,30 @@ export class MqttSubscribers implements Checker {
       },
       onChange: (change) => (reports.at(-1) ?? fail(`${name} has no state`)).changes.push(change),
     });
-    return { name, path, subscriber, reports };
+    const consumer = new SlowConsumer(subscriber.follower, {
+      ...{ path, prng, broker: this.broker, time: ensemble.time },
+      name: `consumer-${index + 1}`,
+    });
+    return { name, path, subscriber, consumer, reports };
+  }
+
+  private checkConsumer(consumer: SlowConsumer, path: string, history: MqttHistory): void {
+    const { name, events: changes, reloads } = consumer;
+    let gaps = 0;
+    let expected: readonly Revision[] = [];
+    let last: { stream: string; at: number } | undefined;
+    for (const change of changes) {
+      const stream = String(fieldOf(change, 'stream'));
+      if (stream !== last?.stream)
+        expected = history.events(this.filterOf(stream)).filter((it) => isInSubtree(it.path, path));
+      const zxid = Number(change.zxid);
+      const at = expected.findIndex((it) => it.zxid === zxid && it.index === change.index);
+      checkChange(name, change, expected[at], history);
+      if (stream === last?.stream && at <= last.at) fail(`${name} goes back to ${change.zxid}`);
+      if (last !== undefined && (stream !== last.stream || at > last.at + 1)) gaps += 1;
+      last = { stream, at };
+    }
+    if (gaps > reloads) fail(`${name} has ${gaps} gaps, but only ${reloads} reloads`);
   }
 
   private onReplySent(topic: string, payload: string, sid: number): void {
@@ -208,6 +248,16 @@ function checkState(
     checkZnode(who, znodes.get(path) ?? fail(`${who} lacks ${path}`), revision, history);
 }
 
+function checkEnd(...args: Parameters<typeof checkState>): void {
+  const [name, znodes, events, history] = args;
+  checkState(`${name} at the end`, znodes, events, history);
+  for (const { path, reason } of znodes.values()) {
+    const isPrivate = history.wasPrivate(path, Number.MAX_VALUE, Number.MAX_VALUE);
+    if (isPrivate !== (reason === 'acl'))
+      fail(`${name} ${isPrivate ? 'keeps the private' : 'lacks the public'} data of ${path}`);
+  }
+}
+
 function checkChange(
   who: string,
   change: Change,
@@ -222,7 +272,7 @@ function checkChange(
   if (event !== 'deleted') checkZnode(who, change, next, history);
 }
 
-/** An ACL change has no event, so data may stay omitted after its znode has become public. */
+/** An ACL change has no event, so data stays omitted for a while after it has become public. */
 function checkZnode(who: string, znode: Znode, revision: Revision, history: MqttHistory): void {
   const { path, zxid, version, data } = revision;
   const isDataCorrect =
