@@ -185,7 +185,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     const manual = node(write('subscriber/manual.mjs', subscriberBlock('js')));
     const plain = node('--no-experimental-require-module', write('subscriber/plain.cjs', program));
     t.after(() => Promise.all([manual.stop(), plain.stop()]));
-    await Promise.all([manual.waitFor(/^loaded \[ '\/home' \]$/m), plain.waitFor(/^thrown$/m)]);
+    await Promise.all([manual.waitFor(/^created \/home $/m), plain.waitFor(/^thrown$/m)]);
     await zk.node('/home/lamp').set('on');
     await manual.waitFor(/^created \/home\/lamp on$/m);
     await plain.awaitSuccess();
