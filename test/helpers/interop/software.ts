@@ -146,6 +146,14 @@ export const SOFTWARE = {
     packages: ['mosquitto', 'mosquitto-clients'],
     isPresent: () => fs.existsSync(MOSQUITTO) && fs.existsSync(MOSQUITTO_SUB),
   },
+  keepalived: {
+    description: 'keepalived, and root to create namespaces',
+    packages: ['keepalived', 'iproute2'],
+    isPresent: () =>
+      process.getuid?.() === 0 &&
+      programsPresent('keepalived', 'ip') &&
+      spawnSync('unshare', ['--net', '--mount', 'true']).status === 0,
+  },
   condaMosquitto: {
     description: "conda-forge's newer Mosquitto, installed with micromamba",
     packages: [],
