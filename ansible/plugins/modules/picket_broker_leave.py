@@ -7,7 +7,8 @@ DOCUMENTATION = r'''
 module: picket_broker_leave
 short_description: Stop a host from taking the broker's floating address
 description:
-  - Stops keepalived and removes the failover files of the role C(picket.cluster.mosquitto).
+  - Removes the failover files of the role C(picket.cluster.mosquitto).
+  - Stops keepalived, or reloads it if it has other instances.
   - Keeps Mosquitto, both packages, and a keepalived configuration that the role did not write.
 author: The Picket project
 options: {}

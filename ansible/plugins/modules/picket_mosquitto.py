@@ -14,6 +14,10 @@ options:
     description: The port on which the broker listens, on all addresses.
     type: int
     default: 1883
+  websockets_port:
+    description: The port for MQTT over WebSockets, or empty for none. Excludes I(anonymous).
+    type: str
+    default: ''
   username:
     description: The user that the servers publish as.
     type: str
@@ -90,6 +94,7 @@ from ansible_collections.picket.cluster.plugins.module_utils.setup.changes impor
 
 OPTIONS = {
     'port': {'type': 'int', 'default': 1883},
+    'websockets_port': {'type': 'str', 'default': ''},
     'username': {'type': 'str', 'default': 'picket'},
     'password': {'type': 'raw', 'no_log': True},
     'readers': {'type': 'raw', 'default': {}, 'no_log': True},

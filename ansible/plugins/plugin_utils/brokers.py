@@ -19,7 +19,7 @@ URL, FAST_FAILOVER = 'picket.mqtt.url', 'picket.mqtt.fastFailover'
 # A client must find the same broker wherever the address is.
 _SHARED = (VARIABLE, 'picket_broker_router_id', *(f'picket_mqtt_{it}' for it in (
     'port', 'username', 'password', 'users', 'writers', 'plugs', 'anonymous', 'persistence',
-    'topic', 'home_assistant', 'home_assistant_prefix', 'catch_up')))
+    'topic', 'home_assistant', 'home_assistant_prefix', 'catch_up', 'websockets_port')))
 
 # The variables of each host, by name.
 Hosts = Mapping[str, Mapping[str, Any]]

@@ -26,7 +26,7 @@ VARIABLES = ('picket_id', 'picket_role', 'picket_address', 'picket_power',
              'picket_backup_timer_dir', 'picket_backup_timer_keep', 'picket_backup_timer_schedule',
              'picket_backup_timer_same_disk', 'picket_dynamic_reconfig', 'picket_super_login',
              'picket_repair', 'picket_voters', 'picket_broker_floating_address',
-             'picket_broker_router_id', *mqtt_settings.KEYS)
+             'picket_broker_router_id', 'picket_mqtt_websockets_port', *mqtt_settings.KEYS)
 REPAIR, VOTERS, ELIGIBLE = 'picket.repair', 'picket.voters', 'picket.voters.eligible'
 # Keys that picket_settings must not have, and what to use instead.
 _REPLACED = {'picket.cluster.tls': 'picket.cluster.secure',

@@ -147,11 +147,11 @@ export const SOFTWARE = {
     isPresent: () => fs.existsSync(MOSQUITTO) && fs.existsSync(MOSQUITTO_SUB),
   },
   keepalived: {
-    description: 'keepalived, and root to create namespaces',
-    packages: ['keepalived', 'iproute2'],
+    description: 'keepalived, Ansible, and root to create namespaces',
+    packages: ['keepalived', 'iproute2', 'ansible-core'],
     isPresent: () =>
       process.getuid?.() === 0 &&
-      programsPresent('keepalived', 'ip') &&
+      programsPresent('keepalived', 'ip', 'ansible') &&
       spawnSync('unshare', ['--net', '--mount', 'true']).status === 0,
   },
   condaMosquitto: {

@@ -164,9 +164,9 @@ test('a global address, which Avahi publishes, moves without breaking a link', a
   assert.deepEqual(await listLinks(), links);
 });
 
-/** Gives all boards the keepalived.conf of Picket 0.4.0. */
+/** Gives all boards the address scope of Picket 0.4.0. */
 async function makeAddressGlobal(): Promise<void> {
-  await site.runOnAll(`sed -i '/Avahi/d; s/ scope link//' /etc/keepalived/keepalived.conf
+  await site.runOnAll(`sed -i '/Avahi/d; s/ scope link//' /etc/keepalived/picket-broker.conf
     systemctl reload keepalived`);
 }
 

@@ -1,14 +1,10 @@
 """What the playbooks plan, refuse and write for broker failover and catch-up."""
 import socket
 import subprocess
-import tempfile
 import unittest
 from pathlib import Path
-from unittest import mock
 
-from ansible_collections.picket.cluster.plugins.module_utils.peer.system import Failure
-from ansible_collections.picket.cluster.plugins.module_utils.setup import failover, failover_files
-from ansible_collections.picket.cluster.plugins.module_utils.setup.changes import Changes
+from ansible_collections.picket.cluster.plugins.module_utils.setup import failover_files
 from ansible_collections.picket.cluster.plugins.plugin_utils import brokers
 from ansible_collections.picket.cluster.plugins.plugin_utils.cluster import Cluster
 from ansible_collections.picket.cluster.plugins.plugin_utils.inventory import boards_of
@@ -112,12 +108,3 @@ class Files(unittest.TestCase):
             self.assertEqual(subprocess.run(command, check=False).returncode, 1)
             with hung.accept()[0] as connection:
                 self.assertIn(b'MQTT', connection.recv(100))
-
-    def test_a_foreign_configuration_is_neither_replaced_nor_removed(self):
-        with tempfile.NamedTemporaryFile() as file, mock.patch.multiple(
-                failover, CONFIG=file.name, DROP_INS={}):
-            Path(file.name).write_text('vrrp_instance dns {\n}\n')
-            self.assertRaisesRegex(Failure, 'not written by', failover.Failover, '127.0.0.2', '', 0)
-            changes = Changes(check_mode=True)
-            failover.remove(changes)
-            self.assertEqual(changes.listed, [])

@@ -1,5 +1,4 @@
 """Installs and runs Mosquitto as the MQTT broker that the peers publish to."""
-import glob
 import re
 from typing import Optional
 
@@ -7,11 +6,11 @@ from .. import durable
 from ..floating_address import VARIABLE, problem_of
 from ..peer.system import Failure
 from ..wanted_file import WantedFile
-from . import broker_users, failover, packages, services
+from . import broker_listeners, broker_users, failover, packages, services
+from .broker_listeners import SETTINGS, Files, values_of
 from .changes import HEADER, Changes, settings_file
 
 UNIT = 'mosquitto.service'
-SETTINGS = '/etc/mosquitto/conf.d/picket.conf'
 PASSWORDS = '/etc/mosquitto/picket.passwords'
 RIGHTS = '/etc/mosquitto/picket.acl'
 DATABASE = '/var/lib/mosquitto/mosquitto.db'
@@ -22,7 +21,7 @@ ACCESS_KEY = re.compile(
 def set_up(changes: Changes, port: int, username: str, password: object, readers: object,
            plugs: object, writers: object, topic: str, discovery_prefix: str, anonymous: bool,
            persistence: bool, catch_up: Optional[bool], catch_up_topic: str,
-           floating_address: str, router_id: str, rank: int) -> None:
+           floating_address: str, router_id: str, rank: int, websockets_port: str) -> None:
     users = broker_users.checked_users(username, password, readers, plugs, writers)
     if catch_up is None:
         catch_up_topic = broker_users.catch_up_topic_of(durable.read_text(RIGHTS) or '')
@@ -30,14 +29,15 @@ def set_up(changes: Changes, port: int, username: str, password: object, readers
         catch_up_topic = (catch_up_topic or topic) if catch_up else ''
     rights = broker_users.rights_file(
         username, users, plugs, writers, topic, discovery_prefix, catch_up_topic)
-    if not 1024 <= port <= 65535:
-        raise Failure(f'picket_mqtt_port is {port}: choose a port from 1024 to 65535')
-    _refuse_foreign_broker()
+    foreign = broker_listeners.foreign_files()
+    _refuse_foreign_broker(foreign)
+    listeners = [*broker_listeners.plain(port, foreign),
+                 *broker_listeners.websockets(websockets_port, port, anonymous, foreign)]
     floating = None
     if floating_address:
         if problem := problem_of(floating_address, router_id, persistence):
             raise Failure(problem)
-        _refuse_foreign_persistence()
+        _refuse_foreign_persistence(foreign)
         floating = failover.Failover(floating_address, router_id, rank)
         if packages.is_installed('mosquitto') and not failover.is_managed():
             changes.warn("already has a broker, which now restarts without other programs' "
@@ -54,7 +54,7 @@ def set_up(changes: Changes, port: int, username: str, password: object, readers
         # Last, so that the files which it names are there whenever the broker starts.
         settings_file(
             SETTINGS,
-            f'listener {port}',
+            *listeners,
             f'allow_anonymous {str(anonymous).lower()}',
             f'password_file {PASSWORDS}',
             f'acl_file {RIGHTS}',
@@ -73,19 +73,19 @@ def set_up(changes: Changes, port: int, username: str, password: object, readers
         floating.set_up(changes, port)
 
 
-def _refuse_foreign_persistence() -> None:
-    for path in glob.glob('/etc/mosquitto/conf.d/*.conf'):
-        text = durable.read_text(path) or ''
-        if path != SETTINGS and re.search(r'(?m)^\s*persistence\s+true', text):
+def _refuse_foreign_persistence(foreign: Files) -> None:
+    for path, text in foreign.items():
+        # Debian's own file turns it on before it includes the role's, which then wins.
+        if 'true' in values_of('persistence', re.split(r'(?m)^\s*include_dir\s', text)[-1]):
             raise Failure(f'{path} turns on persistence, which would bring back old messages after '
                           f'a failover: remove that line, or {VARIABLE}.')
 
 
-def _refuse_foreign_broker() -> None:
+def _refuse_foreign_broker(foreign: Files) -> None:
     """The role's settings would lock out the clients of a broker that somebody else has set up."""
-    for path in ['/etc/mosquitto/mosquitto.conf', *glob.glob('/etc/mosquitto/conf.d/*.conf')]:
-        found = ACCESS_KEY.search(durable.read_text(path) or '')
-        if found and path != SETTINGS:
+    for path, text in foreign.items():
+        if found := ACCESS_KEY.search(text):
             raise Failure(f'{path} sets {found[1]}, so Mosquitto is already configured. Remove its '
                           'listener and access settings, or remove the host from the group '
-                          'picket_broker and set picket_mqtt_url.')
+                          'picket_broker and set picket_mqtt_url. The manual steps in '
+                          'docs/mqtt-failover.md add failover to such a broker.')

@@ -5,9 +5,9 @@ from .. import durable
 from ..floating_address import VARIABLE
 from ..peer import system
 from ..wanted_file import WantedFile
-from . import failover_files, failover_network, services
+from . import failover_files, failover_network, keepalived_conf, services
 from .changes import HEADER, Changes
-from .failover_files import CHECK, CHECK_SCRIPT, CONFIG, DROP_INS
+from .failover_files import CHECK, CHECK_SCRIPT, CONFIG, DROP_INS, MAIN
 
 UNIT = 'keepalived.service'
 ELECTION_SECONDS = 60
@@ -16,11 +16,13 @@ ELECTION_SECONDS = 60
 class Failover:
     def __init__(self, address: str, router_id: str, rank: int) -> None:
         """Changes nothing. Raises Failure if this host cannot share the address."""
-        if re.search(r'(?m)^\s*[^#!\s]', durable.read_text(CONFIG) or '') and not is_managed():
+        self.foreign = keepalived_conf.foreign_settings()
+        if re.search(r'\bpicket_broker(_replies)?\b', self.foreign) or (
+                durable.read_text(CONFIG) and not _is_ours(CONFIG)):
             raise system.Failure(
-                f'{CONFIG} was not written by the playbooks. Stop keepalived and move the file '
-                'away, or remove the host from the group picket_broker. To keep the file, set up '
-                'failover by hand: see docs/mqtt-failover.md.')
+                f'Broker failover was set up by hand on this host. Remove {CONFIG}, and the blocks '
+                f'picket_broker and picket_broker_replies from {MAIN}. To keep them, remove the '
+                'host from the group picket_broker.')
         self.address = address
         self.interface = failover_network.interface_for(address)
         self.router_id = int(router_id or address.split('.')[-1]) or 255
@@ -37,9 +39,10 @@ class Failover:
         config = failover_files.config(
             self.address, self.interface, self.router_id, self.priority, port)
         files = [WantedFile(CHECK, CHECK_SCRIPT, owner='root', group='root', mode='0755'),
-                 WantedFile(CONFIG, HEADER + config, mode='0644')]
-        # A reload leaves the address where it is.
-        verb = 'try-reload-or-restart' if self._is_configured() else 'try-restart'
+                 WantedFile(CONFIG, HEADER + config, mode='0644'), keepalived_conf.with_include()]
+        # A reload leaves every address where it is. A restart makes the host a standby for a new
+        # address, but would also move those of other services.
+        verb = 'try-reload-or-restart' if self._is_configured() or self.foreign else 'try-restart'
         changes.configure('keepalived', files, lambda: system.run('systemctl', verb, UNIT))
         services.keep_running(changes, UNIT)
         if not changes.check_mode and not system.wait_for(self._has_holder, ELECTION_SECONDS):
@@ -49,7 +52,7 @@ class Failover:
     def _is_configured(self) -> bool:
         lines = (f' interface {self.interface}\n', f' virtual_router_id {self.router_id}\n',
                  f' {self.address}/32')
-        return all(line in (durable.read_text(CONFIG) or '') for line in lines)
+        return all(line in failover_files.present_config() for line in lines)
 
     def _has_holder(self) -> bool:
         return failover_network.holds(self.address) or (
@@ -58,6 +61,17 @@ class Failover:
     def _refuse_conflicts(self) -> None:
         if self._is_configured():
             return
+        if re.search(rf'\bvirtual_router_id\s+"?{self.router_id}\b', self.foreign):
+            raise system.Failure(
+                f'The VRRP router ID {self.router_id} is already used in {MAIN}: set '
+                'picket_broker_router_id to another number from 1 to 255.')
+        if re.search(rf'(?<![\d.]){re.escape(self.address)}\b', self.foreign):
+            raise system.Failure(
+                f'{VARIABLE} is {self.address}, which {MAIN} uses: choose an unused address.')
+        if self.foreign and system.unit_state(UNIT)['ActiveState'] != 'active':
+            raise system.Failure(
+                f'keepalived is stopped, and starting it would also start what {MAIN} configures: '
+                'start keepalived yourself, or move the file away.')
         before = failover_files.configured_address()
         # In this order, because another broker may take the address at any moment.
         is_in_use = before != self.address and failover_network.is_in_use(
@@ -75,16 +89,23 @@ class Failover:
 
 
 def is_managed() -> bool:
-    return _is_ours(CONFIG)
+    return failover_files.present_config().startswith(HEADER)
 
 
 def remove(changes: Changes) -> None:
-    """Leaves the package installed, and a configuration that was written by hand untouched."""
+    """Leaves the package installed, and whatever the playbooks did not configure running."""
     drop_ins = [WantedFile(path, state='absent') for path in DROP_INS if _is_ours(path)]
     changes.configure('failover-units', drop_ins, services.reload_units)
-    if is_managed():
+    if not is_managed():
+        return
+    main = keepalived_conf.without_include()
+    if keepalived_conf.foreign_settings():
+        changes.configure(
+            'keepalived', [main], lambda: system.run('systemctl', 'try-reload-or-restart', UNIT))
+    else:
         services.keep_stopped(changes, UNIT)
-        changes.write(WantedFile(CHECK, state='absent'), WantedFile(CONFIG, state='absent'))
+        changes.write(main)
+    changes.write(WantedFile(CHECK, state='absent'), WantedFile(CONFIG, state='absent'))
 
 
 def _is_ours(path: str) -> bool:

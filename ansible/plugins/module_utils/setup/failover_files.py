@@ -4,7 +4,10 @@ from typing import Optional
 
 from .. import durable
 
-CONFIG = '/etc/keepalived/keepalived.conf'
+# Other services may have their instances in this file, so it only includes CONFIG.
+MAIN = '/etc/keepalived/keepalived.conf'
+CONFIG = '/etc/keepalived/picket-broker.conf'
+INCLUDE = f'include {CONFIG}'
 CHECK = '/etc/keepalived/picket-check-broker'
 INSTANCE = 'vrrp_instance picket_broker'
 
@@ -36,14 +39,12 @@ RestartSec=2
 
 
 def config(address: str, interface: str, router_id: int, priority: int, port: int) -> str:
-    """Uses multicast: a host that is missing from a list of unicast peers takes the address too."""
-    restart = '"/bin/systemctl --no-block try-restart mosquitto.service"'
-    return f'''global_defs {{
-  vrrp_version 3
-  enable_script_security
-  script_user root
-}}
-vrrp_script picket_broker_replies {{
+    """Sets nothing global, and overrides the global settings that would break the instance.
+
+    Uses multicast: a host that is missing from a list of unicast peers takes the address too.
+    """
+    restart = '"/bin/systemctl --no-block try-restart mosquitto.service" root'
+    return f'''vrrp_script picket_broker_replies {{
   script "{CHECK} {port}"
   user nobody
   interval 1
@@ -54,6 +55,9 @@ vrrp_script picket_broker_replies {{
   init_fail
 }}
 {INSTANCE} {{
+  version 3
+  strict_mode off
+  mcast_dst_ip 224.0.0.18
   interface {interface}
   virtual_router_id {router_id}
   priority {priority}
@@ -78,7 +82,13 @@ vrrp_script picket_broker_replies {{
 '''
 
 
+def present_config() -> str:
+    """The playbooks of 0.4.0 wrote the instance into MAIN."""
+    main = durable.read_text(MAIN) or ''
+    return main if f'{INSTANCE} ' in main else durable.read_text(CONFIG) or ''
+
+
 def configured_address() -> Optional[str]:
     """The floating address that this host can take."""
-    found = re.search(rf'(?s){INSTANCE} .*?([\d.]+)/32', durable.read_text(CONFIG) or '')
+    found = re.search(rf'(?s){INSTANCE} .*?([\d.]+)/32', present_config())
     return found[1] if found else None

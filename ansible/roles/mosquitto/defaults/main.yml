@@ -2,6 +2,9 @@
 # The port on which the broker listens, on all addresses.
 picket_mqtt_port: 1883
 
+# A port for MQTT over WebSockets, such as 9001. Cannot be combined with picket_mqtt_anonymous.
+picket_mqtt_websockets_port: ""
+
 # The user that the servers publish as. Its password, picket_mqtt_password, is required.
 picket_mqtt_username: picket
 

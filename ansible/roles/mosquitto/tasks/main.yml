@@ -2,6 +2,7 @@
 - name: Set up the Mosquitto MQTT broker
   picket.cluster.picket_mosquitto:
     port: "{{ picket_mqtt_port }}"
+    websockets_port: "{{ picket_mqtt_websockets_port | default('', true) | string }}"
     username: "{{ picket_mqtt_username }}"
     password: "{{ picket_mqtt_password | default('') }}"
     readers: "{{ picket_mqtt_users }}"
