@@ -117,7 +117,7 @@ export class Host {
     return (await this.sh(`ip -oneline address show to ${address}`)) !== '';
   }
 
-  /** Resolves to the changes. `collections` is the folder with another version of the collection. */
+  /** Resolves to the changes. `collections` holds another version of the collection. */
   async runRole(options: object, collections?: string): Promise<string[]> {
     const dir = collections ?? tempDir();
     if (collections === undefined) linkCollection(dir);

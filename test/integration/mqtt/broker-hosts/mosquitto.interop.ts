@@ -1,4 +1,4 @@
-/** The manual's steps and the role on a Mosquitto that is in use, and the role's WebSocket listener. */
+/** The manual's steps and the role on a Mosquitto that is in use, and the WebSocket listener. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { fullRunTest, interopTest } from '../../../helpers/interop/harness.ts';

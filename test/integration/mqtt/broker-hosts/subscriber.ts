@@ -1,4 +1,4 @@
-/** Runs on a `Host`: starts a server, and prints what a page can do at the WebSocket URL it is given. */
+/** Runs on a `Host`: starts a server, and prints what a page can do at a WebSocket URL. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { connectAsync } from 'mqtt';
