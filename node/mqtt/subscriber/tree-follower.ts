@@ -82,6 +82,8 @@ export class TreeFollower {
   /** Undefined until a load has its first page. */
   private reached: StreamPosition | undefined;
   private acls = new AclCheck(0);
+  /** Whether the last cursor's leader omits private data. */
+  private appliesAcls: boolean | undefined;
   private isPaused = false;
   private held: LiveEvent[] = [];
   private heldChars = 0;
@@ -112,6 +114,7 @@ export class TreeFollower {
     this.request = undefined;
     this.reached = other.reached;
     this.acls = new AclCheck(other.acls.checkedTo);
+    this.appliesAcls = other.appliesAcls;
     this.mayBeBehind = true;
   }
 
@@ -137,8 +140,8 @@ export class TreeFollower {
   onMessage(topic: string, text: string, parse = () => parseFields(text)): void {
     const { topic: base, name } = this.options;
     if (topic === replyTopic(base, name)) this.onReply(parse());
-    else if (this.isPaused) return;
     else if (topic === `${base}/cursor`) this.onCursor(parse());
+    else if (this.isPaused) return;
     else if (`${topic}/`.startsWith(`${base}/event/`)) this.onEvent(parse(), text.length);
   }
 
@@ -225,7 +228,12 @@ export class TreeFollower {
   private onCursor(fields: JsonObject): void {
     const { reached } = this;
     this.cursor = parseLink('lastEvent', fields);
-    if (!reached || this.cursor?.stream !== reached.stream) return;
+    if (this.cursor === undefined) return;
+    const appliesAcls = fieldOf(fields, 'acl') === true;
+    // Another `picket.mqtt.publish` hides or reveals data without any transaction.
+    if (reached && this.appliesAcls === !appliesAcls) this.restartAclCheck(0);
+    this.appliesAcls = appliesAcls;
+    if (this.cursor.stream !== reached?.stream) return;
     const zxid = parseZxid(fieldOf(fields, 'zxid')) ?? 0;
     // The transaction is complete. A leader that has restarted since could not confirm that.
     if (this.isNext(this.cursor) && zxid >= reached.zxid)
@@ -260,7 +268,7 @@ export class TreeFollower {
       if (end === true) load.end = position;
     } else if (position.stream === this.reached?.stream) {
       this.acls.addPage({ position, next, znodes: itemsOf(znodes).filter(isZnode) });
-    } else this.abandonAclCheck();
+    } else this.restartAclCheck();
     if (position.stream === this.reached?.stream)
       this.acls.onAnnounced(fieldOf(reply, 'aclZxid'), position.zxid);
     const waiting = this.held.filter((event) => !this.accept(event));
@@ -274,15 +282,15 @@ export class TreeFollower {
   }
 
   /** The leader has changed. Its next page of events shows whether it can answer a new check. */
-  private abandonAclCheck(): void {
-    this.acls = new AclCheck(this.acls.checkedTo);
+  private restartAclCheck(checkedTo = this.acls.checkedTo): void {
+    this.acls = new AclCheck(checkedTo);
     this.mayBeBehind = true;
-    this.request = undefined;
+    if (!this.load && this.request?.op === 'state') this.request = undefined;
   }
 
   private onError({ error, message }: JsonObject, request: Request): void {
     if (request.op === 'state' && !this.load && (error === 'expired' || error === 'invalid')) {
-      this.abandonAclCheck();
+      this.restartAclCheck();
       this.proceed();
     } else if (error === 'tooOld' && request.from !== this.reached) {
       // Live events have advanced the position since, possibly into the buffer.
