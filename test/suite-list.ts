@@ -180,6 +180,7 @@ export const SUITES: Suites = {
       'integration/mqtt/brokers',
       '--long mqtt/failover.long',
       '--long mqtt/large-mirror',
+      '--long mqtt/nanomq',
     ],
   },
   'mqtt-chaos': {

@@ -9,7 +9,7 @@ import { BOARD_ROLES, type BoardView, HEALTHS } from '../core/boards/board-repor
 import { pickLinkProtection } from '../core/boards/cluster-tls.ts';
 import type { CriticalDomain } from '../core/boards/domains.ts';
 import { DATA_STATES, RESTART_OUTCOMES } from '../core/boards/self-care.ts';
-import { BRIDGE_STATES } from '../core/bridge-report.ts';
+import { BRIDGE_STATES, parseRetained } from '../core/bridge-report.ts';
 import { replaceControlCharacters } from '../core/printable.ts';
 import { APACHE_SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { isEnsembleIdText } from '../core/zab/identity.ts';
@@ -132,11 +132,13 @@ function decodeDomains({ domains }: JsonObject): Pick<BoardView, 'domains'> {
 }
 
 function decodeBridge({ mqtt }: JsonObject): Pick<BrdsResponse, 'mqtt'> {
-  const { state: name, reason, lag, resyncs } = fieldsOf(mqtt);
+  const { state: name, reason, lag, resyncs, retained } = fieldsOf(mqtt);
   const state = BRIDGE_STATES.find((known) => known === name);
   if (state === undefined) return {};
   const counts = { lag: integerOf(lag), resyncs: integerOf(resyncs) ?? 0 };
-  return { mqtt: { state, reason: decodeText(reason), ...counts } };
+  return {
+    mqtt: { state, reason: decodeText(reason), ...counts, ...parseRetained(retained, decodeText) },
+  };
 }
 
 function decodeReconfigurable({

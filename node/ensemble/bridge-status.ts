@@ -1,6 +1,6 @@
 /** The MQTT section of `picket status`, built from each server's bridge report. */
 import { formatServers } from '../core/boards/domains.ts';
-import type { BridgeReport } from '../core/bridge-report.ts';
+import { type BridgeReport, describeRetained } from '../core/bridge-report.ts';
 import { type StatusResponse, srvrOf } from './query-server.ts';
 
 export interface BridgeStatus extends BridgeReport {
@@ -33,7 +33,7 @@ export function collectBridges(
 }
 
 export function hasBridgeProblem(bridges: Bridges = []): boolean {
-  return bridges.some(({ reason }) => reason !== '');
+  return bridges.some(({ reason, retained }) => reason !== '' || retained?.state === 'diverged');
 }
 
 export function* bridgeNotes(
@@ -44,6 +44,9 @@ export function* bridgeNotes(
   if (bridges === undefined || main === undefined) return;
   const lag = main.lag === null ? '' : `, lag ${main.lag} ${main.lag === 1 ? 'change' : 'changes'}`;
   yield `MQTT bridge on server ${main.sid}: ${main.state}${lag}.`;
+  const retained = describeRetained(main.retained);
+  const prefix = main.retained?.state === 'diverged' ? 'Warning: ' : '';
+  if (retained !== '') yield `${prefix}MQTT bridge on server ${main.sid}: ${retained}.`;
   const sidsByReason = new Map<string, number[]>();
   for (const { sid, reason } of bridges) {
     if (reason !== '') sidsByReason.set(reason, [...(sidsByReason.get(reason) ?? []), sid]);

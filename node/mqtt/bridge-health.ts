@@ -92,7 +92,8 @@ export class BridgeHealth {
     const lag = this.lag(bridge);
     const [state, reason] =
       this.connectionState(bridge) ?? this.streamState(cursor, publisher, lag);
-    return { state, reason, lag, resyncs: bridge.resyncs };
+    const retained = publisher?.retained;
+    return { state, reason, lag, resyncs: bridge.resyncs, ...(retained && { retained }) };
   }
 
   private lag({ ownership, publishedTo }: BridgeState): number | null {

@@ -44,6 +44,7 @@ import { mayBeClientIdConflict } from './reason-codes.ts';
 import { RefusedPackets } from './refused-packets.ts';
 import type { NewLink } from './requests/request-listener.ts';
 import type { RequestService } from './requests/request-service.ts';
+import type { NewCheckLink } from './retained-reader.ts';
 import type { CursorMemory, Leadership } from './start-position.ts';
 import { StatusTopics } from './status-topics.ts';
 import { type Ownership, TopicOwner } from './topic-owner.ts';
@@ -76,6 +77,8 @@ export interface MqttBridgeOptions {
   /** The simulator overrides `clock` and `newLink`. */
   readonly clock?: Clock;
   readonly newLink?: (events: LinkEvents) => BrokerLink;
+  /** With `newLink`, the retained state is checked only if this is given too. */
+  readonly newCheckLink?: NewCheckLink;
 }
 
 export interface BridgeStatus {
@@ -110,6 +113,7 @@ export class MqttBridge {
   private readonly owner: TopicOwner;
   private readonly clientId: ClientId;
   private readonly link: BrokerLink;
+  private readonly newCheckLink: NewCheckLink | undefined;
   private readonly clock: Clock;
   private readonly stateTopic: string;
   private readonly statusTopics: StatusTopics;
@@ -179,6 +183,17 @@ export class MqttBridge {
       const clientId = (): string => this.clientId.text + suffix;
       return new MqttLink({ ...broker, clientId, will: () => undefined, ...extraEvents });
     };
+    const newCheckLink: NewCheckLink = (checkEvents, checkLog) => {
+      const clientId = (): string => `${this.clientId.text}-check`;
+      return new MqttLink({
+        ...broker,
+        log: checkLog,
+        clientId,
+        will: () => undefined,
+        ...checkEvents,
+      });
+    };
+    this.newCheckLink = options.newLink ? options.newCheckLink : newCheckLink;
     const { link, clock, source, limits } = this;
     this.clientId = new ClientId(base, sid, clock, limits, log);
     this.refusedPackets = new RefusedPackets(clock, log);
@@ -219,7 +234,7 @@ export class MqttBridge {
     this.health.beforeChange();
     if (change.kind === 'deleted') this.deleted.add(change.path);
     this.ring.push(this.trimForRing(change));
-    this.publisher?.onCommitted(change.zxid);
+    this.publisher?.onCommitted(change.zxid, change.path);
   }
 
   /** Call when the tree jumps to `zxid` without observed changes: after recovery or a snapshot. */
@@ -405,6 +420,7 @@ export class MqttBridge {
       leadership: this.leadership,
       publishedTo: this.publishedTo,
       link: this.link,
+      newCheckLink: this.newCheckLink,
       clock: this.clock,
       ring: this.ring,
       source: this.source,

@@ -32,6 +32,8 @@ export interface BridgeLimits {
    * have dropped others, for example because of mosquitto's queue limit.
    */
   readonly sweepListingMax: number;
+  /** The unit of time in which retained messages are read back: see check-schedule.ts. */
+  readonly checkTickMs: number;
   readonly connectTimeoutMs: number;
   /** Limits the TCP handshake, because the kernel repeats a lost SYN at growing intervals. */
   readonly dialTimeoutMs: number;
@@ -87,6 +89,7 @@ export const BRIDGE_LIMITS: BridgeLimits = {
   sweepQuietMs: 1000,
   sweepOrphansMax: 10_000,
   sweepListingMax: 1000,
+  checkTickMs: 1000,
   connectTimeoutMs: 10_000,
   dialTimeoutMs: 3500,
   versionWaitMs: 2000,

@@ -89,6 +89,10 @@ export class OrphanSweep {
     return this.listing?.isDrained === false;
   }
 
+  get isSubscribed(): boolean {
+    return this.listing !== undefined;
+  }
+
   /** Another client cleared retained state during the sweep. False while a listing is running. */
   get wasClearedExternally(): boolean {
     return this.sawExternalClear && this.listing === undefined;
@@ -120,7 +124,7 @@ export class OrphanSweep {
     this.listing = new RetainedListing({
       outbox,
       timers: clock,
-      filter,
+      filters: [filter],
       unusedTopic: eventTopic(base, '/'),
       quietMs: [stateFilter(base), valueFilter(base)].includes(filter) ? limits.sweepQuietMs : 0,
       onDrained: this.onChange,

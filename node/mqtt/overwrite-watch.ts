@@ -8,7 +8,7 @@ import type { Payload } from './broker-link.ts';
 import { encodeState, encodeValue, parseStatePath } from './envelope.ts';
 import type { Outbox } from './outbox.ts';
 import type { PublishItemsOptions } from './publish-items.ts';
-import { stateTopic, topicToPath } from './topics.ts';
+import { type RetainedKind, stateTopic, topicToPath } from './topics.ts';
 
 interface OverwriteWatchOptions extends PublishItemsOptions {
   readonly outbox: Outbox;
@@ -50,16 +50,12 @@ export class OverwriteWatch {
 
   /** Whether a resync would replace or clear this message. */
   differsFromTree(topic: string, payload: Uint8Array): boolean {
-    const { base, source, filter, limits, appliesAcls } = this.options;
+    const { base } = this.options;
     const valuePath = topicToPath(base, topic, ['value']);
     const isValue = valuePath !== undefined;
     const path = valuePath ?? topicToPath(base, topic) ?? parseStatePath(payload);
     if (path === undefined || (!isValue && stateTopic(base, path) !== topic)) return false;
-    const node = filter.isSelected(path) ? source.get(path) : undefined;
-    if (node === undefined) return isValue ? payload.length > 0 : parseStatePath(payload) === path;
-    const visible = appliesAcls ? node : { ...node, isPrivate: false };
-    const expected: Payload = (isValue ? encodeValue : encodeState)(visible, limits.dataBytesMax);
-    return !Buffer.from(expected).equals(payload);
+    return !matchesTree(this.options, path, isValue ? 'value' : 'state', payload);
   }
 
   scheduleRepair(repair: () => void): void {
@@ -77,4 +73,19 @@ export class OverwriteWatch {
     this.cancel?.();
     this.cancel = undefined;
   }
+}
+
+/** Whether a resync would leave this payload on the znode's topic. An empty one stands for none. */
+export function matchesTree(
+  { source, filter, limits, appliesAcls }: PublishItemsOptions,
+  path: string,
+  kind: RetainedKind,
+  payload: Uint8Array,
+): boolean {
+  const isValue = kind === 'value';
+  const node = filter.isSelected(path) ? source.get(path) : undefined;
+  if (node === undefined) return isValue ? payload.length === 0 : parseStatePath(payload) !== path;
+  const visible = appliesAcls ? node : { ...node, isPrivate: false };
+  const expected: Payload = (isValue ? encodeValue : encodeState)(visible, limits.dataBytesMax);
+  return Buffer.from(expected).equals(payload);
 }

@@ -21,7 +21,7 @@ import {
 import { type ChainLink, type ChainPosition, endOf } from './event-chain.ts';
 import type { BridgeLimits } from './limits.ts';
 import type { PathFilter } from './path-filter.ts';
-import { cursorTopic, eventTopic, stateTopic, valueTopic } from './topics.ts';
+import { cursorTopic, eventTopic, type RetainedKind, stateTopic, valueTopic } from './topics.ts';
 
 /** The walk yields to the event loop after this many consecutive znodes outside the filter. */
 const SKIPS_MAX = 256;
@@ -162,6 +162,18 @@ export class PublishItems {
 
   clearValue(path: string): PublishItem {
     return createClearing(valueTopic(this.options.base, path));
+  }
+
+  /** What one topic of a znode should hold now. Its last change must already be published. */
+  current(path: string, kind: RetainedKind): PublishItem {
+    const { base, ring, source, filter, publishesValues } = this.options;
+    const isValue = kind === 'value';
+    const topic = (isValue ? valueTopic : stateTopic)(base, path);
+    const node = filter.isSelected(path) ? source.get(path) : undefined;
+    if (node === undefined || (isValue && !publishesValues)) return createClearing(topic);
+    const at = { path, zxid: (ring.lastZxid ?? 0) + 1, index: 0 };
+    const payloads = this.buildPayloads(node, at, isValue ? encodeValue : encodeState);
+    return { topic, isRetained: true, ...payloads };
   }
 
   cursor(cursor: Cursor): PublishItem {

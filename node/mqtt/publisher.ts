@@ -6,6 +6,7 @@
  * broker may lose or roll back its state between connections.
  */
 
+import type { RetainedReport } from '../core/bridge-report.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { epochOf, formatZxid, type Zxid } from '../core/zxid.ts';
@@ -17,6 +18,8 @@ import { OrphanSweep, type SweepScope } from './orphan-sweep.ts';
 import type { Outbox } from './outbox.ts';
 import { OverwriteWatch } from './overwrite-watch.ts';
 import { type PublishItem, PublishItems, type PublishItemsOptions } from './publish-items.ts';
+import { RetainedCheck } from './retained-check.ts';
+import type { NewCheckLink } from './retained-reader.ts';
 import { findStart, linkAfter, type StartOptions } from './start-position.ts';
 import { cursorTopic } from './topics.ts';
 import { Window } from './window.ts';
@@ -30,6 +33,8 @@ const NO_ECHO =
 export interface PublisherOptions extends PublishItemsOptions, StartOptions {
   readonly sid: number;
   readonly link: BrokerLink;
+  /** Without it, the retained state is not checked. */
+  readonly newCheckLink: NewCheckLink | undefined;
   readonly clock: Clock;
   readonly outbox: Outbox;
   readonly deleted: DeletedPaths;
@@ -46,6 +51,7 @@ export class Publisher {
   private readonly window: Window<PublishItem>;
   private readonly sweep: OrphanSweep;
   private readonly overwrites: OverwriteWatch;
+  private readonly check: RetainedCheck | undefined;
   private readonly cursorTopic: string;
   private cancelCursorWait: (() => void) | undefined;
   private isScheduled = false;
@@ -89,6 +95,20 @@ export class Publisher {
     this.window = new Window((item) => this.onSettled(item));
     this.overwrites = new OverwriteWatch(options);
     this.sweep = new OrphanSweep(options, () => this.schedule());
+    const { newCheckLink } = options;
+    if (newCheckLink === undefined) return;
+    this.check = new RetainedCheck(
+      { ...options, newCheckLink },
+      {
+        settledTo: () => (this.isResyncing ? undefined : this.ackedTo),
+        republish: (path, kind, onAck) => this.send(this.items.current(path, kind), onAck),
+        republishCursor: () => this.claim(),
+      },
+    );
+  }
+
+  get retained(): RetainedReport | undefined {
+    return this.isPublishing ? this.check?.report() : undefined;
   }
 
   get isPublishing(): boolean {
@@ -143,7 +163,8 @@ export class Publisher {
     this.stopPublishing();
   }
 
-  onCommitted(zxid: Zxid): void {
+  onCommitted(zxid: Zxid, path: string): void {
+    this.check?.onChange(path);
     if (this.displacement !== undefined && epochOf(zxid) === this.options.leadership.epoch) {
       this.displacement.hasCommitted = true;
     }
@@ -170,6 +191,7 @@ export class Publisher {
       return;
     }
     if (topic !== this.cursorTopic) {
+      this.check?.onDelivered(topic);
       this.sweep.onMessage(topic, payload, isRetained);
       return;
     }
@@ -261,6 +283,7 @@ export class Publisher {
 
   private stopPublishing(): void {
     this.endEchoWait();
+    this.check?.stop();
     this.sweep.end();
     this.items.end();
   }
@@ -311,6 +334,7 @@ export class Publisher {
       log.info('MQTT bridge: resuming from the cursor', { zxid: formatZxid(zxid) });
       this.mustClaim = true;
       this.items.streamAfter(zxid, chain);
+      this.check?.restart(this.ownScope);
       this.schedule();
     }
   }
@@ -336,6 +360,7 @@ export class Publisher {
     this.items.clearsValues = scope.hasValues && !publishesValues;
     this.awaitedMarker = this.items.walkAndStreamAfter(start, this.ackedChain, reason, from);
     this.sweep.start(scope);
+    this.check?.restart(scope);
     this.schedule();
   }
 
@@ -377,7 +402,7 @@ export class Publisher {
     }
   }
 
-  private send(item: PublishItem): void {
+  private send(item: PublishItem, onAcknowledged?: () => void): void {
     const acknowledge = this.window.add(item);
     if (item.topic === '') {
       acknowledge();
@@ -389,6 +414,7 @@ export class Publisher {
       this.unackedCount -= 1;
       if (this.isStopped) return;
       acknowledge();
+      onAcknowledged?.();
       // New changes wait for their replies. A backlog must not, or it would grow on a busy server.
       if (this.wasWindowFull || !this.isScheduled) this.pump();
     };

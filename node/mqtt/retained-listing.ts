@@ -1,5 +1,5 @@
 /**
- * Lists the retained messages under a filter by subscribing to it. Mosquitto 2.0.16 and newer drop
+ * Lists the retained messages under filters by subscribing to them. Mosquitto 2.0.16 and newer drop
  * every packet, including acks, while 1,000 are queued for a client. So the listing does not rely
  * on the SUBACK: it repeats a probe, a harmless UNSUBSCRIBE, until one is acknowledged, which shows
  * that the queue has drained. Nothing should be published before then, or its ack may be dropped.
@@ -17,7 +17,7 @@ const PROBE_MS_MAX = 5000;
 export interface ListingOptions {
   readonly outbox: Pick<Outbox, 'subscribe' | 'unsubscribe'>;
   readonly timers: Timers;
-  readonly filter: string;
+  readonly filters: readonly string[];
   /** A topic that this connection does not subscribe to. */
   readonly unusedTopic: string;
   /** Some brokers send retained messages late, so the listing ends after this much idle time. */
@@ -41,11 +41,13 @@ export class RetainedListing {
   }
 
   start(): void {
-    const { outbox, timers, filter } = this.options;
+    const { outbox, timers, filters } = this.options;
     // Delay the probe. Otherwise its ack could arrive just before the broker rejects the
     // subscription, and the listing would look complete.
     this.cancel = timers.after(PROBE_MS, () => this.probe(PROBE_MS));
-    outbox.subscribe(filter, 0, () => this.probe(PROBE_MS));
+    for (const filter of filters) {
+      outbox.subscribe(filter, 0, () => filter === filters.at(-1) && this.probe(PROBE_MS));
+    }
   }
 
   onMessage(): void {
@@ -56,7 +58,7 @@ export class RetainedListing {
   end(): void {
     this.isStopped = true;
     this.cancel?.();
-    this.options.outbox.unsubscribe(this.options.filter);
+    for (const filter of this.options.filters) this.options.outbox.unsubscribe(filter);
   }
 
   private probe(retryMs: number): void {

@@ -13,7 +13,8 @@ export const TOPIC_BYTES_MAX = 65_535;
 /** The limit is 100 levels in aedes, 128 in EMQX and 200 in mosquitto. */
 export const TOPIC_LEVELS_MAX = 100;
 
-export type TopicKind = 'state' | 'event' | 'value';
+export type RetainedKind = 'state' | 'value';
+export type TopicKind = RetainedKind | 'event';
 
 const HASH_LEVEL = '@sha256';
 const NEEDS_ESCAPE = new RegExp(`[%${INVALID_TOPIC_CHARS}]`, 'u');

@@ -59,7 +59,14 @@ export class StatsSampler {
       clients,
       memoryBytes: residentBytes(),
       webUiUrl: this.webUiUrl,
-      mqtt: report ? { state: report.state, reason: report.reason, lag: report.lag } : null,
+      mqtt: report
+        ? {
+            state: report.state,
+            reason: report.reason,
+            lag: report.lag,
+            ...(report.retained && { retained: report.retained }),
+          }
+        : null,
     };
   }
 

@@ -156,7 +156,7 @@ function describeServers({ views }: Survey, redact: (text: string) => string): s
     ...['voters', 'own', 'others', 'remembered', 'mqtt', 'state', 'lag', 'resyncs', 'boards'],
     ...['sid', 'host', 'role', 'health', 'reason', 'celsius', 'card', 'behind', 'clusterTls'],
     ...['isEncrypted', 'data', 'repairs', 'scrubs', 'automaticVoters', 'max', 'standbys'],
-    'onRestart',
+    ...['onRestart', 'retained', 'wrong'],
   ];
   const allowed: unknown = JSON.parse(JSON.stringify([...views.values()], fields));
   return JSON.stringify(

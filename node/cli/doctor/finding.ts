@@ -45,6 +45,7 @@ export const FINDING_CODES = [
   'not-serving',
   'tree-full',
   'mqtt',
+  'mqtt-retained',
   'versions-differ',
   'settings-differ',
   'client-port',

@@ -10,6 +10,7 @@ import type { ConfigReadResult } from '../../config/load-config.ts';
 import { formatVolatileStorage, VOLATILE_VOTER_REASON } from '../../core/boards/board-format.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
+import { describeRetained } from '../../core/bridge-report.ts';
 import { formatExpiry, isExpiring } from '../../core/certificate-expiry.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { findCatchUp } from '../../ensemble/ensemble-status.ts';
@@ -262,6 +263,10 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
       const text = `server ${askedSid} is not among the current members, and has no vote`;
       const remedy = 'add it with picket members add, or stop it';
       yield finding('warning', 'members-differ', text, remedy);
+    }
+    if (mqtt?.retained?.reason) {
+      const severity = mqtt.retained.state === 'diverged' ? 'warning' : 'note';
+      yield finding(severity, 'mqtt-retained', `the MQTT ${describeRetained(mqtt.retained)}`);
     }
     if (!mqtt?.reason || (leaderSid === null && mqtt.state === 'paused')) continue;
     sidsByReason.set(mqtt.reason, [...(sidsByReason.get(mqtt.reason) ?? []), askedSid]);

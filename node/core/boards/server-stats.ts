@@ -2,7 +2,7 @@
  * What a server reports about its process and load, for the web UI. It travels with the board
  * reports as an optional field, which older versions skip. No server logic depends on it.
  */
-import { BRIDGE_STATES, type BridgeReport } from '../bridge-report.ts';
+import { BRIDGE_STATES, type BridgeReport, parseRetained } from '../bridge-report.ts';
 
 /** Rates and the latency cover the last few seconds, and only this server's clients. */
 export interface ServerLoad {
@@ -22,7 +22,7 @@ export interface ServerStats extends ServerLoad {
   /** Null if the web UI is off. The host is a loopback address if the UI is local only. */
   readonly webUiUrl: string | null;
   /** Null without an MQTT bridge. */
-  readonly mqtt: Pick<BridgeReport, 'state' | 'reason' | 'lag'> | null;
+  readonly mqtt: Pick<BridgeReport, 'state' | 'reason' | 'lag' | 'retained'> | null;
 }
 
 const VERSION_CHARS_MAX = 40;
@@ -51,11 +51,12 @@ export function parseServerStats(fields: unknown): ServerStats | null {
 }
 
 function parseBridge(fields: unknown): ServerStats['mqtt'] {
-  const { state: name, reason, lag } = toRecord(fields);
+  const { state: name, reason, lag, retained } = toRecord(fields);
   const state = BRIDGE_STATES.find((candidate) => candidate === name);
   if (state === undefined) return null;
-  const text = typeof reason === 'string' ? reason.slice(0, REASON_CHARS_MAX) : '';
-  return { state, reason: text, lag: toAmount(lag) };
+  const shorten = (text: string): string => text.slice(0, REASON_CHARS_MAX);
+  const text = typeof reason === 'string' ? shorten(reason) : '';
+  return { state, reason: text, lag: toAmount(lag), ...parseRetained(retained, shorten) };
 }
 
 function toRecord(fields: unknown): Partial<Record<string, unknown>> {

@@ -6,6 +6,7 @@ import { type FakeTree, quietLog, type ReceivedEvent } from './mqtt.ts';
 import { RuleSubscriber } from './subscriber-rule.ts';
 
 const CURSOR = 'picket/cursor';
+const WILDCARD = /[+#]/;
 
 export class MemoryBroker {
   readonly clock = new VirtualClock();
@@ -103,8 +104,10 @@ export class MemoryBroker {
       subscribe: (filter, _qos, onDone) => {
         filters.add(filter);
         later(onDone);
-        const listed = [...this.retained].filter(([topic]) => matches(filter, topic));
-        for (const [topic, payload] of listed.slice(0, this.listingMax)) {
+        const topics = WILDCARD.test(filter) ? [...this.retained.keys()] : [filter];
+        const listed = topics.filter((topic) => this.retained.has(topic) && matches(filter, topic));
+        for (const topic of listed.slice(0, this.listingMax)) {
+          const payload = this.retained.get(topic) ?? '';
           later(() => events.onMessage(topic, Buffer.from(payload, 'latin1'), true));
         }
       },
@@ -122,6 +125,7 @@ export class MemoryBroker {
 }
 
 function matches(filter: string, topic: string): boolean {
+  if (!WILDCARD.test(filter)) return filter === topic;
   const [wanted, levels] = [filter.split('/'), topic.split('/')];
   const fixed = wanted.at(-1) === '#' ? wanted.slice(0, -1) : wanted;
   if (fixed === wanted ? levels.length !== fixed.length : levels.length < fixed.length)

@@ -27,6 +27,8 @@ const { PICKET_MQTT_VERSION } = process.env;
 const FAST_LIMITS: Partial<BridgeLimits> = {
   // A slow machine must not cause a fallback, because tests count connections.
   versionWaitMs: WAIT_MS,
+  // The same goes for the connection that checks the retained state.
+  checkTickMs: 60_000,
   cursorWaitMs: 150,
   sweepQuietMs: 150,
   reclaimWaitMs: 150,
