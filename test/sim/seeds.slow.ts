@@ -36,6 +36,7 @@ test('MQTT subscribers follow the tree through broker failovers', async () => {
   const { violation, trace, sightings, hash } = await run(plan, { linesMax: 60 });
   assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
   assert.ok(sightings.get('MQTT events replayed'), 'no gap was filled');
+  assert.ok(sightings.get('MQTT quiet subtree outlasts a busy one'), 'the buffer never filled');
   assert.equal((await run(plan)).hash, hash, 'random stream ids must not affect the run');
 });
 

@@ -21,6 +21,10 @@ const LARGE_MULTI = 300;
 const LARGE_MULTI_PATH = '/m';
 const LARGE_MULTIS_MAX = 3;
 
+/** An MQTT subscriber follows this znode, which changes rarely beside the others. */
+export const QUIET_PATH = '/door';
+const REQUESTS_PER_QUIET_CHANGE = 80;
+
 const PROBE: Request = { type: OpCode.sync, path: SYNC_PROBE_PATH };
 const SYNCED_READ: readonly Request[] = [PROBE, { type: OpCode.getData, path: '/', watch: false }];
 
@@ -34,6 +38,7 @@ export class Workload extends RandomRequests {
   private readonly clients = new Map<Prng, SimClient>();
   private registerRequests = 0;
   private largeMultis = 0;
+  private requestCount = 0;
   /** Identifies the first client. In the `syncs` workload only it writes. */
   private writerPrng: Prng | null = null;
 
@@ -60,6 +65,12 @@ export class Workload extends RandomRequests {
       // A large window lets a client keep sending while its syncs wait, but few requests suffice.
       if (!prng.oneIn(32)) return [];
       return prng === this.writerPrng ? [this.setData('/', -1)] : SYNCED_READ;
+    }
+    this.requestCount += 1;
+    if (this.publishes && this.requestCount % REQUESTS_PER_QUIET_CHANGE === 1) {
+      const [path, data] = [QUIET_PATH, Uint8Array.of(0x31)];
+      const create = { ...this.create(path, CreateMode.persistent), data };
+      return [create, { type: OpCode.setData, path, data, version: -1 }];
     }
     if (this.publishes && this.largeMultis < LARGE_MULTIS_MAX && prng.oneIn(64)) {
       this.largeMultis += 1;

@@ -220,21 +220,21 @@ describe('catch-up requests at Mosquitto', { skip }, () => {
   test("lose none of a quiet znode's changes to a burst, or to large values", async () => {
     const { url } = await startTestMosquitto();
     const client = await new BridgedServer().start(url, KEY);
-    for (const path of ['/home', '/home/door', '/home/camera']) await client.create(path, '');
-    const mirror = await Mirror.start(url, '/home/door');
-    const plain = await listen(url, 'picket/event/home/door');
+    for (const path of ['/yard', '/yard/door', '/yard/camera']) await client.create(path, '');
+    const mirror = await Mirror.start(url, '/yard/door');
+    const plain = await listen(url, 'picket/event/yard/door');
     const expected: string[] = [];
     const open = async (): Promise<void> => {
-      expected.push(`changed /home/door ${(await client.setData('/home/door', 'open')).version}`);
+      expected.push(`changed /yard/door ${(await client.setData('/yard/door', 'open')).version}`);
     };
-    const frame = { type: OpCode.setData, path: '/home/camera', data: null, version: -1 } as const;
+    const frame = { type: OpCode.setData, path: '/yard/camera', data: null, version: -1 } as const;
     for (let i = 0; i < 80; i += 1) {
       await Promise.all([open(), client.multi(Array.from({ length: 500 }, () => frame))]);
     }
     await mirror.awaitEqual(client);
     await mirror.client.endAsync();
     for (let i = 0; i < 10; i += 1) await open();
-    for (let i = 0; i < 10; i += 1) await client.setData('/home/camera', 'x'.repeat(900_000));
+    for (let i = 0; i < 10; i += 1) await client.setData('/yard/camera', 'x'.repeat(900_000));
     mirror.client.reconnect();
     await mirror.awaitEqual(client);
     assert.deepEqual([mirror.loads.length, mirror.changes], [1, expected]);

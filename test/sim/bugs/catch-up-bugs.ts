@@ -15,6 +15,14 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     seedsMax: 15,
   },
   {
+    name: 'busy-subtree-evicts-a-quiet-one',
+    description: 'a position that is older than the ring is refused',
+    ...PAGES,
+    from: '!ring.hasChangesAfter(after, path)',
+    to: 'true',
+    seedsMax: 15,
+  },
+  {
     name: 'dropped-history-called-whole',
     description: 'the overflow buffer forgets which subtrees have lost changes',
     file: 'mqtt/overflow/overflow-buffer',

@@ -124,6 +124,7 @@ export const COVERAGE_EVENTS = [
   'MQTT broker failover',
   'MQTT broker failover with the leader',
   'MQTT events replayed',
+  'MQTT quiet subtree outlasts a busy one',
   'MQTT reload: tooOld',
   'MQTT reload: otherStream',
   'MQTT load interrupted by a new leader',

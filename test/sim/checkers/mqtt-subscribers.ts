@@ -1,7 +1,8 @@
 /**
  * Each state that a `picket-zk/mqtt` subscriber reports is the committed subtree at its position.
  * Every later change follows once and in order, up to a reload or the end of the run. A subscriber
- * reloads only if a leader has another stream, or a buffer that does not cover its position.
+ * reloads only if a leader has another stream, or a buffer that does not cover its position. A
+ * busy subtree does not cause a reload of a quiet one that the leader knows to be followed.
  *
  * In the end, it has the data of exactly the public znodes. All of this also holds for a slow
  * consumer of `changes()`.
@@ -18,6 +19,7 @@ import { PathFilter } from '../../../node/mqtt/path-filter.ts';
 import type { Change, Position, Znode } from '../../../node/mqtt/subscriber/mqtt-api.ts';
 import type { TreeFollower } from '../../../node/mqtt/subscriber/tree-follower.ts';
 import { STREAM } from '../ensemble.ts';
+import { QUIET_PATH } from '../workload.ts';
 import type { SimBroker } from '../world/sim-broker.ts';
 import { SCALED_TICK_MS, SimSubscriber } from '../world/sim-subscriber.ts';
 import type { Agreement } from './agreement.ts';
@@ -31,6 +33,8 @@ const RULE = 'subscribed';
 const PATHS = ['/', '/b', '/g1', '/m', '/q'];
 /** A leader that stays behind the subscriber for this long cannot be told from a rollback. */
 const ROLLBACK_MS = 20 * SCALED_TICK_MS;
+/** The smallest replay buffer has space for this many changes of each followed subtree. */
+const QUIET_CHANGES_MAX = 3;
 
 /** A state that a subscriber has reported, and the changes after it. */
 interface Report {
@@ -53,6 +57,8 @@ interface Sender {
   readonly stream: string;
   readonly coveredAfter: Zxid;
   readonly lastZxid: Zxid;
+  /** Set in replies about the quiet znode: what the ring covered at the first of them. */
+  readonly quiet: { readonly followedAfter: Zxid; readonly version: number } | undefined;
   readonly atMs: number;
 }
 
@@ -66,6 +72,8 @@ export class MqttSubscribers implements Checker {
   private readonly pages: { sender: Sender; entries: readonly (Change | Znode)[] }[] = [];
   /** By subscriber and payload. */
   private readonly errorSenders = new Map<string, Sender[]>();
+  /** By overflow buffer, which a restart or a snapshot replaces. */
+  private readonly quietFollowedAfter = new WeakMap<object, Zxid>();
 
   constructor(scene: CheckerContext, agreement: Agreement, broker: SimBroker) {
     this.scene = scene;
@@ -118,23 +126,24 @@ export class MqttSubscribers implements Checker {
     }
   }
 
-  /** The first subscriber follows the whole tree from the start. The others join later. */
+  /** Two subscribers follow the tree and the quiet znode from the start. The others join later. */
   private subscribe(index: number): Subscription {
     const { ensemble, plan } = this.scene;
     const prng = ensemble.prng(STREAM.treeSubscribers + index);
     const name = `subscriber-${index + 1}`;
-    const path = index < 2 ? '/' : prng.pick(PATHS);
+    const path = ['/', QUIET_PATH, '/'][index] ?? prng.pick(PATHS);
     const reports: Report[] = [];
     let needlessReload: string | undefined;
     const subscriber: SimSubscriber = new SimSubscriber({
       ...{ name, path, prng, broker: this.broker, time: ensemble.time },
-      startMs: index === 0 ? 0 : prng.below(plan.durationMs),
+      startMs: index < 2 ? 0 : prng.below(plan.durationMs),
       onReply: (payload) => {
-        const { position } = subscriber.follower;
+        const { position, znodes } = subscriber.follower;
         if (position === undefined) return;
+        const version = znodes.get(QUIET_PATH)?.version ?? -1;
         const isJustified = this.errorSenders
           .get(name + payload)
-          ?.some((it) => justifiesReload(it, position, ensemble.time.nowMs));
+          ?.some((it) => justifiesReload(it, position, version, ensemble.time.nowMs));
         needlessReload = isJustified ? undefined : `at ${position.zxid}, after ${payload}`;
       },
       onState: (znodes, reload) => {
@@ -181,17 +190,20 @@ export class MqttSubscribers implements Checker {
   private onReplySent(topic: string, payload: string, sid: number): void {
     const { ensemble } = this.scene;
     const { stream, ring } = this.broker.historyOf(sid) ?? fail(`board ${sid} must not reply`);
-    const lastZxid = ensemble.board(sid).peer?.replica.tree.lastZxid ?? 0;
-    const sender = {
-      sid,
-      stream,
-      lastZxid,
-      coveredAfter: ring.coveredAfter ?? 0,
-      atMs: ensemble.time.nowMs,
-    };
+    const tree = ensemble.board(sid).peer?.replica.tree;
+    const [lastZxid, coveredAfter] = [tree?.lastZxid ?? 0, ring.coveredAfter ?? 0];
+    const { error, events, znodes, request } = JSON.parse(payload);
+    let quiet: Sender['quiet'];
+    if (request?.path === QUIET_PATH) {
+      const followedAfter = this.quietFollowedAfter.get(ring.overflow) ?? coveredAfter;
+      this.quietFollowedAfter.set(ring.overflow, followedAfter);
+      quiet = { followedAfter, version: tree?.get(QUIET_PATH)?.version ?? -1 };
+      if (events?.length > 0 && !ring.hasChangesAfter(parse(request.after), '/'))
+        this.onEvent('MQTT quiet subtree outlasts a busy one');
+    }
+    const sender = { sid, stream, lastZxid, coveredAfter, quiet, atMs: ensemble.time.nowMs };
     if (!this.filtersByStream.has(stream))
       this.filtersByStream.set(stream, new PathFilter(this.broker.settingsOf(sid).selection));
-    const { error, events, znodes } = JSON.parse(payload);
     if (error === undefined) this.pages.push({ sender, entries: events ?? znodes });
     else {
       const name = topic.slice(topic.lastIndexOf('/') + 1);
@@ -226,10 +238,17 @@ export class MqttSubscribers implements Checker {
   }
 }
 
-function justifiesReload(sender: Sender, position: Position, nowMs: number): boolean {
+function justifiesReload(
+  sender: Sender,
+  position: Position,
+  version: number,
+  nowMs: number,
+): boolean {
   if (sender.stream !== position.stream) return true;
   if (sender.lastZxid < Number(position.zxid)) return nowMs - sender.atMs >= ROLLBACK_MS;
-  return isAfter(endOf(sender.coveredAfter), parse(position));
+  const { quiet, coveredAfter } = sender;
+  const isQuiet = quiet !== undefined && quiet.version - version <= QUIET_CHANGES_MAX;
+  return isAfter(endOf(isQuiet ? quiet.followedAfter : coveredAfter), parse(position));
 }
 
 function checkState(

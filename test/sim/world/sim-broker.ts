@@ -22,6 +22,8 @@ export const CATCH_UP = 'picket/catchup/';
 
 const DELAY_MAX_MS = 20;
 const RECONNECT_MS = 50;
+import { QUIET_PATH } from '../workload.ts';
+
 /** One PUBLISH in this many breaks the connection. */
 const BREAKS_ONE_IN = 1000;
 /** After this long without a message or a change, nothing is in flight or pending. */
@@ -42,7 +44,11 @@ export type BridgeSettings = Pick<
   'selection' | 'publishesValues' | 'replayBytesMax'
 >;
 
-const SELECTIONS = [{}, { exclude: ['/a', '/g0/c'] }, { include: ['/b', '/m', '/q', '/g1/c'] }];
+const SELECTIONS = [
+  {},
+  { exclude: ['/a', '/g0/c'] },
+  { include: ['/b', '/m', '/q', '/g1/c', QUIET_PATH] },
+];
 
 /** Receives a message, with the sid of the server that published it. */
 export type BrokerListener = (topic: string, payload: string, senderSid: number) => void;

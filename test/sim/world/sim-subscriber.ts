@@ -7,12 +7,15 @@ import { PAGE_BYTES_MIN } from '../../../node/mqtt/catch-up/protocol.ts';
 import type { FollowOptions } from '../../../node/mqtt/subscriber/mqtt-api.ts';
 import { TICK_MS, TreeFollower } from '../../../node/mqtt/subscriber/tree-follower.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
+import { QUIET_PATH } from '../workload.ts';
 import { type BrokerClient, CATCH_UP, matches, type SimBroker } from './sim-broker.ts';
 
 export const SCALED_TICK_MS = TICK_MS / 5;
 const DELAY_MAX_MS = 20;
 const LATE_MAX_MS = 1500;
 const OFFLINE_MAX_MS = 1500;
+/** Long enough for the other subtrees to fill the replay buffer. */
+const QUIET_OFFLINE_MAX_MS = 6000;
 const DISCONNECTS_ONE_IN_TICKS = 50;
 const CATCH_UP_FAULT_ONE_IN = 6;
 /** How often another client sends a request for another path, with the same name and id. */
@@ -63,9 +66,10 @@ export class SimSubscriber implements BrokerClient {
   }
 
   cut(): void {
-    const { time, prng } = this.options;
+    const { time, prng, path } = this.options;
     this.isConnected = false;
-    this.offlineUntilMs = time.nowMs + prng.below(OFFLINE_MAX_MS);
+    this.offlineUntilMs =
+      time.nowMs + prng.below(path === QUIET_PATH ? QUIET_OFFLINE_MAX_MS : OFFLINE_MAX_MS);
   }
 
   private tick(): void {

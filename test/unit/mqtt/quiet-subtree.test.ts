@@ -13,7 +13,7 @@ import { CatchUpBench } from '../../helpers/mqtt/catch-up-bench.ts';
 import { MemoryBroker } from '../../helpers/mqtt/memory-broker.ts';
 import { FakeTree } from '../../helpers/mqtt/mqtt.ts';
 
-const DOOR = '/home/door';
+const DOOR = '/yard/door';
 const SMALL = { replayBytesMax: 256 * 1024 };
 
 function change(zxid: number, path: string, fields: Partial<CommittedChange> = {}) {
@@ -31,13 +31,13 @@ function defaultRing(): ChangeRing {
 describe('the replay buffer', () => {
   const floods: [string, number, number, (i: number) => string, 'followed'?][] = [
     ['one znode elsewhere', 40_000, 10, () => '/other'],
-    ['a sibling', 40_000, 10, () => '/home/camera'],
-    ['its parent', 40_000, 10, () => '/home'],
-    ['a sibling with large values', 80, 900_000, () => '/home/camera'],
-    ["a sibling's new descendants", 40_000, 10, (i) => `/home/camera/${i}/frame`],
-    ['ten siblings', 40_000, 10, (i) => `/home/sensor${i % 10}`],
-    ['a thousand siblings', 40_000, 10, (i) => `/home/sensor${i % 1000}`, 'followed'],
-    ['new siblings', 40_000, 10, (i) => `/home/item${i}`, 'followed'],
+    ['a sibling', 40_000, 10, () => '/yard/camera'],
+    ['its parent', 40_000, 10, () => '/yard'],
+    ['a sibling with large values', 80, 900_000, () => '/yard/camera'],
+    ["a sibling's new descendants", 40_000, 10, (i) => `/yard/camera/${i}/frame`],
+    ['ten siblings', 40_000, 10, (i) => `/yard/sensor${i % 10}`],
+    ['a thousand siblings', 40_000, 10, (i) => `/yard/sensor${i % 1000}`, 'followed'],
+    ['new siblings', 40_000, 10, (i) => `/yard/item${i}`, 'followed'],
   ];
   for (const [name, count, bytes, pathOf, isFollowed] of floods) {
     test(`keeps 80 changes of a ${isFollowed ?? 'quiet'} znode beside ${name}`, () => {
@@ -68,9 +68,9 @@ describe('the replay buffer', () => {
 
   test("prefers a burst's changes to the history of many subtrees from hours ago", () => {
     const ring = defaultRing();
-    for (let i = 1; i <= 20_000; i += 1) ring.push(change(i, `/home/sensor${i % 200}`));
+    for (let i = 1; i <= 20_000; i += 1) ring.push(change(i, `/yard/sensor${i % 200}`));
     for (let i = 20_001; i <= 60_000; i += 1) {
-      ring.push(change(i, i % 100 === 0 ? DOOR : '/home/camera', { timeMs: 7_200_000 }));
+      ring.push(change(i, i % 100 === 0 ? DOOR : '/yard/camera', { timeMs: 7_200_000 }));
     }
     assert.ok(ring.hasChangesAfter(endOf(20_000), DOOR));
   });
@@ -133,7 +133,7 @@ describe('the replay buffer', () => {
 describe('catch-up beside a busy subtree', () => {
   function start() {
     const bench = new CatchUpBench(SMALL);
-    for (const path of ['/home', DOOR, '/home/camera']) bench.create(path);
+    for (const path of ['/yard', DOOR, '/yard/camera']) bench.create(path);
     const { position } = bench.ask({ op: 'state', path: DOOR });
     const ask = (path: string) => ({ op: 'events', path, after: position });
     return { bench, ask };
@@ -142,13 +142,13 @@ describe('catch-up beside a busy subtree', () => {
   test('replays the quiet one, and has the busy one and their parent reload', () => {
     const { bench, ask } = start();
     const expected = bench.createMany(`${DOOR}/`, 10);
-    bench.createMany('/home/camera/', 2000);
+    bench.createMany('/yard/camera/', 2000);
     const events = bench.pages({ ...ask(DOOR), pageBytes: 512 }).flatMap((it) => it.events ?? []);
     assert.deepEqual(
       events.map(({ path }) => path),
       expected,
     );
-    const errors = ['/home/camera', '/home'].map((path) => bench.ask(ask(path)).error);
+    const errors = ['/yard/camera', '/yard'].map((path) => bench.ask(ask(path)).error);
     assert.deepEqual(errors, ['tooOld', 'tooOld']);
   });
 
@@ -157,7 +157,7 @@ describe('catch-up beside a busy subtree', () => {
     const [secret = ''] = bench.createMany(`${DOOR}/`, 2);
     bench.setPrivate(secret, true);
     bench.setPrivate(secret, false);
-    bench.createMany('/home/camera/', 2000);
+    bench.createMany('/yard/camera/', 2000);
     const events = bench.pages(ask(DOOR)).flatMap((it) => it.events ?? []);
     assert.deepEqual(
       events.map(({ data }) => data),
@@ -171,13 +171,13 @@ describe('a subscriber of only the topics of a quiet subtree', () => {
     const [broker, tree] = [new MemoryBroker(), new FakeTree()];
     const follower = broker.startBridge(tree, 2, SMALL);
     const leader = broker.elect(broker.startBridge(tree, 1, SMALL), tree);
-    for (const path of ['/home', '/home/camera']) tree.create(path, '');
+    for (const path of ['/yard', '/yard/camera']) tree.create(path, '');
     broker.settle();
     const expected = Array.from({ length: 20 }, (_, i) => `${DOOR}/${i}`);
     const burst = (): void => {
       for (const path of expected) {
         tree.create(path, 'open');
-        for (let i = 0; i < 100; i += 1) tree.multi(['/home/camera'], 'frame');
+        for (let i = 0; i < 100; i += 1) tree.multi(['/yard/camera'], 'frame');
       }
     };
     const assertComplete = (): void => {
