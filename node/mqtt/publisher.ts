@@ -495,6 +495,7 @@ export class Publisher {
       ensemble: source.bridgeId(),
       appliesAcls,
       chain: this.ackedChain,
+      aclZxid: this.options.ring.lastAclZxid(leadership.zxid),
       filter: filter.fingerprint,
       ...(this.resyncScope ?? this.ownScope),
     };

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { connectAsync } from 'mqtt';
 import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
+import { ANYONE, Perms } from '../../../node/core/tree/acl/acl.ts';
 import { followTree } from '../../../node/mqtt/subscriber/mqtt.ts';
 import { serverReport } from '../../helpers/admin/four-letter.ts';
 import { connectClient } from '../../helpers/clients/client-tree.ts';
@@ -239,6 +240,30 @@ describe('catch-up requests at Mosquitto', { skip }, () => {
     await mirror.awaitEqual(client);
     assert.deepEqual([mirror.loads.length, mirror.changes], [1, expected]);
     await plain.until('every event', () => plain.received.length === expected.length);
+  });
+
+  test('tell a loop what an ACL or picket.mqtt.publish hides and reveals', async () => {
+    const { url } = await startTestMosquitto();
+    const server = new BridgedServer();
+    const client = await server.start(url, KEY);
+    await client.create('/door', '1234');
+    const mirror = await Mirror.start(url, '/door');
+    const got: unknown[] = [];
+    void (async () => {
+      for await (const it of mirror.tree.changes()) got.push([it.difference, it.data]);
+    })();
+    const assertNext = async (...expected: unknown[]): Promise<void> => {
+      await mirror.until('a change', () => got.length > 0);
+      assert.deepEqual(got.splice(0), [expected]);
+    };
+    await assertNext('initial', '1234');
+    await client.setAcl('/door', [{ perms: Perms.admin, id: ANYONE }]);
+    await assertNext('acl', null);
+    client.detach();
+    (await server.start(url, KEY, 'picket.mqtt.publish=all')).detach();
+    await assertNext('acl', '1234');
+    await server.start(url, KEY);
+    await assertNext('acl', null);
   });
 
   test('pass a broker that discards large messages, with a lower pageBytes', async () => {
