@@ -3,13 +3,14 @@ import type { DataTree } from '../../core/tree/data-tree.ts';
 import { isInSubtree } from '../../core/tree/path.ts';
 import type { Znode } from '../../core/tree/table/znode.ts';
 import type { Zxid } from '../../core/zxid.ts';
+import type { ChangeRing } from '../change-ring.ts';
 import { endOf } from '../event-chain.ts';
 import { isPrivate } from '../peer-bridge.ts';
-import type { PublishedHistory } from './pages.ts';
+import type { Leadership } from '../start-position.ts';
 
 /** In the order of their rows. Undefined if the leader does not know all of them. */
 export function listAclChanges(
-  { ring, leadership }: PublishedHistory,
+  { ring, leadership }: { readonly ring: ChangeRing; readonly leadership: Leadership },
   tree: DataTree,
   path: string,
   after: Zxid,

@@ -92,7 +92,7 @@ export interface FollowedTree {
   /**
    * Yields the current state as `created` changes, and then each change in order, at the caller's
    * pace. Applied to an empty map, they always result in the subtree. Each call is independent.
-   * Ends with `close()` or the client's `end()`. Throws if the client gives up after a refused login.
+   * Ends with `close()` or the client's `end()`. Throws if a refused login stops the client.
    */
   changes(): AsyncIterableIterator<TreeChange>;
   /** Unsubscribes, ends all iterations, and leaves the client connected. */
