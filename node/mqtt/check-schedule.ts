@@ -35,6 +35,9 @@ export class CheckSchedule {
   private isRequested = false;
   private isChecking = false;
   private changes = 0;
+  private lastChanges = 0;
+  private changesAtStart = 0;
+  private pausedTicks = 0;
   private peak = 0;
   private calmTicks = 0;
   /** Ticks since the last check ended or since the first change after it. */
@@ -51,6 +54,13 @@ export class CheckSchedule {
 
   get isIdle(): boolean {
     return !this.isChecking && this.unchecked !== 'all' && this.unchecked.size === 0;
+  }
+
+  /** The running check gives way to a new burst, unless that does not end. */
+  get isPaused(): boolean {
+    const rate = Math.max(this.changes, this.lastChanges);
+    const isBurst = rate > Math.max(SMALL_BURST_MAX, CALM_FACTOR * this.changesAtStart);
+    return isBurst && this.pausedTicks < BUSY_WAIT_TICKS;
   }
 
   onChange(path: string): void {
@@ -96,16 +106,17 @@ export class CheckSchedule {
     const { changes } = this;
     this.cancel = undefined;
     this.changes = 0;
+    this.lastChanges = changes;
     if (this.isIdle) return;
     this.startTicking();
     this.peak = Math.max(this.peak, changes);
     const isCalm = changes < BURST_MIN || changes * CALM_FACTOR <= this.peak;
     this.calmTicks = isCalm ? this.calmTicks + 1 : 0;
-    if (this.isChecking) this.checkTicks += 1;
-    else {
+    if (!this.isChecking) {
       this.waitedTicks += 1;
       if (this.isDue) this.start();
-    }
+    } else if (this.isPaused) this.pausedTicks += 1;
+    else this.checkTicks += 1;
   }
 
   private get isDue(): boolean {
@@ -126,5 +137,7 @@ export class CheckSchedule {
     this.peak = 0;
     this.waitedTicks = 0;
     this.checkTicks = 0;
+    this.pausedTicks = 0;
+    this.changesAtStart = this.lastChanges;
   }
 }

@@ -309,6 +309,7 @@ export class RetainedCheck {
       yield this.wait(0);
       return [];
     }
+    while (this.schedule.isPaused) yield this.wait(this.options.limits.checkTickMs);
     const targets = new Map(batch.map((it) => [it.topic, it]));
     /** Znodes that were published without their data, because the broker limits the size. */
     const shortened = new Set<string>();

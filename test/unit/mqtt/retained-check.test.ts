@@ -261,6 +261,20 @@ test('a steady load is checked rarely, never counts as verified, and hides no bu
   bench.assertConverges();
 });
 
+test('a running check gives way to a new burst', () => {
+  const bench = new Bench(1000).lead();
+  const { broker, tree } = bench;
+  for (const path of paths(1000)) tree.set(path, 'second');
+  while (broker.openCheckLinks === 0) bench.run(100);
+  const { checkSubscriptions } = broker;
+  for (let i = 0; i < 50; i += 1) {
+    for (const path of paths(100)) tree.set(path, String(i));
+    bench.run(100);
+  }
+  assert.equal(broker.checkSubscriptions, checkSubscriptions);
+  bench.assertConverges();
+});
+
 test('more changed znodes than the bridge remembers are all checked', () => {
   const bench = new Bench().lead();
   bench.broker.stores = () => false;
