@@ -15,6 +15,7 @@ import { ChangeNumbering, treeSource } from '../../../node/mqtt/peer-bridge.ts';
 import type { PeerHooks } from '../../../node/runtime/peer-options.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import type { Plan } from '../plan.ts';
+import { QUIET_PATH } from '../workload.ts';
 import type { SimBoard } from './sim-board.ts';
 import type { SimLog } from './sim-log.ts';
 
@@ -22,7 +23,6 @@ export const CATCH_UP = 'picket/catchup/';
 
 const DELAY_MAX_MS = 20;
 const RECONNECT_MS = 50;
-import { QUIET_PATH } from '../workload.ts';
 
 /** One PUBLISH in this many breaks the connection. */
 const BREAKS_ONE_IN = 1000;
