@@ -72,7 +72,10 @@ export class SlowConsumer {
     const { event, path } = change;
     const isParent = (): boolean =>
       [...znodes.keys()].some((it) => it !== '/' && parentOf(it) === path);
-    if (znodes.has(path) === (event === 'created') || (event !== 'changed' && isParent()))
+    // Another selection can publish the parent of a subtree that was published before.
+    const mayBeParent =
+      event === 'changed' || (event === 'created' && change.difference === 'otherStream');
+    if (znodes.has(path) === (event === 'created') || (!mayBeParent && isParent()))
       throw new Violation('subscribed', `${this.name} cannot apply ${JSON.stringify(change)}`);
     if (change.event === 'deleted') znodes.delete(path);
     else znodes.set(path, change);
