@@ -150,10 +150,11 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
   {
     name: 'subscriber-ignores-acl-changes',
     description: 'data stays in the map after it has become private',
-    ...FOLLOWER,
+    file: FOLLOWER.file,
     from: 'this.applyAcl(state)',
     to: 'undefined',
-    seedsMax: 10,
+    test: 'unit/mqtt/subscriber-changes.test',
+    seedsMax: 0,
   },
   {
     name: 'stale-error-causes-a-reload',
