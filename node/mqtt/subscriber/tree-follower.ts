@@ -305,7 +305,10 @@ export class TreeFollower {
   }
 
   private reload(reason: ReloadReason | undefined): void {
-    this.load = new TreeLoad(this.load === undefined ? reason : this.load.reason);
+    const { load, reached } = this;
+    this.load = load
+      ? new TreeLoad(load.reason, load.oldStream)
+      : new TreeLoad(reason, reached?.stream);
     this.reached = undefined;
     this.request = undefined;
     this.report(undefined);
@@ -337,8 +340,10 @@ export class TreeFollower {
     const before = new Map(this.listeners.size > 0 ? znodes : []);
     znodes.clear();
     for (const znode of load.finish()) znodes.set(znode.path, znode);
-    for (const listener of this.listeners) listener.onState(before, load.reason ?? 'initial');
-    this.options.onState?.(znodes, load.reason);
+    // The history can also have been replaced since the reload began.
+    const reason = load.reason && (reached.stream === load.oldStream ? load.reason : 'otherStream');
+    for (const listener of this.listeners) listener.onState(before, reason ?? 'initial');
+    this.options.onState?.(znodes, reason);
     if (!this.hasProblem) this.report(undefined);
   }
 

@@ -10,6 +10,8 @@ const creations = new WeakMap<Znode, string | undefined>();
 
 export class TreeLoad {
   readonly reason: ReloadReason | undefined;
+  /** The stream of the state that a reload replaces. */
+  readonly oldStream: string | undefined;
   /** Names the next page. */
   next: unknown;
   /** The position of the last page, once it has arrived. */
@@ -18,8 +20,9 @@ export class TreeLoad {
   private readonly lastChanges = new Map<string, Change>();
   private readonly lastCreations = new Map<string, string>();
 
-  constructor(reason?: ReloadReason) {
+  constructor(reason?: ReloadReason, oldStream?: string) {
     this.reason = reason;
+    this.oldStream = oldStream;
   }
 
   addZnode(state: Znode & { readonly czxid?: string }): void {

@@ -135,6 +135,18 @@ describe('the MQTT subscriber', () => {
     assertAfter(100, [bench.create('/a/next')]);
   });
 
+  test('reports otherStream if the stream changes during a reload', () => {
+    const { bench, subscriber, assertAfter } = start({ limits: { ringBytesMax: 4000 } });
+    bench.createMany('/a/', 100);
+    bench.run(30);
+    assert.equal(subscriber.follower.position, undefined);
+    bench.bridge.stopLeading();
+    bench.broker.publish('picket/cursor', JSON.stringify({ zxid: '0x0', epoch: 0, sid: 0 }));
+    bench.run(10);
+    bench.lead(2);
+    assertAfter(5000, ['otherStream']);
+  });
+
   test('does not reload for a late tooOld, or a late event of another stream', () => {
     const { bench, subscriber, assertAfter } = start({ limits: { ringCountMax: 8 } });
     subscriber.lose(/reply/);
