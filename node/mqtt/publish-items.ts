@@ -95,8 +95,8 @@ export class PublishItems {
   }
 
   /**
-   * Has the next resync begin with the evicted events after `from` of the znodes that have lost
-   * none. By default, they follow the last event taken. An unfinished replay continues instead.
+   * Has the next resync begin with the evicted events after `from` of the znodes that seem to have
+   * lost none. By default, they follow the last event taken. An unfinished replay continues instead.
    */
   replayEvicted(from = this.chain.previous): void {
     this.replay ??= { from, after: from, toZxid: 0 };
@@ -109,7 +109,7 @@ export class PublishItems {
     const { overflow } = this.options.ring;
     for (const { change, previous } of overflow.after(replay.after)) {
       if (change.zxid > replay.toZxid) break;
-      if (change.kind === 'acl' || !overflow.hasZnodeAfter(replay.from, change.path)) continue;
+      if (change.kind === 'acl' || overflow.hasLostAfter(replay.from, change.path)) continue;
       replay.after = { zxid: change.zxid, index: change.index };
       return this.buildEvent(change, { stream: this.chain.stream, previous });
     }

@@ -53,13 +53,15 @@ export async function listenForWebSockets(
 }
 
 function serveExample(
-  { url = '', headers }: http.IncomingMessage,
+  { url = '', method, headers }: http.IncomingMessage,
   response: http.ServerResponse,
 ): void {
   const file = EXAMPLE_FILES.find(({ name }) => url.split('?')[0] === `/${name}`);
   response.setHeader('content-type', 'text/plain');
   if (!isLocalOrigin(`http://${headers.host}`)) {
     response.writeHead(421).end('Unknown host name; use localhost or 127.0.0.1.\n');
+  } else if (method !== 'GET' && method !== 'HEAD') {
+    response.writeHead(405, { allow: 'GET, HEAD' }).end('Method not allowed.\n');
   } else if (file === undefined) {
     response.writeHead(404).end('Not found. The example page is at /.\n');
   } else {
@@ -79,6 +81,7 @@ function isLocalOrigin(origin: string): boolean {
 }
 
 function describePage(origin: string): string {
+  if (origin === '') return 'a page without an origin';
   if (origin === 'null' || origin === 'file://') return 'a page from a file or a sandboxed frame';
   return `a page from ${origin.slice(0, 100).replace(/[^ -~]/g, '?')}`;
 }

@@ -1,18 +1,21 @@
 /**
  * Records, within a memory limit, the last dropped change of each subtree. Where it has to forget
  * a znode, it assumes the loss for all of that znode's unlisted siblings, so it errs only toward
- * reporting a loss.
+ * reporting the loss of a subtree.
  */
 import type { Zxid } from '../../core/zxid.ts';
 import { shareFairly } from './fair-share.ts';
 
 /** Deeper znodes are not told apart. */
 export const DEPTH_MAX = 16;
+/** Further children are not told apart either, which spares a burst of them the records. */
+const CHILDREN_MAX = 256;
 /** Approximate overhead per record, excluding the path, which its name can keep in memory. */
 const RECORD_BYTES = 256;
 
 /** The zxids of the last dropped changes. */
 export interface Losses {
+  /** Only what is known: 0 if the znode has been forgotten. */
   readonly ofZnode: Zxid;
   readonly ofSubtree: Zxid;
 }
@@ -43,22 +46,27 @@ export class LossIndex {
   }
 
   add(path: string, zxid: Zxid): void {
-    const names = namesOf(path);
     let record = this.root;
-    for (const name of names.slice(0, DEPTH_MAX)) {
+    for (let start = 1, depth = 0; ; depth += 1) {
       record.ofSubtree = Math.max(record.ofSubtree, zxid);
-      record.children ??= new Map();
-      let child = record.children.get(name);
-      if (child === undefined) {
+      if (start >= path.length) {
+        record.ofZnode = Math.max(record.ofZnode, zxid);
+        break;
+      }
+      const name = nameAt(path, start);
+      start += name.length + 1;
+      let child = record.children?.get(name);
+      if (child === undefined && depth < DEPTH_MAX && (record.children?.size ?? 0) < CHILDREN_MAX) {
         child = createRecord(name, RECORD_BYTES + 2 * path.length, record.ofUnlisted);
-        record.children.set(name, child);
+        record.children = (record.children ?? new Map()).set(name, child);
         this.bytes += child.bytes;
+      }
+      if (child === undefined) {
+        record.ofUnlisted = Math.max(record.ofUnlisted, zxid);
+        break;
       }
       record = child;
     }
-    record.ofSubtree = Math.max(record.ofSubtree, zxid);
-    if (names.length > DEPTH_MAX) record.ofUnlisted = Math.max(record.ofUnlisted, zxid);
-    else record.ofZnode = Math.max(record.ofZnode, zxid);
     if (this.bytes <= this.bytesMax) return;
     countSizes(this.root);
     this.bytes = shrink(this.root, this.bytesMax / 2);
@@ -66,17 +74,19 @@ export class LossIndex {
 
   get(path: string): Losses {
     let record = this.root;
-    for (const name of namesOf(path)) {
-      const child = record.children?.get(name);
-      if (child === undefined) return { ofZnode: record.ofUnlisted, ofSubtree: record.ofUnlisted };
+    for (let start = 1; start < path.length; start += record.name.length + 1) {
+      const child = record.children?.get(nameAt(path, start));
+      if (child === undefined) return { ofZnode: 0, ofSubtree: record.ofUnlisted };
       record = child;
     }
     return record;
   }
 }
 
-function namesOf(path: string): string[] {
-  return path === '/' ? [] : path.slice(1).split('/', DEPTH_MAX + 1);
+/** The name in `path` that begins at `start`; empty at its end. */
+export function nameAt(path: string, start: number): string {
+  const end = path.indexOf('/', start);
+  return path.slice(start, end === -1 ? path.length : end);
 }
 
 function createRecord(name: string, bytes: number, zxid: Zxid): LossRecord {
@@ -84,7 +94,7 @@ function createRecord(name: string, bytes: number, zxid: Zxid): LossRecord {
     name,
     bytes,
     size: bytes,
-    ofZnode: zxid,
+    ofZnode: 0,
     ofSubtree: zxid,
     ofUnlisted: zxid,
     children: undefined,

@@ -7,12 +7,16 @@ import { epochOf, type Zxid } from '../../core/zxid.ts';
 import type { CommittedChange } from '../committed-change.ts';
 import { type ChainPosition, isAfter, isEventPosition } from '../event-chain.ts';
 import { shareFairly } from './fair-share.ts';
-import { DEPTH_MAX, LossIndex } from './loss-index.ts';
+import { DEPTH_MAX, LossIndex, nameAt } from './loss-index.ts';
 
 /** Bounds the time that `thin` blocks the event loop. */
 const ENTRIES_MAX = 4096;
 const FOLLOWED_MAX = 128;
 const EPOCHS_MAX = 256;
+/** Beyond this many siblings, equal shares would be too small to hold any history. */
+const SIBLINGS_MAX = 128;
+/** A subtree that only came or went with this many changes is one item of a larger burst. */
+const ITEM_ENTRIES_MAX = 4;
 /** Older changes get a quarter of the space, so that they cannot crowd out those of a burst. */
 const RECENT_MS = 10 * 60_000;
 
@@ -35,6 +39,12 @@ interface Group {
   readonly name: string;
   readonly entries: Entry[];
   size: number;
+  isOneZnode: boolean;
+}
+
+interface Pool {
+  readonly groups: Group[];
+  size: number;
 }
 
 export class OverflowBuffer {
@@ -47,6 +57,8 @@ export class OverflowBuffer {
   private readonly lastEventByEpoch = new Map<number, Zxid>();
   private lastPrivate = new Map<string, ChainPosition>();
   private entries: Entry[] = [];
+  /** The entries from this one on were added since the last `thin`. */
+  private firstNew = 0;
   private size = 0;
   private bytes = 0;
 
@@ -64,14 +76,13 @@ export class OverflowBuffer {
   add(change: CommittedChange, previous: ChainPosition, bytes: number, isDropped: boolean): void {
     const { path, zxid, index, kind } = change;
     if (zxid <= this.startZxid) return;
-    const size = Math.max(bytes, this.sizeMax / ENTRIES_MAX);
-    const entry = { change, previous, bytes, size, isDropped: false };
-    this.entries.push(entry);
+    const size = Math.max(bytes, Math.ceil(this.sizeMax / ENTRIES_MAX));
+    this.entries.push({ change, previous, bytes, size, isDropped });
     this.size += size;
     this.bytes += bytes;
     if (change.isPrivate && kind !== 'deleted') this.lastPrivate.set(path, { zxid, index });
     if (kind !== 'acl') setNewest(this.lastEventByEpoch, epochOf(zxid), zxid, EPOCHS_MAX);
-    if (isDropped) this.drop(entry);
+    if (isDropped) this.recordLoss(change);
     if (this.size > this.sizeMax) this.thin(this.sizeMax / 2);
   }
 
@@ -84,7 +95,7 @@ export class OverflowBuffer {
 
   /**
    * Gives the subtree a share of its own. Otherwise it could not be told from thousands of
-   * siblings that change once each.
+   * siblings that change as rarely as it does.
    */
   follow(path: string): void {
     const lostZxid = this.lostZxidOf(path);
@@ -97,11 +108,9 @@ export class OverflowBuffer {
     return isPast(position, Math.max(this.startZxid, this.lostZxidOf(path)));
   }
 
-  /** Whether no change of the znode after `position` has been dropped since the buffer started. */
-  hasZnodeAfter(position: ChainPosition, path: string): boolean {
-    const followedZxid = this.followed.get(this.followedRootOf(path));
-    const { ofZnode } = this.losses.get(path);
-    return isPast(position, Math.min(ofZnode, followedZxid ?? ofZnode));
+  /** Whether a change of the znode itself after `position` is known to have been dropped. */
+  hasLostAfter(position: ChainPosition, path: string): boolean {
+    return !isPast(position, this.losses.get(path).ofZnode);
   }
 
   /** False if this history cannot have had an event at `zxid`, because its epoch ended earlier. */
@@ -145,15 +154,22 @@ export class OverflowBuffer {
     const oldCount = candidates.findLastIndex((it) => it.change.timeMs < recentMs) + 1;
     const oldSize = this.fit(candidates.slice(0, oldCount), budget / 4);
     this.size = oldSize + this.fit(candidates.slice(oldCount), budget - oldSize);
+    // Most new entries will be dropped next time, so copying their values would be wasted. Until
+    // then, they keep the dropped values beside them in memory.
+    const added = this.entries.slice(this.firstNew);
+    repack(this.entries.slice(0, this.firstNew).filter((it) => !it.isDropped));
     this.entries = candidates.filter((it) => !it.isDropped);
+    this.firstNew = this.entries.length;
     this.bytes = this.entries.reduce((sum, { bytes }) => sum + bytes, 0);
+    for (const { change, isDropped } of this.entries.length > 0 ? added : []) {
+      if (isDropped && sharesBuffer(change.data)) this.bytes += change.data.length;
+    }
     const { lastPrivate } = this;
     this.lastPrivate = new Map();
     for (const { change } of lastPrivate.size === 0 ? [] : this.entries) {
       const last = lastPrivate.get(change.path);
       if (last !== undefined) this.lastPrivate.set(change.path, last);
     }
-    repack(this.entries);
   }
 
   /** Drops entries until they fit into `budget`, and returns their size. */
@@ -166,31 +182,32 @@ export class OverflowBuffer {
 
   /** The entries' paths have `prefixLength` characters in common. */
   private fitSubtree(subtree: Group, prefixLength: number, budget: number, depth: number): number {
-    if (subtree.entries.length === 1 || depth === DEPTH_MAX) return this.fitNewest(subtree, budget);
-    const groups = groupBy(subtree.entries, (path) => {
-      const end = path.indexOf('/', prefixLength + 1);
-      return path.slice(prefixLength + 1, end === -1 ? path.length : end);
-    });
-    return shareFairly(groups, budget, (group, share) =>
-      group.name === ''
+    const groups = groupBy(subtree.entries, (path) => nameAt(path, prefixLength + 1));
+    const fitChild = (group: Group, share: number): number =>
+      group.isOneZnode || depth === DEPTH_MAX
         ? this.fitNewest(group, share)
-        : this.fitSubtree(group, prefixLength + 1 + group.name.length, share, depth + 1),
+        : this.fitSubtree(group, prefixLength + 1 + group.name.length, share, depth + 1);
+    if (groups.length <= SIBLINGS_MAX) return shareFairly(groups, budget, fitChild);
+    return shareFairly(poolItems(groups), budget, (pool, share) =>
+      shareFairly(pool.groups, share, fitChild),
     );
   }
 
   private fitNewest(group: Group, budget: number): number {
     let { size } = group;
+    let last: Entry | undefined;
     for (const entry of group.entries) {
-      if (size <= budget) return size;
+      if (size <= budget) break;
       size -= entry.size;
-      this.drop(entry);
+      entry.isDropped = true;
+      if (last !== undefined && !group.isOneZnode) this.recordLoss(last.change);
+      last = entry;
     }
-    return 0;
+    if (last !== undefined) this.recordLoss(last.change);
+    return size;
   }
 
-  private drop(entry: Entry): void {
-    const { path, zxid } = entry.change;
-    entry.isDropped = true;
+  private recordLoss({ path, zxid }: CommittedChange): void {
     this.losses.add(path, zxid);
     for (let root = path; this.followed.size > 0; root = parentOf(root)) {
       if ((this.followed.get(root) ?? zxid) < zxid) this.followed.set(root, zxid);
@@ -210,26 +227,44 @@ function setNewest<K>(map: Map<K, Zxid>, key: K, zxid: Zxid, countMax: number): 
   map.delete(oldest);
 }
 
-function groupBy(entries: readonly Entry[], nameOf: (path: string) => string): Iterable<Group> {
+function groupBy(entries: readonly Entry[], nameOf: (path: string) => string): Group[] {
   const groups = new Map<string, Group>();
   for (const entry of entries) {
     const name = nameOf(entry.change.path);
-    let group = groups.get(name);
+    const group = groups.get(name);
     if (group === undefined) {
-      group = { name, entries: [], size: 0 };
-      groups.set(name, group);
+      groups.set(name, { name, entries: [entry], size: entry.size, isOneZnode: true });
+      continue;
     }
+    group.isOneZnode &&= group.entries[0]?.change.path === entry.change.path;
     group.entries.push(entry);
     group.size += entry.size;
   }
-  return groups.values();
+  return [...groups.values()];
+}
+
+/** Siblings that came or went, those that changed once, and the others each get one share. */
+function poolItems(groups: readonly Group[]): Pool[] {
+  const createPool = (): Pool => ({ groups: [], size: 0 });
+  const [items, changedOnce, others] = [createPool(), createPool(), createPool()];
+  for (const group of groups) {
+    const { entries } = group;
+    const isItem =
+      entries.length <= ITEM_ENTRIES_MAX && entries.every((it) => it.change.kind !== 'changed');
+    const pool = isItem ? items : entries.length === 1 ? changedOnce : others;
+    pool.groups.push(group);
+    pool.size += group.size;
+  }
+  return [items, changedOnce, others];
+}
+
+function sharesBuffer(data: Uint8Array | null): data is Uint8Array {
+  return data !== null && data.length < data.buffer.byteLength;
 }
 
 /** Moves values that share a buffer into a new one, which frees the dropped values beside them. */
 function repack(entries: readonly Entry[]): void {
-  const shared = entries.filter(
-    ({ change: { data } }) => data !== null && data.length < data.buffer.byteLength,
-  );
+  const shared = entries.filter(({ change }) => sharesBuffer(change.data));
   const packed = new Uint8Array(shared.reduce((sum, it) => sum + (it.change.data?.length ?? 0), 0));
   let end = 0;
   for (const entry of shared) {

@@ -151,9 +151,13 @@ export class SharedClient {
   private onError(error: Error): void {
     if (!String(error?.message).startsWith('Connection refused')) return;
     const retries = this.client.options?.reconnectOnConnackError === true;
-    const problem =
-      `the broker refuses the login (${error.message}); check the username and password` +
-      (retries ? '' : ', and pass reconnectOnConnackError: true to mqtt.connect() to keep trying');
+    const remedy = /protocol version/i.test(error.message)
+      ? 'pass protocolVersion: 4 to mqtt.connect()'
+      : 'check the username and password' +
+        (retries
+          ? ''
+          : ', and pass reconnectOnConnackError: true to mqtt.connect() to keep trying');
+    const problem = `the broker refuses the login (${error.message}); ${remedy}`;
     if (!retries) this.loginError = new Error(`picket-zk/mqtt: ${problem}`, { cause: error });
     for (const member of this.members) member.onRefusal(problem);
     this.checkEndSoon();

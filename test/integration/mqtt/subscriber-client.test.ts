@@ -37,6 +37,14 @@ test('a refused login is reported, and fails the loop if the client gives up', a
   await assert.rejects(tree.changes().next(), /refuses the login/);
 });
 
+test('a refused protocol version is reported with one that works', async (t) => {
+  const { client, problems } = await start(t, 'nothing', { protocolVersion: 5 });
+  await until('the problem', WAIT_MS, () => problems.length > 0);
+  assert.match(problems.join(), /pass protocolVersion: 4/);
+  client.options.protocolVersion = 4;
+  await new Promise((resolve) => client.reconnect().once('connect', resolve));
+});
+
 for (const refuses of ['login', 'subscription'] as const) {
   test(`a refused ${refuses} is reported until the broker accepts it`, async (t) => {
     const { rules, tree, problems } = await start(t, refuses, { reconnectOnConnackError: true });

@@ -199,6 +199,19 @@ describe('a subscriber of only the topics of a quiet subtree', () => {
     assertComplete();
   });
 
+  test('gets every write while thousands of siblings are created', () => {
+    const [broker, tree] = [new MemoryBroker(), new FakeTree()];
+    broker.elect(broker.startBridge(tree, 1, { replayBytesMax: 1024 * 1024 }), tree);
+    for (const path of ['/yard', DOOR]) tree.create(path, '');
+    broker.settle();
+    for (let i = 0; i < 6000; i += 1) {
+      if (i % 300 === 0) tree.multi([DOOR], 'open');
+      tree.create(`/yard/item${i}`, '');
+    }
+    broker.settle();
+    assert.equal(broker.events.filter(({ path }) => path === DOOR).length, 1 + 20);
+  });
+
   test('gets them after a broker outage', () => {
     const { broker, burst, assertComplete } = start();
     broker.restart(broker.retained, burst);
