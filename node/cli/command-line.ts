@@ -15,6 +15,8 @@ import { addBackupCommands } from './backup/backup-options.ts';
 import type { BenchOptions } from './bench/bench-command.ts';
 import type { BoardCommandOptions } from './board/board-command.ts';
 import { addCertsCommand } from './certs/certs-options.ts';
+import { addConfigArgument, addConfigOption, chooseConfig } from './common/config-option.ts';
+import { CONFIG_DEFAULT } from './common/default-config.ts';
 import { durationOption, durationParser } from './common/duration.ts';
 import { wholeNumber } from './common/whole-number.ts';
 import {
@@ -101,30 +103,24 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addScriptCommands(program, setExitCode);
 
   program.commandsGroup('Running a server:');
-  program
-    .command('server')
+  addConfigArgument(program.command('server'))
     .description('run one server in the foreground')
-    .argument('<file>', 'configuration file (zoo.cfg)')
     .addHelpText('after', '\nExample:\n  picket server /etc/picket/zoo.cfg')
     .action(async (file: string) => {
       const { runServer } = await import('./daemon/server-command.ts');
       setExitCode(await runServer(file));
     });
 
-  program
-    .command('await-space')
+  addConfigArgument(program.command('await-space'))
     .description('wait until a server that halted on a full disk can start again')
-    .argument('<file>', "the server's configuration file (zoo.cfg)")
     .addHelpText('after', '\nExample:\n  picket await-space /etc/picket/zoo.cfg')
     .action(async (file: string) => {
       const { runAwaitSpace } = await import('./daemon/await-space-command.ts');
       setExitCode(await runAwaitSpace(file));
     });
 
-  program
-    .command('host')
+  addConfigArgument(program.command('host'))
     .description('run the host agent, which monitors a server and controls board power')
-    .argument('<file>', "the server's configuration file (zoo.cfg)")
     .option('--watch', 'only monitor a server that runs as a separate service', false)
     .addHelpText('after', '\nExample:\n  picket host /etc/picket/zoo.cfg')
     .action(async (file: string, options: { watch: boolean }) => {
@@ -132,10 +128,8 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
       setExitCode(await runHost(file, options));
     });
 
-  program
-    .command('check')
+  addConfigArgument(program.command('check'))
     .description('validate a configuration file')
-    .argument('<file>', 'configuration file (zoo.cfg)')
     .option('--json', 'print the errors, warnings and notes as JSON', false)
     .addHelpText('after', '\nExample:\n  picket check /etc/picket/zoo.cfg')
     .action(async (file: string, options: { json: boolean }) => {
@@ -143,23 +137,23 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
       setExitCode(await runCheck(file, options));
     });
 
-  program
-    .command('setting')
+  addConfigOption(program.command('setting'))
     .description('print configuration values, one per line, for scripts')
-    .argument('<file>', 'configuration file (zoo.cfg)')
+    .usage('[options] [file] <key...>')
     .argument('<key...>', 'keys to print; an unset key prints an empty line')
     .addHelpText('after', '\nExample:\n  picket setting /etc/picket/zoo.cfg dataDir clientPort')
-    .action(async (file: string, keys: string[]) => {
-      const { runSetting } = await import('./check/setting-command.ts');
-      setExitCode(await runSetting(file, keys));
+    .action(async (words: string[], options: { config?: string }, command: Command) => {
+      const { runSetting, splitArguments } = await import('./check/setting-command.ts');
+      const { file, keys } = splitArguments(words, options.config !== undefined);
+      if (keys.length === 0) command.error("error: missing required argument 'key'");
+      setExitCode(await runSetting(chooseConfig(command, file) ?? CONFIG_DEFAULT, keys));
     });
 
   addCertsCommand(program, setExitCode);
 
   program.commandsGroup('Operating an ensemble:');
-  addConnectionOptions(program.command('doctor'), ['tls'])
+  addConnectionOptions(addConfigArgument(program.command('doctor')), ['tls'])
     .description('diagnose this board and its ensemble, and suggest remedies')
-    .argument('[file]', "the server's zoo.cfg", '/etc/picket/zoo.cfg')
     .option('--user <name>', 'the user that runs the server (default: detected)')
     .option('--server <host:port,...>', 'client ports of other servers, if zoo.cfg lacks them')
     .option('--bundle [archive]', 'also write a .tar.gz for a bug report, without secrets')
@@ -189,16 +183,15 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
       setExitCode(await runWord(word, options));
     });
 
-  program
-    .command('board')
+  addConfigOption(program.command('board'))
     .description('show the health of this board')
     .argument('[file]', "the server's zoo.cfg, for the fault rules and the journal's disk")
     .option('--json', 'print the result as JSON', false)
     .option('--clear', 'clear the record of why servers on this board stopped', false)
     .addHelpText('after', '\nExample:\n  picket board /etc/picket/zoo.cfg')
-    .action(async (file: string | undefined, options: BoardCommandOptions) => {
+    .action(async (file: string | undefined, options: BoardCommandOptions, command: Command) => {
       const { runBoard } = await import('./board/board-command.ts');
-      setExitCode(await runBoard(file, options));
+      setExitCode(await runBoard(chooseConfig(command, file), options));
     });
 
   addPowerOptions(program.command('power')).action(
@@ -218,10 +211,8 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addBackupCommands(program, setExitCode);
   addStorageCommands(program, setExitCode);
 
-  program
-    .command('set-aside')
+  addConfigArgument(program.command('set-aside'))
     .description("move a stopped server's data aside, so that it rejoins its ensemble empty")
-    .argument('<file>', 'configuration file (zoo.cfg)')
     .option('--new-ensemble', 'go ahead even if the server then starts a new ensemble', false)
     .addHelpText('after', '\nExample:\n  picket set-aside /etc/picket/zoo.cfg')
     .action(async (file: string, options: { newEnsemble: boolean }) => {
@@ -266,7 +257,7 @@ function addPowerOptions(command: Command): Command {
       'override a refusal, using the number that it printed',
       wholeNumber(0, 9999),
     )
-    .option('--config <file>', 'the zoo.cfg of the server on this board', '/etc/picket/zoo.cfg')
+    .option('--config <file>', 'the zoo.cfg of the server on this board', CONFIG_DEFAULT)
     .option('--json', 'print the result as JSON', false)
     .addHelpText('after', '\nExample:\n  picket power off board2 --for 30s');
 }
@@ -362,9 +353,8 @@ function addMqttCommands(program: Command, setExitCode: (exitCode: number) => vo
     .description('show or change the owner of the MQTT topic, or resync it')
     .addHelpText('after', example('status'));
   for (const [action, description] of MQTT_ACTIONS) {
-    addConnectionOptions(mqtt.command(action), ['tls', 'login'])
+    addConnectionOptions(addConfigArgument(mqtt.command(action)), ['tls', 'login'])
       .description(description)
-      .argument('[file]', 'zoo.cfg of a server on this machine', '/etc/picket/zoo.cfg')
       .option('--ensemble <id>', 'bridge id from the server log; needed if the server is down')
       .addHelpText('after', example(action))
       .action(async (file: string, options: MqttOptions) => {

@@ -3,11 +3,14 @@
  * neither a running server nor sensors, and changes nothing except with `--clear`.
  */
 
+import fs from 'node:fs';
 import process from 'node:process';
 import { readHardwareInfo } from '../../../firmware-host/host/sensors/read-facts.ts';
 import { runProgram } from '../../../firmware-host/host/sensors/run-program.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import { ConfigError } from '../../config/config-error.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
@@ -15,7 +18,8 @@ import { clearBoardFaults, type Fault } from '../../runtime/board/fault-store.ts
 import { overrideHint } from '../../runtime/board/rejoin-backoff.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
-import { runCommand } from '../common/report.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
+import { notify, runCommand } from '../common/report.ts';
 import { inspectBoard } from './board-inspection.ts';
 import { formatBoardReport } from './board-text.ts';
 
@@ -38,7 +42,7 @@ export function runBoard(
 ): Promise<number> {
   return runCommand('board', async () => {
     if (clear) return clearFaults();
-    const config = file === undefined ? undefined : loadConfigFile(file).config;
+    const config = file === undefined ? loadDefaultConfig() : loadConfigFile(file).config;
     const report = await inspectBoard({
       rules: config?.faults ?? DEFAULT_FAULT_RULES,
       directory: config?.dataLogDir ?? '/',
@@ -50,6 +54,19 @@ export function runBoard(
     process.stdout.write(`${text}\n`);
     return EXIT_CODES[report.health];
   });
+}
+
+/** Without a file argument, the command works for every user, and on a board without a server. */
+function loadDefaultConfig(): PeerConfig | undefined {
+  if (!fs.existsSync(CONFIG_DEFAULT)) return undefined;
+  try {
+    return loadConfigFile(CONFIG_DEFAULT).config;
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    const remedy = process.getuid?.() === 0 ? 'see picket check' : 'run this with sudo';
+    notify('board', `using the default fault rules, not those in ${CONFIG_DEFAULT}; ${remedy}`);
+    return undefined;
+  }
 }
 
 function clearFaults(): number {

@@ -5,11 +5,24 @@
  * corrected.
  */
 import process from 'node:process';
+import { findKnownKey } from '../../config/keys/known-keys.ts';
 import { Findings, Settings } from '../../config/settings.ts';
 import { readTextFile } from '../../config/text-file.ts';
 import { printable } from '../../core/printable.ts';
+import { statOf } from '../../formats/optional-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { runCommand } from '../common/report.ts';
+
+/** The first word is the file, unless it is a key. After --config, only a path counts as a file. */
+export function splitArguments(
+  words: readonly string[],
+  hasConfigOption: boolean,
+): { file?: string; keys: readonly string[] } {
+  const [first = '', ...keys] = words;
+  const isPath = /\/|\.cfg$/.test(first) || (keys.length > 0 && statOf(first)?.isFile());
+  const isKey = hasConfigOption || findKnownKey(first) !== undefined || /^server\.\d+$/.test(first);
+  return isKey && !isPath ? { keys: words } : { file: first, keys };
+}
 
 export function runSetting(file: string, keys: readonly string[]): Promise<number> {
   return runCommand('setting', () => {

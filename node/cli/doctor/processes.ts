@@ -8,6 +8,7 @@ import { ConfigError } from '../../config/config-error.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { attempt, listOrEmpty, readOrEmpty } from '../../formats/optional-files.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 
 export interface ProcessInfo {
   readonly pid: number;
@@ -35,8 +36,7 @@ export function readProcess(pid: number): ProcessInfo | undefined {
   const field = (name: string): string =>
     new RegExp(`^${name}:\\t(.*)$`, 'm').exec(status)?.[1] ?? '';
   if (status === '') return undefined;
-  const [command, file = ''] = readOrEmpty(`/proc/${pid}/cmdline`).split('\0').slice(-3);
-  const isServer = command === 'server' && file !== '';
+  const file = findConfigArgument(readOrEmpty(`/proc/${pid}/cmdline`));
   return {
     pid,
     name: field('Name'),
@@ -44,7 +44,7 @@ export function readProcess(pid: number): ProcessInfo | undefined {
     uid: Number.parseInt(field('Uid'), 10),
     gid: Number.parseInt(field('Gid'), 10),
     groups: (field('Groups').match(/\d+/g) ?? []).map(Number),
-    configFile: isServer ? path.resolve(readLink(`/proc/${pid}/cwd`), file) : undefined,
+    configFile: file && path.resolve(readLink(`/proc/${pid}/cwd`), file),
   };
 }
 
@@ -90,6 +90,11 @@ export function describeProcess(pid: number | undefined): string {
   if (info === undefined) return 'another process';
   const kind = info.configFile === undefined ? info.name : `picket server ${info.configFile}`;
   return `process ${pid} (${kind})`;
+}
+
+function findConfigArgument(commandLine: string): string | undefined {
+  if (/(?:picket|picket\.js|cli\/main\.js)\0server\0$/.test(commandLine)) return CONFIG_DEFAULT;
+  return /\0server\0(?:--config[\0=])?([^\0]+)\0$/.exec(commandLine)?.[1];
 }
 
 function listSockets(state: string): string[][] {

@@ -12,12 +12,14 @@ import { estimateWear } from '../../../firmware-host/signals/flash-wear.ts';
 import { isApacheLog, isApacheSnapshot, stripVersionDirectory } from '../../apache/files.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import { printable, printableLines } from '../../core/printable.ts';
+import { statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { findDeviceNumber } from '../../log/file-system.ts';
 import { END_MARK_NAME } from '../../log/journal/end-mark.ts';
 import { type DataDirs, journalDirectoryOf, VERSION_DIRECTORY } from '../../log/layout.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { findWriteAmplification } from '../../log/write-amplification.ts';
+import { readConfiguredDirectories } from '../../offline/config-directories.ts';
 import { NotPicketDataError } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -37,6 +39,7 @@ import { measureJournalCost, wearLines } from './wear.ts';
 
 export interface LogOptions {
   readonly json?: boolean;
+  readonly config?: string;
   readonly logDir?: string;
   /** For `dump`: print only transactions with a higher zxid. */
   readonly after?: number;
@@ -60,7 +63,7 @@ export function runDump(target: string, options: LogOptions): Promise<number> {
     process.stdout.write(`${printable(line)}\n`);
   };
   return runTool('log', async () => {
-    if (isFile(target)) {
+    if (!isConfig(target, options) && isFile(target)) {
       await dumpFile(target, emit);
       return ExitCode.ok;
     }
@@ -77,7 +80,7 @@ export function runVerify(target: string, options: LogOptions): Promise<number> 
       const text = options.json ? JSON.stringify(report, null, 2) : [...lines].join('\n');
       process.stdout.write(`${printableLines(text)}\n`);
     };
-    if (isFile(target)) {
+    if (!isConfig(target, options) && isFile(target)) {
       const report = await verifyFile(target);
       print(report, [formatFileReport(report)]);
       return report.state === 'damaged' ? ExitCode.journalDamaged : ExitCode.ok;
@@ -100,8 +103,8 @@ export function runVerify(target: string, options: LogOptions): Promise<number> 
 /** `target` is a dataDir, or a zoo.cfg, which may set the SD card's endurance rating. */
 export function runWear(target: string, options: LogOptions): Promise<number> {
   return runTool('log', async () => {
-    const isConfig = fs.statSync(target, { throwIfNoEntry: false })?.isFile() === true;
-    const config = isConfig ? loadConfigFile(target).config : undefined;
+    const isRegularFile = fs.statSync(target, { throwIfNoEntry: false })?.isFile() === true;
+    const config = isRegularFile ? loadConfigFile(target).config : undefined;
     const directories = config ?? resolveDirectories(target, options);
     const journal = journalDirectoryOf(directories);
     const device = readFlashDevice(findDeviceNumber(journal));
@@ -144,6 +147,10 @@ function formatFileReport({ file, state, problem, ...fields }: FileReport): stri
   return `${state.padEnd(8)}${path.basename(file)}${details}`;
 }
 
+function isConfig(target: string, { config }: LogOptions): boolean {
+  return config !== undefined || (target.endsWith('.cfg') && !statOf(target)?.isDirectory());
+}
+
 function isFile(target: string): boolean {
   const stat = fs.statSync(target, { throwIfNoEntry: false });
   if (stat === undefined) throw new NotPicketDataError(`${target} does not exist`, TARGET_REMEDY);
@@ -156,7 +163,10 @@ function isFile(target: string): boolean {
 const TARGET_REMEDY =
   "Specify a server's dataDir, or a file: *.seg, *.snap, or ZooKeeper's log.* or snapshot.*";
 
-function resolveDirectories(dataDir: string, { logDir }: LogOptions): DataDirs {
+function resolveDirectories(target: string, options: LogOptions): DataDirs {
+  const configured = isConfig(target, options) ? readConfiguredDirectories(target) : undefined;
+  const dataDir = configured?.dataDir ?? target;
+  const logDir = options.logDir ?? configured?.dataLogDir;
   const directories = { dataDir, dataLogDir: logDir ?? dataDir };
   const journal = journalDirectoryOf(directories);
   if (fs.existsSync(journal)) return directories;

@@ -1,6 +1,7 @@
 /** Defines `picket members` and its subcommands. */
 import { type Command, Option } from 'commander';
 import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import { addConfigArgument } from '../common/config-option.ts';
 import { durationOption, HOUR_MS } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import { addConnectionOptions, serverOption } from '../connection/connection-options.ts';
@@ -10,10 +11,8 @@ import type { MembersOptions } from './members-command.ts';
 const LINE = ['<line>', "the new server's line, such as server.4=board4:2888:3888"] as const;
 
 export function addMembersCommand(program: Command, setExitCode: (exitCode: number) => void): void {
-  const members = program
-    .command('members')
+  const members = addConfigArgument(program.command('members'))
     .description("show a server's voters, or change the members of a running ensemble")
-    .argument('<file>', 'configuration file (zoo.cfg)')
     .option(
       '--forget',
       'forget the last known voters; use only if they are permanently lost',

@@ -1,5 +1,6 @@
 /** Defines `picket recover`. */
 import { type Command, Option } from 'commander';
+import { addConfigArgument } from '../common/config-option.ts';
 import { addConnectionOptions } from '../connection/connection-options.ts';
 import type { RecoverOptions } from './recover-command.ts';
 
@@ -8,10 +9,8 @@ export function addRecoverCommand(program: Command, setExitCode: (exitCode: numb
     ...earlier,
     ...text.split(/[\s,]+/).filter((name) => name !== ''),
   ];
-  const command = program
-    .command('recover')
+  const command = addConfigArgument(program.command('recover'))
     .description('form a new ensemble from the survivors of a lost majority')
-    .argument('<file>', "the zoo.cfg of this board's server")
     .option('--off <name,...>', 'confirm that these missing boards are off', appendNames)
     .option('--yes', 'go ahead without asking; --off must name each missing board', false)
     .addOption(

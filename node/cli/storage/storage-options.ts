@@ -1,12 +1,13 @@
 /** Defines the commands that read and write data directories. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import { addConfigArgument } from '../common/config-option.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import type { LogOptions } from '../log/log-command.ts';
 import type { ExportOptions } from './export-command.ts';
 import type { ImportOptions } from './import-command.ts';
 
-const TARGET_HELP = 'a Picket dataDir, or a single Picket or ZooKeeper data file';
+const TARGET_HELP = 'a zoo.cfg, a Picket dataDir, or a single Picket or ZooKeeper data file';
 
 export function addStorageCommands(
   program: Command,
@@ -33,10 +34,8 @@ export function addStorageCommands(
       setExitCode(await runImport(source, options));
     });
 
-  program
-    .command('export')
+  addConfigArgument(program.command('export'), 'source', 'zoo.cfg or dataDir of a stopped server')
     .description('convert Picket data to an Apache ZooKeeper data directory')
-    .argument('<source>', 'zoo.cfg or dataDir of a stopped Picket server')
     .requiredOption('--to <place>', 'target dataDir or zoo.cfg')
     .option('--log-dir <directory>', 'source dataLogDir, if separate from dataDir')
     .option('--json', 'print the result as JSON', false)
@@ -50,10 +49,8 @@ export function addStorageCommands(
     .command('log')
     .description('inspect the journal and snapshots (safe on a running server)')
     .addHelpText('after', example('log verify /var/lib/picket'));
-  log
-    .command('dump')
+  addConfigArgument(log.command('dump'), 'path', TARGET_HELP)
     .description('print every record')
-    .argument('<path>', TARGET_HELP)
     .option('--log-dir <directory>', 'the dataLogDir, if separate from dataDir')
     .option(
       '--after <zxid>',
@@ -66,10 +63,8 @@ export function addStorageCommands(
       const { runDump } = await import('../log/log-command.ts');
       setExitCode(await runDump(target, options));
     });
-  log
-    .command('verify')
+  addConfigArgument(log.command('verify'), 'path', TARGET_HELP)
     .description('check each file and report it as whole, torn or damaged')
-    .argument('<path>', TARGET_HELP)
     .option('--log-dir <directory>', 'the dataLogDir, if separate from dataDir')
     .option('--json', 'print the report as JSON')
     .addHelpText('after', example('log verify /var/lib/picket --json'))
@@ -77,10 +72,8 @@ export function addStorageCommands(
       const { runVerify } = await import('../log/log-command.ts');
       setExitCode(await runVerify(target, options));
     });
-  log
-    .command('wear')
+  addConfigArgument(log.command('wear'), 'path', "the server's zoo.cfg or dataDir")
     .description('show the write volume and estimate the remaining life of the disk')
-    .argument('<path>', "the server's zoo.cfg or dataDir")
     .option('--log-dir <directory>', 'the dataLogDir, if separate from dataDir')
     .option('--json', 'print the report as JSON')
     .addHelpText('after', example('log wear /etc/picket/zoo.cfg'))

@@ -70,7 +70,6 @@ for (const [argv, message] of [
   [['nosuch'], /unknown command 'nosuch'/],
   [['help', 'nosuch'], /unknown command 'nosuch'/],
   [['log', 'help', 'dunp'], /unknown command 'dunp'\n\(Did you mean dump\?\)/],
-  [['server'], /missing required argument 'file'/],
   [['server', '--watch'], /unknown option '--watch'/],
   [['up', '--peers', '0'], /whole number from 1 to 7/],
   [['up', '--base-port', '70000'], /whole number from 1 to 65535/],
