@@ -31,6 +31,7 @@ import type { MqttOptions } from './mqtt/mqtt-command.ts';
 import { packageVersion } from './package-files.ts';
 import type { PowerCliAction, PowerCommandOptions } from './power/power-command.ts';
 import { addRecoverCommand } from './recover/recover-options.ts';
+import { addRestartCommand } from './restart/restart-options.ts';
 import { addScriptCommands } from './script/script-options.ts';
 import { addSetupCommands } from './setup/setup-options.ts';
 import type { SpareOptions } from './spare/spare-command.ts';
@@ -98,6 +99,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
 
   program.commandsGroup('Setting up boards:');
   addSetupCommands(program, setExitCode);
+  addRestartCommand(program, setExitCode);
 
   program.commandsGroup('Shell scripts:');
   addScriptCommands(program, setExitCode);

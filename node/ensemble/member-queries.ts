@@ -28,7 +28,7 @@ export interface Report {
 const QUERY_TIMEOUT_MS = 2000;
 
 export class MemberQueries {
-  private readonly hosts: readonly Endpoint[];
+  readonly hosts: readonly Endpoint[];
   /** The servers that the user named, by the id that they reported. */
   private readonly named = new Map<number, Endpoint>();
   /** The host at which a named server reaches each member. It may not be the stored one. */

@@ -67,18 +67,18 @@ export class LocalBoard {
   private readonly disk = new OsDisk();
 
   /** The file may be invalid, as an interrupted command can leave it. Throws CommandError. */
-  constructor(command: string, file: string) {
+  constructor(command: string, file: string, { editsConfig = true } = {}) {
     this.command = command;
     this.file = path.resolve(file);
-    if (fs.existsSync(file) && !isWritable(this))
+    if (editsConfig && fs.existsSync(file) && !isWritable(this))
       throw new CommandError(`cannot change ${this.file}; run this command with sudo`);
-    if (PLAYBOOK_BLOCK.test(readConfigText(this.file))) {
+    if (editsConfig && PLAYBOOK_BLOCK.test(readConfigText(this.file))) {
       const remedy = 'edit the inventory, and run the playbook reconfigure';
       throw new CommandError(`the Ansible playbooks manage this board; ${remedy}`);
     }
     const read = this.read();
     if (read.config.dataDir === '') throw new ConfigError(read.findings.problems);
-    if (read.config.dynamicConfigFile !== undefined)
+    if (editsConfig && read.config.dynamicConfigFile !== undefined)
       throw new CommandError(
         `dynamicConfigFile is set; move its lines into ${this.file}, and remove the key`,
       );

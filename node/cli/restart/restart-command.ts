@@ -1,0 +1,28 @@
+/** `picket restart`: restarts this board's services when that is safe. */
+import process from 'node:process';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { packageVersion } from '../package-files.ts';
+import { LocalBoard } from '../setup/local-board.ts';
+import { print } from '../setup/setup-run.ts';
+import { runTool } from '../storage/tool-errors.ts';
+import type { RestartFlags } from './restart-options.ts';
+import { safeRestart } from './safe-restart.ts';
+
+export function runRestart({ config, force, wait }: RestartFlags): Promise<number> {
+  return runTool('restart', async () => {
+    const board = new LocalBoard('restart', config, { editsConfig: false });
+    const { unit, user } = board.server;
+    const uid = process.geteuid?.() ?? 0;
+    if (uid !== 0 && (unit !== undefined || uid !== user?.uid))
+      throw new CommandError(
+        'cannot restart the services as this user; run this command with sudo',
+      );
+    if ((await safeRestart(board, { force, waitMs: wait })) === 'noLeader') {
+      const problem = 'the server has restarted, but the ensemble still has no leader';
+      throw new CommandError(problem, ExitCode.noQuorum, 'Run picket status');
+    }
+    print(`The server is serving, with Picket ${packageVersion()}.`);
+    return ExitCode.ok;
+  });
+}

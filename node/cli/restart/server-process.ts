@@ -1,0 +1,92 @@
+/** Replaces the process of this board's server, through systemd if its unit runs this zoo.cfg. */
+import { spawn } from 'node:child_process';
+import os from 'node:os';
+import process from 'node:process';
+import { attempt } from '../../formats/optional-files.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
+import { lockOwner } from '../../log/lock/lock-file.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+import { outputOf } from '../doctor/local-server.ts';
+import { readProcess } from '../doctor/processes.ts';
+import type { LocalBoard } from '../setup/local-board.ts';
+import { print } from '../setup/setup-run.ts';
+
+export type OrderResult = 'done' | 'late' | 'failed';
+
+const AGENT = 'picket-host.service';
+const LATE_CODE = 75;
+/** The child reads the clock, because this process may be paused just before it starts one. */
+const IN_TIME = `read -r now _ </proc/uptime; [ "\${now%.*}" -lt "$0" ] || exit ${LATE_CODE}`;
+
+export class ServerProcess {
+  private readonly board: LocalBoard;
+  private readonly units: readonly string[];
+
+  /** Throws CommandError if something else has the server's data. */
+  constructor(board: LocalBoard) {
+    this.board = board;
+    const { unit } = board.server;
+    const hasAgent =
+      unit !== undefined &&
+      ['is-active', 'is-enabled'].some((it) => outputOf('systemctl', it, AGENT) !== '');
+    this.units = unit === undefined ? [] : ['picket.service', ...(hasAgent ? [AGENT] : [])];
+    const { pid } = this;
+    if (pid === undefined) return;
+    // The lock may also belong to a command such as picket restore.
+    const isServer = pid !== null && readProcess(pid)?.configFile !== undefined;
+    if (isServer && !['inactive', 'failed'].includes(unit?.get('ActiveState') ?? '')) return;
+    throw new CommandError(
+      `${board.server.config.dataDir} is in use by a process that this command cannot restart`,
+      ExitCode.dataDirInUse,
+      'Stop that process, and repeat this command',
+    );
+  }
+
+  /** Undefined while no server runs; null if it is not visible from here. */
+  get pid(): number | null | undefined {
+    return lockOwner(this.board.server.config.dataDir);
+  }
+
+  /**
+   * Orders the restart, unless `os.uptime()` has reached the deadline. systemd gets a single job,
+   * so that the server starts again even if this command is killed.
+   */
+  order(deadlineSeconds = os.uptime() + 3600): Promise<OrderResult> {
+    if (this.units.length === 0) return Promise.resolve(this.signal(deadlineSeconds));
+    const script = `${IN_TIME}; exec systemctl restart "$@"`;
+    const args = ['-c', script, String(Math.floor(deadlineSeconds)), ...this.units];
+    // In its own session, it is not stopped by Ctrl-Z or a closed terminal.
+    const child = spawn('sh', args, { detached: true, stdio: 'ignore' });
+    child.unref();
+    return new Promise((resolve) => {
+      child.once('error', () => resolve('failed'));
+      child.once('exit', (code) => {
+        if (code === LATE_CODE) resolve('late');
+        else resolve(code === 0 ? 'done' : 'failed');
+      });
+    });
+  }
+
+  /** Without systemd, the user or a supervisor starts the new process. */
+  onStopped(): void {
+    if (this.units.length > 0 || this.pid !== undefined) return;
+    print(
+      'Start the server in another terminal:',
+      `  picket server ${shellQuote(this.board.file)}`,
+    );
+  }
+
+  /** How to find out why the server does not start. */
+  get remedy(): string {
+    const log = this.units.length === 0 ? 'its log' : 'journalctl -u picket -u picket-host';
+    return `Read ${log}, or run picket doctor ${shellQuote(this.board.file)}`;
+  }
+
+  private signal(deadlineSeconds: number): OrderResult {
+    const { pid } = this;
+    if (os.uptime() >= deadlineSeconds) return 'late';
+    if (typeof pid === 'number') attempt(() => process.kill(pid, 'SIGTERM'));
+    return 'done';
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * The turn to restart, which one board has at a time. It is an ordinary lock, so that it works with
+ * any leader, and is below /zookeeper, which MQTT does not publish.
+ *
+ * A lock ends with its session, but a stop that was ordered under it may still be under way, and
+ * the server then looks healthy. A persistent marker covers that time: the next holder waits until
+ * such a stop must be over.
+ */
+import os from 'node:os';
+import { type Client, isError, type Lock } from '../../library/index.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import type { EnsembleAccess } from '../members/ensemble-access.ts';
+import { toFailure } from '../script/failure.ts';
+
+export const TURN_PATH = '/zookeeper/picket-restart';
+export const MARKER_PATH = '/zookeeper/picket-stopping';
+/** A stop must be ordered this soon after its marker was requested, or not at all. */
+export const ORDER_TIMEOUT_MS = 5000;
+/** Also covers TimeoutStopSec of picket.service, and the time until the leader notices. */
+const MARKER_TIMEOUT_MS = ORDER_TIMEOUT_MS + 40_000;
+const CALL = { timeoutMs: 5000 };
+const NAME_LENGTH_MAX = 100;
+
+export class Turn {
+  private readonly ensemble: EnsembleAccess;
+  private readonly name: string;
+  private session: { client: Client; end: () => Promise<void> } | undefined;
+  private lock: Lock | undefined;
+  private hasMarker = false;
+  private seenMarker: { czxid: number; atMs: number } | undefined;
+
+  constructor(ensemble: EnsembleAccess, sid: number) {
+    this.ensemble = ensemble;
+    this.name = `server ${sid} (${os.hostname()})`;
+  }
+
+  /** Says who has the turn; undefined if it is free. */
+  async findHolder(): Promise<string | undefined> {
+    const client = await this.connect();
+    const [holder] = await client.contenders(TURN_PATH, { ...CALL, sync: true });
+    if (holder !== undefined) {
+      const session = (await client.stat(holder.path, CALL))?.ephemeralOwner ?? 'none';
+      const name = holder.id.slice(0, NAME_LENGTH_MAX) || 'another client';
+      return `${name} has the turn (session ${session}, znode ${holder.path})`;
+    }
+    return await this.inspectMarker(client);
+  }
+
+  /** False if another command was faster. */
+  async take(): Promise<boolean> {
+    const client = await this.connect();
+    try {
+      this.lock = await client.lock(TURN_PATH, { ...CALL, id: this.name, ifAvailable: true });
+    } catch (error) {
+      if (isError(error, 'NotAvailable')) return false;
+      throw error;
+    }
+    return (await this.inspectMarker(client)) === undefined;
+  }
+
+  /** Records that the server is about to stop. Rejects if the turn was lost. */
+  async mark(): Promise<void> {
+    if (this.lock === undefined || this.session === undefined) return;
+    const { client } = this.session;
+    const change = client.transaction().guard(this.lock);
+    if (await client.stat(MARKER_PATH, CALL)) change.delete(MARKER_PATH);
+    this.hasMarker = true;
+    await change.create(MARKER_PATH, this.name).commit(CALL);
+  }
+
+  /** Call once the old process is gone: from then on, the leader knows the server's true state. */
+  async unmark(): Promise<void> {
+    if (!this.hasMarker || this.lock === undefined) return;
+    const change = this.session?.client.transaction().guard(this.lock).delete(MARKER_PATH);
+    await change?.commit(CALL).then(() => {
+      this.hasMarker = false;
+    }, ignoreFailure);
+  }
+
+  async release(): Promise<void> {
+    await this.lock?.release().catch(ignoreFailure);
+    this.lock = undefined;
+    this.hasMarker = false;
+  }
+
+  async close(): Promise<void> {
+    await this.session?.end();
+  }
+
+  /** Describes a stop that may still be under way. */
+  private async inspectMarker(client: Client): Promise<string | undefined> {
+    const marker = await client.get(MARKER_PATH, { ...CALL, sync: true });
+    // An earlier stop of this same server cannot take a second one down.
+    if (marker === null || marker.text() === this.name) return undefined;
+    const { czxid } = marker.stat;
+    if (this.seenMarker?.czxid !== czxid) this.seenMarker = { czxid, atMs: performance.now() };
+    if (performance.now() - this.seenMarker.atMs > MARKER_TIMEOUT_MS) return undefined;
+    return (
+      `the restart of ${marker.text().slice(0, NAME_LENGTH_MAX)} was interrupted, and that ` +
+      `server may still stop within ${MARKER_TIMEOUT_MS / 1000} s (znode ${MARKER_PATH})`
+    );
+  }
+
+  private async connect(): Promise<Client> {
+    this.session ??= await new Promise((resolve, reject) => {
+      const closed: Promise<void> = this.ensemble
+        .withClient(undefined, (client) => {
+          return new Promise<void>((finish) => {
+            const end = (): Promise<void> => {
+              finish();
+              return closed;
+            };
+            resolve({ client, end });
+          });
+        })
+        .catch(reject);
+    });
+    return (this.session as { client: Client }).client;
+  }
+}
+
+/** Whether trying again may help. Throws if `error` is a bug. */
+export function isTransient(error: unknown): boolean {
+  const { exitCode } = toFailure(error);
+  const isLost = isError(error, 'LockLost');
+  return isLost || exitCode === ExitCode.unreachable || exitCode === ExitCode.outcomeUnknown;
+}
+
+function ignoreFailure(error: unknown): void {
+  if (!isError(error)) throw error;
+}

@@ -1,0 +1,105 @@
+/** `picket restart` on three boards with an emulated systemd. The cases share one ensemble. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { after, before, test } from 'node:test';
+import { MARKER_PATH, TURN_PATH } from '../../../node/cli/restart/turn.ts';
+import { type Client, connect } from '../../../node/library/index.ts';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
+import { assertExit } from '../../helpers/commands/recover-command.ts';
+import { type SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
+import { killAll, until } from '../../helpers/system/processes.ts';
+
+const boards = await threeBoards('maxSessionTimeout=6000');
+const [a, b, c] = boards;
+const systems = new Map(boards.map((it) => [it, new FakeSystemd(it.file)]));
+const systemOf = (board: SetupBoard): FakeSystemd => systems.get(board) ?? assert.fail();
+const pids = () => boards.map((it) => systemOf(it).pid);
+let join = '';
+let client: Client;
+
+before(async () => {
+  for (const board of boards) board.options = { env: systemOf(board).env };
+  ({ join } = await a.invite('init'));
+});
+
+after(async () => {
+  await client?.close();
+  for (const system of systems.values()) system.kill();
+  await killAll();
+});
+
+test('one or two voters restart only with --force', async () => {
+  await a.refuses('restart', ExitCode.boardNeeded, /only server.* --force/);
+  await b.succeeds(join);
+  await b.refuses(
+    'restart',
+    ExitCode.boardNeeded,
+    /not restarted: without .*2 are needed.* --force/,
+  );
+  await b.succeeds('restart --force', /restarting anyway.*is serving/s);
+  assert.equal(systemOf(b).calls.at(-1), 'restart picket.service picket-host.service');
+  await c.succeeds(join);
+  client = await connect(boards.map((it) => `127.0.0.1:${it.clientPort}`).join());
+});
+
+test('commands on all boards take turns, and a client keeps its lock', async () => {
+  const lock = await client.lock('/lock');
+  const old = pids();
+  const programs = boards.map((it) => it.start('restart'));
+  let restartingMax = 0;
+  await until('the restarts', 60_000, () => {
+    const begun = programs.filter(({ output }) => /Restarting/.test(output));
+    const restarting = begun.filter(({ output }) => !/is serving/.test(output));
+    const down = boards.filter((it) => systemOf(it).pid === undefined);
+    restartingMax = Math.max(restartingMax, down.length);
+    return begun.length === 3 && restarting.length === 0;
+  });
+  for (const program of programs) assertExit(await program.awaitExit(10_000), 0, /is serving/);
+  assert.equal(restartingMax, 1);
+  assert.match(programs.map((it) => it.output).join(), /Waiting: server \d .* has the turn/);
+  assert.ok(pids().every((pid) => !old.includes(pid)));
+  assert.ok(lock.isHeld);
+  assert.deepEqual(await client.contenders(TURN_PATH, { sync: true }), []);
+  assert.equal(await client.stat(MARKER_PATH), null);
+});
+
+test('a file with which the server would not return is refused', async () => {
+  const [old, text] = [pids(), a.read()];
+  a.set('tickTime=soon');
+  await a.refuses('restart --force', ExitCode.invalidInvocation, /might not return.*tickTime/s);
+  fs.writeFileSync(a.file, text);
+  assert.deepEqual(pids(), old);
+});
+
+test('a client that holds the turn is named', async () => {
+  await client.lock(TURN_PATH, { id: 'intruder' }, () =>
+    a.refuses('restart --wait 1s', ExitCode.boardNeeded, /intruder has the turn \(session 0x/),
+  );
+});
+
+test('a stop that outlives its command keeps the other boards waiting', async () => {
+  const old = pids();
+  const calls = systemOf(a).calls.length;
+  const release = systemOf(a).holdStops();
+  const killed = a.start('restart');
+  await until('the order', 20_000, () => systemOf(a).calls.length > calls);
+  await killed.stop('SIGKILL');
+  const waiting = b.start('restart');
+  await waiting.waitFor(/Waiting: the restart of server 1 .* was interrupted/);
+  await waiting.stop('SIGKILL');
+  assert.deepEqual(pids(), old);
+  release();
+  await until('the start', 20_000, () => ![undefined, old[0]].includes(systemOf(a).pid));
+  await a.succeeds('restart', /is serving/);
+  assert.equal(await client.stat(MARKER_PATH, { sync: true }), null);
+});
+
+test('a needed voter waits for a dead one, and stopped servers need no quorum', async () => {
+  await client.close();
+  systemOf(c).kill();
+  await a.refuses('restart --wait 2s', ExitCode.boardNeeded, /in time: .*(offline|no leader)/);
+  systemOf(a).kill();
+  systemOf(b).kill();
+  await Promise.all([a, b].map((it) => it.succeeds('restart', /is serving/)));
+});
