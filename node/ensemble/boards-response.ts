@@ -36,7 +36,9 @@ export function decodeBoards(text: string): BrdsResponse | null {
   const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
   const { ensembleId, foreignServers, splitBrain, previousIds, lastBackupSeconds: backedUp } = view;
   const { keyTestedSids: tested, isFromBackup, isExpectedElsewhere } = view;
+  const { lastExternalBackupSeconds: backedUpExternally } = view;
   const lastBackupSeconds = integerOf(backedUp);
+  const lastExternalBackupSeconds = integerOf(backedUpExternally);
   const { lethal, shared } = fieldsOf(domains);
   const sid = decodeSid(askedSid);
   const atMs = integerOf(timeMs);
@@ -69,6 +71,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...decodeSettings(view, 'settings'),
     ...decodeSettings(view, 'fingerprints'),
     ...(lastBackupSeconds === null ? {} : { lastBackupSeconds }),
+    ...(lastExternalBackupSeconds === null ? {} : { lastExternalBackupSeconds }),
     ...(waitsFor === undefined ? {} : { waitsFor: textOf(waitsFor, REASON_MAX) }),
     ...(otherKeySids === undefined ? {} : { otherKeySids: decodeList(otherKeySids, decodeSid) }),
     ...(tested === undefined ? {} : { keyTestedSids: decodeList(tested, decodeSid) }),

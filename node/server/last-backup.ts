@@ -6,7 +6,14 @@ import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
 import { LAST_BACKUP_FILE_NAME } from '../log/layout.ts';
 import { OsDisk } from '../log/os-disk.ts';
-import { readStateLines, StateFile } from '../replica/state-file.ts';
+import { fieldOf, readStateLines, StateFile } from '../replica/state-file.ts';
+
+/** Unix times; 0 if there is no such backup. */
+export interface BackupTimes {
+  readonly seconds: number;
+  /** Of the last one off the board's own disks. Undefined if 0.4.0 or earlier wrote the file. */
+  readonly externalSeconds: number | undefined;
+}
 
 export class LastBackup {
   private readonly path: string;
@@ -14,6 +21,7 @@ export class LastBackup {
   /** The path of a file that exists while the backup timer is enabled. picket.service sets it. */
   private readonly timerLink: string | undefined;
   private storedSeconds = 0;
+  private lastExternalSeconds: number | undefined;
   private waiting: (() => void)[] = [];
 
   constructor(dataDir: string, log: Log, { PICKET_BACKUP_TIMER } = process.env) {
@@ -35,7 +43,9 @@ export class LastBackup {
       finish();
     });
     try {
-      this.storedSeconds = readLastBackup(dataDir);
+      const { seconds, externalSeconds } = readLastBackup(dataDir);
+      this.storedSeconds = seconds;
+      this.lastExternalSeconds = externalSeconds;
     } catch (error) {
       warn(error);
     }
@@ -49,12 +59,19 @@ export class LastBackup {
     return this.timerLink !== undefined && fs.existsSync(this.timerLink) ? 0 : undefined;
   }
 
+  /** Like `seconds`, for external backups. */
+  get externalSeconds(): number | undefined {
+    return this.seconds && this.lastExternalSeconds;
+  }
+
   /** Resolves when the time is on disk, or the failure is logged. */
-  record(nowMs: number): Promise<void> {
+  record(nowMs: number, isExternal: boolean): Promise<void> {
     const seconds = Math.floor(nowMs / 1000);
+    this.lastExternalSeconds = isExternal ? seconds : (this.externalSeconds ?? 0);
+    const lines = `${seconds}\nexternal=${this.lastExternalSeconds}\n`;
     return new Promise((resolve) => {
       this.waiting.push(resolve);
-      this.file.store(`# Unix time of the last verified backup\n${seconds}\n`, seconds);
+      this.file.store(`# Unix time of the last verified backup\n${lines}`, seconds);
     });
   }
 
@@ -63,8 +80,10 @@ export class LastBackup {
   }
 }
 
-/** Unix time; 0 if none is stored. Throws if the file cannot be read. */
-export function readLastBackup(dataDir: string): number {
-  const [line = ''] = readStateLines(new OsDisk(), dataDir, LAST_BACKUP_FILE_NAME) ?? [];
-  return /^\d{1,12}$/.test(line) ? Number(line) : 0;
+/** Throws if the file cannot be read. */
+export function readLastBackup(dataDir: string): BackupTimes {
+  const lines = readStateLines(new OsDisk(), dataDir, LAST_BACKUP_FILE_NAME) ?? [];
+  const [first = '', external] = [lines[0], fieldOf(lines, 'external')];
+  const parse = (text: string): number => (/^\d{1,12}$/.test(text) ? Number(text) : 0);
+  return { seconds: parse(first), externalSeconds: external ? parse(external) : undefined };
 }

@@ -34,7 +34,7 @@ export class LocalBackups {
   async handle(message: Fields, link: LocalLink): Promise<void> {
     const reply = (it: BackupReply): void => link.send(it);
     if (message.get('type') === 'backupStored') {
-      await this.lastBackup.record(Date.now());
+      await this.lastBackup.record(Date.now(), message.get('isExternal') !== false);
       return reply({ type: 'backupRecorded' });
     }
     if (message.get('type') !== 'backup') return;

@@ -46,7 +46,7 @@ export interface ViewContext {
   readonly bridge?: { report(): BridgeReport } | null;
   readonly origin?: (RecoveryOrigin & { readonly id: string }) | null;
   readonly fingerprints?: SharedSettings;
-  readonly lastBackup?: { readonly seconds: number | undefined };
+  readonly lastBackup?: Readonly<Record<'seconds' | 'externalSeconds', number | undefined>>;
 }
 
 /** Expensive values are lazy getters. */
@@ -113,6 +113,9 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
     },
     get lastBackupSeconds() {
       return context.lastBackup?.seconds;
+    },
+    get lastExternalBackupSeconds() {
+      return context.lastBackup?.externalSeconds;
     },
     fingerprints: context.fingerprints,
     get sharedSettings() {

@@ -217,6 +217,8 @@ export interface ServerView {
    * enabled, and undefined otherwise.
    */
   readonly lastBackupSeconds?: number | undefined;
+  /** The same for backups that are not on the board's own disk. */
+  readonly lastExternalBackupSeconds?: number | undefined;
   /** This server's view of all boards in the ensemble. */
   readonly boards: BoardsView;
   readonly sharedSettings?: SharedSettings;

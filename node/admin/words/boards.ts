@@ -118,6 +118,8 @@ export interface BrdsResponse extends BoardsView {
   readonly fingerprints?: SharedSettings | undefined;
   /** Unix time; 0 if backups are set up but there is none; absent if they are not set up. */
   readonly lastBackupSeconds?: number | undefined;
+  /** The same for backups that are not on the board's own disk. */
+  readonly lastExternalBackupSeconds?: number | undefined;
 }
 
 export function boardsText(view: {
@@ -126,9 +128,12 @@ export function boardsText(view: {
   readonly sharedSettings?: SharedSettings;
   readonly fingerprints?: SharedSettings | undefined;
   readonly lastBackupSeconds?: number | undefined;
+  readonly lastExternalBackupSeconds?: number | undefined;
 }): string {
-  const { version, boards, sharedSettings: settings, fingerprints, lastBackupSeconds } = view;
-  const response: BrdsResponse = { version, ...boards, settings, fingerprints, lastBackupSeconds };
+  const { version, boards, sharedSettings: settings, fingerprints } = view;
+  const { lastBackupSeconds, lastExternalBackupSeconds } = view;
+  const backups = { lastBackupSeconds, lastExternalBackupSeconds };
+  const response: BrdsResponse = { version, ...boards, settings, fingerprints, ...backups };
   return `${JSON.stringify(response)}\n`;
 }
 

@@ -12,19 +12,29 @@ import { formatVolatileStorage } from '../../core/boards/board-format.ts';
 import { printable } from '../../core/printable.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { formatZxid } from '../../core/zxid.ts';
+import { attempt } from '../../formats/optional-files.ts';
 import { detectVolatileStorage } from '../../log/file-system.ts';
 import type { DataDirs } from '../../log/layout.ts';
+import { OsDisk } from '../../log/os-disk.ts';
 import { resolvePicketDirectories } from '../../offline/config-directories.ts';
+import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import type { Progress } from '../common/progress.ts';
-import { warn } from '../common/report.ts';
+import { notify, warn } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { runTool } from '../storage/tool-errors.ts';
-import { findExpired } from './backup-names.ts';
+import { findExpired, listBackups } from './backup-names.ts';
 import { type BackupSource, UnavailableError } from './backup-source.ts';
 import { describeBackup } from './backup-text.ts';
-import { Destination } from './destination.ts';
+import {
+  ELSEWHERE_REMEDY,
+  enableTimer,
+  planSettings,
+  SKIPPED_MARKER,
+  writeSettings,
+} from './backup-timer.ts';
+import { Destination, NoSpaceError } from './destination.ts';
 import { LocalSource } from './local-source.ts';
 import { UnfinishedFile } from './unfinished-file.ts';
 
@@ -33,6 +43,7 @@ export interface BackupOptions extends ConnectionOptions {
   readonly url?: string;
   readonly keep?: number;
   readonly allowSameDisk: boolean;
+  readonly daily: boolean;
   /** In milliseconds. */
   readonly wait: number;
   readonly record: boolean;
@@ -58,16 +69,17 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
       const problem = '--keep applies to a directory, not to a named file';
       throw new CommandError(problem, ExitCode.invalidInvocation, 'Pass a directory');
     }
-    const backup = await retry(options.wait, () =>
-      downloadAndVerify(source, destination, progress),
-    );
+    const settings = options.daily ? await planDaily(destination, options) : undefined;
+    const take = () => retry(options.wait, () => downloadAndVerify(source, destination, progress));
+    const isRotating = destination.isDefault && options.keep !== undefined;
+    const backup = await (isRotating && data ? takeOrSkip(take, destination, data) : take());
     progress.clear();
     const storage = detectVolatileStorage(destination.directory);
     if (storage !== null) warn(formatVolatileStorage(backup.file, storage));
     // A tmpfs is a common stop on the way to another machine. An overlay only looks like a disk, so
     // a backup there must not silence the alerts.
     if (options.record && (storage === null || storage === 'tmpfs')) {
-      await source.record?.().catch((error: unknown) => {
+      await source.record?.(destination.isExternal && storage === null).catch((error: unknown) => {
         warn(
           `the backup is complete, but the server's metric was not updated: ${errorMessage(error)}`,
         );
@@ -75,8 +87,51 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
     }
     const deleted = options.keep === undefined ? [] : deleteExpired(backup, options.keep);
     process.stdout.write((options.json ? formatJson : formatReport)(backup, deleted));
+    if (settings !== undefined) {
+      writeSettings(settings);
+      await enableTimer();
+      notify('backup', `this board now writes a backup to ${destination.directory} every day`);
+    }
     return ExitCode.ok;
   });
+}
+
+function planDaily({ directory, fileName }: Destination, options: BackupOptions): Promise<string> {
+  const isOwnServer = options.url === undefined && options.config === '/etc/picket/zoo.cfg';
+  if (fileName !== null || !isOwnServer)
+    throw new CommandError('--daily needs a directory, and takes neither --url nor --config');
+  return planSettings(directory, options.keep, options.allowSameDisk);
+}
+
+/**
+ * Without space, the default backups give way, oldest first: only those that the new backup would
+ * supersede anyway, and never the ensemble's latest.
+ */
+async function takeOrSkip(
+  take: () => Promise<Backup>,
+  { directory }: Destination,
+  data: DataDirs,
+): Promise<Backup> {
+  for (;;) {
+    try {
+      const backup = await take();
+      fs.rmSync(SKIPPED_MARKER, { force: true });
+      return backup;
+    } catch (error) {
+      if (!(error instanceof NoSpaceError)) throw error;
+      const names = fs.readdirSync(directory);
+      const id = peekEnsembleId(new OsDisk(), data);
+      const latest = listBackups(names).find(({ ensembleId }) => ensembleId === id);
+      const oldest = latest && findExpired(names, latest.name, 1).at(-1);
+      if (oldest === undefined) {
+        attempt(() => fs.writeFileSync(SKIPPED_MARKER, ''));
+        const remedy = `Free up space, or ${ELSEWHERE_REMEDY}`;
+        throw new CommandError(`skipped the backup: ${error.problem}`, error.exitCode, remedy);
+      }
+      fs.rmSync(path.join(directory, oldest));
+      warn(`deleted ${oldest} early, because the disk is nearly full`);
+    }
+  }
 }
 
 /**
@@ -96,11 +151,11 @@ async function openSource(
   return { source: await openHttpSource(url, options, warn), data };
 }
 
-async function retry(timeoutMs: number, attempt: () => Promise<Backup>): Promise<Backup> {
+async function retry(timeoutMs: number, take: () => Promise<Backup>): Promise<Backup> {
   const deadlineMs = performance.now() + timeoutMs;
   for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.max)) {
     try {
-      return await attempt();
+      return await take();
     } catch (error) {
       const leftMs = deadlineMs - performance.now();
       if (!(error instanceof UnavailableError) || leftMs <= 0) throw error;

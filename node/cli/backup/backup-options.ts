@@ -29,6 +29,7 @@ export function addBackupCommands(program: Command, setExitCode: (exitCode: numb
       wholeNumber(1, 100_000),
     )
     .option('--allow-same-disk', "accept a destination on the data's own file system", false)
+    .option('--daily', 'then let the timer write a backup to this directory every day', false)
     .addOption(durationOption('--wait', 'retry while the server is unavailable', '0s', 0))
     .option('--no-record', "leave the server's backup metric unchanged, for a temporary copy")
     .option('--json', 'print the result as JSON', false)

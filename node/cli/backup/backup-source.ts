@@ -12,7 +12,7 @@ export interface BackupSink {
 export interface BackupSource {
   download(sink: BackupSink): Promise<void>;
   /** Reports a verified backup to the server, for its metric. */
-  record?(): Promise<void>;
+  record?(isExternal: boolean): Promise<void>;
 }
 
 /** Idle timeout. It is long because the server first walks the whole tree to compute the size. */

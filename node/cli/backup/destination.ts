@@ -7,6 +7,7 @@ import { type DataDirs, journalDirectoryOf, snapshotDirectoryOf } from '../../lo
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { BACKUP_SUFFIX } from './backup-names.ts';
+import { DEFAULT_DIRECTORY } from './backup-timer.ts';
 
 const MIB = 1024 * 1024;
 /** Enough free space for a server's journal to grow by two segments of the largest size. */
@@ -14,10 +15,19 @@ const RESERVE_BYTES = 128 * MIB;
 /** On a small disk that holds no server data, this fraction of the disk is reserved instead. */
 const RESERVE_SHARE = 1 / 20;
 
+/** Nobody has asked for the default backups, so they leave this much, or a tenth of a small disk. */
+const DEFAULT_RESERVE_BYTES = 1024 * MIB;
+
+export class NoSpaceError extends CommandError {}
+
 export class Destination {
   readonly directory: string;
   /** Null if the name is to be generated. */
   readonly fileName: string | null;
+  /** The directory of the backups that `init` and `join` turn on. */
+  readonly isDefault: boolean;
+  /** Neither on the data's file system nor on the root file system. */
+  readonly isExternal: boolean;
   private readonly isOnDataDisk: boolean;
 
   /** `data` are the directories of this board's server, if it has one. Throws CommandError. */
@@ -40,7 +50,10 @@ export class Destination {
       throw invalid(`the directory ${this.directory} does not exist`, remedy);
     }
     const dataDevices = data === null ? [] : dataDirectoriesOf(data).map(deviceOf);
-    this.isOnDataDisk = dataDevices.includes(findDeviceNumber(this.directory));
+    const device = findDeviceNumber(this.directory);
+    this.isOnDataDisk = dataDevices.includes(device);
+    this.isExternal = !this.isOnDataDisk && device !== findDeviceNumber('/');
+    this.isDefault = target === DEFAULT_DIRECTORY && !this.isExternal;
     if (this.isOnDataDisk && !allowsSameDisk) {
       throw invalid(
         `${this.directory} is on the same file system as the data in ${data?.dataDir}, so one ` +
@@ -56,13 +69,18 @@ export class Destination {
     // Some network file systems report no size.
     if (blocks === 0) return;
     // On the data disk, also reserve space for the next snapshot, about the size of the backup.
-    const reserveBytes = this.isOnDataDisk
+    const neededBytes = this.isOnDataDisk
       ? RESERVE_BYTES + totalBytes
       : Math.min(RESERVE_BYTES, blocks * bsize * RESERVE_SHARE);
+    const spareBytes = Math.min(DEFAULT_RESERVE_BYTES, (blocks * bsize) / 10);
+    // `picket doctor` calls a disk nearly full if it has no space for two snapshots.
+    const reserveBytes = this.isDefault
+      ? Math.max(neededBytes + totalBytes, spareBytes)
+      : neededBytes;
     if (bavail * bsize >= remainingBytes + reserveBytes) return;
     const size = (bytes: number): string =>
       bytes < MIB ? `${Math.ceil(bytes / 1024)} KiB` : `${(bytes / MIB).toFixed(1)} MiB`;
-    throw new CommandError(
+    throw new NoSpaceError(
       `${this.directory} has ${size(bavail * bsize)} free, but the backup needs ` +
         `${size(remainingBytes)} and must leave ${size(reserveBytes)}`,
       ExitCode.snapshotIo,

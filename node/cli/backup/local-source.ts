@@ -50,8 +50,8 @@ export class LocalSource implements BackupSource {
     });
   }
 
-  record(): Promise<void> {
-    return this.exchange([{ type: 'backupStored' }], () => true);
+  record(isExternal: boolean): Promise<void> {
+    return this.exchange([{ type: 'backupStored', isExternal }], () => true);
   }
 
   /** Sends `requests` on a new connection. `onReply` must return true for the last reply. */

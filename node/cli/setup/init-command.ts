@@ -8,6 +8,7 @@ import { NEWCOMER_REMEDY } from '../../runtime/data-advice.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { chooseAddress, isSameAddress, whileListening, withClientAddress } from './addresses.ts';
+import { turnOnBackups } from './daily-backups.ts';
 import { accessEnsemble, awaitOwnServer, summarize } from './ensemble-state.ts';
 import { type InviteOptions, invite } from './invite-command.ts';
 import { type Installation, type LocalBoard, SUPER_DIGEST } from './local-board.ts';
@@ -38,6 +39,7 @@ export function runInit(options: InitOptions): Promise<number> {
       `Serving as server ${installation.sid}.`,
       ...(await summarize(board, await accessEnsemble(board))),
     );
+    await turnOnBackups(board);
     const notes = installation.isFounder ? [NEW_ENSEMBLE_NOTE] : [];
     if (options.invite) await invite(board, options, notes);
     else for (const note of notes) print(note);

@@ -29,6 +29,7 @@ import {
   whileListening,
   withClientAddress,
 } from './addresses.ts';
+import { turnOnBackups } from './daily-backups.ts';
 import { accessEnsemble, awaitOwnServer, queryOwnServer, summarize } from './ensemble-state.ts';
 import { type Channel, connect } from './invitation.ts';
 import { readInvitation } from './invitation-argument.ts';
@@ -66,7 +67,8 @@ export function runJoin(invitation: string, options: JoinOptions): Promise<numbe
       throw existingData(board);
     for (let count = 0; count < OFFERS_MAX; count += 1) {
       const channel = await connect(inviter, secret);
-      if (await join(board, channel, address, options).finally(() => channel.close())) return;
+      if (await join(board, channel, address, options).finally(() => channel.close()))
+        return await turnOnBackups(board);
     }
     throw new CommandError(
       'other boards keep taking the offered id; repeat this command',

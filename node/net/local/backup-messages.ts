@@ -7,6 +7,8 @@ export const BACKUP_PIECE_BYTES = 32 * 1024;
 /** `backupStored` tells the server that a backup was verified; the reply is `backupRecorded`. */
 export interface BackupRequest {
   readonly type: 'backup' | 'backupStored';
+  /** With `backupStored`: false if the backup is on this board's own disk. */
+  readonly isExternal?: boolean;
 }
 
 /**

@@ -1,0 +1,96 @@
+/** The package's daily backups: their settings in backup.env, their timer and their default place. */
+import { execFile } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { readTextIfExists } from '../../config/text-file.ts';
+import { errorMessage } from '../../core/system-error.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { replaceFileSync } from '../../log/replace-file.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CommandError } from '../common/command-error.ts';
+
+export const BACKUP_TIMER = 'picket-backup.timer';
+export const BACKUP_SETTINGS = '/etc/picket/backup.env';
+/** Outside dataDir, which the server's user owns and a purge deletes. */
+export const DEFAULT_DIRECTORY = '/var/backups/picket';
+export const DEFAULT_KEEP = 3;
+/** Exists while the latest attempt lacked space. It is empty, so that it fits on a full disk. */
+export const SKIPPED_MARKER = path.join(DEFAULT_DIRECTORY, '.skipped');
+export const ELSEWHERE_REMEDY =
+  'mount a USB stick or a share on one board, and run there: sudo picket backup DIRECTORY --daily';
+/** Has nothing that the unit of 0.4.0 would refuse after a rollback. */
+export const DEFAULT_SETTINGS = `# The default of picket init and picket join. See docs/backup.md.
+PICKET_BACKUP_DIR=${DEFAULT_DIRECTORY}
+PICKET_BACKUP_KEEP=${DEFAULT_KEEP}
+PICKET_BACKUP_OPTIONS=--allow-same-disk
+`;
+
+const SYSTEMCTL_TIMEOUT_MS = 60_000;
+
+export function hasDefaultSettings(): boolean {
+  return readTextIfExists(BACKUP_SETTINGS) === DEFAULT_SETTINGS;
+}
+
+export function writeSettings(text: string): void {
+  replaceFileSync(new OsDisk(), BACKUP_SETTINGS, text, { permissions: 0o644 });
+}
+
+/** As `systemctl is-enabled` prints it, such as `masked`. Empty if there is no such timer. */
+export async function readTimerState(): Promise<string> {
+  const state = await systemctl('is-enabled', BACKUP_TIMER).catch(({ stdout = '' }) => stdout);
+  return state.trim().replace('not-found', '');
+}
+
+export async function enableTimer(): Promise<void> {
+  try {
+    await systemctl('enable', '--now', BACKUP_TIMER);
+    // The board may be unplugged next, and systemctl does not flush its links.
+    await promisify(execFile)('sync', ['-f', '/etc/systemd/system']);
+  } catch (error) {
+    const problem = `cannot turn on ${BACKUP_TIMER}: ${errorMessage(error).trim()}`;
+    throw new CommandError(problem, ExitCode.rejected);
+  }
+}
+
+/** Takes a backup as the timer does. After the timeout, systemd goes on with it. */
+export async function startBackupService(): Promise<void> {
+  await systemctl('start', 'picket-backup.service');
+}
+
+/** The text of backup.env for `picket backup --daily`. It keeps the user's other lines. */
+export async function planSettings(
+  directory: string,
+  keep: number | undefined,
+  allowsSameDisk: boolean,
+): Promise<string> {
+  const refuse = (problem: string): CommandError => new CommandError(`--daily: ${problem}`);
+  const state = await readTimerState();
+  if (state === '') throw refuse(`${BACKUP_TIMER} is missing; install the Debian package`);
+  if (state.startsWith('masked'))
+    throw refuse(`the timer is masked; first run sudo systemctl unmask ${BACKUP_TIMER}`);
+  // Between double quotes, systemd gives these characters a meaning.
+  if (/["\\$`\p{Cc}]/u.test(directory))
+    throw refuse('use a directory without quotes, backslashes and dollar signs');
+  if (/^\/(usr|boot|efi|etc)(\/|$)/.test(fs.realpathSync(directory)))
+    throw refuse(`${directory} is read-only for the timer; use a directory below /mnt`);
+  const old = hasDefaultSettings() ? '' : (readTextIfExists(BACKUP_SETTINGS) ?? '');
+  if (old.startsWith('# Written by the Ansible collection'))
+    throw refuse('the playbooks manage the timer; set picket_backup_timer_dir');
+  const added = [
+    `PICKET_BACKUP_DIR="${directory}"`,
+    ...(keep === undefined ? [] : [`PICKET_BACKUP_KEEP=${keep}`]),
+  ];
+  const nameOf = (line: string): string | undefined => line.split('=')[0]?.trim();
+  // An inherited --allow-same-disk would fill the card while the new disk is not mounted.
+  const kept = old
+    .split(/\r?\n/)
+    .filter((line) => line !== '' && !added.map(nameOf).includes(nameOf(line)))
+    .map((line) => line.replace('--allow-same-disk', ''));
+  const sameDisk = allowsSameDisk ? ['PICKET_BACKUP_OPTIONS=--allow-same-disk'] : [];
+  return [...kept, ...added, ...sameDisk, ''].join('\n');
+}
+
+async function systemctl(...args: string[]): Promise<string> {
+  return (await promisify(execFile)('systemctl', args, { timeout: SYSTEMCTL_TIMEOUT_MS })).stdout;
+}

@@ -1,0 +1,63 @@
+/** Turns on the daily backups of a board that `init` or `join` has set up. */
+import fs from 'node:fs';
+import { errorMessage } from '../../core/system-error.ts';
+import { detectVolatileStorage } from '../../log/file-system.ts';
+import { readLastBackup } from '../../server/last-backup.ts';
+import {
+  BACKUP_SETTINGS,
+  BACKUP_TIMER,
+  DEFAULT_DIRECTORY,
+  DEFAULT_KEEP,
+  DEFAULT_SETTINGS,
+  enableTimer,
+  hasDefaultSettings,
+  readTimerState,
+  startBackupService,
+  writeSettings,
+} from '../backup/backup-timer.ts';
+import { warn } from '../common/report.ts';
+import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
+import type { LocalBoard } from './local-board.ts';
+import { print } from './setup-run.ts';
+
+/** The server is serving by now, so a failure is only a warning. */
+export async function turnOnBackups(board: LocalBoard): Promise<void> {
+  if (!hasBackupUnit(board)) return;
+  try {
+    const state = await readTimerState();
+    if (state === '') return;
+    if (state.startsWith('masked')) return print(`No daily backups: ${BACKUP_TIMER} is masked.`);
+    if (!fs.existsSync(BACKUP_SETTINGS)) {
+      if (detectVolatileStorage(DEFAULT_DIRECTORY) !== null)
+        return print(`No daily backups: a power loss erases ${DEFAULT_DIRECTORY}.`);
+      writeSettings(DEFAULT_SETTINGS);
+    }
+    const isDefault = hasDefaultSettings();
+    if (isDefault) fs.mkdirSync(DEFAULT_DIRECTORY, { recursive: true, mode: 0o700 });
+    await enableTimer();
+    print(
+      isDefault
+        ? `Daily backups: the last ${DEFAULT_KEEP} are kept in ${DEFAULT_DIRECTORY}, on this board.`
+        : `Daily backups: as set in ${BACKUP_SETTINGS}.`,
+    );
+    // A repeated command must not displace the backups of earlier days.
+    if (state === 'enabled' && readLastBackup(board.config.dataDir).seconds > 0) return;
+    await startBackupService().catch(() => {
+      warn('the first backup has not succeeded yet; see sudo journalctl -u picket-backup');
+    });
+  } catch (error) {
+    warn(`daily backups are off: ${errorMessage(error)}`);
+  }
+}
+
+/** The unit backs up the server of the default zoo.cfg. */
+function hasBackupUnit({ server, file }: LocalBoard): boolean {
+  return server.unit !== undefined && file === BOARD_CONFIG_DEFAULT;
+}
+
+/** The backups stay, and so do settings that the user has changed. */
+export function removeDefaultBackupSettings(board: LocalBoard): void {
+  if (!hasBackupUnit(board) || !hasDefaultSettings()) return;
+  board.remove(BACKUP_SETTINGS);
+  print(`The backups in ${DEFAULT_DIRECTORY} are kept.`);
+}
