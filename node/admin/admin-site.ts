@@ -107,5 +107,5 @@ export class AdminSite implements Site {
 
 function explainUpgrade(error: unknown): never {
   if (errorCode(error) !== 'ERR_MODULE_NOT_FOUND') throw error;
-  throw new HttpError(503, 'Picket was upgraded; restart this server to use the web UI.');
+  throw new HttpError(503, 'Picket was upgraded; run sudo picket restart on this board.');
 }

@@ -26,7 +26,7 @@ export interface HttpPortOptions {
 }
 
 const LOAD_FAILED =
-  'Cannot load the HTTP server. If Picket was upgraded while this server was running, restart it.';
+  'Cannot load the HTTP server. If Picket was upgraded while this server ran, run picket restart.';
 const HTTPS_REQUIRED = 'This port requires HTTPS; use https:// in the URL.';
 /** Time that a rejected client gets to read the error. */
 const LINGER_MS = 1000;

@@ -97,7 +97,7 @@ function getStatus(view: EnsembleView, { sid }: SimBoard): (string | null | unde
 
 function overrideHint(signal: string): string {
   const key = `picket.fault.${signal}=degrade`;
-  return `If the sensor is wrong, set ${key} in zoo.cfg and restart the server`;
+  return `If the sensor is wrong, set ${key} in zoo.cfg and run picket restart`;
 }
 
 function first(boards: readonly SimBoard[]): SimBoard {

@@ -110,7 +110,7 @@ function* nextSteps(report: CertsReport): Generator<string[]> {
     yield [
       `Copy to ${BOARD_FOLDER} on each board, readable by the server's user:`,
       `  its own boards/NAME.pem as board.pem, ${BUNDLE_FILE} and ${trustFile('board')}`,
-      'Add these lines to its zoo.cfg, and restart the servers one at a time:',
+      'Add these lines to its zoo.cfg, and run sudo picket restart:',
       ...report.zooCfg.map((line) => `  ${line}`),
       'The CA keys are in the folder "private". Back it up, and keep it off the boards.',
     ];
@@ -135,7 +135,7 @@ function* nextSteps(report: CertsReport): Generator<string[]> {
       `  1. Copy ${BUNDLE_FILE} to every board${ca}.`,
       `  2. Copy the new certificate to each ${role}.`,
       `  3. Run: ${picketInvocation()} certs ${directory} --drop-old-ca ${role}`,
-      '  4. Repeat step 1, and restart the servers one at a time to close old connections.',
+      '  4. Repeat step 1, and run sudo picket restart on each board to close old connections.',
     ];
   }
   if (oldCas.length === 0 && report.changed && (issued.length === 0 || withdrawn.length > 0)) {

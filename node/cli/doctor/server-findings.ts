@@ -43,7 +43,7 @@ const BROKER_PORTS: Readonly<Record<string, number>> = {
 /** systemd's `ExecMainCode` for a process that exited by itself. */
 const EXITED = '1';
 const DAMAGE_REMEDY = 'until this is fixed, keep all servers running; see docs/repair.md';
-const RESTART = 'restart the server, if picket spare says that it is safe to take down';
+const RESTART = 'run sudo picket restart';
 
 export function* processFindings(local: LocalServer, survey: Survey): Findings {
   const { config, sid, process, unit } = local;
@@ -86,7 +86,7 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
       ],
       refused: [
         `refuses connections to ${at}${listens}`,
-        'wait if it is loading its data. If zoo.cfg has changed, restart it. Check the firewall',
+        'wait if it is loading its data. If zoo.cfg has changed, run sudo picket restart. Check the firewall',
       ],
       silent: [`${at}, is blocked`, 'allow that port in the firewall'],
     }[own.port];
@@ -226,7 +226,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
       yield finding('error', 'failover-risk', formatFailoverRisk(sid, failoverRisk));
     const where = isSelf ? '' : ' on that board';
     if (sensorProblem) {
-      const ignore = 'to do without it, set picket.fault.SIGNAL=off and restart the server';
+      const ignore = 'to do without it, set picket.fault.SIGNAL=off and run sudo picket restart';
       const remedy = `check its driver or the host agent, and run picket board${where}; ${ignore}`;
       yield finding('warning', 'peer-board', `server ${sid}: ${sensorProblem}`, remedy);
     }

@@ -1,5 +1,8 @@
 /** Finds out, before a server is stopped, whether the installed version would start in its place. */
 import { ConfigError, formatProblem } from '../../config/config-error.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
+import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { checkConfig } from '../check/check-command.ts';
 import { REPAIR_NOTE } from '../check/data-findings.ts';
@@ -8,6 +11,7 @@ import { warn } from '../common/report.ts';
 import { accessFindings } from '../doctor/access-findings.ts';
 import { outputOf } from '../doctor/local-server.ts';
 import { packageVersion } from '../package-files.ts';
+import { queryOwnServer } from '../setup/ensemble-state.ts';
 import type { LocalBoard } from '../setup/local-board.ts';
 
 /** With these warnings of `picket check`, a server would exit or stay out of its ensemble. */
@@ -34,15 +38,32 @@ export async function checkRestart(board: LocalBoard, acceptsRisk: boolean): Pro
     ...[...accessFindings({ ...board.server, config })]
       .filter(({ severity }) => severity === 'error')
       .map(({ text, remedy }) => `${text}; ${remedy}`),
+    ...(await findStageConflict(board, config)),
   ];
   if (risks.length > 0 && !acceptsRisk) throw refusal(risks, 'To restart anyway, add --force');
   for (const risk of risks) warn(risk);
 }
 
+/** All releases work together, but only adjacent stages of cluster TLS do. */
+async function findStageConflict(board: LocalBoard, config: PeerConfig): Promise<string[]> {
+  const { boards = [] } = (await queryOwnServer(board).catch(() => undefined)) ?? {};
+  const own = CLUSTER_TLS_STAGES.indexOf(config.clusterTls);
+  const conflicts = boards.filter(({ clusterTls, role }) => {
+    if (clusterTls === undefined || !isServingRole(role)) return false;
+    return Math.abs(CLUSTER_TLS_STAGES.indexOf(clusterTls) - own) > 1;
+  });
+  const other = conflicts.find(({ sid }) => sid !== config.sid);
+  if (other === undefined) return [];
+  return [
+    `picket.cluster.tls is ${config.clusterTls}, which does not work with ${other.clusterTls} on ` +
+      `server ${other.sid}; change one stage at a time: see docs/cluster-tls.md`,
+  ];
+}
+
 /** The other checks are this program's, so they hold only if the service runs the same version. */
 function checkProgram({ server }: LocalBoard): void {
   const [, line] = /argv\[\]=(.+?) server /.exec(server.unit?.get('ExecStart') ?? '') ?? [];
-  if (line === undefined) return;
+  if (line === undefined || line.includes('$')) return;
   const [program = '', ...args] = line.split(' ');
   const version = outputOf(program, ...args, '--version').trim();
   if (version === '') throw refusal([`${line} --version fails; install Picket again`]);

@@ -8,6 +8,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { queryAny } from '../../ensemble/query-any.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
@@ -142,7 +143,8 @@ class Restart {
       const counted = this.turn && (await isCounted(this.sid, this.hosts));
       this.hadLeader = this.turn === undefined || counted !== undefined;
       if (this.server.pid === undefined) return;
-      const isInUse = counted === true || isServing(view) || (!view && this.hasOtherPort);
+      const isUnknown = view === undefined && counted === undefined;
+      const isInUse = counted === true || isServing(view) || (isUnknown && (await this.mayServe()));
       if (isInUse) servedAtMs = performance.now();
       else if (performance.now() - servedAtMs > ELECTION_MS) return;
       const isYielding =
@@ -172,7 +174,7 @@ class Restart {
     const ask = () => findObstacle(this.sid, this.hosts, waitedMs);
     if (!hasLeader) {
       const mayPass = !options.force || waitedMs < ELECTION_MS;
-      return { text: 'the ensemble has no leader', mayPass };
+      return { text: 'no server reports a leader', mayPass };
     }
     try {
       const holder = await turn.findHolder();
@@ -196,7 +198,8 @@ class Restart {
     const oldPid = server.pid;
     const order: { result?: OrderResult } = {};
     void server.order(deadlineSeconds).then((result) => Object.assign(order, { result }));
-    const deadlineMs = performance.now() + this.options.waitMs;
+    const orderedAtMs = performance.now();
+    const deadlineMs = orderedAtMs + this.options.waitMs;
     const failure = (problem: string): CommandError =>
       new CommandError(problem, ExitCode.unreachable, server.remedy);
     let isOldGone = false;
@@ -230,7 +233,7 @@ class Restart {
         if (isAlone && performance.now() >= endMs) return 'noLeader';
       }
       if (performance.now() >= deadlineMs) throw failure(`the server is not serving: ${reason}`);
-      if (performance.now() > deadlineMs - this.options.waitMs + ELECTION_MS) this.report(reason);
+      if (performance.now() - orderedAtMs > ELECTION_MS) this.report(reason);
     }
   }
 
@@ -243,6 +246,8 @@ class Restart {
     if (this.isStopped) {
       print('Undoing the change, and starting the server again.');
       try {
+        // After a pause, the turn may have passed to a board that counts on this server.
+        if (this.turn && (await isCounted(this.sid, this.hosts))) await this.turn.mark();
         const state = (await this.replaceProcess()) === 'serving' ? 'serving' : 'running';
         result = `The change was undone, and the server is ${state} again.`;
       } catch (error) {
@@ -272,11 +277,11 @@ class Restart {
     return performance.now() - this.startedAtMs >= this.options.waitMs;
   }
 
-  /** A server that is silent on the port in zoo.cfg may be serving on the one it was started with. */
-  private get hasOtherPort(): boolean {
-    const { listeners, process: running, config } = this.board.server;
-    const ports = listeners.filter(({ pid }) => pid === running?.pid).map(({ port }) => port);
-    return ports.length > 0 && !ports.includes(config.clientPort || config.secureClientPort);
+  /** If no server responds, this one may be serving on another port or with other certificates. */
+  private async mayServe(): Promise<boolean> {
+    const { listeners, process: running } = this.board.server;
+    if (running?.state === 'T' || !listeners.some(({ pid }) => pid === running?.pid)) return false;
+    return this.hosts.length === 0 || (await queryAny(this.hosts)).response.kind !== 'boards';
   }
 }
 

@@ -86,7 +86,9 @@ export class ServerProcess {
   private signal(deadlineSeconds: number): OrderResult {
     const { pid } = this;
     if (os.uptime() >= deadlineSeconds) return 'late';
-    if (typeof pid === 'number') attempt(() => process.kill(pid, 'SIGTERM'));
+    if (typeof pid !== 'number') return 'done';
+    // As systemd does, so that a frozen server stops too.
+    for (const signal of ['SIGTERM', 'SIGCONT']) attempt(() => process.kill(pid, signal));
     return 'done';
   }
 }

@@ -57,7 +57,7 @@ export function explainOtherVoters(
   if (isTolerant) return null;
   return (
     `its zoo.cfg has the voters ${formatVoters(list)}, and the leader's has ` +
-    `${formatVoters(voterListOf(leader))}; correct the outdated file, and restart that server`
+    `${formatVoters(voterListOf(leader))}; correct the outdated file, and run picket restart there`
   );
 }
 

@@ -58,7 +58,7 @@ export function consecutiveHalts(
 
 /** How to make a server ignore a stuck sensor. */
 export function overrideHint(cause: FaultCause): string {
-  return `set picket.fault.${cause}=degrade in zoo.cfg and restart the server`;
+  return `set picket.fault.${cause}=degrade in zoo.cfg and run picket restart`;
 }
 
 export interface RecordedHalt {

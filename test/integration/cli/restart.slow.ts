@@ -10,7 +10,7 @@ import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { type SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll, until } from '../../helpers/system/processes.ts';
 
-const boards = await threeBoards('maxSessionTimeout=6000');
+const boards = await threeBoards('maxSessionTimeout=4000');
 const [a, b, c] = boards;
 const systems = new Map(boards.map((it) => [it, new FakeSystemd(it.file)]));
 const systemOf = (board: SetupBoard): FakeSystemd => systems.get(board) ?? assert.fail();
@@ -69,6 +69,9 @@ test('a file with which the server would not return is refused', async () => {
   a.set('tickTime=soon');
   await a.refuses('restart --force', ExitCode.invalidInvocation, /might not return.*tickTime/s);
   fs.writeFileSync(a.file, text);
+  a.set('picket.cluster.tls=off');
+  await a.refuses('restart', ExitCode.invalidInvocation, /off, which does not work with require/);
+  fs.writeFileSync(a.file, text);
   assert.deepEqual(pids(), old);
 });
 
@@ -98,7 +101,7 @@ test('a stop that outlives its command keeps the other boards waiting', async ()
 test('a needed voter waits for a dead one, and stopped servers need no quorum', async () => {
   await client.close();
   systemOf(c).kill();
-  await a.refuses('restart --wait 2s', ExitCode.boardNeeded, /in time: .*(offline|no leader)/);
+  await a.refuses('restart --wait 2s', ExitCode.boardNeeded, /in time: .*(offline|leader)/);
   systemOf(a).kill();
   systemOf(b).kill();
   await Promise.all([a, b].map((it) => it.succeeds('restart', /is serving/)));

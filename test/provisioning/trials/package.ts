@@ -130,9 +130,9 @@ function defineSingleBoardTests(board: Board): void {
 
   it('keeps the running server and its configuration during an upgrade', async () => {
     const output = await board.sh(`echo maxCnxns=7 >>${CONFIG}; dpkg -i /srv/current.deb`);
-    assert.match(output, /Picket was not restarted/);
+    assert.match(output, /Picket was not restarted.*sudo picket restart/s);
     assert.match(await board.sh(SRVR), /picket-0\.0\.1/);
-    await board.sh(`grep maxCnxns=7 ${CONFIG}; systemctl try-restart picket picket-host`);
+    await board.sh(`grep maxCnxns=7 ${CONFIG}; picket restart --force`);
     await waitForOutput(board, SRVR, new RegExp(`picket-${packageVersion()}`));
   });
 

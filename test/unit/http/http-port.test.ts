@@ -257,6 +257,6 @@ describe('an HTTP port', () => {
 
   it("asks for a restart if the HTTP server's code cannot be loaded", async (t) => {
     const { json } = await start(t, {}, { open: () => Promise.reject(new Error('not found')) });
-    assert.match((await json({})).error, /upgraded while this server was running, restart it/);
+    assert.match((await json({})).error, /upgraded while this server ran, run picket restart/);
   });
 });

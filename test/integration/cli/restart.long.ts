@@ -1,0 +1,93 @@
+/** `picket restart` on hand-made ensembles, in the cases that need its long timeouts. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import process from 'node:process';
+import { after, describe, test } from 'node:test';
+import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { buildReleased, RELEASES, releaseSkipReason } from '../../helpers/apache/released.ts';
+import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
+import { assertExit } from '../../helpers/commands/recover-command.ts';
+import { awaitStatus, SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
+import { killAll, until } from '../../helpers/system/processes.ts';
+
+const release = RELEASES.find(({ version }) => version === '0.4.0') ?? assert.fail();
+const systems: FakeSystemd[] = [];
+
+after(async () => {
+  for (const system of systems) system.kill();
+  await killAll();
+});
+
+describe('picket restart', { concurrency: true }, () => {
+  const skip = releaseSkipReason(release) ?? false;
+  test('upgrades three voters and an observer from 0.4.0 at once', { skip }, async () => {
+    const boards = [...(await threeBoards()), await SetupBoard.create()];
+    configure(boards);
+    const program = [process.execPath, buildReleased(release).main];
+    for (const board of boards) board.start('server', { program }, false);
+    await awaitStatus(boards[0] ?? assert.fail(), /^Healthy/);
+    const outputs = await Promise.all(boards.map((it) => it.succeeds('restart', /is serving/)));
+    assert.doesNotMatch(outputs.join(), /Waiting: without|anyway/);
+    assert.match(outputs.join(), /has the turn/);
+  });
+
+  test('continues after a paused command, and gives up on a dead voter', async () => {
+    const boards = await threeBoards();
+    const [a, b, c] = boards;
+    configure(boards);
+    const [first, , third] = boards.map(addSystemd);
+    assert.ok(first && third);
+    await Promise.all(boards.map((it) => it.succeeds('restart')));
+    const release = first.holdStops();
+    const paused = a.start('restart');
+    await until('the order', 20_000, () => first.calls.length > 1);
+    process.kill(paused.pid, 'SIGSTOP');
+    const waiting = b.start('restart');
+    await waiting.waitFor(/was interrupted/, 30_000);
+    release();
+    assertExit(await waiting.awaitExit(90_000), 0, /is serving/);
+    process.kill(paused.pid, 'SIGCONT');
+    assertExit(await paused.awaitExit(30_000), 0, /is serving/);
+    assert.equal(first.calls.length, 2);
+
+    third.kill();
+    await a.refuses('restart', ExitCode.boardNeeded, /not restarted: without .*3 is offline/);
+    await c.succeeds('restart');
+  });
+
+  test('restarts a server without a quorum, and says that it has none', async () => {
+    const boards = await threeBoards();
+    configure(boards);
+    await boards[0].restart();
+    assertExit(await boards[0].run('restart'), ExitCode.noQuorum, /has restarted, but/);
+  });
+
+  test('restarts a standalone server with --force, or if it is frozen', async () => {
+    const board = await SetupBoard.create();
+    await board.restart();
+    await board.refuses('restart', ExitCode.boardNeeded, /only server/);
+    await board.succeeds('restart --force', /is serving/);
+    process.kill(board.server?.pid ?? assert.fail(), 'SIGSTOP');
+    await board.succeeds('restart', /is serving/);
+  });
+});
+
+/** Without a super user. A fourth board is an observer. */
+function configure(boards: readonly SetupBoard[]): void {
+  const lines = boards.map(({ address, clientPort }, index) => {
+    const role = index < 3 ? 'participant' : 'observer';
+    return `server.${index + 1}=${address}:${role};127.0.0.1:${clientPort}`;
+  });
+  for (const [index, board] of boards.entries()) {
+    board.set(...lines);
+    fs.mkdirSync(board.path('data'));
+    fs.writeFileSync(board.path('data/myid'), `${index + 1}\n`);
+  }
+}
+
+function addSystemd(board: SetupBoard): FakeSystemd {
+  const system = new FakeSystemd(board.file);
+  board.options = { env: system.env };
+  systems.push(system);
+  return system;
+}
