@@ -26,6 +26,15 @@ export interface Logins {
   readonly sasl?: UserPassword | undefined;
   /** A login of the `digest` scheme. */
   readonly digest?: UserPassword | undefined;
+  /** If set, each connection checks that the server admits it, and tries these if not. */
+  readonly fallback?: LoginFallback | undefined;
+}
+
+export interface LoginFallback {
+  /** They replace `sasl`, one for each connection, because a connection gets a single attempt. */
+  readonly saslLogins: readonly UserPassword[];
+  /** Ends the error message if a server admits none of them. */
+  readonly remedy: string;
 }
 
 const FRAME_BYTES_MAX = 8192;
@@ -38,20 +47,54 @@ const REJECTION_CODES: readonly number[] = [
 
 /** A rejected login closes the connection with a LoginError. */
 export function withLogins(dial: Dial, logins: Logins): Dial {
+  if (logins.fallback !== undefined) return withFallback(dial, logins, logins.fallback);
   if (logins.sasl === undefined && logins.digest === undefined) return dial;
   return (address) => new LoginTransport(dial(address), formatHostPort(address), logins);
 }
+
+/** Keeps the login that works for each server, because their users and versions may differ. */
+function withFallback(dial: Dial, logins: Logins, { saslLogins, remedy }: LoginFallback): Dial {
+  const choices = [logins.sasl, ...saslLogins];
+  const states = new Map<string, { index: number; rejections: number }>();
+  return (address) => {
+    const server = formatHostPort(address);
+    const state = states.get(server) ?? { index: 0, rejections: 0 };
+    states.set(server, state);
+    const { index } = state;
+    return new LoginTransport(
+      dial(address),
+      server,
+      { ...logins, sasl: choices[index] },
+      (error) => {
+        if (error === undefined) state.rejections = 0;
+        else if (state.index === index) {
+          state.index = (index + 1) % choices.length;
+          state.rejections += 1;
+        }
+        // Any other error than a LoginError makes the client connect again.
+        if (state.rejections < choices.length) return error && new Error(error.message);
+        state.rejections = 0;
+        return new LoginError(`${server} requires a login, and ${remedy}`);
+      },
+    );
+  };
+}
+
+/** Receives the rejection, if any, and returns the error that closes the connection instead. */
+type OnOutcome = (rejection?: LoginError) => Error | undefined;
 
 class LoginTransport extends EventEmitter implements Transport {
   readonly #socket: Transport;
   readonly #server: string;
   readonly #logins: Logins;
+  readonly #onOutcome: OnOutcome | undefined;
   readonly #parser = new FrameParser(FRAME_BYTES_MAX);
   #state: 'new' | 'loggingIn' | 'open' | 'closed' = 'new';
   #onFrame: ((frame: Buffer) => void) | undefined;
 
-  constructor(socket: Transport, server: string, logins: Logins) {
+  constructor(socket: Transport, server: string, logins: Logins, onOutcome?: OnOutcome) {
     super();
+    this.#onOutcome = onOutcome;
     this.#socket = socket;
     this.#server = server;
     this.#logins = logins;
@@ -82,9 +125,20 @@ class LoginTransport extends EventEmitter implements Transport {
     const isExpired = decodeConnectResponse(response).timeoutMs <= 0;
     if (!isExpired && sasl !== undefined) await this.#logInWithSasl(sasl);
     if (!isExpired && digest !== undefined) await this.#logInWithDigest(digest);
+    if (!isExpired && this.#onOutcome !== undefined) await this.#checkAdmission();
     if (this.#state === 'closed') return;
     this.#state = 'open';
     this.emit('data', new JuteWriter().buffer(response).take());
+  }
+
+  /** Only a request shows whether the logins meet `enforce.auth.*`. Any other error is fine. */
+  async #checkAdmission(): Promise<void> {
+    const writer = new JuteWriter();
+    encodeRequestFrame(writer, SASL_XID, { type: OpCode.exists, path: '/zookeeper', watch: false });
+    this.#socket.write(writer.take());
+    const { err } = decodeReplyHeader(new JuteReader(await this.#nextFrame()));
+    if (REJECTION_CODES.includes(err)) throw new LoginError(`${this.#server} requires a login`);
+    this.#onOutcome?.();
   }
 
   async #logInWithSasl({ user, password }: UserPassword): Promise<void> {
@@ -161,7 +215,8 @@ class LoginTransport extends EventEmitter implements Transport {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.#socket.destroy();
-    if (error !== undefined) this.emit('error', error);
+    const reported = (error instanceof LoginError && this.#onOutcome?.(error)) || error;
+    if (reported !== undefined) this.emit('error', reported);
     this.emit('close');
   }
 }

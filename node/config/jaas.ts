@@ -36,10 +36,12 @@ export function readJaasFile(file: string): JaasFile {
 /** The constructor and all methods but `has` throw JaasError. */
 export class JaasFile {
   readonly file: string;
+  readonly #text: string;
   readonly #sections: ReadonlyMap<string, Section>;
 
   constructor(file: string, text: string) {
     this.file = file;
+    this.#text = text;
     if (text.length > JAAS_BYTES_MAX) {
       throw new JaasError(`${file} is larger than ${JAAS_BYTES_MAX} bytes; is it the right file?`);
     }
@@ -69,6 +71,38 @@ export class JaasFile {
     return { username: this.#literal(username), password: this.#literal(password) };
   }
 
+  /**
+   * The text with this user's password set, or with the user removed if `password` is null.
+   * Everything else stays as it is. A missing section is added.
+   */
+  withUser(section: string, user: string, password: string | null): string {
+    const text = this.#text;
+    const newline = text.includes('\r\n') ? '\r\n' : '\n';
+    const quoted = quote(password ?? '');
+    const line = `${newline}    ${quoteUnlessWord(`user_${user}`)}=${quoted}`;
+    const module = `  ${DIGEST_MODULE} required${line};${newline}`;
+    if (!this.has(section)) {
+      const gap = text === '' || text.endsWith('\n') ? '' : newline;
+      const name = quoteUnlessWord(section);
+      return password === null ? text : `${text}${gap}${name} {${newline}${module}};${newline}`;
+    }
+    const { assignments, digestFlag, end } = this.#section(section);
+    const own = assignments.filter(({ key }) => key.text === `user_${user}`);
+    if (own.length > 0 || password === null)
+      return own.reduceRight(
+        (it, { key, value }) =>
+          password === null
+            ? cut(it, key.start, value.end)
+            : it.slice(0, value.start) + quoted + it.slice(value.end),
+        text,
+      );
+    if (digestFlag === undefined) return text.slice(0, end) + module + text.slice(end);
+    // The user comes first, so that the comments behind the other options stay with them.
+    const at =
+      digestFlag.end + (/^[ \t]*\/\/[^\r\n]*/.exec(text.slice(digestFlag.end))?.[0].length ?? 0);
+    return text.slice(0, at) + line + text.slice(at);
+  }
+
   #section(name: string): Section {
     const section = this.#sections.get(name);
     if (section === undefined) throw new JaasError(`${this.file} has no section ${name}; add it`);
@@ -95,6 +129,31 @@ interface Section {
   readonly modules: Token[];
   /** The options of all modules. As in Java, the last value of a repeated option wins. */
   readonly options: Map<string, Token>;
+  /** Every option, also a repeated one. */
+  readonly assignments: { readonly key: Token; readonly value: Token }[];
+  /** The control flag of the DigestLoginModule, which its options follow. */
+  digestFlag?: Token;
+  /** The offset of the closing brace. */
+  end: number;
+}
+
+const DIGEST_MODULE = 'org.apache.zookeeper.server.auth.DigestLoginModule';
+
+function quote(text: string): string {
+  return `"${text.replace(/["\\]/g, '\\$&')}"`;
+}
+
+function quoteUnlessWord(text: string): string {
+  return /^[A-Za-z][\w.-]*$/.test(text) ? text : quote(text);
+}
+
+/** Also removes the line, if that leaves it empty, and lets a lone `;` close the previous one. */
+function cut(text: string, start: number, end: number): string {
+  const [before, after] = [text.slice(0, start), text.slice(end)];
+  const rest = before.replace(/\r?\n[ \t]*$/, '');
+  const isEmpty = /^[ \t]*\r?\n/.test(after);
+  const canClose = /^;[ \t]*\r?\n/.test(after) && !/\/\/[^\n]*$/.test(rest);
+  return (isEmpty || canClose ? rest : before) + after;
 }
 
 const CONTROL_FLAG = /^(required|requisite|sufficient|optional)$/i;
@@ -107,26 +166,31 @@ function parseSections(tokens: Tokens): Map<string, Section> {
     if (previous !== undefined) {
       throw errorAt(tokens.file, line, `this section is already defined on line ${previous.line}`);
     }
-    const section: Section = { line, modules: [], options: new Map() };
+    const section: Section = { line, modules: [], options: new Map(), assignments: [], end: 0 };
     tokens.take('{', '{ after the section name');
     while (!tokens.skip('}')) parseModule(tokens, section);
+    section.end = tokens.previousStart;
     tokens.take(';', '; after the } of the section');
     sections.set(name, section);
   }
   return sections;
 }
 
-function parseModule(tokens: Tokens, { modules, options }: Section): void {
+function parseModule(tokens: Tokens, section: Section): void {
+  const { modules, options, assignments } = section;
   modules.push(tokens.take('text', 'a login module, or the } that ends the section'));
   const expectedFlag = 'the word required after the login module; only its last option ends with ;';
   const flag = tokens.take('text', expectedFlag);
   if (!CONTROL_FLAG.test(flag.text)) {
     throw errorAt(tokens.file, flag.line, `expected ${expectedFlag}`);
   }
+  if (modules.at(-1)?.text.endsWith('DigestLoginModule')) section.digestFlag = flag;
   while (!tokens.skip(';')) {
     const key = tokens.take('text', 'another option, or ; after the last one');
     tokens.take('=', '= after the name of an option');
-    options.set(key.text, tokens.take('text', 'a value in double quotes'));
+    const value = tokens.take('text', 'a value in double quotes');
+    options.set(key.text, value);
+    assignments.push({ key, value });
   }
 }
 
@@ -135,6 +199,9 @@ interface Token {
   readonly kind: string;
   readonly text: string;
   readonly line: number;
+  /** Offsets in the file's text. */
+  readonly start: number;
+  readonly end: number;
 }
 
 /** Whitespace or a comment, a quoted string, a bare word, or punctuation. */
@@ -155,11 +222,23 @@ class Tokens {
       if (match === null) throw errorAt(file, line, describeUnexpectedText(text.slice(at, at + 2)));
       const [whole, quoted, word, punctuation] = match;
       const value = quoted === undefined ? word : unescapeString(quoted);
-      if (value !== undefined) this.#tokens.push({ kind: 'text', text: value, line });
-      else if (punctuation !== undefined) this.#tokens.push({ kind: punctuation, text: '', line });
+      const place = { line, start: at, end: TOKEN.lastIndex };
+      if (value !== undefined) this.#tokens.push({ kind: 'text', text: value, ...place });
+      else if (punctuation !== undefined)
+        this.#tokens.push({ kind: punctuation, text: '', ...place });
       else line += whole.split('\n').length - 1;
     }
-    this.#end = { kind: 'end', text: '', line: this.#tokens.at(-1)?.line ?? 1 };
+    this.#end = {
+      kind: 'end',
+      text: '',
+      line: this.#tokens.at(-1)?.line ?? 1,
+      start: text.length,
+      end: text.length,
+    };
+  }
+
+  get previousStart(): number {
+    return this.#tokens[this.#index - 1]?.start ?? 0;
   }
 
   skip(kind: string): boolean {

@@ -86,7 +86,11 @@ export class ClientLogin {
     this.ids = ids;
     // An in-process connection needs no login. It belongs either to an HTTP service, which has
     // already checked its caller, or to the server itself.
-    this.isAdmitted = this.connection.isInProcess || meetsRequiredSchemes(ids, this.host.logins);
+    const { logins } = this.host;
+    this.isAdmitted =
+      this.connection.isInProcess ||
+      meetsRequiredSchemes(ids, logins) ||
+      (logins.admitsSuperUser && hasSuperDigest(ids, this.host.superDigest));
     return true;
   }
 
@@ -131,6 +135,10 @@ export class ClientLogin {
   private replySasl(xid: number, err: ErrorCode, token: Uint8Array | null): void {
     this.connection.write((writer) => writeSaslReply(writer, xid, err, token));
   }
+}
+
+function hasSuperDigest(ids: Ids, superDigest: string | undefined): boolean {
+  return ids.some(({ scheme, id }) => scheme === 'digest' && id === superDigest);
 }
 
 function decode({ auth }: AuthRequest): string {

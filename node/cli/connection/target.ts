@@ -2,6 +2,7 @@
  * Decides where a command connects, and with which credentials. Options take precedence over client
  * properties, and both over the zoo.cfg of this board.
  */
+import fs from 'node:fs';
 import process from 'node:process';
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { createDial } from '../../client/dial.ts';
@@ -19,7 +20,13 @@ import {
   findSecureBoard,
   readBoardAccess,
 } from './board-access.ts';
-import { readJaasLogin, readLoginFile } from './client-logins.ts';
+import {
+  isReadable,
+  readJaasLogin,
+  readLoginFile,
+  readRootLogins,
+  secretFileOf,
+} from './client-logins.ts';
 import { ClientProperties } from './client-properties.ts';
 import type { ClientStores } from './client-tls.ts';
 import type { ConnectionOptions } from './connection-options.ts';
@@ -32,6 +39,8 @@ export interface Target {
   readonly dial: Dial;
   readonly isSecure: boolean;
   readonly logins: Logins;
+  /** The command has no --server or login options, so its messages must not recommend them. */
+  readonly isFixed?: boolean;
 }
 
 export interface TargetContext {
@@ -40,6 +49,11 @@ export interface TargetContext {
   readonly opensSession: boolean;
   /** For a command that has already loaded a zoo.cfg. */
   readonly board?: BoardAccess;
+  /**
+   * For a command that manages the ensemble: without login options, it uses the board's super
+   * login, but never for a --server that the user has named.
+   */
+  readonly isManaging?: boolean;
   /** Also read ZooKeeper's JVMFLAGS and CLIENT_JVMFLAGS. */
   readonly usesJavaFlags?: boolean;
 }
@@ -60,13 +74,17 @@ export async function resolveTarget(
     properties.boolean('zookeeper.client.secure', false) ||
     Boolean(options.tls || options.caFile || options.certFile);
   const givenHosts = options.server === undefined ? undefined : parseHosts(options.server);
-  const board = context.board ?? (await findBoard(options.config, givenHosts, wantsTls));
+  const isManaging = context.isManaging === true && (context.board !== undefined || !givenHosts);
+  const isRoot = isManaging && isReadable(secretFileOf(BOARD_CONFIG_DEFAULT, 'super-login'));
+  const config =
+    options.config ?? (isRoot && !options.loginFile ? BOARD_CONFIG_DEFAULT : undefined);
+  const board = context.board ?? (await findBoard(config, givenHosts, wantsTls));
   const isSecure = wantsTls || (board !== undefined && needsTls(board, givenHosts));
   const stores = isSecure ? selectStores(options, properties, board) : undefined;
   const tls = stores && (await loadTls(stores, context.warn));
   // If the user gives their own TLS stores, use none of the board's credentials, not even SASL.
   const loginBoard = stores?.isFromZooCfg === false ? undefined : board;
-  const logins = readLogins(options, properties, loginBoard, context);
+  const logins = readLogins(options, properties, loginBoard, { ...context, isManaging });
   for (const key of properties.unusedKeys) {
     const condition =
       !isSecure && key.includes('ssl.') ? 'without zookeeper.client.secure=true' : 'here';
@@ -171,7 +189,7 @@ function readLogins(
   { saslFile, loginFile }: ConnectionOptions,
   properties: ClientProperties,
   board: BoardAccess | undefined,
-  { opensSession, warn }: TargetContext,
+  { opensSession, isManaging, warn }: TargetContext,
 ): Logins {
   const isSaslOn = properties.boolean('zookeeper.sasl.client', true);
   const section = properties.text('zookeeper.sasl.clientconfig');
@@ -186,7 +204,10 @@ function readLogins(
     const isOptional = jaasFile === undefined && section === undefined;
     return { digest, sasl: readJaasLogin(file, section ?? 'Client', isOptional) };
   }
+  if (board !== undefined && isManaging && digest === undefined) return readRootLogins(board, warn);
   if (board?.sasl.jaasFile === undefined) return { digest };
+  // The users' passwords are not for an ordinary user, who may need no login at all.
+  if (fs.existsSync(board.sasl.jaasFile) && !isReadable(board.sasl.jaasFile)) return { digest };
   return { digest, sasl: readJaasLogin(board.sasl.jaasFile, board.sasl.clientSection, true) };
 }
 

@@ -49,7 +49,11 @@ const printNotice = (message: string): void => notify(COMMAND, message);
 export function runChange(request: ChangeRequest, options: ChangeOptions): Promise<number> {
   return runClientCommand(COMMAND, async () => {
     const joining = request.joining === undefined ? undefined : parseLine(request.joining);
-    const target = await resolveTarget(options, { warn: printNotice, opensSession: true });
+    const target = await resolveTarget(options, {
+      warn: printNotice,
+      opensSession: true,
+      isManaging: true,
+    });
     const ensemble = new EnsembleAccess(COMMAND, target);
     await ensemble.identifyNamedServers();
     const { current, leader } = await ensemble.findLeader();

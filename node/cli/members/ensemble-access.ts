@@ -61,7 +61,7 @@ export class EnsembleAccess extends MemberQueries {
         const asked = (await Promise.all(reports))
           .map((it) => formatHostPort(it.endpoint) + (it.lookupError ? ' (does not resolve)' : ''))
           .join(', ');
-        const remedy = 'run picket status, or name every server with --server';
+        const remedy = `run picket status${this.target.isFixed ? '' : ', or name every server with --server'}`;
         throw new CommandError(`none of ${asked} is the leader; ${remedy}`, ExitCode.unreachable);
       }
       await delay(POLL_MS);
@@ -90,6 +90,13 @@ export class EnsembleAccess extends MemberQueries {
     const client = await connectTo(this.command, { ...this.target, server }, TIMEOUT_MS);
     try {
       return await work(client);
+    } catch (error) {
+      if (!this.target.isFixed || !isError(error, 'NoAuth')) throw error;
+      throw new CommandError(
+        `${server} does not accept this board's super-login as the super user`,
+        ExitCode.denied,
+        'Compare the boards with sudo picket doctor, and see docs/security.md, "Super user"',
+      );
     } finally {
       await client.close();
     }

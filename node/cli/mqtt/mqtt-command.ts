@@ -56,7 +56,7 @@ async function runAction(
   if (mqtt === undefined) throw new CommandError(`${file} has no MQTT broker: set picket.mqtt.url`);
   let localId = ensemble;
   if (localId === undefined) {
-    const context = { board: boardAccessOf(config), opensSession: true };
+    const context = { board: boardAccessOf(config), opensSession: true, isManaging: true };
     const [server] = (await resolveCommandTarget('mqtt', options, context)).hosts;
     if (server === undefined) return ExitCode.invalidInvocation;
     localId = await fetchBridgeId(server);

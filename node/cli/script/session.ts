@@ -52,7 +52,7 @@ export async function openSession(
 
 export async function connectTo(
   name: string,
-  { server, dial, logins, isSecure }: Target,
+  { server, dial, logins, isSecure, isFixed }: Target,
   timeoutMs: number,
   signal?: AbortSignal,
   learnServers = false,
@@ -73,7 +73,8 @@ export async function connectTo(
     return new LibraryClient(await Connection.open(server, connectOptions, dial));
   } catch (error) {
     if (!isError(error, 'Timeout')) throw error;
-    const remedy = withPicketInvocation('check --server or PICKET_SERVER, and run picket status');
+    const check = isFixed ? '' : 'check --server or PICKET_SERVER, and ';
+    const remedy = withPicketInvocation(`${check}run picket status`);
     throw new CommandError(`${error.detail}; ${remedy}`, ExitCode.unreachable);
   }
 }

@@ -21,15 +21,16 @@ import { toleranceText } from '../status/status-text.ts';
 import type { LocalBoard } from './local-board.ts';
 import { poll } from './setup-run.ts';
 
-/** As the super user: through `servers`, or by default through this board's server. */
+/** With root's logins: through `servers`, or by default through this board's server. */
 export async function accessEnsemble(
-  board: LocalBoard,
+  board: Pick<LocalBoard, 'config' | 'command'>,
   servers?: readonly ServerSpec[],
 ): Promise<EnsembleAccess> {
-  const { config, command, loginFile } = board;
-  const options = { loginFile, ...(servers && { server: connectString(config, servers) }) };
-  const context = { opensSession: true, board: boardAccessOf(config) };
-  return new EnsembleAccess(command, await resolveCommandTarget(command, options, context));
+  const { config, command } = board;
+  const options = { server: servers && connectString(config, servers) };
+  const context = { opensSession: true, isManaging: true, board: boardAccessOf(config) };
+  const target = await resolveCommandTarget(command, options, context);
+  return new EnsembleAccess(command, { ...target, isFixed: true });
 }
 
 /** Undefined if this board's server does not respond. */

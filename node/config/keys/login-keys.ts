@@ -4,6 +4,7 @@
  * startup.
  */
 import type { JaasFile } from '../jaas.ts';
+import { CLUSTER_KEY } from '../secret-file.ts';
 import type { Settings } from '../settings.ts';
 import { JAAS_FILE_KEY, type SaslConfig } from './sasl-keys.ts';
 import { Password } from './tls-keys.ts';
@@ -13,6 +14,11 @@ export interface LoginConfig {
   readonly providers: readonly string[];
   /** A client needs an id of one of these schemes. Empty if no login is required. */
   readonly requiredSchemes: readonly string[];
+  /**
+   * Whether the digest super user needs no other login on a client port, so that root can always
+   * manage the ensemble. Only with a cluster key: a ZooKeeper configuration keeps its meaning.
+   */
+  readonly admitsSuperUser: boolean;
   /** allowSaslFailedClients: a client stays connected, anonymously, after a failed login. */
   readonly keepsFailedSaslClients: boolean;
   readonly saslSuperUsers: readonly string[];
@@ -69,6 +75,7 @@ export function readLogins(settings: Settings, hasDigest: boolean): LoginConfig 
   return {
     providers,
     requiredSchemes: readRequiredSchemes(settings, missingSettings),
+    admitsSuperUser: settings.text(CLUSTER_KEY.key) !== undefined,
     keepsFailedSaslClients: settings.flag('allowSaslFailedClients', false),
     saslSuperUsers: superUserKeys.flatMap((key) => settings.text(key) || []),
     superPassword: readSuperPassword(settings),

@@ -1,0 +1,36 @@
+/** Root manages an ensemble from `init` that requires logins. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { afterEach, test } from 'node:test';
+import { ErrorCode } from '../../../node/core/request/error-code.ts';
+import { LOGIN_MODULE, LoginClient } from '../../helpers/clients/login-client.ts';
+import { SetupBoard } from '../../helpers/commands/setup-board.ts';
+import { killAll } from '../../helpers/system/processes.ts';
+import { tempDir } from '../../helpers/system/temp-dir.ts';
+
+afterEach(killAll);
+
+test('root manages an ensemble that requires logins and has no user; nobody else gets in', async () => {
+  const jaas = `${tempDir()}/jaas.conf`;
+  fs.writeFileSync(jaas, `Server { ${LOGIN_MODULE}; };`, { mode: 0o600 });
+  const lines = [`picket.sasl.jaasFile=${jaas}`, 'sessionRequireClientSASLAuth=true'];
+  const [first, second] = [await SetupBoard.create(...lines), await SetupBoard.create(...lines)];
+  const invitation = await first.invite('init');
+  await second.succeeds(invitation.join, /Joined as server 2/);
+  await invitation.program.stop('SIGTERM');
+
+  for (const login of ['bob:secret', 'super:guess']) {
+    const client = await LoginClient.open(first.clientPort);
+    await client.addAuth('digest', login);
+    assert.equal(await client.get('/'), ErrorCode.sessionClosedRequireSaslAuth);
+  }
+  assert.match((await first.run('get /')).output, /requires a login/);
+
+  const superLogin = second.read('super-login');
+  fs.writeFileSync(second.path('super-login'), 'super:outdated\n');
+  const { output } = await second.run('leave --force');
+  assert.match(output, /refuses the super user in \S+super-login/);
+  assert.doesNotMatch(output, /--/);
+  fs.writeFileSync(second.path('super-login'), superLogin);
+  await first.succeeds('members remove 2 --force');
+});
