@@ -19,6 +19,7 @@ import { addConfigArgument, addConfigOption, chooseConfig } from './common/confi
 import { CONFIG_DEFAULT } from './common/default-config.ts';
 import { durationOption, durationParser } from './common/duration.ts';
 import { wholeNumber } from './common/whole-number.ts';
+import { addConfigCommands } from './config/config-options.ts';
 import {
   addConnectionOptions,
   type ConnectionOptions,
@@ -99,6 +100,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
 
   program.commandsGroup('Setting up boards:');
   addSetupCommands(program, setExitCode);
+  addConfigCommands(program, setExitCode);
   addRestartCommand(program, setExitCode);
 
   program.commandsGroup('Shell scripts:');

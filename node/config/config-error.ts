@@ -13,7 +13,7 @@ export type FindingCode =
   | { readonly code: 'store-unusable' | 'store-entry' | 'port-denied' }
   | { readonly code: 'data-in-use' | 'data-unusable' | 'data-volatile' | 'write-amplification' }
   | { readonly code: 'jvm-flag' | 'jvm-flag-unsupported' | 'jvm-flags-unread' | 'default-differs' }
-  | { readonly code: 'myid-missing' | 'cannot-vote' };
+  | { readonly code: 'myid-missing' | 'cannot-vote' | 'key-changed' };
 
 /** The `key` of a problem that concerns the whole file. */
 export const WHOLE_FILE_KEY = 'file';

@@ -32,7 +32,7 @@ import { readSecurePort } from './keys/secure-port-keys.ts';
 import { checkSelfCare, readRepair, readVoters } from './keys/self-care-keys.ts';
 import { readSupplies } from './keys/supply-keys.ts';
 import { readThrottles } from './keys/throttle-keys.ts';
-import { readTlsKeys } from './keys/tls-keys.ts';
+import { Password, readTlsKeys } from './keys/tls-keys.ts';
 import { reportUnusedKeys } from './keys/unused-keys.ts';
 import {
   readClientLimits,
@@ -148,6 +148,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
   };
   const config: PeerConfig = {
     file: options.file,
+    fileText: new Password(text),
     dynamicConfigFile: settings.text('dynamicConfigFile'),
     mode: isReplicated ? 'replicated' : 'standalone',
     sid,

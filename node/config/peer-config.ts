@@ -20,7 +20,7 @@ import type {
   LargeRequestRules,
   ThrottleRules,
 } from './keys/throttle-rules.ts';
-import type { TlsConfig } from './keys/tls-keys.ts';
+import type { Password, TlsConfig } from './keys/tls-keys.ts';
 
 export type { Membership, ServerSpec };
 
@@ -198,6 +198,8 @@ export interface PeerConfig extends Membership {
   readonly dynamicConfigFile: string | undefined;
   /** db.autocreate: a server without data may start a new ensemble with no `initialize` file. */
   readonly mayStartEmpty: boolean;
+  /** The text of the file, which may contain passwords. */
+  readonly fileText?: Password;
   /** `picket init` or `picket join` has written the file, and the playbooks have not adopted it. */
   readonly isFromSetup: boolean;
   /** `picket leave` has turned the server lines into comments, and the file has no new ones. */

@@ -38,12 +38,14 @@ export function privateSettings(config: PeerConfig, key: ClusterKey | undefined)
     if (values.length === 0) return NOT_SET;
     // During a rotation, the servers differ in which key comes first.
     if (key === undefined || isGuessable || key.second !== undefined) return SET;
-    const mac = createHmac('sha256', key).update(
-      `picket setting ${name} ${JSON.stringify(values)}`,
-    );
-    return mac.digest('hex').slice(0, FINGERPRINT_CHARS);
+    return fingerprint(key, name, values);
   };
   return Object.fromEntries(
     entries.map(([name, value = []]) => [name, conceal(name, [value].flat().sort())]),
   );
+}
+
+export function fingerprint(key: Uint8Array, name: string, values: readonly string[]): string {
+  const mac = createHmac('sha256', key).update(`picket setting ${name} ${JSON.stringify(values)}`);
+  return mac.digest('hex').slice(0, FINGERPRINT_CHARS);
 }

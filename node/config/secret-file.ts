@@ -59,7 +59,9 @@ export const CLUSTER_KEY: SecretFile = {
   key: 'picket.cluster.keyFile',
   description: 'key that all servers share',
   bytesMin: 16,
-  remedy: 'generate it with: head -c 32 /dev/urandom | base64',
+  remedy:
+    'copy it from another server. If none has a key, generate it with: ' +
+    'head -c 32 /dev/urandom | base64',
   replacement:
     'do not edit the file, but rotate to a random key: see docs/cluster-tls.md, "Rotating the key"',
 };

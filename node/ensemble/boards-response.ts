@@ -70,6 +70,7 @@ export function decodeBoards(text: string): BrdsResponse | null {
     ...decodeAutomaticVoters(view),
     ...decodeSettings(view, 'settings'),
     ...decodeSettings(view, 'fingerprints'),
+    ...decodeSettings(view, 'lines'),
     ...(lastBackupSeconds === null ? {} : { lastBackupSeconds }),
     ...(lastExternalBackupSeconds === null ? {} : { lastExternalBackupSeconds }),
     ...(waitsFor === undefined ? {} : { waitsFor: textOf(waitsFor, REASON_MAX) }),
@@ -233,7 +234,7 @@ function decodeRefusals({ refusals }: JsonObject): Pick<BrdsResponse, 'refusals'
 
 function decodeSettings(
   view: JsonObject,
-  name: 'settings' | 'fingerprints',
+  name: 'settings' | 'fingerprints' | 'lines',
 ): Pick<BrdsResponse, typeof name> {
   const entries = Object.entries(fieldsOf(view[name])).filter(([key]) => /^[\w.]{1,80}$/.test(key));
   if (entries.length === 0) return {};

@@ -49,14 +49,14 @@ export interface ReplaceOptions {
 export function replaceFileSync(
   disk: Disk,
   target: string,
-  text: string,
+  text: string | Uint8Array,
   { permissions, temporary = `${target}${TEMPORARY_SUFFIX}`, publish }: ReplaceOptions = {},
 ): void {
   removeIfExists(disk, temporary);
   try {
     const file = disk.openSync(temporary, 'create', permissions);
     try {
-      file.writeSync([new TextEncoder().encode(text)], 0);
+      file.writeSync([typeof text === 'string' ? new TextEncoder().encode(text) : text], 0);
       file.syncSync();
     } finally {
       file.closeSync();

@@ -14,6 +14,7 @@ import { FourLetterService } from '../admin/words/service.ts';
 import { readClusterKey } from '../config/cluster-key.ts';
 import { readJaasFile } from '../config/jaas.ts';
 import { offersClientTls } from '../config/keys/secure-port-keys.ts';
+import { linePrints } from '../config/line-prints.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { privateSettings } from '../config/private-settings.ts';
 import { type BoardFacts, parseBoardFacts } from '../core/boards/board-facts.ts';
@@ -97,7 +98,8 @@ export async function createParts(
   const lastBackup = new LastBackup(config.dataDir, log);
   const origin = readOrigin(disk, config.dataDir);
   const fingerprints = privateSettings(config, clusterKey);
-  const context = { version, startedAtMs, flash, bridge, lastBackup, origin, fingerprints };
+  const lines = linePrints(config);
+  const context = { version, startedAtMs, flash, bridge, lastBackup, origin, fingerprints, lines };
   const view = (): ServerView => createServerView(runtime, context);
   const runtime: PeerRuntime = new PeerRuntime({
     config,

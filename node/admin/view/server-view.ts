@@ -46,6 +46,7 @@ export interface ViewContext {
   readonly bridge?: { report(): BridgeReport } | null;
   readonly origin?: (RecoveryOrigin & { readonly id: string }) | null;
   readonly fingerprints?: SharedSettings;
+  readonly lines?: SharedSettings;
   readonly lastBackup?: Readonly<Record<'seconds' | 'externalSeconds', number | undefined>>;
 }
 
@@ -118,6 +119,7 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
       return context.lastBackup?.externalSeconds;
     },
     fingerprints: context.fingerprints,
+    lines: context.lines,
     get sharedSettings() {
       return sharedSettings(runtime.config);
     },

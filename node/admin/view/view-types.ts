@@ -223,6 +223,7 @@ export interface ServerView {
   readonly boards: BoardsView;
   readonly sharedSettings?: SharedSettings;
   readonly fingerprints?: SharedSettings | undefined;
+  readonly lines?: SharedSettings | undefined;
 }
 
 export interface ServerControl {

@@ -116,6 +116,8 @@ export interface BrdsResponse extends BoardsView {
   readonly settings?: SharedSettings | undefined;
   /** Those that must match, but are private: see private-settings.ts. */
   readonly fingerprints?: SharedSettings | undefined;
+  /** The lines of zoo.cfg at the start: see line-prints.ts. Absent up to version 0.4.0. */
+  readonly lines?: SharedSettings | undefined;
   /** Unix time; 0 if backups are set up but there is none; absent if they are not set up. */
   readonly lastBackupSeconds?: number | undefined;
   /** The same for backups that are not on the board's own disk. */
@@ -127,13 +129,14 @@ export function boardsText(view: {
   readonly boards: BoardsView;
   readonly sharedSettings?: SharedSettings;
   readonly fingerprints?: SharedSettings | undefined;
+  readonly lines?: SharedSettings | undefined;
   readonly lastBackupSeconds?: number | undefined;
   readonly lastExternalBackupSeconds?: number | undefined;
 }): string {
-  const { version, boards, sharedSettings: settings, fingerprints } = view;
+  const { version, boards, sharedSettings: settings, fingerprints, lines } = view;
   const { lastBackupSeconds, lastExternalBackupSeconds } = view;
   const backups = { lastBackupSeconds, lastExternalBackupSeconds };
-  const response: BrdsResponse = { version, ...boards, settings, fingerprints, ...backups };
+  const response: BrdsResponse = { version, ...boards, settings, fingerprints, lines, ...backups };
   return `${JSON.stringify(response)}\n`;
 }
 

@@ -25,6 +25,7 @@ import { withPicketInvocation } from '../invocation.ts';
 import { findServerByConfig } from '../storage/running-server.ts';
 import { checkData, checkStart } from './data-findings.ts';
 import { exposureLines, listExposures } from './exposures.ts';
+import { checkRunningKey, checkSuperLogin } from './key-findings.ts';
 import { checkReconfigAccess, checkStoredMembers } from './member-findings.ts';
 import { checkPortNumbers, probePorts } from './port-findings.ts';
 import { powerWarnings } from './power-warnings.ts';
@@ -85,6 +86,8 @@ export async function checkConfig(file: string, names?: NameResolver): Promise<C
   if (readResult.ownSid === 'elsewhere') return readResult;
   const isInUse = checkData(readResult) === 'in use';
   if (isFileValid) checkStart(readResult);
+  if (isFileValid && isInUse) await checkRunningKey(readResult);
+  checkSuperLogin(readResult);
   const withStoredMembers = { ...readResult, config: await checkStoredMembers(readResult) };
   await probePorts(withStoredMembers, isInUse, names);
   return withStoredMembers;

@@ -57,7 +57,7 @@ export function isWritable({ file }: Pick<FileEdit, 'file'>): boolean {
 
 /** Replaces the file atomically and durably, and by default keeps its owner and mode. */
 export function writeEdit(
-  { file, text }: FileEdit,
+  { file, text }: { readonly file: string; readonly text: string | Uint8Array },
   permissions: Permissions = fs.statSync(file),
 ): void {
   const target = fs.realpathSync(file);

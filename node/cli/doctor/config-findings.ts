@@ -76,6 +76,8 @@ function rate({ key: writtenKey, id }: ConfigProblem, config: PeerConfig): Ratin
       return ['warning', id.code];
     case 'cannot-vote':
       return ['error', key === 'dataDir' ? 'foreign-data' : 'config'];
+    case 'key-changed':
+      return ['error', 'key-differs'];
     case 'port-denied':
       return ['error', 'port-in-use', 'choose a port above 1023'];
     case 'address-unavailable':

@@ -1,0 +1,167 @@
+/** `picket config set` and `unset`: change this board's zoo.cfg, and restart safely if needed. */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { isReconfigurable } from '../../config/config-text.ts';
+import { findKnownKey } from '../../config/keys/known-keys.ts';
+import { isCompared, MEMBER_LINE_KEY, SECRET_FILE_KEY } from '../../config/line-prints.ts';
+import { readConfig } from '../../config/load-config.ts';
+import { decodeText } from '../../config/text-file.ts';
+import { isServingRole } from '../../core/boards/board-report.ts';
+import { printable } from '../../core/printable.ts';
+import { statOf } from '../../formats/optional-files.ts';
+import { SERVER_SOCKET } from '../../log/layout.ts';
+import { CommandError } from '../common/command-error.ts';
+import { writeEdit } from '../common/config-editor.ts';
+import { warn } from '../common/report.ts';
+import type { RestartFlags } from '../restart/restart-options.ts';
+import { type RestartOutcome, safeRestart } from '../restart/safe-restart.ts';
+import { queryOwnServer } from '../setup/ensemble-state.ts';
+import type { LocalBoard, Values } from '../setup/local-board.ts';
+import { isRunning } from '../setup/services.ts';
+import { print, runSetup } from '../setup/setup-run.ts';
+import { readPassword } from '../user/password-input.ts';
+import { comparerOf, describeOthers, surveySettings } from './comparison.ts';
+import { checkKey, isLocal, isSecret, keyOf } from './key-rules.ts';
+import { removeUnusedSecrets, storeSecret } from './secret-values.ts';
+import { setLines } from './set-lines.ts';
+import { forgetUndo, isUnfinished, readUndo, undo, writeWithUndo } from './undo-file.ts';
+import { isPathKey, validate } from './validation.ts';
+
+export function runChange(
+  action: 'set' | 'unset',
+  words: readonly string[],
+  options: RestartFlags,
+): Promise<number> {
+  return runSetup('config', options.config, async (board) => {
+    const given = parseValues(board, action, words);
+    const asked = Object.keys(given).filter((it) => SECRET_FILE_KEY.test(it) && given[it] === '-');
+    if (asked.length > 1)
+      throw new CommandError(
+        `only one of ${asked.join(' and ')} can be -; give a file for the others`,
+      );
+    const values = { ...given };
+    try {
+      for (const key of asked)
+        values[key] = storeSecret(board, key, await readPassword(`Secret for ${key}`));
+      await changeSettings(board, values, options);
+    } finally {
+      for (const key of Object.keys(given))
+        if (SECRET_FILE_KEY.test(key)) removeUnusedSecrets(board, key);
+    }
+    await reportOthers(board, given);
+  });
+}
+
+/** Validates the values, writes them, and restarts if the server needs that. Throws CommandError. */
+export async function changeSettings(
+  board: LocalBoard,
+  values: Values,
+  { force, wait }: Pick<RestartFlags, 'force' | 'wait'>,
+): Promise<void> {
+  const edit = (): Buffer => setLines(fs.readFileSync(board.file), values);
+  const planned = edit();
+  const { text } = decodeText(planned);
+  for (const warning of await validate(board, text, values)) warn(warning);
+  const keys = Object.keys(values).join(', ');
+  if (!(await needsRestart(board, text, values))) {
+    const bytes = edit();
+    const isSame = bytes.equals(fs.readFileSync(board.file));
+    if (!isSame) writeEdit({ file: board.file, text: bytes });
+    forgetUndo(board);
+    const effect = isRunning(board) ? 'No restart is needed' : 'The server is not running';
+    return print(`${isSame ? 'Already as requested' : 'Changed'}: ${keys}. ${effect}.`);
+  }
+  const wasUnfinished = readUndo(board) !== undefined;
+  let outcome: RestartOutcome;
+  try {
+    outcome = await safeRestart(board, {
+      force,
+      waitMs: wait,
+      // Another command may edit the file while this one waits. The restart checks it again.
+      change: () => writeWithUndo(board, edit()),
+      undo: () => undo(board),
+    });
+  } catch (error) {
+    if (wasUnfinished && readUndo(board) !== undefined && isOlderThanFile(board)) {
+      undo(board);
+      warn('the change of an interrupted picket config was undone');
+    }
+    if (readUndo(board) === undefined && isRunning(board)) forgetUndo(board);
+    throw error;
+  }
+  forgetUndo(board);
+  const state = outcome === 'serving' ? 'is serving' : 'runs, but the ensemble still has no leader';
+  print(`Changed: ${keys}. The server ${state}.`);
+}
+
+function parseValues(board: LocalBoard, action: 'set' | 'unset', words: readonly string[]): Values {
+  const read = board.read();
+  const values = new Map<string, string | null>();
+  for (const [index, word] of words.entries()) {
+    const [, written = '', text] = /^([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
+    // Do not repeat the argument: it may be a password.
+    if (written === '' || (text === undefined) !== (action === 'unset')) {
+      const form = action === 'set' ? 'KEY=VALUE, without spaces around =' : 'a key, without =';
+      throw new CommandError(`argument ${index + 1} must be ${form}`);
+    }
+    const key = keyOf(written);
+    checkKey(key, text === undefined, read);
+    let value = text?.trim() ?? null;
+    if (value === '') throw new CommandError(`${key} has no value; use picket config unset ${key}`);
+    if (value !== null && /\p{Cc}/u.test(value))
+      throw new CommandError(`${key}: the value has a line break or a control character`);
+    // The server has another working directory.
+    if (value !== null && isPathKey(key) && /^[\w.]/.test(value)) value = path.resolve(value);
+    if (values.has(key) && values.get(key) !== value)
+      throw new CommandError(`${key} is given twice; give one value`);
+    values.set(key, value);
+  }
+  return Object.fromEntries(values);
+}
+
+async function needsRestart(board: LocalBoard, text: string, values: Values): Promise<boolean> {
+  // A server that was stopped on purpose stays stopped.
+  if (!isRunning(board))
+    return (
+      isUnfinished(board) || /failed|^activating/.test(board.server.unit?.get('ActiveState') ?? '')
+    );
+  const view = await queryOwnServer(board);
+  const [before, after] = [board.read(), readConfig(text, { file: board.file })];
+  const keys = Object.keys(values);
+  if (readUndo(board) !== undefined) {
+    const role = view?.boards.find(({ sid }) => sid === view.askedSid)?.role;
+    if (!isServingRole(role) || isOlderThanFile(board)) return true;
+  }
+  const compare = comparerOf(after.config, view);
+  return keys.some((key) => {
+    if (findKnownKey(key)?.status !== 'supported') return false;
+    // With reconfiguration, the server and the host agent reload domains and relays.
+    if (MEMBER_LINE_KEY.test(key) && isReconfigurable(before.config)) return false;
+    if (compare(key) !== 'unknown') return compare(key) === 'differs';
+    return before.settings.text(key) !== after.settings.text(key) || isOlderThanFile(board);
+  });
+}
+
+/** Whether the running server started before the last edit. */
+function isOlderThanFile(board: LocalBoard): boolean {
+  const startedAtMs = statOf(path.join(board.server.config.dataDir, SERVER_SOCKET))?.mtimeMs ?? 0;
+  return isRunning(board) && startedAtMs < fs.statSync(board.file).mtimeMs;
+}
+
+async function reportOthers(board: LocalBoard, given: Values): Promise<void> {
+  const read = board.read();
+  const shared = Object.entries(given).filter(([key, it]) => isCompared(key) && !isLocal(key, it));
+  if (shared.length === 0) return;
+  const others = (await surveySettings(read)).filter(({ sid }) => sid !== read.config.sid);
+  const keys = shared.map(([key]) => key);
+  const pasted = shared.filter(([key, value]) => value === null || !isSecret(key, value));
+  const lines = describeOthers(others, keys, Object.fromEntries(pasted), 'whole');
+  const files = pasted.flatMap(([key, it]) => (isPathKey(key) && it?.startsWith('/') ? it : []));
+  if (lines.length > 0 && files.length > 0) lines.push(`They also need ${files.join(' and ')}.`);
+  if (lines.length > 0 && pasted.length < shared.length)
+    lines.push('Add the values that are not shown, because they may contain a secret.');
+  if (lines.length === 0 && others.length > 0) lines.push('All boards agree.');
+  // The commands are for other boards, so they keep the name picket.
+  for (const line of lines) process.stdout.write(`${printable(line)}\n`);
+}

@@ -1,0 +1,43 @@
+/** Keeps the last working zoo.cfg until a change has succeeded, also across a killed command. */
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+import { attempt } from '../../formats/optional-files.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { replaceFileSync } from '../../log/replace-file.ts';
+import { writeEdit } from '../common/config-editor.ts';
+import type { LocalBoard } from '../setup/local-board.ts';
+
+/** The file from before an unfinished change. Undefined if it has been edited since. */
+export function readUndo({ file }: LocalBoard): Buffer | undefined {
+  const saved = attempt(() => fs.readFileSync(`${file}.undo`));
+  const header = headerOf(fs.readFileSync(file));
+  return saved?.indexOf(header) === 0 ? saved.subarray(header.length) : undefined;
+}
+
+export function writeWithUndo(board: LocalBoard, bytes: Buffer): void {
+  const { file } = board;
+  const current = fs.readFileSync(file);
+  if (bytes.equals(current)) return;
+  const saved = Buffer.concat([headerOf(bytes), readUndo(board) ?? current]);
+  replaceFileSync(new OsDisk(), `${file}.undo`, saved, { permissions: 0o600 });
+  writeEdit({ file, text: bytes });
+}
+
+/** Also true after `undo`, until the server is known to run again. */
+export function isUnfinished({ file }: LocalBoard): boolean {
+  return fs.existsSync(`${file}.undo`);
+}
+
+export function undo(board: LocalBoard): void {
+  const previous = readUndo(board);
+  if (previous !== undefined) writeEdit({ file: board.file, text: previous });
+}
+
+export function forgetUndo(board: LocalBoard): void {
+  board.remove(`${board.file}.undo`);
+}
+
+function headerOf(bytes: Buffer): Buffer {
+  const hash = createHash('sha256').update(bytes).digest('hex');
+  return Buffer.from(`# Before picket config wrote the file with SHA-256 ${hash}\n`);
+}

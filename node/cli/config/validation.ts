@@ -1,0 +1,73 @@
+/** Checks a new zoo.cfg before it is written, as `picket check` and `picket doctor` would after. */
+import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
+import type { ConfigProblem } from '../../config/config-error.ts';
+import { type ConfigReadResult, readConfig } from '../../config/load-config.ts';
+import { checkReconfigAccess } from '../check/member-findings.ts';
+import { checkPortNumbers, listLocalPorts, probePorts } from '../check/port-findings.ts';
+import { checkStores } from '../check/store-findings.ts';
+import { CommandError } from '../common/command-error.ts';
+import { accessFindings } from '../doctor/access-findings.ts';
+import type { LocalBoard, Values } from '../setup/local-board.ts';
+import { keyOf } from './key-rules.ts';
+
+const WHITELIST_KEY = '4lw.commands.whitelist';
+/** A warning about these keys names a risk. About any other, it means that the value is not used. */
+const RISKY_KEY =
+  /^(skipACL|picket\.(journal\.packing|supervisor\.port|voters|domain\..*|mqtt\.(url|passwordFile)))$/;
+const PRIVATE_TMP = /^(\/var)?\/tmp\//;
+const FATAL_CODE = /^(store-unusable|port-in-use|port-denied|address-unavailable)$/;
+
+/** Returns the warnings that the change adds. Throws CommandError if it would not work. */
+export async function validate(board: LocalBoard, text: string, values: Values): Promise<string[]> {
+  const [before, after] = [board.read(), readConfig(text, { file: board.file })];
+  for (const read of [before, after]) await checkFile(read);
+  await probePorts(after, false);
+  const describe = ({ key, message }: ConfigProblem): string => `${key}: ${message}`;
+  const known = new Set(before.findings.warningDetails.map(describe));
+  const ownPorts = listOwnPorts(board, before);
+  const warnings = after.findings.warningDetails.filter((it) => {
+    if (it.id?.code === 'port-in-use') return !ownPorts.includes(it.id.port);
+    if (it.id?.code === 'address-unavailable' || it.id?.code === 'name-is-loopback')
+      return keyOf(it.key) in values;
+    return keyOf(it.key) in values || !known.has(describe(it));
+  });
+  const isFatal = ({ key, message, id }: ConfigProblem): boolean => {
+    if (id !== undefined) return FATAL_CODE.test(id.code);
+    if (typeof values[keyOf(key)] !== 'string') return false;
+    return !RISKY_KEY.test(key) || /has no effect|treated as false/.test(message);
+  };
+  const errors = [...after.findings.problems, ...warnings.filter(isFatal)].map(describe);
+  for (const it of accessFindings({ ...board.server, config: after.config }))
+    if (it.severity === 'error') errors.push(`${it.text}; ${it.remedy}`);
+  const hasOwnTmp = board.server.unit !== undefined && !PRIVATE_TMP.test(board.file);
+  for (const [key, value] of !hasOwnTmp ? [] : Object.entries(values)) {
+    if (isPathKey(key) && PRIVATE_TMP.test(value ?? ''))
+      errors.push(`${key}: the service cannot see ${value}; move the file beside ${board.file}`);
+  }
+  if (errors.length === 0) return warnings.map(describe);
+  const heading = `nothing was changed, because ${board.file} would not work:`;
+  throw CommandError.multiline([heading, ...errors.map((it) => `  ${it}`)].join('\n'));
+}
+
+export function isPathKey(key: string): boolean {
+  return /(File|Store\.location|\.passwordPath)$/.test(key);
+}
+
+async function checkFile(read: ConfigReadResult): Promise<void> {
+  const words = unknownWordsWarning(read.config.fourLetterWhitelist);
+  if (words !== undefined) read.settings.warn(WHITELIST_KEY, words.replace(/^\S+: /, ''));
+  checkPortNumbers(read);
+  await checkStores(read);
+  checkReconfigAccess(read);
+}
+
+function listOwnPorts({ server }: LocalBoard, before: ConfigReadResult): number[] {
+  const written = listLocalPorts(before).map(({ port }) => port);
+  const held = server.listeners.filter(
+    ({ pid }) => pid !== undefined && pid === server.process?.pid,
+  );
+  // In a container, even root may not see the server's sockets.
+  const seen =
+    held.length > 0 ? held.map(({ port }) => port) : [before.config.http.admin?.port ?? 0];
+  return [...written, ...(server.isRunning ? seen : [])];
+}
