@@ -20,7 +20,7 @@ import type { LocalBoard } from '../setup/local-board.ts';
 import { print } from '../setup/setup-run.ts';
 import { findObstacle, isCounted, type Obstacle } from './readiness.ts';
 import { checkRestart } from './restart-checks.ts';
-import { type OrderResult, ServerProcess } from './server-process.ts';
+import { isAlive, type OrderResult, ServerProcess } from './server-process.ts';
 import { isTransient, ORDER_TIMEOUT_MS, Turn } from './turn.ts';
 
 export interface RestartOptions {
@@ -183,7 +183,7 @@ class Restart {
       const early = options.force ? undefined : await ask();
       if (early !== undefined) return early;
       if (isYielding && !this.isOverdue) return { text: '', mayPass: true };
-      if (!(await turn.take())) return { text: 'another board has the turn', mayPass: true };
+      if (!(await turn.take())) return { text: '', mayPass: true };
       const obstacle = await ask();
       if (!options.force) return obstacle;
       if (obstacle !== undefined) warn(`${obstacle.text}; restarting anyway`);
@@ -203,13 +203,12 @@ class Restart {
     const failure = (problem: string): CommandError =>
       new CommandError(problem, ExitCode.unreachable, server.remedy);
     let isOldGone = false;
-    let newPid: number | null | undefined;
+    let newPid: number | undefined;
     let respondedAtMs: number | undefined;
     for (let reason = 'the old process has not stopped'; ; await delay(POLL_MS)) {
       if (order.result === 'late') return 'late';
       if (order.result !== undefined) this.isStopped = true;
-      const { pid } = server;
-      if (!isOldGone && (pid === undefined || pid !== oldPid)) {
+      if (!isOldGone && !isAlive(oldPid)) {
         isOldGone = true;
         this.isStopped = true;
         reason = 'the new process has not started';
@@ -217,12 +216,14 @@ class Restart {
         void this.turn?.unmark();
       }
       if (order.result === 'failed') throw failure('the services did not start');
-      if (newPid !== undefined && pid !== newPid) throw failure('the new server has exited');
-      if (isOldGone && pid !== undefined) {
-        newPid = pid;
+      const isStarted = isOldGone && order.result === 'done';
+      if (isStarted) newPid ??= [server.pid].find(isAlive) ?? undefined;
+      const hasExited = newPid === undefined ? isStarted && server.isManaged : !isAlive(newPid);
+      if (hasExited) throw failure('the new server has exited');
+      if (newPid !== undefined) {
         const view = await queryOwnServer(this.board);
         const counted = this.turn && (await isCounted(this.sid, this.hosts));
-        if (isServing(view) && view?.hasVote && counted !== false && order.result === 'done') {
+        if (isServing(view) && view?.hasVote && counted !== false) {
           await this.turn?.unmark();
           return 'serving';
         }

@@ -43,9 +43,13 @@ export class ServerProcess {
     );
   }
 
-  /** Undefined while no server runs; null if it is not visible from here. */
+  /** Undefined while no server runs; null if it is not visible, or has only just started. */
   get pid(): number | null | undefined {
     return lockOwner(this.board.server.config.dataDir);
+  }
+
+  get isManaged(): boolean {
+    return this.units.length > 0;
   }
 
   /**
@@ -53,7 +57,7 @@ export class ServerProcess {
    * so that the server starts again even if this command is killed.
    */
   order(deadlineSeconds = os.uptime() + 3600): Promise<OrderResult> {
-    if (this.units.length === 0) return Promise.resolve(this.signal(deadlineSeconds));
+    if (!this.isManaged) return Promise.resolve(this.signal(deadlineSeconds));
     const script = `${IN_TIME}; exec systemctl restart "$@"`;
     const args = ['-c', script, String(Math.floor(deadlineSeconds)), ...this.units];
     // In its own session, it is not stopped by Ctrl-Z or a closed terminal.
@@ -70,7 +74,7 @@ export class ServerProcess {
 
   /** Without systemd, the user or a supervisor starts the new process. */
   onStopped(): void {
-    if (this.units.length > 0 || this.pid !== undefined) return;
+    if (this.isManaged || isAlive(this.pid)) return;
     print(
       'Start the server in another terminal:',
       `  picket server ${shellQuote(this.board.file)}`,
@@ -79,7 +83,7 @@ export class ServerProcess {
 
   /** How to find out why the server does not start. */
   get remedy(): string {
-    const log = this.units.length === 0 ? 'its log' : 'journalctl -u picket -u picket-host';
+    const log = this.isManaged ? 'journalctl -u picket -u picket-host' : 'its log';
     return `Read ${log}, or run picket doctor ${shellQuote(this.board.file)}`;
   }
 
@@ -91,4 +95,8 @@ export class ServerProcess {
     for (const signal of ['SIGTERM', 'SIGCONT']) attempt(() => process.kill(pid, signal));
     return 'done';
   }
+}
+
+export function isAlive(pid: number | null | undefined): boolean {
+  return typeof pid === 'number' && (readProcess(pid)?.state ?? 'Z') !== 'Z';
 }

@@ -10,7 +10,7 @@ import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { type SetupBoard, threeBoards } from '../../helpers/commands/setup-board.ts';
 import { killAll, until } from '../../helpers/system/processes.ts';
 
-const boards = await threeBoards('maxSessionTimeout=4000');
+const boards = await threeBoards('maxSessionTimeout=6000');
 const [a, b, c] = boards;
 const systems = new Map(boards.map((it) => [it, new FakeSystemd(it.file)]));
 const systemOf = (board: SetupBoard): FakeSystemd => systems.get(board) ?? assert.fail();
@@ -69,7 +69,7 @@ test('a file with which the server would not return is refused', async () => {
   a.set('tickTime=soon');
   await a.refuses('restart --force', ExitCode.invalidInvocation, /might not return.*tickTime/s);
   fs.writeFileSync(a.file, text);
-  a.set('picket.cluster.tls=off');
+  a.set('picket.cluster.tls=off', 'picket.voters', 'picket.repair');
   await a.refuses('restart', ExitCode.invalidInvocation, /off, which does not work with require/);
   fs.writeFileSync(a.file, text);
   assert.deepEqual(pids(), old);
