@@ -22,7 +22,11 @@ import { writePrivateFile } from '../log/private-files.ts';
 import { loadSnapshot } from '../log/snapshots/snapshot-reader.ts';
 import { MetricsRegistry } from '../metrics/metrics.ts';
 import { systemTimers } from '../net/system-clock.ts';
-import { formatEnsembleFile, writeJournalId } from '../replica/ensemble-file.ts';
+import {
+  formatEnsembleFile,
+  type RecoveryOrigin,
+  writeJournalId,
+} from '../replica/ensemble-file.ts';
 import { Store } from '../replica/store.ts';
 import { readHistory } from './picket-data.ts';
 import { stageAndPublish, stagingDirectoryOf } from './staging.ts';
@@ -35,6 +39,9 @@ export interface Epochs {
 
 export interface InitialState extends Epochs {
   readonly ensemble?: EnsembleId;
+  readonly origin?: RecoveryOrigin;
+  /** They override those in zoo.cfg. As in /zookeeper/config. */
+  readonly members?: string;
 }
 
 /** Throws StorageError, for example if the directories already contain Picket data. */
@@ -42,7 +49,7 @@ export async function writePicketData(
   directories: DataDirs,
   sid: number,
   tree: DataTree,
-  { ensemble, ...epochs }: InitialState,
+  { ensemble, origin, ...state }: InitialState,
 ): Promise<void> {
   const { dataDir, dataLogDir } = directories;
   const idFile = path.join(dataDir, MY_ID_FILE_NAME);
@@ -56,12 +63,12 @@ export async function writePicketData(
       dataDir: stagingDirectoryOf(dataDir),
       dataLogDir: stagingDirectoryOf(dataLogDir),
     };
-    await writeStore(staged, sid, tree, epochs);
+    await writeStore(staged, sid, tree, state);
     verifyWrittenData(staged, tree);
     writePrivateFile(path.join(staged.dataDir, MY_ID_FILE_NAME), `${sid}\n`);
     if (ensemble === undefined) return;
     const journalId = writeJournalId(new OsDisk(), staged, randomBytes(16).toString('hex'));
-    const text = formatEnsembleFile(ensemble, journalId);
+    const text = formatEnsembleFile(ensemble, journalId, origin);
     writePrivateFile(path.join(staged.dataDir, ENSEMBLE_FILE_NAME), text);
   });
 }
@@ -70,11 +77,12 @@ function writeStore(
   directories: DataDirs,
   sid: number,
   tree: DataTree,
-  epochs: Epochs,
+  { acceptedEpoch, currentEpoch, members }: InitialState,
 ): Promise<void> {
   const zxid = tree.lastZxid;
   const records: JournalRecord[] = [{ type: 'snapshot', zxid, isReset: true }];
-  const { acceptedEpoch, currentEpoch } = epochs;
+  if (members !== undefined)
+    records.push({ type: 'members', members: { committed: members, pending: null } });
   // A standalone server has no epoch yet.
   if (currentEpoch > 0) records.push({ type: 'epoch', epoch: currentEpoch, base: zxid });
   records.push({ type: 'promise', epoch: acceptedEpoch });

@@ -1,5 +1,5 @@
 /** Defines `picket backup` and `picket restore`. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { EPOCH_MAX } from '../../core/zxid.ts';
 import { durationOption } from '../common/duration.ts';
@@ -47,9 +47,18 @@ export function addBackupCommands(program: Command, setExitCode: (exitCode: numb
 
   program
     .command('restore')
-    .description("replace a stopped server's data with a backup")
-    .argument('<backup>', "a backup file; for a directory, shows each ensemble's last good backup")
+    .description("replace a server's data with a backup")
+    .argument('[backup]', "a backup file; for a directory, shows each ensemble's last good backup")
     .option(...CONFIG_OPTION)
+    .option('--manage-services', 'stop and start the server, and keep the members as they are')
+    .addOption(
+      new Option('--join <id>', 'take the data of the restore that printed this id').conflicts([
+        'dryRun',
+        'minEpoch',
+      ]),
+    )
+    .option('--server <host:port>', 'with --join, the server on the board with the backup')
+    .addOption(durationOption('--wait', 'how long --manage-services waits for others', '10m', 0))
     .option('--sid <n>', "this board's server id, if it has no myid", wholeNumber(0, SID_MAX))
     .option(
       '--min-epoch <n>',
@@ -59,8 +68,8 @@ export function addBackupCommands(program: Command, setExitCode: (exitCode: numb
     .option('--new-ensemble', 'go ahead even if zoo.cfg may omit former members', false)
     .option('--dry-run', 'only verify the backup and show what it contains', false)
     .option('--yes', 'do not ask for confirmation', false)
-    .addHelpText('after', '\nExample:\n  picket restore /mnt/backup/tree.backup')
-    .action(async (source: string, options: RestoreOptions) => {
+    .addHelpText('after', '\nExample:\n  picket restore /mnt/backup/tree.backup --manage-services')
+    .action(async (source: string | undefined, options: RestoreOptions) => {
       const { runRestore } = await import('./restore-command.ts');
       setExitCode(await runRestore(source, options));
     });

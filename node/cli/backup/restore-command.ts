@@ -6,6 +6,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import readline from 'node:readline';
+import { setTimeout as delay } from 'node:timers/promises';
 import {
   type BackupSummary,
   isBackupFile,
@@ -21,9 +22,13 @@ import { readTextIfExists } from '../../config/text-file.ts';
 import { printable, printableLines } from '../../core/printable.ts';
 import { errorCode } from '../../core/system-error.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
+import { isEnsembleIdText } from '../../core/zab/identity.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import { makeDirectory } from '../../log/data-dir.ts';
 import { StorageError } from '../../log/errors.ts';
 import { MY_ID_FILE_NAME } from '../../log/layout.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { replaceFileSync } from '../../log/replace-file.ts';
 import { isFile } from '../../offline/config-directories.ts';
 import { readFormerData } from '../../offline/former-data.ts';
 import { predictStartAfter } from '../../offline/start-prediction.ts';
@@ -31,17 +36,26 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import type { Progress } from '../common/progress.ts';
 import { warn } from '../common/report.ts';
+import {
+  describeHold,
+  lockHoldMs,
+  startOwnServer,
+  stopOwnServer,
+  whileLocked,
+} from '../recover/managed-server.ts';
 import { describeReconfiguration } from '../storage/import-command.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import { listBackups } from './backup-names.ts';
 import { describeBackup } from './backup-text.ts';
-import { checkTarget, replaceData } from './restore-target.ts';
-import { endSessions, planRestoredState } from './restored-state.ts';
+import { type ManagedOptions, ManagedRestore } from './managed-restore.ts';
+import { checkDirectories, checkTarget, replaceData } from './restore-target.ts';
+import { endSessions, longestSessionMs, planRestoredState } from './restored-state.ts';
 
-export interface RestoreOptions {
+export interface RestoreOptions extends ManagedOptions {
   readonly config: string;
   readonly sid?: number;
-  readonly minEpoch?: number;
+  readonly manageServices?: boolean;
+  readonly join?: string;
   readonly newEnsemble: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
@@ -54,8 +68,10 @@ const NO_FORMER_DATA = `
 This board has no data from after the backup. If the ensemble has been restored or recovered since
 then, repeat this command with --min-epoch: see docs/backup.md, "Fencing tokens".`;
 
-export function runRestore(source: string, options: RestoreOptions): Promise<number> {
+export function runRestore(source: string | undefined, options: RestoreOptions): Promise<number> {
   return runTool('restore', async (progress) => {
+    if (options.join !== undefined) return await joinRestore(options.join, source, options);
+    if (source === undefined) throw invocationError('the backup is missing', NAME_A_BACKUP);
     requireReadable(source);
     if (fs.statSync(source).isDirectory()) {
       await showLastBackups(source, progress);
@@ -67,21 +83,32 @@ export function runRestore(source: string, options: RestoreOptions): Promise<num
     const backup = await verifyAndShow(source, progress);
     if (options.dryRun) return ExitCode.ok;
     const config = loadOwnConfig(options);
-    for (const warning of await checkTarget(config)) warn(warning);
+    const load = () => loadTree(source, config, progress);
+    const { manageServices } = options;
+    if (manageServices) checkDirectories(config);
+    if (manageServices && config.mode !== 'standalone') {
+      const restore = await ManagedRestore.create(config, options);
+      restore.checkSource();
+      if (!options.yes) await confirm('Stop the ensemble, and replace its data with this backup?');
+      writeMissingId(config);
+      await restore.fromBackup(backup, load);
+      return ExitCode.ok;
+    }
+    if (!manageServices) for (const warning of await checkTarget(config)) warn(warning);
     if (!options.newEnsemble) refuseJoinedBoard(config);
     predictStartAfter(config, 'restored', options.newEnsemble);
-    if (!options.yes) await confirm(config);
-    const restored = await restoreBackup(
-      source,
-      {
-        mustMatchDigests: true,
-        onProgress: (_file, fraction) => progress.show('loading', fraction),
-      },
-      listConfiguredSchemes(config),
-    );
-    progress.clear();
-    for (const warning of restored.warnings) warn(warning);
-    const { tree } = restored;
+    const { sid, dataDir } = config;
+    if (!options.yes)
+      await confirm(
+        `Restore it as the data of server ${sid}, and set aside any data in ${dataDir}?`,
+      );
+    if (manageServices) await stopOwnServer(config);
+    const tree = await load();
+    if (manageServices) {
+      const holdMs = lockHoldMs(config, longestSessionMs(config, tree));
+      print(describeHold(holdMs));
+      await whileLocked(config, () => delay(holdMs));
+    }
     const former = readFormerData(config);
     const state = planRestoredState(config, backup, former, options.minEpoch);
     const next = describeNextSteps(config, tree);
@@ -92,9 +119,50 @@ export function runRestore(source: string, options: RestoreOptions): Promise<num
       print(`sessions  ended; without their ephemeral znodes, the digest is ${tree.digest.text}`);
     print(`epoch     ${state.acceptedEpoch + 1} or higher for new writes`);
     if (former.epoch < backup.epoch && options.minEpoch === undefined) print(NO_FORMER_DATA);
-    print(['', ...next, ...describeReconfiguration(tree)].join('\n'));
+    if (manageServices) await startOwnServer(config);
+    else print(['', ...next, ...describeReconfiguration(tree)].join('\n'));
     return ExitCode.ok;
   });
+}
+
+async function joinRestore(
+  id: string,
+  source: string | undefined,
+  options: RestoreOptions,
+): Promise<number> {
+  const remedy = 'Use the command that picket restore --manage-services has printed';
+  if (source !== undefined || !options.manageServices || !isEnsembleIdText(id))
+    throw invocationError(
+      '--join takes an ensemble id and --manage-services, and no backup',
+      remedy,
+    );
+  const config = loadOwnConfig(options);
+  if (config.mode === 'standalone')
+    throw invocationError('this board is not a member of an ensemble', 'Use picket join');
+  checkDirectories(config);
+  const restore = await ManagedRestore.create(config, options);
+  if (!options.yes) await confirm(`Stop server ${config.sid}, and replace its data?`);
+  writeMissingId(config);
+  await restore.join(id);
+  return ExitCode.ok;
+}
+
+/** With --sid, `myid` may be missing. */
+function writeMissingId({ dataDir, sid }: PeerConfig): void {
+  const file = path.join(dataDir, MY_ID_FILE_NAME);
+  makeDirectory(new OsDisk(), dataDir);
+  if (!fs.existsSync(file)) replaceFileSync(new OsDisk(), file, `${sid}\n`);
+}
+
+async function loadTree(file: string, config: PeerConfig, progress: Progress): Promise<DataTree> {
+  const { tree, warnings } = await restoreBackup(
+    file,
+    { mustMatchDigests: true, onProgress: (_file, fraction) => progress.show('loading', fraction) },
+    listConfiguredSchemes(config),
+  );
+  progress.clear();
+  for (const warning of warnings) warn(warning);
+  return tree;
 }
 
 /** Each restored server takes its members from its own file, and joins leave the files unequal. */
@@ -103,8 +171,8 @@ function refuseJoinedBoard({ file, servers }: PeerConfig): void {
     return;
   throw invocationError(
     "after picket join, the boards' server lines can differ, so a restore could split the ensemble",
-    'Nothing was changed. Run picket leave --local on every board, restore one, and run picket ' +
-      'init there: see docs/joining.md. Or give all boards the same lines, and pass --new-ensemble',
+    'Nothing was changed. Add --manage-services, which keeps the members. Or give all boards the ' +
+      'same lines, and pass --new-ensemble',
   );
 }
 
@@ -116,9 +184,8 @@ function listConfiguredSchemes(config: PeerConfig): string[] {
   ];
 }
 
-function describeNextSteps(config: PeerConfig, { sessions }: DataTree): string[] {
-  let timeoutMs = config.maxSessionTimeoutMs;
-  for (const [, sessionMs] of sessions.entries()) timeoutMs = Math.max(timeoutMs, sessionMs);
+function describeNextSteps(config: PeerConfig, tree: DataTree): string[] {
+  const timeoutMs = longestSessionMs(config, tree);
   return [
     'Clients may still believe that they hold locks. Stop the clients, or wait until all servers',
     `have been down for ${Math.ceil(timeoutMs / 1000)} s, the longest session timeout.`,
@@ -203,13 +270,12 @@ function loadOwnConfig({ config: file, sid }: RestoreOptions): PeerConfig {
   throw invocationError(problem, 'Correct it, or omit --sid');
 }
 
-async function confirm({ sid, dataDir }: PeerConfig): Promise<void> {
+async function confirm(question: string): Promise<void> {
   if (!process.stdin.isTTY)
     throw invocationError(
       'nothing was changed',
       'To restore this backup without a terminal, pass --yes',
     );
-  const question = `Restore it as the data of server ${sid}, and set aside any data in ${dataDir}?`;
   process.stdout.write(`\n${printable(question)} [y/N] `);
   for await (const line of readline.createInterface({ input: process.stdin, terminal: false })) {
     process.stdin.destroy();

@@ -22,15 +22,7 @@ import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 /** Changes nothing. Resolves to warnings, or rejects with the reason to refuse the restore. */
 export async function checkTarget(config: PeerConfig): Promise<string[]> {
   expectStopped(config);
-  inspect(config);
-  const linked = foldersOf(config).find((it) => fs.existsSync(it) && isLinkOrMount(it));
-  if (linked !== undefined) {
-    const problem = `${linked} is a link or a mount point, which a restore cannot replace`;
-    const remedy =
-      'Run picket set-aside, then remove the link or unmount the disk. To keep using that disk, ' +
-      'point dataDir or dataLogDir at it';
-    throw new CommandError(problem, ExitCode.dataDir, remedy);
-  }
+  checkDirectories(config);
   if (config.mode === 'standalone') return [];
   // Either the stored address of a server or the one in zoo.cfg may be outdated, so try both.
   const stored = readMembersInForce(config)?.servers ?? [];
@@ -40,6 +32,19 @@ export async function checkTarget(config: PeerConfig): Promise<string[]> {
   return [...new Set(warnings.flat())];
 }
 
+/** Changes nothing, and also works while the server runs. */
+export function checkDirectories(config: PeerConfig): void {
+  isInterrupted(config);
+  const linked = foldersOf(config).find((it) => fs.existsSync(it) && isLinkOrMount(it));
+  if (linked !== undefined) {
+    const problem = `${linked} is a link or a mount point, which a restore cannot replace`;
+    const remedy =
+      'Run picket set-aside, then remove the link or unmount the disk. To keep using that disk, ' +
+      'point dataDir or dataLogDir at it';
+    throw new CommandError(problem, ExitCode.dataDir, remedy);
+  }
+}
+
 /** Sets the old data aside and writes the tree. */
 export async function replaceData(
   config: PeerConfig,
@@ -47,7 +52,7 @@ export async function replaceData(
   state: InitialState,
   print: (line: string) => void,
 ): Promise<void> {
-  if (inspect(config) === 'complete') {
+  if (!isInterrupted(config)) {
     for (const target of lockAndSetAside(config).targets) print(`set aside ${target}`);
     // An empty folder is not set aside, and would count as existing data.
     for (const folder of foldersOf(config)) if (fs.existsSync(folder)) fs.rmdirSync(folder);
@@ -58,16 +63,16 @@ export async function replaceData(
 /**
  * Detects an interrupted restore, whose leftovers `writePicketData` removes. Throws StorageError.
  */
-function inspect(config: PeerConfig): 'complete' | 'interrupted' {
+export function isInterrupted(config: PeerConfig): boolean {
   try {
     inspectDataDirs(config);
-    return 'complete';
+    return false;
   } catch (error) {
-    if (error instanceof ImportUnfinishedError) return 'interrupted';
+    if (error instanceof ImportUnfinishedError) return true;
     // An unfinished `picket recover` does not matter, because the restore replaces its data.
-    if (error instanceof RecoveryUnfinishedError) return 'complete';
+    if (error instanceof RecoveryUnfinishedError) return false;
     // Setting aside tells an interrupted move, which it finishes, from a disk that is not mounted.
-    if (error instanceof JournalMissingError) return 'complete';
+    if (error instanceof JournalMissingError) return false;
     throw error;
   }
 }
@@ -99,8 +104,8 @@ async function checkOtherServers(
     throw new CommandError(
       `${state}, and restoring one member could lose acknowledged writes`,
       ExitCode.rejected,
-      'To restore the whole ensemble, stop all servers first. To repair only this server, run ' +
-        'picket set-aside and start it',
+      'To restore the whole ensemble, stop all servers first, or pass --manage-services. To ' +
+        'repair only this server, run picket set-aside and start it',
     );
   }
   const unchecked = servers.flatMap(({ sid }, index): [number, LookupError][] => {

@@ -7,9 +7,11 @@ import type { BackupSummary } from '../../apache/backup-file.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
+import { CONFIG_PATH } from '../../core/tree/special-znodes.ts';
 import { ENSEMBLE_ID_DIGITS, withPreviousIds, withRestore } from '../../core/zab/identity.ts';
 import { skipEpochs } from '../../core/zab/leader/epoch-choice.ts';
-import { findServer } from '../../core/zab/membership/configuration.ts';
+import { type Configuration, findServer } from '../../core/zab/membership/configuration.ts';
+import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { FormerData } from '../../offline/former-data.ts';
 import type { InitialState } from '../../offline/write-picket-data.ts';
 
@@ -19,10 +21,6 @@ export function planRestoredState(
   former: FormerData,
   minEpoch = 0,
 ): InitialState {
-  const fingerprint = createHash('sha256')
-    .update([backup.ensembleId, backup.zxid, backup.digest].join())
-    .digest('hex')
-    .slice(0, ENSEMBLE_ID_DIGITS);
   const id = randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex');
   const placeholder = withPreviousIds({ id, isSettled: false, epoch: 0 }, former.previousIds);
   const promise = Math.max(skipEpochs(Math.max(backup.epoch, former.epoch)), minEpoch - 1);
@@ -32,8 +30,23 @@ export function planRestoredState(
     acceptedEpoch: isObserver ? backup.epoch : promise,
     // Elections compare this epoch. If it were raised, the backup would beat intact data.
     currentEpoch: backup.epoch,
-    ensemble: withRestore(placeholder, fingerprint, former.ensembleIds),
+    ensemble: withRestore(placeholder, fingerprintOf(backup), former.ensembleIds),
   };
+}
+
+export function fingerprintOf({ ensembleId, zxid, digest }: BackupSummary): string {
+  const hash = createHash('sha256').update([ensembleId, zxid, digest].join());
+  return hash.digest('hex').slice(0, ENSEMBLE_ID_DIGITS);
+}
+
+export function membersIn(tree: DataTree): Configuration | null {
+  return parseConfiguration(Buffer.from(tree.get(CONFIG_PATH)?.data ?? []).toString());
+}
+
+export function longestSessionMs(config: PeerConfig, { sessions }: DataTree): number {
+  let timeoutMs = config.maxSessionTimeoutMs;
+  for (const [, sessionMs] of sessions.entries()) timeoutMs = Math.max(timeoutMs, sessionMs);
+  return timeoutMs;
 }
 
 /**

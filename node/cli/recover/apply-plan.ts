@@ -10,7 +10,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { isEnsembleIdText } from '../../core/zab/identity.ts';
+import { type EnsembleId, isEnsembleIdText } from '../../core/zab/identity.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
 import { isReconfiguration } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
@@ -134,7 +134,7 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
     // and could start after an interruption; it must not vote under the old id.
     const journalId =
       knownJournalId ?? writeJournalId(disk, config, randomBytes(16).toString('hex'));
-    const ensemble = formatEnsembleFile({ id, isSettled: true, epoch }, journalId, origin);
+    const ensemble = formatEnsembleFile(ensembleOf(plan), journalId, origin);
     writeStateFileSync(disk, dataDir, ENSEMBLE_FILE_NAME, ensemble);
     const committed = areMembersInJournal(config, plan) ? text : null;
     const records: JournalRecord[] = [
@@ -149,6 +149,12 @@ export async function applyToData(config: PeerConfig, plan: RecoveryPlan): Promi
     fs.rmSync(path.join(dataDir, name), { force: true });
   disk.syncDirectorySync(dataDir);
   return movedTo;
+}
+
+export function ensembleOf({ ensembleId: id, epoch, isRestore }: RecoveryPlan): EnsembleId {
+  // The id stands in for the backup's fingerprint, which only the source knows.
+  const restore = { backup: id, replacedIds: [] };
+  return { id, isSettled: true, epoch, ...(isRestore && { restore }) };
 }
 
 /** Whether the plan's members are stored in the journal. If not, those in zoo.cfg are in force. */

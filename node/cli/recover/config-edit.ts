@@ -17,7 +17,11 @@ import { editConfig, type FileEdit } from '../common/config-editor.ts';
  * Returns an edit for each file that changes. Applied in this order, every edit leaves a valid
  * configuration.
  */
-export function planEdits(config: PeerConfig, members: Membership): FileEdit[] {
+export function planEdits(
+  config: PeerConfig,
+  members: Membership,
+  command = 'recover',
+): FileEdit[] {
   const servers = members.servers.map((server) => {
     const listed = findServer(config, server.sid);
     // Keep the address from the local zoo.cfg, because each board may reach the server by another
@@ -45,12 +49,12 @@ export function planEdits(config: PeerConfig, members: Membership): FileEdit[] {
   const settings = disablesStandalone ? ['standaloneEnabled=false'] : [];
   const edits = [
     editConfig(
-      'recover',
+      command,
       config.file,
       isObsolete,
       dynamicFile === null ? [...settings, ...newLines] : settings,
     ),
-    ...(dynamicFile === null ? [] : [editConfig('recover', dynamicFile, isObsolete, newLines)]),
+    ...(dynamicFile === null ? [] : [editConfig(command, dynamicFile, isObsolete, newLines)]),
   ];
   return edits.filter((it) => it.removedKeys.length + it.addedLines.length > 0);
 }

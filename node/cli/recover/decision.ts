@@ -11,10 +11,12 @@
  */
 import type { RecoveryView } from '../../admin/words/boards.ts';
 import { formatServers } from '../../core/boards/domains.ts';
+import { invariant } from '../../core/invariant.ts';
 import { skipEpochs } from '../../core/zab/leader/epoch-choice.ts';
 import {
   findServer,
   formatMembership,
+  isReconfiguration,
   type Membership,
 } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
@@ -22,6 +24,7 @@ import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { epochOf, makeZxid } from '../../core/zxid.ts';
 import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
+import { isSameAddress } from '../setup/addresses.ts';
 import type { KnownMembers, Responses, Survivor } from './survey.ts';
 
 export interface Situation extends Responses {
@@ -49,6 +52,8 @@ export interface RecoveryPlan {
   readonly removed: string;
   /** Set on the source if no write can be lost: see open-sessions.ts. */
   readonly keepsSessions?: boolean;
+  /** The source's data is a backup: see ../backup/restore-plan.ts. */
+  readonly isRestore?: boolean;
 }
 
 export type Decision =
@@ -127,7 +132,7 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   )
     return refuse('the recovered servers are electing a leader', 'Try again in a few seconds');
   if (firstRecovered?.recovery !== undefined)
-    return planJoin(own, firstRecovered.recovery, recovered);
+    return planJoin(own, known, firstRecovered.recovery, recovered);
 
   const refusal =
     refuseIfMembersOutdated(situation, missing) ??
@@ -171,12 +176,18 @@ export function hasData({ epoch, zxid }: Survivor): boolean {
   return epoch > 0 || zxid > 0;
 }
 
+export function membersOf(text: string): Membership {
+  const members = parseConfiguration(text);
+  invariant(members !== null, 'the recovered members are valid', { text });
+  return members;
+}
+
 const NOTHING_TO_RECOVER = 'There is nothing to recover';
 const HAS_JOINED =
   'This server has already joined the recovered ensemble. Remove any lost servers from its ' +
   'zoo.cfg, and start it if it is stopped';
 
-function refuse(problem: string, remedy: string): Decision {
+function refuse(problem: string, remedy: string): Extract<Decision, { kind: 'refuse' }> {
   return { kind: 'refuse', reason: `${problem}. ${remedy}.` };
 }
 
@@ -302,16 +313,35 @@ function planSource(
  * Plans how this server joins the `recovered` servers, which have the new ensemble id. `view` is
  * the recovery state that the first of them reports.
  */
-function planJoin(own: Survivor, view: RecoveryView, recovered: readonly Survivor[]): Decision {
+export function planJoin(
+  own: Survivor,
+  known: KnownMembers,
+  view: RecoveryView,
+  recovered: readonly Survivor[],
+): Exclude<Decision, { kind: 'done' }> {
   const { previousIds, zxid, founders, members } = view;
   const sids = recovered.map(({ sid }) => sid);
   const configuration = parseConfiguration(members);
-  if (configuration === null || findServer(configuration, own.sid) === undefined) {
+  const listed = configuration === null ? undefined : findServer(configuration, own.sid);
+  if (configuration === null || listed === undefined) {
     const remedy =
       'Keep it stopped. To add it again, see docs/recovery.md, "When a lost board returns"';
     return refuse(`${formatServers(sids)} recovered the ensemble without this server`, remedy);
   }
   const isPending = recovered.every(({ recovery }) => recovery?.isPending);
+  const isOwnLine = [...known.servers, ...known.onlyInFile].some(
+    (it) =>
+      it.sid === own.sid && (isSameAddress(it, listed) || ['0.0.0.0', '::'].includes(it.host)),
+  );
+  // Ids are given away only once the ensemble serves. Until then, the line may be a newer address.
+  const isSurvivor = isPending && previousIds.includes(own.ensembleId ?? '');
+  if (!isOwnLine && !isSurvivor && isReconfiguration(configuration.configVersion)) {
+    const remedy =
+      'To add this board under a new id, run picket leave --local, and then picket join. If that ' +
+      `is this board's address, put it into the line server.${own.sid} of zoo.cfg`;
+    const address = `${listed.host}:${listed.quorumPort}:${listed.electionPort}`;
+    return refuse(`the id ${own.sid} now belongs to the server at ${address}`, remedy);
+  }
   const [source = -1] = founders;
   if (isPending && !sids.includes(source)) {
     const restart = `run picket set-aside on ${formatServers(sids)} and begin again`;

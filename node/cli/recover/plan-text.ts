@@ -36,6 +36,7 @@ export function planLines(
   { plan, missing, mayLoseWrites }: Extract<Decision, { kind: 'recover' }>,
   members: Membership,
   edits: readonly FileEdit[],
+  managesServices = false,
 ): string[] {
   const { zxid, founders } = plan.origin;
   const sids = members.servers.map(({ sid }) => sid);
@@ -67,8 +68,12 @@ export function planLines(
     `Any writes after ${last}${time} will be LOST, even if they were`,
     `acknowledged. ${alternative}`,
     ...(successor ? ['Continue only if the recovered ensemble is lost too.'] : []),
-    'All sessions end, and with them all locks. Before you start this server, stop the clients or',
-    'let their session timeout pass.',
+    ...(managesServices
+      ? ['All sessions end, and with them all locks. This server starts after the session timeout.']
+      : [
+          'All sessions end, and with them all locks. Before you start this server, stop the clients or',
+          'let their session timeout pass.',
+        ]),
   ];
   const warnings = [
     'The missing boards must be off, and must stay off until their data is set aside. If they are',
@@ -84,7 +89,11 @@ export function planLines(
 }
 
 /** `waiting` are the survivors that have not been recovered yet. */
-export function nextStepLines(members: Membership, waiting: readonly number[]): string[] {
+export function nextStepLines(
+  members: Membership,
+  waiting: readonly number[],
+  managesServices = false,
+): string[] {
   const voters = members.servers.filter(({ role }) => role === 'participant');
   const names = members.servers
     .filter(({ sid }) => waiting.includes(sid))
@@ -95,8 +104,12 @@ export function nextStepLines(members: Membership, waiting: readonly number[]): 
       ? 'Add servers'
       : `Add voters, as with picket members promote ${observer.sid}`;
   const steps = [
-    'Start this server.',
-    ...names.map((name) => `Stop ${name}, run picket recover on its board, and start it.`),
+    ...(managesServices ? [] : ['Start this server.']),
+    ...names.map((name) =>
+      managesServices
+        ? `Run picket recover --manage-services on the board of ${name}.`
+        : `Stop ${name}, run picket recover on its board, and start it.`,
+    ),
     'Check the result with picket status.',
     ...(voters.length < 3 ? [`${growth}: the ensemble tolerates no failure until then.`] : []),
   ];

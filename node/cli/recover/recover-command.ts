@@ -7,25 +7,24 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { ROLES_ARE_AUTOMATIC } from '../../core/boards/self-care-format.ts';
-import { invariant } from '../../core/invariant.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ENSEMBLE_ID_DIGITS } from '../../core/zab/identity.ts';
-import type { Membership } from '../../core/zab/membership/configuration.ts';
-import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import { parseServerLine } from '../../core/zab/membership/server-line.ts';
 import { explainUnchecked } from '../../ensemble/probe-port.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import { DataDirLockedError, StorageError } from '../../log/errors.ts';
 import { checkJournalHeads } from '../../log/journal/journal-reader.ts';
 import { SUPERSEDED_FILE_NAME } from '../../log/layout.ts';
-import { type DirectoryLock, lockDirectories } from '../../log/lock/lock-file.ts';
+import { type DirectoryLock, lockDirectories, lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { expectStopped } from '../../offline/picket-data.ts';
 import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
 import { isDamage } from '../../replica/repair/damage-survey.ts';
 import { formatObstacle } from '../../replica/start-decision.ts';
@@ -35,6 +34,7 @@ import { isWritable, writeEdit } from '../common/config-editor.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveCommandTarget, type Target } from '../connection/target.ts';
+import { poll } from '../setup/setup-run.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import {
   applyToData,
@@ -46,7 +46,15 @@ import {
 } from './apply-plan.ts';
 import { describeEdit, planEdits, validateEdits } from './config-edit.ts';
 import { type ConfirmationOptions, confirm, findUnconfirmed } from './confirmation.ts';
-import { type Decision, decide, type RecoveryPlan, type Situation } from './decision.ts';
+import { asInvoker, asOwnerOf } from './data-owner.ts';
+import { type Decision, decide, membersOf, type RecoveryPlan, type Situation } from './decision.ts';
+import {
+  describeHold,
+  lockHoldMs,
+  SURVEY_INTERVAL_MS,
+  startOwnServer,
+  stopOwnServer,
+} from './managed-server.ts';
 import { nextStepLines, planLines, situationLines } from './plan-text.ts';
 import {
   damagedSurvivor,
@@ -57,11 +65,18 @@ import {
   type Survivor,
 } from './survey.ts';
 
+const START_TIMEOUT_MS = 120_000;
+const STATE_CHANGED = 'the state of the servers has changed. Run this command again.';
 const GENERATED_FILE_ADVICE = 'If it is generated, change its source too, such as the inventory.';
 
 export interface RecoverOptions extends ConnectionOptions, ConfirmationOptions {
   readonly reinstate?: boolean;
+  readonly manageServices?: boolean;
+  /** What the operator has confirmed before this command stopped the server. */
+  readonly confirmed?: Recovery;
 }
+
+type Recovery = Extract<Decision, { kind: 'recover' }>;
 
 export function runRecover(file: string, options: RecoverOptions): Promise<number> {
   return runTool('recover', async () => {
@@ -77,22 +92,67 @@ export function runRecover(file: string, options: RecoverOptions): Promise<numbe
       return refuse(`${file} has no server lines, and a standalone server needs no majority.`);
     const context = { opensSession: false, board: boardAccessOf(config) };
     const target = await resolveCommandTarget('recover', options, context);
-    becomeOwnerOf(config.dataDir);
+    if (options.manageServices) return await manage(config, target, options);
+    return await recover(config, target, options);
+  });
+}
+
+function recover(config: PeerConfig, target: Target, flags: RecoverOptions): Promise<ExitCode> {
+  return asOwnerOf(config.dataDir, async () => {
     let lock: DirectoryLock;
     try {
       lock = lockDirectories([config.dataDir, config.dataLogDir].filter(fs.existsSync));
     } catch (error) {
-      if (!(error instanceof DataDirLockedError) || options.reinstate) throw error;
-      return await preview(config, target, options, error);
+      if (!(error instanceof DataDirLockedError) || flags.reinstate) throw error;
+      if ((await preview(config, target, flags)) === null) return ExitCode.ok;
+      const next = 'Stop it, leave the other survivors running, and run this command again.';
+      throw new CommandError(
+        'This server is the next to be recovered',
+        ExitCode.dataDirInUse,
+        next,
+      );
     }
     try {
-      if (options.reinstate) return await reinstate(config, target);
+      if (flags.reinstate) return await reinstate(config, target);
       const plan = readPlan(config.dataDir);
-      return await (plan === null ? begin(config, target, options) : resume(config, target, plan));
+      return await (plan === null
+        ? begin(config, target, flags)
+        : resume(config, target, plan, flags));
     } finally {
       lock.release();
     }
   });
+}
+
+/** Stops a running server only for a confirmed plan, and starts it again if that is refused. */
+async function manage(
+  config: PeerConfig,
+  target: Target,
+  given: RecoverOptions,
+): Promise<ExitCode> {
+  let flags = given;
+  const wasRunning = lockOwner(config.dataDir) !== undefined;
+  if (wasRunning) {
+    const next = await preview(config, target, flags);
+    if (next === null) return ExitCode.ok;
+    await showAndConfirm(config, next.situation, next.decision, flags);
+    flags = { ...flags, confirmed: next.decision };
+    await stopOwnServer(config);
+  }
+  try {
+    await recover(config, target, flags);
+  } catch (error) {
+    if (wasRunning && readPlan(config.dataDir) === null) await startOwnServer(config);
+    throw error;
+  }
+  await startOwnServer(config);
+  const responds = async (): Promise<boolean> => {
+    const own = (await locateKnownMembers(config)).servers.filter(({ sid }) => sid === config.sid);
+    return (await queryServers(target, own)).survivors.length > 0;
+  };
+  if (await poll(START_TIMEOUT_MS, responds)) return ExitCode.ok;
+  const problem = 'this server is recovered, but does not respond';
+  throw new CommandError(problem, ExitCode.unreachable, 'Run picket doctor');
 }
 
 /** Lets a superseded server vote again, unless the ensemble that replaced it still runs. */
@@ -122,24 +182,27 @@ async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> 
   return ExitCode.ok;
 }
 
-/** Used while the local server is running: reports whether it is the next to stop and recover. */
+/** Used while the local server is running. Null if it is recovered; throws unless it is next. */
 async function preview(
   config: PeerConfig,
   target: Target,
   flags: RecoverOptions,
-  locked: Error,
-): Promise<ExitCode> {
+): Promise<{ situation: Situation; decision: Recovery } | null> {
   const known = await locateKnownMembers(config);
   const { survivors, ...rest } = await queryServers(target, known.servers, known.onlyInFile);
-  const own = survivors.find(({ sid }) => sid === config.sid);
-  if (own === undefined) throw locked;
-  const situation = { ...rest, own, known, survivors: survivors.filter((it) => it !== own) };
+  const reported = survivors.find(({ sid }) => sid === config.sid);
+  if (reported === undefined) {
+    expectStopped(config);
+    return refuse(STATE_CHANGED);
+  }
+  const own = { ...reported, successor: readLocalState(config).successor };
+  const situation = { ...rest, own, known, survivors: survivors.filter((it) => it !== reported) };
   print(situationLines(situation));
   const decision = decideIfChecked(situation, '', flags);
   if (decision.kind === 'refuse') return refuse(decision.reason);
-  if (decision.kind === 'done') return reportDone(situation, decision.members);
-  const next = 'Stop it, leave the other survivors running, and run this command again.';
-  throw new CommandError('This server is the next to be recovered', ExitCode.dataDirInUse, next);
+  if (decision.kind === 'recover') return { situation, decision };
+  reportDone(situation, decision.members, flags);
+  return null;
 }
 
 async function begin(config: PeerConfig, target: Target, flags: RecoverOptions): Promise<ExitCode> {
@@ -157,14 +220,51 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   const decision = decideIfChecked(situation, newId, flags);
   // Damaged data cannot be the source, but a server that joins the source sets its data aside.
   if (damage !== null && decision.kind !== 'recover') throw damage;
-  print(situationLines(situation));
+  const { confirmed } = flags;
+  if (confirmed === undefined) print(situationLines(situation));
   if (decision.kind === 'refuse') return refuse(decision.reason);
-  if (decision.kind === 'done') return reportDone(situation, decision.members);
+  if (decision.kind === 'done') return reportDone(situation, decision.members, flags);
+  if (confirmed === undefined) await showAndConfirm(config, situation, decision, flags);
+  else if (!isDeepStrictEqual(risksOf(confirmed), risksOf(decision))) return refuse(STATE_CHANGED);
 
+  const { plan } = decision;
+  // Query again: a missing board may come back during the prompt, or during this wait.
+  const endMs = performance.now() + announceHold(config, plan, flags);
+  let latest: Situation;
+  for (; ; await delay(SURVEY_INTERVAL_MS)) {
+    const isOver = performance.now() >= endMs;
+    latest = await survey();
+    if (!isDeepStrictEqual(decideIfChecked(latest, newId, flags), decision))
+      return refuse(STATE_CHANGED);
+    if (isOver) break;
+  }
+  if (plan.isSource) print([`Copied the data to ${copyData(config)}.`]);
+  storePlan(config.dataDir, plan);
+  return await finish(config, plan, findUnrecoveredSids(latest, plan.ensembleId), flags);
+}
+
+function risksOf({ plan, missing, mayLoseWrites }: Recovery): unknown[] {
+  return [plan.isSource, plan.origin.zxid, missing, mayLoseWrites];
+}
+
+/** How long the source must stay stopped. The first leader needs it, so the others do not wait. */
+function announceHold(config: PeerConfig, plan: RecoveryPlan, flags: RecoverOptions): number {
+  if (!flags.manageServices || !plan.isSource || plan.keepsSessions) return 0;
+  const holdMs = lockHoldMs(config);
+  print([describeHold(holdMs)]);
+  return holdMs;
+}
+
+async function showAndConfirm(
+  config: PeerConfig,
+  situation: Situation,
+  decision: Recovery,
+  flags: RecoverOptions,
+): Promise<void> {
   const { plan, missing } = decision;
   const members = membersOf(plan.members);
   const edits = planEdits(config, members);
-  print(planLines(situation, decision, members, edits));
+  print(planLines(situation, decision, members, edits, flags.manageServices));
   if (config.voters.max > 0) print([`Note: ${ROLES_ARE_AUTOMATIC}.`]);
   validateEdits(config, edits);
   const readOnly = edits.find((edit) => !isWritable(edit));
@@ -176,14 +276,6 @@ async function begin(config: PeerConfig, target: Target, flags: RecoverOptions):
   // Ignore --off on the other survivors, so that a script can pass the same flags everywhere.
   const problem = await confirm(missing, plan.isSource ? flags : { yes: flags.yes });
   if (problem !== null) return refuse(problem);
-  // Query again: a missing board may have come back while the prompt was waiting.
-  const latest = await survey();
-  if (!isDeepStrictEqual(decideIfChecked(latest, newId, flags), decision))
-    return refuse('the state of the servers has changed. Run this command again.');
-
-  if (plan.isSource) print([`Copied the data to ${copyData(config)}.`]);
-  storePlan(config.dataDir, plan);
-  return await finish(config, plan, findUnrecoveredSids(latest, plan.ensembleId));
 }
 
 /** A board that could not be checked counts as off only if the operator has named it unprompted. */
@@ -211,8 +303,14 @@ function readOwnData(
   }
 }
 
-async function resume(config: PeerConfig, target: Target, plan: RecoveryPlan): Promise<ExitCode> {
+async function resume(
+  config: PeerConfig,
+  target: Target,
+  plan: RecoveryPlan,
+  flags: RecoverOptions,
+): Promise<ExitCode> {
   print(['Finishing an interrupted recovery.']);
+  await delay(announceHold(config, plan, flags));
   const removed = [...plan.removed.matchAll(/^server\.(\d+)=(.*)$/gm)].flatMap(([, sid, line]) => {
     const parsed = parseServerLine(Number(sid), line ?? '');
     return typeof parsed === 'string' ? [] : parsed.server;
@@ -226,13 +324,14 @@ async function resume(config: PeerConfig, target: Target, plan: RecoveryPlan): P
     const remedy = 'Switch those boards off, or see docs/recovery.md, "Undoing a recovery"';
     return refuse(`the plan leaves out ${formatServers(returned)}, now running again. ${remedy}.`);
   }
-  return await finish(config, plan, findUnrecoveredSids({ survivors }, plan.ensembleId));
+  return await finish(config, plan, findUnrecoveredSids({ survivors }, plan.ensembleId), flags);
 }
 
 async function finish(
   config: PeerConfig,
   plan: RecoveryPlan,
   unrecoveredSids: number[],
+  { manageServices }: RecoverOptions,
 ): Promise<ExitCode> {
   const movedTo = await applyToData(config, plan);
   if (movedTo.length > 0) print([`Moved the data to ${movedTo.join(' and ')}.`]);
@@ -252,14 +351,14 @@ async function finish(
   }
   removePlan(config.dataDir);
   print([`This server now belongs to ensemble ${plan.ensembleId}.`, '']);
-  print(nextStepLines(members, unrecoveredSids));
+  print(nextStepLines(members, unrecoveredSids, manageServices));
   return ExitCode.ok;
 }
 
-function reportDone(situation: Situation, members: string): ExitCode {
+function reportDone(situation: Situation, members: string, flags: RecoverOptions): ExitCode {
   const unrecoveredSids = findUnrecoveredSids(situation, situation.own.ensembleId);
   print(['This server has already been recovered.', '']);
-  print(nextStepLines(membersOf(members), unrecoveredSids));
+  print(nextStepLines(membersOf(members), unrecoveredSids, flags.manageServices));
   return ExitCode.ok;
 }
 
@@ -268,31 +367,6 @@ function findUnrecoveredSids(
   id: string | null,
 ): number[] {
   return survivors.filter(({ ensembleId }) => ensembleId !== id).map(({ sid }) => sid);
-}
-
-function membersOf(text: string): Membership {
-  const members = parseConfiguration(text);
-  invariant(members !== null, 'the recovered members are valid', { text });
-  return members;
-}
-
-/** Editing zoo.cfg may need sudo, but new data files must still belong to the server's user. */
-function becomeOwnerOf(dataDir: string): void {
-  const { uid, gid } = fs.statSync(dataDir);
-  if (process.geteuid?.() !== 0 || uid === 0) return;
-  process.setegid?.(gid);
-  process.seteuid?.(uid);
-}
-
-function asInvoker(action: () => void): void {
-  const [invoker = 0, owner = 0] = [process.getuid?.(), process.geteuid?.()];
-  if (invoker === owner) return action();
-  process.seteuid?.(invoker);
-  try {
-    action();
-  } finally {
-    process.seteuid?.(owner);
-  }
 }
 
 function print(lines: readonly string[]): void {

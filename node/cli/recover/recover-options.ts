@@ -11,11 +11,13 @@ export function addRecoverCommand(program: Command, setExitCode: (exitCode: numb
   ];
   const command = addConfigArgument(program.command('recover'))
     .description('form a new ensemble from the survivors of a lost majority')
+    .option('--manage-services', "stop and start this board's server, and wait for old sessions")
     .option('--off <name,...>', 'confirm that these missing boards are off', appendNames)
     .option('--yes', 'go ahead without asking; --off must name each missing board', false)
     .addOption(
       new Option('--reinstate', 'after undoing a recovery, let this server vote again').conflicts([
         'off',
+        'manageServices',
       ]),
     )
     .addOption(

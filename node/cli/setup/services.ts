@@ -11,21 +11,30 @@ import { outputOf } from '../doctor/local-server.ts';
 import type { LocalBoard } from './local-board.ts';
 import { poll, print } from './setup-run.ts';
 
-const UNITS = ['picket.service', 'picket-host.service'];
+export type Board = Pick<LocalBoard, 'file' | 'server'>;
+
+export const SERVER_UNIT = 'picket.service';
+const UNITS = [SERVER_UNIT, 'picket-host.service'];
 const STOP_TIMEOUT_MS = 40_000;
 
-export function isRunning({ server }: LocalBoard): boolean {
+export function isRunning({ server }: Board): boolean {
   return lockOwner(server.config.dataDir) !== undefined;
 }
 
 export async function startServer(board: LocalBoard): Promise<void> {
   if (board.server.unit !== undefined) return await systemctl(['enable', '--now'], UNITS);
+  await resumeServer(board);
+}
+
+/** Leaves the units enabled or disabled, as they are. */
+export async function resumeServer(board: Board): Promise<void> {
+  if (board.server.unit !== undefined) return await systemctl(['start'], [SERVER_UNIT]);
   if (isRunning(board)) return;
   print('Start the server in another terminal:', `  picket server ${shellQuote(board.file)}`);
 }
 
-export async function stopServer(board: LocalBoard): Promise<void> {
-  if (board.server.unit !== undefined) await systemctl(['stop'], UNITS);
+export async function stopServer(board: Board, units = UNITS): Promise<void> {
+  if (board.server.unit !== undefined) await systemctl(['stop'], units);
   const { dataDir } = board.server.config;
   const pid = lockOwner(dataDir);
   // The lock may also belong to a command such as picket restore.

@@ -1,0 +1,52 @@
+/**
+ * Remembers the ensemble id of an unfinished `picket restore --manage-services`, because the other
+ * boards wait for that id. Servers ignore the file.
+ */
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import { ENSEMBLE_ID_DIGITS, isEnsembleIdText } from '../../core/zab/identity.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import {
+  fieldOf,
+  formatStateFile,
+  readStateLines,
+  writeStateFileSync,
+} from '../../replica/state-file.ts';
+
+const NAME = 'picket.restore';
+
+export interface RestoreNote {
+  readonly id: string;
+  /** An interrupted run may have set aside the data that had these ids. */
+  readonly previousIds: readonly string[];
+}
+
+/** Null unless the file is about the backup with this fingerprint. */
+export function readNote(dataDir: string, backup: string): RestoreNote | null {
+  const lines = readStateLines(new OsDisk(), dataDir, NAME) ?? [];
+  const id = fieldOf(lines, 'id');
+  if (fieldOf(lines, 'backup') !== backup || !isEnsembleIdText(id)) return null;
+  return { id, previousIds: fieldOf(lines, 'previousIds').split(',').filter(isEnsembleIdText) };
+}
+
+export function writeNote(
+  dataDir: string,
+  backup: string,
+  ids: readonly string[],
+  id = randomBytes(ENSEMBLE_ID_DIGITS / 2).toString('hex'),
+): RestoreNote {
+  const previousIds = [...new Set(ids)];
+  const lines = [`id=${id}`, `backup=${backup}`, `previousIds=${previousIds.join()}`];
+  writeStateFileSync(
+    new OsDisk(),
+    dataDir,
+    NAME,
+    formatStateFile('# An unfinished restore', lines),
+  );
+  return { id, previousIds };
+}
+
+export function removeNote(dataDir: string): void {
+  fs.rmSync(path.join(dataDir, NAME), { force: true });
+}

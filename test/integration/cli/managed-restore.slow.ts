@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { after, before, describe, it } from 'node:test';
+import { connect } from '../../../node/library/index.ts';
+import { FakeSystemd } from '../../helpers/commands/fake-systemd.ts';
+import { assertExit } from '../../helpers/commands/recover-command.ts';
+import {
+  awaitStatus,
+  form,
+  type SetupBoard,
+  threeBoards,
+} from '../../helpers/commands/setup-board.ts';
+import { killAll } from '../../helpers/system/processes.ts';
+
+/** The session timeout and `syncLimit`. */
+const HOLD_MS = 2000;
+const SETTINGS = ['tickTime=200', 'initLimit=50', 'syncLimit=5', 'maxSessionTimeout=1000'];
+const PRINTED = / (restore --manage-services --join .* --yes)/;
+
+describe('--manage-services on boards that have joined', () => {
+  const systemds = new Map<SetupBoard, FakeSystemd>();
+  let a: SetupBoard, b: SetupBoard, c: SetupBoard;
+  const pidOf = (board: SetupBoard) => systemds.get(board)?.pid;
+  const restoreOn = (board: SetupBoard) =>
+    `restore ${board.path('own.backup')} --manage-services --yes`;
+  const identityOf = (board: SetupBoard) => [
+    ...['data/myid', 'cluster-key', 'super-login'].map((name) => board.read(name)),
+    board.read().match(/^(?!server\.)[^#\n].*/gm),
+  ];
+
+  before(async () => {
+    [a, b, c] = await threeBoards(...SETTINGS);
+    for (const board of [a, b, c]) {
+      const systemd = new FakeSystemd(board.file);
+      systemds.set(board, systemd);
+      board.options = { env: systemd.env };
+    }
+    await (await form(a, b, c)).program.stop('SIGINT');
+    b.set('picket.domain.2=power=ups2');
+    await b.succeeds(`backup ${b.path('own.backup')} --allow-same-disk`);
+    await a.write('/later');
+    await a.succeeds(`backup ${a.path('own.backup')} --allow-same-disk`);
+  });
+
+  after(async () => {
+    for (const systemd of systemds.values()) systemd.kill();
+    await killAll();
+  });
+
+  it('restores a board whose file is outdated, and keeps ids, secrets and units', async () => {
+    const identities = [a, b, c].map(identityOf);
+    const callCounts = [...systemds.values()].map(({ calls }) => calls.length);
+    await b.refuses('restore --manage-services --join nonsense', 2, /takes an ensemble id/);
+
+    const alone = await b.run(`${restoreOn(b)} --wait 0`);
+    assertExit(alone, 42, /old ensemble serves on servers 1.*data is unchanged/s);
+    assert.equal(pidOf(b), undefined);
+    await a.write('/meanwhile');
+
+    const stoppedMs = performance.now();
+    const follower = c.succeeds(PRINTED.exec(alone.output)?.[1] ?? '', /Serving the restored/);
+    const source = b.start(restoreOn(b));
+    await source.waitFor(/read back and compared/);
+    assert.ok(performance.now() - stoppedMs >= HOLD_MS);
+    assertExit(await source.awaitExit(60_000), 0, /Serving the restored.*board of server 1/s);
+    await follower;
+
+    const other = await a.run(restoreOn(a));
+    assertExit(other, 40, /has been given other data than this backup/);
+    await a.succeeds(PRINTED.exec(other.output)?.[1] ?? '', /set aside.*Serving the restored/s);
+    await a.assertHas('/kept');
+    const client = await connect(`127.0.0.1:${a.clientPort}`);
+    assert.ok(!(await client.get('/later').finally(() => client.close())));
+    await awaitStatus(a, /^Healthy/);
+    assert.deepEqual([a, b, c].map(identityOf), identities);
+    const calls = [...systemds.values()].flatMap((it, index) => it.calls.slice(callCounts[index]));
+    assert.deepEqual(new Set(calls), new Set(['stop picket.service', 'start picket.service']));
+  });
+
+  it('recovers only after comparing and confirming, and waits for the sessions', async () => {
+    const pid = pidOf(a);
+    await a.refuses('recover --manage-services --yes', 49, /nothing to recover/);
+    for (const board of [b, c]) systemds.get(board)?.kill();
+    await awaitStatus(a, /^Unhealthy/);
+    await a.refuses('recover --manage-services', 49, /will be LOST.*not confirmed/s);
+    assert.equal(pidOf(a), pid);
+
+    const recovery = a.start('recover --manage-services --off server.2,server.3 --yes');
+    await recovery.waitFor(/Waiting 2 s/);
+    const waitingMs = performance.now();
+    await recovery.waitFor(/Copied the data/);
+    assert.ok(performance.now() - waitingMs >= HOLD_MS / 2);
+    assertExit(await recovery.awaitExit(60_000), 0, /now belongs to ensemble/);
+    await a.assertHas('/kept');
+  });
+
+  it("does not take the line of the board that has got a lost board's id", async () => {
+    // An inviter skips the ids in its file, but that need not have listed the lost boards.
+    fs.writeFileSync(a.file, a.read().replace(/^# Before picket .*\n/gm, ''));
+    c.flash(...SETTINGS);
+    const invitation = await a.invite();
+    await c.succeeds(invitation.join, /Joined as server 2/);
+    await b.refuses('recover --yes', 49, /id 2 now belongs to .* leave --local/s);
+    await b.succeeds('leave --local');
+    await b.succeeds(invitation.join, /Joined as server 3/);
+  });
+});
