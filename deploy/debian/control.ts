@@ -8,7 +8,7 @@ import { EXECUTABLE, type Staging } from './staging.ts';
 
 /** Every system with apt and systemd has these packages, so `dpkg -i` needs no network. */
 const DEPENDS = ['libc6 (>= 2.28)', 'libgcc-s1', 'libstdc++6 (>= 8)', 'systemd | systemd-sysusers'];
-const DEBIAN_NODE = 'nodejs (>= 20.19)';
+const DEBIAN_NODE = 'nodejs (>= 20.19), nodejs (<< 21) | nodejs (>= 22.3)';
 
 /** Call after staging all other files. Returns a sentence that states the installed size. */
 export function addControl(staging: Staging, target: PackageTarget): string {

@@ -51,13 +51,29 @@ test('an installation from a git URL without scripts suggests reinstalling', asy
 test('the command and the build reject a Node.js version that is too old', async () => {
   const home = copyFiles(CLONE_FILES);
   const manifest = path.join(home, 'package.json');
-  const text = fs.readFileSync(manifest, 'utf8').replace('>=20.19', '>=99.1');
+  const text = fs.readFileSync(manifest, 'utf8').replace('^20.19 || >=22.3', '>=99.1');
   fs.writeFileSync(manifest, text);
   const { node } = process.versions;
   const expected = `Picket needs Node.js 99.1 or newer; this is ${node}, ${process.execPath}\n`;
   assert.equal(await runAndGetError(home), expected);
   const start = new Program('npm', ['start', '--silent'], { cwd: home });
   assert.deepEqual([(await start.exited).code, start.output], [2, expected]);
+});
+
+test('the command and the build reject the versions between 20 and 22.3', async () => {
+  const home = copyFiles(CLONE_FILES);
+  const run = async (version: string, script: string): Promise<string> => {
+    const pretend = `Object.defineProperty(process.versions, 'node', { value: '${version}' })`;
+    const args = ['--import', `data:text/javascript,${pretend}`, script];
+    return (await new Program(process.execPath, args, { cwd: home }).awaitExit(60_000)).output;
+  };
+  const command = 'deploy/bin/picket.js';
+  assert.match(await run('20.18.3', command), /^Picket needs Node.js 20.19 or newer; this is 20/);
+  assert.match(await run('21.7.3', command), /^Picket needs Node.js 22.3 or newer; this is 21/);
+  for (const script of [command, 'scripts/build.js'])
+    assert.match(await run('22.2.0', script), /^Picket needs Node.js 22.3 or newer; this is 22/);
+  for (const version of ['20.19.0', '22.3.0', '23.0.0'])
+    assert.match(await run(version, command), /^Picket is not built yet/);
 });
 
 test('npm test reports a failed installation without a stack trace', async () => {
