@@ -56,6 +56,8 @@ function formatUnsafe(answer: SpareAnswer, name: string): string {
   if (leaderSid === null) {
     return `The ensemble has no leader, so it needs every board.${causes}`;
   }
+  if (answer.isObserver && isMajority !== false && risks.length === 0)
+    return `${capitalize(name)} is about to become a voter. Check again after that.${causes}`;
   if (isMajority === true) {
     return `Some of the other servers are not in sync yet, and ${name} is needed until they are.`;
   }

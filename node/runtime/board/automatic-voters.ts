@@ -9,6 +9,7 @@ import {
   type Candidate,
   planVoterChange,
   type VoterChange,
+  type VoterSituation,
 } from '../../core/boards/voter-policy.ts';
 import {
   describeVoterChange,
@@ -42,6 +43,7 @@ export interface AutomaticVotersOptions {
 interface Decision {
   readonly change: VoterChange | null;
   readonly waitsFor: string;
+  readonly nextVoters: readonly number[];
 }
 
 /** `picket members` takes several steps, and a change between them would make it fail. */
@@ -51,6 +53,8 @@ export class AutomaticVoters {
   private readonly options: AutomaticVotersOptions;
   standbys: readonly number[] = [];
   waitsFor = '';
+  /** The standbys that are promoted next, at the latest if no missing voter returns. */
+  nextVoters: readonly number[] = [];
   private readonly members = new Map<number, MemberTimers>();
   private readonly probing = new Set<number>();
   /** A change is being probed for, or has been proposed. */
@@ -91,9 +95,11 @@ export class AutomaticVoters {
     const { candidates, obstacles } = this.observeMembers();
     this.standbys = candidates.filter(({ state }) => state === 'standby').map(({ sid }) => sid);
     this.waitsFor = this.pauseReason() || this.fileProblem();
+    if (!this.isChanging) this.nextVoters = [];
     if (this.waitsFor !== '') return null;
-    const { change, waitsFor } = this.decide(candidates, obstacles);
+    const { change, waitsFor, nextVoters } = this.decide(candidates, obstacles);
     this.waitsFor = waitsFor;
+    this.nextVoters = nextVoters;
     return change;
   }
 
@@ -185,7 +191,9 @@ export class AutomaticVoters {
     const change = planVoterChange(situation);
     const waitsFor =
       change === null ? explainNoChange(situation, obstacles, delayMs) : 'a change is in progress';
-    this.cached = { key, domains, decision: { change, waitsFor } };
+    const next = change ?? planVoterChange(afterDelay(situation));
+    const nextVoters = next?.promoted.map(({ sid }) => sid) ?? [];
+    this.cached = { key, domains, decision: { change, waitsFor, nextVoters } };
     return this.cached.decision;
   }
 
@@ -217,6 +225,7 @@ export class AutomaticVoters {
     const servers = committed.servers.map((server) => withNewRole(server, change));
     service.reconfigure(memberLines({ ...committed, servers }), committed.configVersion, (zxid) => {
       this.isChanging = false;
+      this.nextVoters = [];
       if (zxid === null) {
         this.refusedAtMs = timers.nowMs();
         return;
@@ -230,6 +239,13 @@ export class AutomaticVoters {
       onCommitted(`${describeVoterChange(change)}; the voters are ${voters}`, zxid);
     });
   }
+}
+
+function afterDelay(situation: VoterSituation): VoterSituation {
+  const candidates = situation.candidates.map(
+    (it): Candidate => (it.state === 'missing' ? { ...it, state: 'dead' } : it),
+  );
+  return { ...situation, candidates, mayDemoteOnline: true };
 }
 
 function withNewRole(server: ServerSpec, { promoted, demoted }: VoterChange): ServerSpec {

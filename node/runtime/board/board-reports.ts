@@ -682,7 +682,7 @@ export class BoardReports {
   private isSpare(sid: number, linkRisks: ReadonlyMap<number, string>): boolean {
     const { config, zab } = this.options;
     const onRestart = this.onRestart(sid);
-    if (onRestart === 'fails') return false;
+    if (onRestart === 'fails' || this.voters.isBecomingVoter(sid)) return false;
     let risks = linkRisks;
     // Voter lists matter only in an election, and differ during each rolling change of members.
     if (sid === config.sid) risks = new Map([...linkRisks, ...this.voterListRisks(sid)]);

@@ -97,6 +97,13 @@ export class VoterReports {
     return { voters: { ...status, changeVersion, boards } };
   }
 
+  /** Whether this leader is making the observer a voter, or is about to. */
+  isBecomingVoter(sid: number): boolean {
+    const { committed, pending } = this.options.zab.configurations ?? {};
+    if (committed?.verifier.isParticipant(sid)) return false;
+    return Boolean(pending?.verifier.isParticipant(sid) || this.leading?.nextVoters.includes(sid));
+  }
+
   handleRoleChange(): void {
     this.stop();
     const { config, zab, clock, connected, lastZxid, onCommitted } = this.options;

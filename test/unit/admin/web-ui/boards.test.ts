@@ -1,6 +1,7 @@
 /** What the overview concludes from the board states and the events. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { EventLog } from '../../../../node/admin/events/event-log.ts';
 import type { EventType, PeerEvent } from '../../../../node/admin/events/peer-event.ts';
 import type { Board, BoardsResponse } from '../../../../node/admin/web-ui/api-types.ts';
 import {
@@ -12,6 +13,7 @@ import {
   leaderSpans,
   type Span,
 } from '../../../../node/admin/web-ui/browser/boards/lanes.ts';
+import type { ServerSpec } from '../../../../node/config/peer-config.ts';
 import { parseServerStats } from '../../../../node/core/boards/server-stats.ts';
 
 const NOW_MS = 100_000;
@@ -65,7 +67,9 @@ test('a board is called safe to take down only on the word of the leader, or as 
   assert.match(verdictOn({ isSpare: null }), /^Not a member/);
   assert.match(verdictOn({ isSpare: null, isObserver: true }), /^Not a member/);
   assert.match(verdictOn({}, {}, null), /^Not safe/);
-  assert.match(verdictOn({ isObserver: true }, {}, null), /^Safe.*observer/);
+  assert.match(verdictOn({ isObserver: true }), /^Safe.*observer/);
+  assert.match(verdictOn({ isObserver: true }, {}, null), /^Not safe.*may depend/);
+  assert.match(verdictOn({ isObserver: true, isSpare: false }), /^Not safe.*become a voter/);
   assert.match(takeDownVerdict(board(1), viewOf([board(1)], 1)).answer, /^Not safe/);
 });
 
@@ -114,4 +118,26 @@ test('the timeline continues across a restart, and shows what the server could n
     format(leaderSpans(afterClockReset, NOW_MS)),
     '0-2 No leader, 2-15 Server 3, 15-100 No leader',
   );
+});
+
+test('a lane shows the role that held at each time', () => {
+  let nowMs = 0;
+  const log = new EventLog(() => nowMs);
+  const setMembers = (seconds: number, voters: number[], observers: number[]): void => {
+    nowMs = 1000 * seconds;
+    const roleOf = (sid: number) => (voters.includes(sid) ? 'participant' : 'observer');
+    const members = [...voters, ...observers].map((sid) => ({ sid, role: roleOf(sid) }));
+    log.recordMembers(members as ServerSpec[]);
+  };
+  setMembers(0, [1, 2, 3], [4]);
+  setMembers(20, [1, 2, 4], [3]);
+  setMembers(50, [1, 2, 4], [3, 41]);
+  setMembers(70, [1, 2, 41], [3, 4]);
+  const events = [event(0, 'elected', 2), ...log.faultHistory()];
+  const lane = (sid: number, isObserver: boolean): string =>
+    format(boardSpans(events, NOW_MS, board(sid, { isObserver }), viewOf([board(2)])));
+  assert.equal(lane(1, false), '0-100 Follower');
+  assert.equal(lane(3, true), '0-20 Follower, 20-100 Observer');
+  assert.equal(lane(4, true), '0-20 Observer, 20-70 Follower, 70-100 Observer');
+  assert.equal(lane(41, false), '0-50 Not a member, 50-70 Observer, 70-100 Follower');
 });

@@ -104,6 +104,23 @@ describe('automatic voters on a leader', () => {
     assert.match(term.changes.join(), /^promoted server 4 and demoted server 3, because server 3 /);
   });
 
+  it('names the standby that it will promote, from the failure until the commit', () => {
+    const term = new Term();
+    const nextAfter = (seconds: number): string => {
+      term.run(seconds);
+      return term.runtime.nextVoters.join();
+    };
+    assert.equal(nextAfter(15), '');
+    term.offline.add(3);
+    assert.equal(nextAfter(1), '4');
+    term.offline.delete(3);
+    assert.equal(nextAfter(1), '');
+    term.offline.add(3);
+    assert.equal(nextAfter(60), '4');
+    assert.equal(nextAfter(1), '');
+    assert.equal(term.proposalCount, 1);
+  });
+
   it('counts the 10 s of a standby from its last connection', () => {
     const term = new Term();
     term.offline.add(3);

@@ -21,8 +21,9 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
     const reason = 'it was removed, or is not added yet; see picket members';
     return { tone: 'unknown', answer: 'Not a member', reason };
   }
-  if (board.isObserver) return safe('an observer does not vote');
+  // An observer too: the election may complete its promotion.
   if (leaderSid === null) return unsafe('a quorum may depend on it');
+  if (board.isObserver && board.isSpare !== false) return safe('an observer does not vote');
   if (board.isSpare === null) {
     return {
       tone: 'unknown',
@@ -41,6 +42,7 @@ export function takeDownVerdict(board: Board, view: BoardsResponse): Verdict {
   const damaged = boards.filter((it) => it !== board && !it.isObserver && it.onRestart);
   if (damaged.length > 0)
     return unsafe(`the data of ${formatServers(damaged.map(({ sid }) => sid))} is damaged`);
+  if (board.isObserver) return unsafe('it is about to become a voter');
   const absent = boards
     .filter((it) => it !== board && !it.isObserver && !isServingRole(it.role))
     .map(({ sid }) => sid);

@@ -17,6 +17,17 @@ type Phase = Pick<Span, 'kind' | 'label'>;
 const UNKNOWN: Phase = { kind: 'unknown', label: 'Unknown' };
 const LEADERLESS: Phase = { kind: 'leaderless', label: 'No leader' };
 const STOPPED: Phase = { kind: 'down', label: 'Stopped' };
+const FOLLOWER: Phase = { kind: 'serving', label: 'Follower' };
+const OBSERVER: Phase = { kind: 'serving', label: 'Observer' };
+const NON_MEMBER: Phase = { kind: 'unknown', label: 'Not a member' };
+/** The clauses of a `members` event. Stored histories have only this text. */
+const ROLE_CHANGES: Partial<Record<string, { readonly before?: Phase; readonly after: Phase }>> = {
+  'is now a voter': { before: OBSERVER, after: FOLLOWER },
+  'is now an observer': { before: FOLLOWER, after: OBSERVER },
+  'was added as a voter': { before: NON_MEMBER, after: FOLLOWER },
+  'was added as an observer': { before: NON_MEMBER, after: OBSERVER },
+  'was removed': { after: NON_MEMBER },
+};
 const FAULTS: Partial<Record<string, Phase>> = {
   offline: { kind: 'down', label: 'Offline' },
   stopped: STOPPED,
@@ -47,9 +58,26 @@ export function boardSpans(
   view: BoardsResponse,
 ): Span[] {
   const whileStopped = board.sid === view.askedSid ? STOPPED : UNKNOWN;
+  const roleAt = roleHistory(events, board);
   return spansAcrossIncarnations(events, nowMs, whileStopped, (incarnation) =>
-    boardSpansOfIncarnation(incarnation, board, view),
+    boardSpansOfIncarnation(incarnation, board, view, roleAt),
   );
+}
+
+/** Returns the board's role at a given time, unless it was the leader. */
+function roleHistory(events: readonly PeerEvent[], board: Board): (timeMs: number) => Phase {
+  const clause = new RegExp(`server ${board.sid} ([^,]+)`);
+  const changes = events.flatMap(({ type, text, timeMs }) => {
+    const change = type === 'members' ? ROLE_CHANGES[clause.exec(text)?.[1] ?? ''] : undefined;
+    return change === undefined ? [] : { ...change, timeMs };
+  });
+  const current = board.isObserver ? OBSERVER : FOLLOWER;
+  return (timeMs) => {
+    const next = changes.find((it) => it.timeMs > timeMs);
+    const previous = changes.filter((it) => it.timeMs <= timeMs).pop();
+    if (next === undefined) return previous?.after === NON_MEMBER ? NON_MEMBER : current;
+    return next.before ?? previous?.after ?? current;
+  };
 }
 
 /**
@@ -92,9 +120,10 @@ function boardSpansOfIncarnation(
   incarnation: Incarnation,
   board: Board,
   view: BoardsResponse,
+  roleAt: (timeMs: number) => Phase,
 ): Span[] {
   const { events, toMs: nowMs, isCurrent } = incarnation;
-  const { sid, stats, isObserver } = board;
+  const { sid, stats } = board;
   const isOwn = sid === view.askedSid;
   const hasFaults = events.some((it) => it.sid === sid && it.kind === 'fault');
   // No event is recorded for a server that is down from the start or joins for the first time, so
@@ -116,12 +145,14 @@ function boardSpansOfIncarnation(
     }
     if (fault !== undefined) return fault;
     if (leaderSid === sid) return { kind: 'leader', label: 'Leader' };
+    const role = roleAt(timeMs);
+    if (role === NON_MEMBER) return role;
     if (isAbsent) return { kind: 'down', label: title };
     if (leaderSid === null && isOwn) return LEADERLESS;
     if (typeof leaderSid !== 'number' || isUnreported || timeMs < startedMs) {
       return UNKNOWN;
     }
-    return { kind: 'serving', label: isObserver ? 'Observer' : 'Follower' };
+    return role;
   });
 }
 
