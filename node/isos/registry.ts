@@ -152,7 +152,7 @@ export class Registry implements Site {
     return this.withRetries(() => work(lookup).finally(() => lookup.release()));
   }
 
-  private readonly readDetails: DetailsReader = ({ ctime, ephemeralOwner }, value) => {
+  readonly readDetails: DetailsReader = ({ ctime, ephemeralOwner }, value) => {
     const timeoutMs = this.runtime.replica.tree.sessions.get(ephemeralOwner) ?? null;
     const session = timeoutMs === null ? null : String(ephemeralOwner);
     const isLease = session !== null && leaseOf(value) === session;

@@ -8,6 +8,7 @@ import type { BoardView } from '../../core/boards/board-report.ts';
 import type { VoterStatus } from '../../core/boards/self-care.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
 import type { OwnerKind } from '../../core/tree/owner.ts';
+import type { RegistryElement } from '../../isos/api-types.ts';
 import type { PeerEvent, RefusalGroup } from '../events/peer-event.ts';
 
 export interface CurrentUser {
@@ -311,3 +312,11 @@ export type LiveZnode =
   | 'missing'
   | 'forbidden'
   | { readonly mzxid: string; readonly pzxid: string; readonly aversion: number };
+
+/** The Curator-style services under one base path. */
+export interface Services {
+  readonly services: readonly RegistryElement[];
+  readonly hasMore: boolean;
+  /** The caller may not list the base path. */
+  readonly isHidden: boolean;
+}

@@ -27,6 +27,9 @@ export const WEB_UI_LIMITS = {
   /** Locks found per search, and the holders and waiters shown per lock in a list of locks. */
   lockPathsMax: 5000,
   listedContendersMax: 6,
+  /** Curator-style services: znodes examined per request, and the largest metadata sent. */
+  serviceZnodesMax: 5000,
+  instanceBytesMax: 4096,
   /** Paths per live message, and the minimum interval between messages. */
   changedPathsMax: 50,
   liveIntervalMs: 1000,

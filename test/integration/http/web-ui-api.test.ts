@@ -302,3 +302,34 @@ test('the count before a delete warns if it would end the login or cannot be und
     assert.equal((await dora.get(`count?path=${path}`)).isUndoable, false, path);
   }
 });
+
+test('Curator-style services are listed within the ACLs and the limits', async () => {
+  const instance = (port: number, more = {}): string =>
+    JSON.stringify({ name: 'x', id: 'x', address: 'pi.test', port, ...more });
+  await client.create('/services', '');
+  await client.create('/services/orders', '');
+  await client.create('/services/orders/a', instance(1, { payload: { big: 'x'.repeat(5000) } }));
+  await client.create('/services/orders/b', instance(2), { acl: ONLY_ANA });
+  await client.create('/services/orders/c', 'not JSON');
+  await client.create('/services/private', '', { acl: ONLY_ANA });
+  await client.create('/services/private/secret', instance(3));
+  const list = (user: WebUiClient, query = '') => user.get(`services?path=/services${query}`);
+
+  const visible = await list(anonymous);
+  const [a, b, c] = visible.services[0].instances;
+  assert.deepEqual([a.endpoint, a.data, c.endpoint], ['http://pi.test:1', undefined, null]);
+  assert.deepEqual(b, { id: 'b', endpoint: null, hidden: true });
+  assert.deepEqual(visible.services[1], { path: '/services/private', hidden: true });
+  for (const text of ['secret', 'test:2']) {
+    assert.equal((await list(anonymous, `&text=${text}`)).services.length, 0, text);
+    assert.equal((await list(ana, `&text=${text}`)).services.length, 1, text);
+  }
+  assert.equal((await list(anonymous, '/private')).isHidden, true);
+
+  const paths = Array.from({ length: 250 }, (_, i) => `/services/orders/n${1000 + i}`);
+  await Promise.all(paths.map((path) => client.create(path, instance(4))));
+  const { services, hasMore } = await list(ana);
+  assert.deepEqual([services.length, services[0].instances.length, hasMore], [1, 200, true]);
+  assert.equal((await list(ana, '&text=N1249')).services[0].instances.length, 1);
+  await deleteAll('/services');
+});

@@ -1,6 +1,7 @@
 /** The web UI of three servers in Chromium with a phone viewport, as they fail one by one. */
 
 import assert from 'node:assert/strict';
+import { connect } from '../../../node/library/index.ts';
 import { awaitAdminPort } from '../../helpers/admin/admin-port.ts';
 import { openBrowser } from '../../helpers/admin/browser.ts';
 import { startRegistries } from '../../helpers/admin/registry.ts';
@@ -47,6 +48,18 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
     await reader.goTo('tree');
     await reader.expectText('read-only');
     assert.equal(await reader.button(/Edit|Add|Import/).count(), 0);
+  });
+
+  await t.test('the registry shows the services of register(), as text', async (t) => {
+    const zk = await connect(`127.0.0.1:${ensemble.server(1).clientPort}`);
+    t.after(() => zk.close());
+    const metadata = { note: '<img src=x>' };
+    await zk.register('orders', { address: 'pi3.test', port: 8080, metadata });
+    await visitor.link('Registry').tap();
+    await visitor.expectText('pi3.test:8080', '[aria-label="orders"]');
+    await visitor.expectText('<img src=x>', '[aria-label="orders"]');
+    await zk.close();
+    await visitor.expectNoText('pi3.test');
   });
 
   await t.test(

@@ -74,7 +74,7 @@ function requireLogin({ caller }: ApiCall): void {
   if (caller.user === null) throw new HttpError(401, 'Log in to see sessions.');
 }
 
-function filterOf({ query }: ApiCall): string {
+export function filterOf({ query }: ApiCall): string {
   const text = query.get('text') ?? '';
   if (text.length <= searchCharsMax) return text;
   throw new HttpError(400, `The parameter text is limited to ${searchCharsMax} characters.`);

@@ -8,6 +8,7 @@ import { getChange, getChanges, undo } from './changes.ts';
 import { getLock, getLocks, getSession, getSessions } from './clients.ts';
 import { countSubtree, deleteSubtree, restoreSubtree } from './delete.ts';
 import { getChildren, getSearch, getZnode } from './read.ts';
+import { getServices } from './services.ts';
 import { exportSubtree, importSubtree } from './transfer.ts';
 import { createZnode, setAcl, setData } from './write.ts';
 
@@ -36,6 +37,7 @@ export const API_ROUTES: RouteTable = {
   locks: { GET: getLocks },
   lock: { GET: getLock },
   registry: { GET: streamRegistry },
+  services: { GET: getServices },
 };
 
 function getMe({ caller: { user, auth }, ui }: ApiCall): CurrentUser {

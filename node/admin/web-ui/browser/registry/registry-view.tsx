@@ -1,9 +1,12 @@
-/** The live service registry: one card per system, down to its services and instances. */
+/** The live service registry: one card per ISoS system, and one per Curator-style service. */
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
+import type { RegistryElement } from '../../../../isos/api-types.ts';
+import type { Services } from '../../api-types.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
+import { usePoll } from '../clients/poll.ts';
 import { VERBATIM } from '../parts/fields.tsx';
 import { pluralize, toSentence } from '../parts/format.ts';
 import { linkTo } from '../route.ts';
@@ -20,6 +23,9 @@ const LEVELS = [
   { kind: 'CES', emptyLabel: 'incomplete: no service', tone: 'warn' },
   { kind: 'Service', emptyLabel: 'no instances', tone: 'bad' },
 ];
+
+/** The default of `register` and of Spring Cloud ZooKeeper. */
+const BASE_PATH = '/services';
 
 interface RegistryState {
   readonly tree?: RegistryTree | undefined;
@@ -39,25 +45,26 @@ export function RegistryView(): VNode {
   ];
   return (
     <>
-      <div class="bar wraps">
-        <h1>Service registry</h1>
-        {systemCount > 0 && <span class="quiet">{counts.join(' · ')}</span>}
-      </div>
+      <h1>Service registry</h1>
       {problem !== undefined && (
         <p class="note warn" role="alert">
           {toSentence(problem)}
         </p>
       )}
-      {systemCount > 0 && (
-        <input
-          {...VERBATIM}
-          type="search"
-          aria-label="Filter"
-          placeholder="Filter by name or endpoint"
-          value={text}
-          onInput={(event) => setText(event.currentTarget.value)}
-        />
-      )}
+      <input
+        {...VERBATIM}
+        type="search"
+        aria-label="Filter"
+        placeholder="Filter by name or endpoint"
+        maxLength={WEB_UI_LIMITS.searchCharsMax}
+        value={text}
+        onInput={(event) => setText(event.currentTarget.value)}
+      />
+      <CuratorServices text={text} />
+      <div class="bar wraps">
+        <h2>ISoS systems</h2>
+        {systemCount > 0 && <span class="quiet">{counts.join(' · ')}</span>}
+      </div>
       {systems.length === 0 && problem === undefined && (
         <p class="empty late">{systemCount > 0 ? 'No matches.' : emptyText(tree)}</p>
       )}
@@ -75,6 +82,51 @@ export function RegistryView(): VNode {
       )}
     </>
   );
+}
+
+function CuratorServices({ text }: { readonly text: string }): VNode {
+  const [path, setPath] = useState(BASE_PATH);
+  const { value, error } = usePoll<Services>('services', { path, text });
+  return (
+    <>
+      <div class="bar wraps base-path">
+        <h2>Services under</h2>
+        <input
+          {...VERBATIM}
+          aria-label="Base path"
+          defaultValue={path}
+          onChange={(event) => setPath(event.currentTarget.value.trim() || BASE_PATH)}
+        />
+      </div>
+      {error !== undefined && <p class="note warn">{toSentence(error.message)}</p>}
+      {value?.services.length === 0 && (
+        <p class="quiet">
+          {value.isHidden && 'You may not list this path. Log in as a user with read access.'}
+          {!value.isHidden && (text === '' ? 'None are registered.' : 'None match.')}
+        </p>
+      )}
+      <div class={error === undefined ? 'systems' : 'systems stale'}>
+        {value?.services.map((service) => (
+          <section key={service.path} class="card" aria-label={nameOf(service.path)}>
+            <Element {...toBranch(service)} depth={LEVELS.length - 1} />
+          </section>
+        ))}
+      </div>
+      {value?.hasMore && <p class="quiet">Not all are shown. Use the filter, or the Tree tab.</p>}
+    </>
+  );
+}
+
+function toBranch({ path, hidden, instances = [] }: RegistryElement): Branch {
+  const entries = instances.map((instance): Entry => {
+    const isHidden = instance.hidden === true;
+    return { path: `${path}/${instance.id}`, isHidden, instance, children: new Map() };
+  });
+  const children = new Map(entries.map((it) => [it.path, it]));
+  return {
+    entry: { path, isHidden: hidden === true, instance: undefined, children },
+    visibleChildren: entries.map((entry) => ({ entry, visibleChildren: [] })),
+  };
 }
 
 function useRegistry(): RegistryState {
