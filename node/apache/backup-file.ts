@@ -127,7 +127,8 @@ export async function restoreBackup(
   const mismatch = `the tree in ${file} differs from its digest: it changed during the backup`;
   if (hasDigestMismatch && mustMatchDigests) {
     const remedy =
-      'Take a backup while no client is writing, or accept this one with --ignore-digests';
+      'Take a backup while no client is writing, ' +
+      'or accept this one with picket import --ignore-digests';
     throw new ApacheDataDamagedError(mismatch, remedy);
   }
   const epoch = epochIn(info);

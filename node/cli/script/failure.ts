@@ -28,10 +28,18 @@ const REMEDIES: Partial<Record<ErrorCode, string>> = {
 
 /** `runCommand` for the commands that use the library. */
 export function runClientCommand(name: string, work: () => Promise<number>): Promise<number> {
-  return runCommand(name, work, toFailure);
+  return runCommand(name, work, toClientFailure);
 }
 
-export function toFailure(error: unknown): CommandError {
+/** Like `toFailure`, but it may recommend the options of a client command. */
+export function toClientFailure(error: unknown): CommandError {
+  return toFailure(error, REMEDIES);
+}
+
+export function toFailure(
+  error: unknown,
+  remedies: Partial<Record<ErrorCode, string>> = {},
+): CommandError {
   if (error instanceof CommandError) return error;
   if (!isError(error)) throw error;
   const { message, code, detail, outcome } = error;
@@ -39,7 +47,7 @@ export function toFailure(error: unknown): CommandError {
   // For a denial, append the login options only if the detail ends with "login", as in "check the
   // login". Other denials already include their own remedy.
   const hasRemedy = EXIT_CODES[code] === ExitCode.denied && !detail.endsWith('login');
-  const remedy = hasRemedy ? '' : (REMEDIES[code] ?? '');
+  const remedy = hasRemedy ? '' : (remedies[code] ?? '');
   // The remedy goes before the warning about an unknown outcome.
   const end = message.lastIndexOf(detail) + detail.length;
   const text = message.slice(0, end) + remedy + message.slice(end);

@@ -8,7 +8,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { notify, runCommand } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
-import { toFailure } from './failure.ts';
+import { toClientFailure } from './failure.ts';
 import { type GuardResult, runGuarded } from './guarded-process.ts';
 import { printJson, printRows } from './output.ts';
 import { notFoundHint } from './program-lookup.ts';
@@ -193,7 +193,7 @@ async function contend(
     await runCommand(
       name,
       connectAndWork,
-      (error) => new CommandError(toFailure(error).message, ExitCode.wrapperFailed),
+      (error) => new CommandError(toClientFailure(error).message, ExitCode.wrapperFailed),
     ),
   );
 }

@@ -12,7 +12,7 @@ import { bytes, type Client, isError, PicketError } from '../../library/index.ts
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { notify } from '../common/report.ts';
-import { runClientCommand, toFailure } from './failure.ts';
+import { runClientCommand, toClientFailure } from './failure.ts';
 import { printData, printJson, printRows, textOf, znodeJson } from './output.ts';
 import { type SessionOptions, withSession } from './session.ts';
 
@@ -84,7 +84,7 @@ export function runList(path: string, options: ListOptions): Promise<number> {
       await (options.json ? printJson(labels) : printRows(labels.map((it) => [it])));
     }
     for (const each of [...denied].sort()) {
-      notify('ls', toFailure(new PicketError('NoAuth', { path: each })).message);
+      notify('ls', toClientFailure(new PicketError('NoAuth', { path: each })).message);
     }
     return denied.size === 0 ? ExitCode.ok : ExitCode.denied;
   });
