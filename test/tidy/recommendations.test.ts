@@ -26,7 +26,7 @@ const NO_ADVICE =
   /['`]--[a-z-]+['=]|\b(?:systemctl|journalctl|tar|\w+\.sh) .*|--\w+(?:\.\w+)? ===|--version|.*\bisFixed \?.*/g;
 /** Text after `picket` that is no command: prose, and the labels of keys and protocols. */
 const NO_COMMAND =
-  /^(?:help|is|in|service|login|follow|invitation|ensemble|cluster|key|session|power (?:switches|refuses))\b/;
+  /^(?:help|is|in|commands|service|login|follow|invitation|ensemble|cluster|key|session)\b/;
 const OPTION = /(?<![\w-])--[a-z][a-z-]*/g;
 
 /** The commands of the modules that are not named after their command. */
@@ -46,9 +46,9 @@ const EXEMPT: readonly RegExp[] = [
   / (?:missingJournalRemedy|explainOldCopy|lostWritesAdvice|exitCodeTable|NOT_CUT_HINT) /,
   /certs-report\.ts clientProperties /,
   // Errors in the value of an option, which only a command with that option can have.
-  / ClientProperties | parseHosts --server| loadTls --client-config/,
-  / parseHosts --login-file| loadTls /,
-  / findUser --user| DEFAULT_SETTINGS /,
+  / ClientProperties | parseHosts --server/,
+  / (?:resolveTarget --server|LOGIN_REMEDY --login-file)| loadTls /,
+  / (?:findUser --user|explainIgnoredVariable --server)| DEFAULT_SETTINGS /,
   /setup\/(?:local-board|init-command)\.ts \w+ --local/,
   // An inviting board sends these to `picket join`.
   /setup\/(?:admission|addresses|invite-command)\.ts \w+ --(?:address|replace)/,
@@ -83,7 +83,7 @@ function checkCommands(text: string): { wrong: string[]; rest: string } {
     const parent = subcommandOf(PROGRAM, name);
     const command = parent && (subcommandOf(parent, words[0]?.replace(/[.:]$/, '')) ?? parent);
     const needsSubcommand = command?.commands.length && command.registeredArguments.length === 0;
-    const isProse = /^(?:and|or|on|in|to|with|shows|for|there)$/.test(words[0] ?? '');
+    const isProse = /^(?:and|or|on|in|to|with|for|there|wrote|\w+(?:ed|s))$/.test(words[0] ?? '');
     const isUnknownWord =
       /^[a-z-]+\.?$/.test(words[0] ?? '') && !words[0]?.startsWith('-') && !isProse;
     const choices = command?.registeredArguments[0]?.argChoices;
@@ -174,15 +174,17 @@ describe('messages', () => {
   it('name a bare option only if the running command has it', () => {
     const wrong = new Map<string, string[]>();
     for (const entry of SOURCES) {
-      const [, stem = ''] = /^node\/cli\/.+\/([\w-]+)-command\.ts$/.exec(entry.name) ?? [];
-      const commands = (ENTRY_POINTS[stem] ?? [stem]).flatMap(
-        (it) => subcommandOf(PROGRAM, it) ?? [],
-      );
+      const [, folder, stem = ''] = /\bcli\/(.+)\/([\w-]+)-command\.ts$/.exec(entry.name) ?? [];
+      const parent = subcommandOf(PROGRAM, folder);
+      const own = parent && subcommandOf(parent, stem);
+      const names = ENTRY_POINTS[stem] ?? [stem];
+      const commands = own ? [own] : names.flatMap((it) => subcommandOf(PROGRAM, it) ?? []);
       if (commands.length === 0) continue;
       const family = commands.flatMap((it) => flattenCommands(it));
       for (const [name, text] of reachableFrom(entry.name)) {
         if (!text.includes('--')) continue;
-        for (const flag of new Set(checkCommands(text).rest.replace(NO_ADVICE, '').match(OPTION))) {
+        const advice = checkCommands(text).rest.replace(NO_ADVICE, '');
+        for (const flag of new Set(advice.match(OPTION))) {
           const found = `${name} ${flag}`;
           if (EXEMPT.some((it) => it.test(found))) continue;
           if (!family.some(({ command }) => hasOption(command, flag)))

@@ -31,6 +31,7 @@ import { ClientProperties } from './client-properties.ts';
 import type { ClientStores } from './client-tls.ts';
 import type { ConnectionOptions } from './connection-options.ts';
 import { SERVER_DEFAULT } from './default-server.ts';
+import { explainIgnoredVariable } from './server-variable.ts';
 
 export interface Target {
   /** The connect string. */
@@ -58,6 +59,7 @@ export interface TargetContext {
   readonly usesJavaFlags?: boolean;
 }
 
+const LOGIN_REMEDY = '; use --login-file';
 const PREFIX = 'zookeeper.ssl.';
 const KEY_STORE = `${PREFIX}keyStore.location`;
 const TRUST_STORE = `${PREFIX}trustStore.location`;
@@ -73,6 +75,9 @@ export async function resolveTarget(
   const wantsTls =
     properties.boolean('zookeeper.client.secure', false) ||
     Boolean(options.tls || options.caFile || options.certFile);
+  // Check this first, because the syntax error would include the password.
+  if (/^[^/]*@/.test(options.server ?? ''))
+    throw new CommandError(`--server takes no login${context.opensSession ? LOGIN_REMEDY : ''}`);
   const givenHosts = options.server === undefined ? undefined : parseHosts(options.server);
   const isManaging = context.isManaging === true && (context.board !== undefined || !givenHosts);
   const isRoot = isManaging && isReadable(secretFileOf(BOARD_CONFIG_DEFAULT, 'super-login'));
@@ -80,6 +85,12 @@ export async function resolveTarget(
     options.config ?? (isRoot && !options.loginFile ? BOARD_CONFIG_DEFAULT : undefined);
   const board = context.board ?? (await findBoard(config, givenHosts, wantsTls));
   const isSecure = wantsTls || (board !== undefined && needsTls(board, givenHosts));
+  const server = options.server ?? defaultServer(board, isSecure);
+  // A command that has loaded a zoo.cfg is about this board, whatever the variable says.
+  if (options.server === undefined && context.board === undefined) {
+    const warning = explainIgnoredVariable(server, context.opensSession);
+    if (warning !== undefined) context.warn(warning);
+  }
   const stores = isSecure ? selectStores(options, properties, board) : undefined;
   const tls = stores && (await loadTls(stores, context.warn));
   // If the user gives their own TLS stores, use none of the board's credentials, not even SASL.
@@ -90,7 +101,6 @@ export async function resolveTarget(
       !isSecure && key.includes('ssl.') ? 'without zookeeper.client.secure=true' : 'here';
     context.warn(`${file}: ${key} has no effect ${condition}`);
   }
-  const server = options.server ?? defaultServer(board, isSecure);
   const dial = createDial({ tls, ...logins });
   const hosts = parseHosts(server).map((host) => ({ ...host, dial, isSecure }));
   return { server, hosts, dial, isSecure, logins };
@@ -212,8 +222,6 @@ function readLogins(
 }
 
 function parseHosts(server: string): readonly HostPort[] {
-  // Check this first, because the syntax error would include the password.
-  if (/^[^/]*@/.test(server)) throw new CommandError('--server takes no login; use --login-file');
   try {
     return parseConnectString(server).hosts;
   } catch (error) {
