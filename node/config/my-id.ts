@@ -4,13 +4,14 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { errorCode } from '../core/system-error.ts';
 import { SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { localNames } from './local-names.ts';
 import type { ParsedMembership } from './membership.ts';
 import { detectNearMiss } from './near-misses.ts';
 import type { Settings } from './settings.ts';
 import { extractMyId, parseSid, SID_RANGE } from './sid.ts';
-import { findWithExtension, TextFileError } from './text-file.ts';
+import { DENIED_REASON, findWithExtension, TextFileError } from './text-file.ts';
 
 /** Returns the text of a file, or undefined if it does not exist. May throw TextFileError. */
 export type ReadText = (file: string) => string | undefined;
@@ -88,6 +89,12 @@ function deriveSid(
     `${file} is ` +
     `missing${misnamedFile === undefined ? '' : ` (rename ${misnamedFile} to myid)`}`;
   const [match] = matches;
+  if (isDenied(file)) {
+    const isKnown = match !== undefined && matches.length === 1;
+    if (isKnown) settings.warn('dataDir', `${file} ${DENIED_REASON}`);
+    else settings.problemWithTarget('dataDir', `${file} ${DENIED_REASON}`);
+    return isKnown ? match.sid : 'unknown';
+  }
   if (match !== undefined && matches.length === 1) {
     const remedy = `write ${match.sid} into it to pin this server's id`;
     const matchText = `server.${match.sid} (${match.host}) is this board`;
@@ -112,4 +119,14 @@ function deriveSid(
       : "put this machine's name in its server.N line, or write that N into the file";
   settings.problemWithTarget('dataDir', `${message}; ${advice}`);
   return 'unknown';
+}
+
+/** In a directory that this user may not enter, every file seems to be missing. */
+function isDenied(file: string): boolean {
+  try {
+    fs.accessSync(file);
+    return false;
+  } catch (error) {
+    return errorCode(error) === 'EACCES';
+  }
 }

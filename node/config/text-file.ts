@@ -9,6 +9,10 @@ import { errorCode } from '../core/system-error.ts';
 
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 
+/** The file may be a secret, so this does not suggest changing its permissions. */
+export const DENIED_REASON =
+  'cannot be read (EACCES); run commands with sudo, and a server as a user with access';
+
 export interface DecodedText {
   /** Line endings are normalized to \n, preserving line numbers. Byte-order marks are removed. */
   readonly text: string;
@@ -66,7 +70,7 @@ export function readFileBytes(file: string, bytesMax = FILE_BYTES_MAX): Buffer {
 
 function describeReadError(file: string, code: string): string {
   if (code === 'EISDIR') return 'is a directory; specify a file';
-  if (code === 'EACCES') return 'cannot be read (EACCES); give this user read permission';
+  if (code === 'EACCES') return DENIED_REASON;
   if (code !== 'ENOENT') return `cannot be read (${code})`;
   const misnamedFile = findWithExtension(file);
   return misnamedFile === undefined

@@ -21,6 +21,7 @@ import { findDeviceNumber } from '../../log/file-system.ts';
 import type { NameResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { formatPolicy } from '../board/policy-lines.ts';
+import { explainDenial } from '../common/sudo-advice.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { findServerByConfig } from '../storage/running-server.ts';
 import { checkData, checkStart } from './data-findings.ts';
@@ -47,8 +48,9 @@ export async function runCheck(file: string, { json }: { json: boolean }): Promi
   let readResult: ConfigReadResult | undefined;
   let findings: CheckFinding[];
   try {
-    readResult = await checkConfig(file);
-    findings = listFindings(readResult);
+    const denial = explainDenial(file, true);
+    readResult = denial === undefined ? await checkConfig(file) : undefined;
+    findings = readResult ? listFindings(readResult) : [{ severity: 'error', text: denial ?? '' }];
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     findings = error.problems.map((it) => toFinding('error', it));

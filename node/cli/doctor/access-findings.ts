@@ -9,7 +9,6 @@ import path from 'node:path';
 import process from 'node:process';
 import type { ConfigReadResult } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { listSecretFiles } from '../../config/secret-checks.ts';
 import { listOrEmpty, statOf } from '../../formats/optional-files.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { accessErrorCode, isOwnFolder, listAncestors } from '../../log/denied-access.ts';
@@ -24,9 +23,8 @@ import {
   snapshotDirectoryOf,
   VOTERS_FILE_NAME,
 } from '../../log/layout.ts';
-import { keyStoreFiles } from '../../tls/stores/split-store.ts';
 import { isWorldReadable, listExposures } from '../check/exposures.ts';
-import { listTlsConfigs } from '../check/store-findings.ts';
+import { listInputFiles } from '../check/input-files.ts';
 import { CommandError } from '../common/command-error.ts';
 import { type Finding, type Findings, finding } from './finding.ts';
 import { type LocalServer, nameOfUser, outputOf, type ServerUser } from './local-server.ts';
@@ -134,20 +132,6 @@ function hasWorldReadableFile(file: string, depth = DATA_DEPTH): boolean {
 }
 
 /** The files that a server only reads. */
-function listInputFiles(config: PeerConfig): string[] {
-  const stores = listTlsConfigs(config).flatMap((tls) => [tls.keyStore, tls.trustStore]);
-  const files = [
-    config.file,
-    config.sasl.jaasFile,
-    ...Array.from(listSecretFiles(config), ([file]) => file),
-    ...stores.flatMap((store) => [store?.location, store?.passwordPath]),
-    ...listTlsConfigs(config).flatMap((it) =>
-      it.keyStore ? keyStoreFiles(it.keyStore.location) : [],
-    ),
-  ];
-  return [...new Set(files)].filter((file) => file !== undefined);
-}
-
 function listDataChecks(config: PeerConfig): AccessCheck[] {
   const { dataDir, dataLogDir } = config;
   const [journal, snapshots] = [journalDirectoryOf(config), snapshotDirectoryOf(config)];

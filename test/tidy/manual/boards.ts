@@ -1,7 +1,8 @@
 /**
  * Virtual boards for the manual's commands. Each has its own network namespace, address, host name,
  * /etc and /var, so commands run exactly as printed. The boards are isolated from the machine and
- * its network. Linux only; the caller's pid namespace cleans up every process.
+ * its network. Commands run as an ordinary user, and servers as `picket`.
+ * Linux only; the caller's pid namespace cleans up every process.
  */
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
@@ -13,21 +14,37 @@ import { runCommand } from '../../helpers/system/system-commands.ts';
 const BOARDS = 5;
 const SETTLE_MS = 30_000;
 
+/** A user namespace that an ordinary user has made maps only root, so everything runs as root. */
+const HAS_USERS = !/^\s*0\s+\d+\s+1\s*$/.test(fs.readFileSync('/proc/self/uid_map', 'utf8'));
+const [USER_ID, SERVER_ID] = HAS_USERS ? [61_000, 61_001] : [0, 0];
+/** These capabilities let the `sudo` below become root. They give no access to any file. */
+const MAY_SUDO = '+setuid,+setgid';
+
+function asUser(id: number, capabilities = '-all'): string {
+  const user = `--reuid=${id} --regid=${id} --clear-groups`;
+  const kept = `--inh-caps=${capabilities} --ambient-caps=${capabilities}`;
+  return HAS_USERS ? `setpriv ${user} ${kept}` : 'env';
+}
+
 /** Stubs for tools that the test machine lacks or that a test must not run. */
 const TOOLS: Readonly<Record<string, string>> = {
-  sudo: 'exec "$@"',
+  sudo: `exec ${asUser(0)} "$@"`,
   // It would wait for the writes of all other tests.
   sync: 'exit 0',
   // Emulates the service in docs/ensemble.md. `start` returns when the server serves or exits.
   systemctl: `
 [ "$1" = show ] && exit 1
+[ $UID = 0 ] || { echo 'systemctl: Access denied' >&2; exit 1; }
 pid=$(cat /var/lib/picket.pid 2>/dev/null)
 if [ "$1" != start ] && [ -n "$pid" ]; then
   # The process is never reaped, so wait until it becomes a zombie.
   kill "$pid" && while readlink /proc/$pid/exe >/dev/null; do sleep 0.05; done
 fi
 [ "$1" = stop ] && exit
-setsid picket server /etc/picket/zoo.cfg </dev/null >/dev/null 2>>/var/log/picket.log &
+# As StateDirectory does.
+install -d -m 0750 /var/lib/picket && chown -R ${SERVER_ID}:${SERVER_ID} /var/lib/picket
+setsid ${asUser(SERVER_ID)} \\
+  picket server /etc/picket/zoo.cfg </dev/null >/dev/null 2>>/var/log/picket.log &
 echo $! >/var/lib/picket.pid
 until echo srvr | nc localhost 2181 2>/dev/null | grep -q Mode; do
   readlink /proc/$!/exe >/dev/null || { cat /var/log/picket.log; exit 1; }
@@ -48,9 +65,9 @@ export class Boards {
   private readonly path: string;
   private readonly pids: number[] = [];
 
-  /** `dir` is an empty directory that the caller owns; `picket` is the path of the command. */
-  static async make(dir: string, picket: string): Promise<Boards> {
-    const boards = new Boards(dir, picket);
+  /** `dir` is an empty directory that the caller owns; `repository` has the built program. */
+  static async make(dir: string, repository: string): Promise<Boards> {
+    const boards = new Boards(dir, repository);
     runCommand('ip', 'link', 'add', 'bridge', 'type', 'bridge', 'forward_delay', '0');
     runCommand('ip', 'link', 'set', 'bridge', 'up');
     runCommand('mount', '-t', 'tmpfs', 'tmpfs', boards.backupDisk);
@@ -58,16 +75,24 @@ export class Boards {
     return boards;
   }
 
-  private constructor(dir: string, picket: string) {
+  private constructor(dir: string, repository: string) {
     this.dir = dir;
     const bin = path.join(dir, 'bin');
     for (const folder of [bin, this.home, this.backups, this.backupDisk]) fs.mkdirSync(folder);
     for (const [name, text] of Object.entries(TOOLS)) {
       fs.writeFileSync(path.join(bin, name), `#!/bin/bash\n${text}\n`, { mode: 0o755 });
     }
-    fs.symlinkSync(picket, path.join(bin, 'picket'));
+    fs.chmodSync(dir, 0o755);
+    fs.chownSync(this.home, USER_ID, USER_ID);
+    // The originals may be in a home directory that other users cannot enter.
+    const [program, node] = [path.join(dir, 'program'), path.join(bin, 'node')];
+    fs.mkdirSync(program);
+    fs.writeFileSync(node, '');
+    runCommand('mount', '--bind', '-o', 'ro', repository, program);
+    runCommand('mount', '--bind', '-o', 'ro', process.execPath, node);
+    fs.symlinkSync(path.join(program, 'deploy/bin/picket.js'), path.join(bin, 'picket'));
     const { PATH = '' } = process.env;
-    this.path = `${bin}:${path.dirname(process.execPath)}:${PATH}`;
+    this.path = `${bin}:${PATH}`;
   }
 
   /** The working directory, shared by all boards. */
@@ -94,13 +119,17 @@ export class Boards {
     return path.join(this.dir, `board${sid}`, file);
   }
 
-  /** Runs a bash script on a board, stopping at the first failed command. */
+  /** Runs a bash script on a board as an ordinary user, stopping at the first failed command. */
   run(sid: number, script: string): Program {
+    return this.runAsRoot(sid, script, asUser(USER_ID, MAY_SUDO).split(' '));
+  }
+
+  runAsRoot(sid: number, script: string, prefix: readonly string[] = []): Program {
     const inside = [`--target=${this.pids[sid - 1]}`, '--net', '--mount', '--uts'];
     // Entering a mount namespace resets the working directory.
     const shell = ['bash', '-e', '-o', 'pipefail', '-c', `cd\n${script}`];
     const env = { PATH: this.path, HOME: this.home, PICKET_LOG_LEVEL: 'info' };
-    return new Program('nsenter', [...inside, ...shell], { env });
+    return new Program('nsenter', [...inside, ...prefix, ...shell], { env });
   }
 
   private async add(sid: number): Promise<void> {
@@ -139,7 +168,7 @@ export class Boards {
       `mount --bind ${this.backups} /var/backups`,
       `mount --bind ${this.backupDisk} /mnt`,
     ];
-    await this.run(sid, setUp.join('\n')).awaitSuccess(SETTLE_MS);
+    await this.runAsRoot(sid, setUp.join('\n')).awaitSuccess(SETTLE_MS);
   }
 
   private createFiles(sid: number): void {
@@ -158,6 +187,15 @@ export class Boards {
       const from = path.join('/etc', name);
       const to = this.fileOn(sid, `etc/${name}`);
       if (fs.existsSync(from)) fs.cpSync(from, to, { recursive: true, verbatimSymlinks: true });
+    }
+    for (const [name, id] of Object.entries({ pi: USER_ID, picket: SERVER_ID })) {
+      for (const [file, line] of Object.entries({ passwd: `${id}:${id}::/:`, group: `${id}:` })) {
+        const target = this.fileOn(sid, `etc/${file}`);
+        const others = fs
+          .readFileSync(target, 'utf8')
+          .replace(new RegExp(`^${name}:.*\\n`, 'm'), '');
+        fs.writeFileSync(target, `${others}${name}:x:${line}\n`);
+      }
     }
     const names = this.sids.map((it) => `10.77.1.${it} board${it}.local`);
     const hosts = ['127.0.0.1 localhost', ...names].join('\n');

@@ -113,13 +113,13 @@ function createZooKeeperData(boards: Boards): void {
 async function startEnsemble(boards: Boards): Promise<void> {
   const start = [1, 2, 3].map((sid) => {
     const script = `mkdir -p /var/lib/picket; echo ${sid} >/var/lib/picket/myid`;
-    return boards.run(sid, `${script}; systemctl start picket`).awaitSuccess(TIMEOUT_MS);
+    return boards.runAsRoot(sid, `${script}; systemctl start picket`).awaitSuccess(TIMEOUT_MS);
   });
   await Promise.all(start);
 }
 
 async function run(dir: string, names: readonly string[]): Promise<void> {
-  const boards = await Boards.make(dir, path.join(REPO_DIR, 'deploy/bin/picket.js'));
+  const boards = await Boards.make(dir, REPO_DIR);
   const blocks = names.map((name) => blocksOf(readFile(name)));
   const config = configFor(blocks.flat());
   for (const sid of boards.sids) {
@@ -128,7 +128,7 @@ async function run(dir: string, names: readonly string[]): Promise<void> {
   createZooKeeperData(boards);
   if (config.includes('picket.mqtt.url')) {
     fs.writeFileSync(boards.fileOn(1, 'etc/mosquitto.conf'), BROKER);
-    await boards.run(1, 'mosquitto -c /etc/mosquitto.conf').waitFor(/running/, TIMEOUT_MS);
+    await boards.runAsRoot(1, 'mosquitto -c /etc/mosquitto.conf').waitFor(/running/, TIMEOUT_MS);
   }
   if (!names.some((name) => SETTING_UP.flat().includes(name))) await startEnsemble(boards);
   for (const page of blocks) {

@@ -15,7 +15,7 @@ const file = path.join(directory, 'zoo.cfg');
 fs.writeFileSync(file, `dataDir=${directory}/data\nclientPort=21999\n`);
 
 /** Parses the command line without running it. Returns the first argument and --config. */
-function parse(line: string): unknown[] {
+async function parse(line: string): Promise<unknown[]> {
   const program = createProgram('picket', () => undefined);
   let received: unknown[] = [];
   for (const { command } of flattenCommands(program)) {
@@ -23,7 +23,7 @@ function parse(line: string): unknown[] {
       received = [first, command.opts<{ config?: string }>().config];
     });
   }
-  program.parse(line.split(' '), { from: 'user' });
+  await program.parseAsync(line.split(' '), { from: 'user' });
   return received;
 }
 
@@ -32,18 +32,18 @@ const COMMANDS =
   'mqtt resync,export --to out,log dump,log verify,log wear';
 
 for (const command of COMMANDS.split(',')) {
-  test(`picket ${command} takes its file in each way, but not two files`, () => {
-    assert.equal(parse(command)[0], '/etc/picket/zoo.cfg');
+  test(`picket ${command} takes its file in each way, but not two files`, async () => {
+    assert.equal((await parse(command))[0], '/etc/picket/zoo.cfg');
     for (const args of ['a.cfg', '--config a.cfg', 'a.cfg --config ./a.cfg'])
-      assert.equal(parse(`${command} ${args}`)[0], 'a.cfg');
-    assert.throws(() => parse(`${command} a.cfg --config b.cfg`), /give only one/);
+      assert.equal((await parse(`${command} ${args}`))[0], 'a.cfg');
+    await assert.rejects(parse(`${command} a.cfg --config b.cfg`), /give only one/);
   });
 }
 
-test('members passes --config on to its subcommand', () => {
-  assert.deepEqual(parse('members --config a.cfg remove 4'), [4, 'a.cfg']);
-  assert.deepEqual(parse('members remove 4 --config a.cfg'), [4, 'a.cfg']);
-  assert.deepEqual(parse('members remove 4'), [4, undefined]);
+test('members passes --config on to its subcommand', async () => {
+  assert.deepEqual(await parse('members --config a.cfg remove 4'), [4, 'a.cfg']);
+  assert.deepEqual(await parse('members remove 4 --config a.cfg'), [4, 'a.cfg']);
+  assert.deepEqual(await parse('members remove 4'), [4, undefined]);
 });
 
 test('setting tells a file from a key', async () => {
