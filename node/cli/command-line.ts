@@ -46,6 +46,7 @@ import {
   SERVERS_MAX,
 } from './up/plan.ts';
 import type { UpArguments } from './up/up-command.ts';
+import { addUserCommands } from './user/user-options.ts';
 
 /**
  * `name` is the command as the user types it. `setExitCode` receives the subcommand's exit code.
@@ -102,6 +103,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addSetupCommands(program, setExitCode);
   addConfigCommands(program, setExitCode);
   addRestartCommand(program, setExitCode);
+  addUserCommands(program, setExitCode);
 
   program.commandsGroup('Shell scripts:');
   addScriptCommands(program, setExitCode);

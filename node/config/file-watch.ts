@@ -18,17 +18,30 @@ export function watchConfigFile(
   { timers, log }: { readonly timers: Timers; readonly log: Log },
   onChange: (config: PeerConfig) => void,
 ): Cancel {
-  let lastStamp = stampOf(file);
+  return watchFiles(
+    () => [file],
+    timers,
+    () => reload(file, log, onChange),
+  );
+}
+
+/** Calls `onChange` once the files have changed, and have then stayed the same for a moment. */
+export function watchFiles(
+  files: () => readonly string[],
+  timers: Timers,
+  onChange: () => void,
+): Cancel {
+  let lastStamp = stampOf(files());
   // If the file has changed since this process started, the loaded version may already be stale.
   let isLoaded = lastStamp.changedAtMs < performance.timeOrigin;
   const poll = (): void => {
     cancel = timers.after(POLL_MS, poll, 'coarse');
-    const stamp = stampOf(file);
+    const stamp = stampOf(files());
     // Wait until the file stops changing. A partly written `picket.power.N` could have a truncated
     // relay number, and so name the wrong relay.
     const isSettled = stamp.text === lastStamp.text;
     lastStamp = stamp;
-    if (isSettled && !isLoaded) reload(file, log, onChange);
+    if (isSettled && !isLoaded) onChange();
     isLoaded = isSettled;
   };
   let cancel = timers.after(POLL_MS, poll, 'coarse');
@@ -48,10 +61,14 @@ function reload(file: string, log: Log, onChange: (config: PeerConfig) => void):
   log.info(`read picket.domain.N and picket.power.N from ${file} again; other keys need a restart`);
 }
 
-function stampOf(file: string): { readonly text: string; readonly changedAtMs: number } {
+function stampOf(files: readonly string[]): {
+  readonly text: string;
+  readonly changedAtMs: number;
+} {
   try {
-    const { ino, size, ctimeMs } = fs.statSync(file);
-    return { text: `${ino} ${size} ${ctimeMs}`, changedAtMs: ctimeMs };
+    const stats = files.map((file) => fs.statSync(file));
+    const text = stats.map(({ ino, size, ctimeMs }) => `${ino} ${size} ${ctimeMs}`).join();
+    return { text, changedAtMs: Math.max(...stats.map(({ ctimeMs }) => ctimeMs)) };
   } catch {
     // `reload` logs the error when it tries to read the file.
     return { text: '', changedAtMs: Number.POSITIVE_INFINITY };

@@ -67,8 +67,12 @@ export class Exchange {
 
   /** Authenticates the caller. Throws 401 for bad credentials, and 429 after too many failures. */
   caller(): Caller {
-    const { authorization } = this.request.headers;
-    this.cachedCaller ??= this.port.logins.authenticate(this.source, authorization);
+    if (this.cachedCaller !== null) return this.cachedCaller;
+    const { logins } = this.port;
+    this.cachedCaller = logins.authenticate(this.source, this.request.headers.authorization);
+    // A live stream must not outlast its login.
+    const cancel = logins.onRevoked(this.cachedCaller, () => this.response.destroy());
+    if (cancel !== undefined) this.onClose(cancel);
     return this.cachedCaller;
   }
 

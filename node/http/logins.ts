@@ -63,7 +63,8 @@ const UNKNOWN_ADDRESS = '0.0.0.0';
 /** One message for all failures, so that a refusal cannot confirm the super user's password. */
 const LOGIN_FAILED =
   'Wrong user or password. The user must appear in an ACL or be a SASL user, and the super user ' +
-  'can log in only from localhost or over HTTPS.';
+  'can log in only from localhost or over HTTPS. To get a login, run sudo picket user add NAME on ' +
+  'this board.';
 
 export class Logins {
   private readonly options: LoginsOptions;
@@ -102,6 +103,12 @@ export class Logins {
     }
     const auth = verifiedLogins.map((verified) => verified.credentials);
     return { address, auth, ids, user: login === null ? subject : userOf(login), isSuper };
+  }
+
+  /** Calls `action` if the caller's SASL login is revoked. Returns a function that cancels it. */
+  onRevoked({ ids }: Caller, action: () => void): (() => void) | undefined {
+    const login = ids.find(({ scheme }) => scheme === 'sasl');
+    return login && this.options.saslUsers?.onRevoked(login.id, action);
   }
 
   /** One `user:password` can be both a digest login and a SASL login. Throws if it is neither. */

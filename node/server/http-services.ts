@@ -49,7 +49,10 @@ export class HttpServices {
       isInAnyAcl: isInAcl,
       isKnownUser: (user) => clients.isKnownUser(user),
       timers: systemTimers,
-      saslUsers: clients.saslUsers,
+      // The first user can be added while the server runs.
+      get saslUsers() {
+        return clients.saslUsers;
+      },
       audit: clients.audit,
       log: parts.log,
     });

@@ -152,12 +152,14 @@ async function serveLocked(
   const stopWatchingFile =
     memberList &&
     watchConfigFile(config.file, { timers: systemClock, log }, (file) => memberList.reload(file));
+  const stopWatchingUsers = parts.users.watch();
   history.start(() => mayWriteHistory(runtime));
 
   const exitCode = await shutdown.done;
   history.stop(shutdown.publicReason);
   const writesHistory = mayWriteHistory(runtime);
   stopWatchingFile?.();
+  stopWatchingUsers();
   manager?.notifyStopping();
   void http.close();
   clientTls?.close();

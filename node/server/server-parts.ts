@@ -12,7 +12,7 @@ import type { ServerView } from '../admin/view/view-types.ts';
 import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../admin/words/four-letter.ts';
 import { FourLetterService } from '../admin/words/service.ts';
 import { readClusterKey } from '../config/cluster-key.ts';
-import { readJaasFile } from '../config/jaas.ts';
+import { JAAS_FILE_KEY } from '../config/keys/sasl-keys.ts';
 import { offersClientTls } from '../config/keys/secure-port-keys.ts';
 import { linePrints } from '../config/line-prints.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
@@ -33,7 +33,6 @@ import type { FaultStore } from '../runtime/board/fault-store.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { AuditLog } from '../sessions/audit-log.ts';
-import type { SaslUserTable } from '../sessions/sasl-users.ts';
 import { loadedExpiries } from '../tls/expiry.ts';
 import type { ClientTls } from './client-tls.ts';
 import type { FaultHistory } from './fault-history.ts';
@@ -47,6 +46,7 @@ import { openPeerSecurity } from './peer-security.ts';
 import { formatServerStatus } from './server-status.ts';
 import { dryRunInWorker, startSettingsOf } from './start-check.ts';
 import { StatsSampler } from './stats-sampler.ts';
+import { readSaslUsers, UserReload } from './user-reload.ts';
 
 export interface ServerContext extends HistoryContext {
   readonly version: string;
@@ -146,7 +146,11 @@ export async function createParts(
   events.recordMembers(runtime.config.servers);
   const sampler: StatsSampler = new StatsSampler(runtime, context);
   runtime.clients.audit = audit;
-  runtime.clients.saslUsers = saslUsers;
+  runtime.clients.updateSaslUsers(saslUsers);
+  const users = new UserReload(config, runtime.clients, log, (current) => {
+    Object.assign(fingerprints, privateSettings(current, clusterKey));
+    Object.assign(lines, { [JAAS_FILE_KEY]: linePrints(current)[JAAS_FILE_KEY] });
+  });
   if (audit !== null) runtime.replica.recorders.push(audit);
   const backups = new LocalBackups(runtime, lastBackup, log);
   const agentSocket = new HostAgentSocket({
@@ -162,7 +166,9 @@ export async function createParts(
     onFacts: (reportedFacts) => {
       facts = parseBoardFacts(reportedFacts);
     },
-    onOtherMessage: (fields, link) => void backups.handle(fields, link),
+    onOtherMessage: (fields, link) => {
+      for (const part of [backups, users]) void part.handle(fields, link);
+    },
   });
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
   const control = new PeerControl(runtime);
@@ -174,13 +180,7 @@ export async function createParts(
     shutdown.request(ExitCode.adminPort, error.message);
   });
   const ports = { agentSocket, clientTls, http, metrics };
-  return { runtime, bridge, board, flash, sampler, lastBackup, ...ports };
-}
-
-async function readSaslUsers(config: PeerConfig): Promise<SaslUserTable | null> {
-  if (config.sasl.jaasFile === undefined) return null;
-  const { SaslUserTable } = await import('../sessions/sasl-users.ts');
-  return SaslUserTable.read(readJaasFile(config.sasl.jaasFile), config);
+  return { runtime, bridge, board, flash, sampler, lastBackup, users, ...ports };
 }
 
 async function newClientTls(

@@ -51,6 +51,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   readonly replica: Replica;
   readonly skipAcl: boolean;
   readonly logins: LoginConfig;
+  /** The optional schemes that are enabled. A running leader service shares this array. */
+  readonly aclSchemes: string[];
   readonly digestAlgorithm: string | null;
   readonly superDigest: string | undefined;
   readonly log: Log;
@@ -114,6 +116,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.readLimits = new ReadLimits(options.log, clock, options);
     this.skipAcl = options.skipAcl;
     this.logins = options.logins;
+    this.aclSchemes = [...options.logins.providers];
     this.loginWarnings = new LogLimiter(clock);
     this.digestAlgorithm = options.digestAlgorithm;
     this.superDigest = options.superDigest;
@@ -133,9 +136,18 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     return this.readOnly !== null;
   }
 
-  /** The optional schemes that are enabled on this server. */
-  get aclSchemes(): readonly string[] {
-    return [...this.logins.providers, ...(this.saslUsers === null ? [] : ['sasl'])];
+  /** Disconnects the users who are gone or have another password, and returns their names. */
+  updateSaslUsers(users: SaslUserTable | null): ReadonlySet<string> {
+    const revoked = this.saslUsers?.update(users) ?? new Set<string>();
+    if (this.saslUsers === null && users !== null) this.aclSchemes.push('sasl');
+    this.saslUsers ??= users;
+    for (const { session } of [...this.clients.values()]) {
+      const isRevoked = session.ids.some(({ scheme, id }) => scheme === 'sasl' && revoked.has(id));
+      // An in-process client acts only for HTTP requests, each of which has to log in.
+      if (isRevoked && !session.connection.isInProcess)
+        session.connection.close('its user was removed, or has another password');
+    }
+    return revoked;
   }
 
   /** The sessions that exist only on this server; null if it creates none. */

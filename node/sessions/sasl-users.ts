@@ -2,12 +2,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { JaasFile } from '../config/jaas.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
-import {
-  CLIENT_SERVICE,
-  DigestMd5Server,
-  SaslError,
-  type SaslUsers,
-} from '../formats/digest-md5.ts';
+import { CLIENT_SERVICE, DigestMd5Server, SaslError } from '../formats/digest-md5.ts';
 
 /** The reply to one token. `user` is set by the step that completes the login. */
 export type SaslStep =
@@ -21,7 +16,8 @@ export type SaslExchange = (token: Uint8Array) => SaslStep;
 const GSSAPI_TAG = 0x60;
 
 export class SaslUserTable {
-  readonly #users: SaslUsers;
+  readonly #users: Map<string, string>;
+  readonly #listeners = new Set<{ readonly user: string; readonly action: () => void }>();
 
   /** Null if the file has no section for clients. Throws JaasError. */
   static read(jaas: JaasFile, config: Pick<PeerConfig, 'sasl' | 'logins'>): SaslUserTable | null {
@@ -32,8 +28,34 @@ export class SaslUserTable {
     return new SaslUserTable(users);
   }
 
-  private constructor(users: SaslUsers) {
+  private constructor(users: Map<string, string>) {
     this.#users = users;
+  }
+
+  get size(): number {
+    return this.#users.size;
+  }
+
+  /**
+   * Takes over the users of `next`, also for logins in progress. Returns those who are gone or have
+   * another password.
+   */
+  update(next: SaslUserTable | null): Set<string> {
+    const users = next === null ? new Map<string, string>() : next.#users;
+    const revoked = new Set(
+      [...this.#users].flatMap(([user, password]) => (users.get(user) === password ? [] : user)),
+    );
+    this.#users.clear();
+    for (const [user, password] of users) this.#users.set(user, password);
+    for (const { user, action } of this.#listeners) if (revoked.has(user)) action();
+    return revoked;
+  }
+
+  /** Calls `action` when `update` revokes this user's login. Returns a function that cancels it. */
+  onRevoked(user: string, action: () => void): () => void {
+    const listener = { user, action };
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   startExchange(): SaslExchange {

@@ -146,7 +146,9 @@ function* changeFindings({ config }: LocalServer, { own }: Survey): Findings {
     yield finding('warning', 'restart-needed', text, RESTART);
   }
   const startedAtMs = statOf(path.join(config.dataDir, SERVER_SOCKET))?.mtimeMs ?? Infinity;
-  for (const file of [config.clusterKeyFile, config.secondClusterKeyFile, config.sasl.jaasFile]) {
+  // A server reloads its clients' users, but not the logins between servers.
+  const jaasFile = config.quorumSecurity.sasl === 'off' ? undefined : config.sasl.jaasFile;
+  for (const file of [config.clusterKeyFile, config.secondClusterKeyFile, jaasFile]) {
     const changedAtMs = file === undefined ? 0 : (statOf(file)?.mtimeMs ?? 0);
     if (changedAtMs <= startedAtMs || changedAtMs > Date.now()) continue;
     const text = `${file} has changed since the server started, which still uses the old contents`;
