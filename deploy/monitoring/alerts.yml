@@ -121,9 +121,13 @@ groups:
           runbook_url: file:///usr/share/doc/picket/docs/troubleshooting.md#the-mqtt-bridge-is-stalled
 
       # A board that is down still counts for a week: it may be the only one that takes backups.
+      # Once there are external backups, those on the boards' own cards must not hide their age.
       - record: job:backup_last_success_timestamp_seconds:max
         expr: |
           max by (job) (
+            backup_last_external_timestamp_seconds{job=~"picket.*"}
+            or (last_over_time(backup_last_external_timestamp_seconds{job=~"picket.*"}[7d]) and up == 0)
+          ) or max by (job) (
             backup_last_success_timestamp_seconds{job=~"picket.*"}
             or (last_over_time(backup_last_success_timestamp_seconds{job=~"picket.*"}[7d]) and up == 0)
           )

@@ -36,8 +36,9 @@ export function* collectGauges(
   if (quorum !== undefined && view.mode !== 'read-only') yield ['quorum_size', quorum.size];
   yield* leaderGauges(view);
   yield* view.flash;
-  const { lastBackupSeconds: backedUp } = view;
+  const { lastBackupSeconds: backedUp, lastExternalBackupSeconds: external } = view;
   if (backedUp !== undefined) yield ['backup_last_success_timestamp_seconds', backedUp];
+  if (external) yield ['backup_last_external_timestamp_seconds', external];
   yield* view.board;
   yield* boardGauges(view);
   yield* bridgeGauges(view.boards.mqtt);

@@ -96,6 +96,11 @@ const BY_HOUR: readonly Case[] = [
   ['a repair at startup', { 'data_repairs 2': 1 }, { 1: ['DataRepaired 2'], 25: [] }],
   ['a later repair', { 'data_repairs 2': '0x29 1x99' }, { 29: [], 31: ['DataRepaired 2'], 56: [] }],
   ['an old backup', { [`${BACKUP} 1`]: 1 }, { 49: [], 50: ['BackupOld'] }],
+  [
+    'an old external backup, and new ones on a card',
+    { 'backup_last_external_timestamp_seconds 1': 1, [`${BACKUP} 2`]: '1+3600x99' },
+    { 49: [], 50: ['BackupOld'] },
+  ],
   ['a backup from the future', { [`${BACKUP} 1`]: 9 * DAY }, { 1: ['BackupOld'] }],
   [
     'the only board with backups dies',

@@ -187,7 +187,8 @@ describe('the metrics', () => {
       heartbeat: { timeoutMs: 600, reason: '' },
       boards: [own],
     };
-    const optional = { ...(await boardGauges()), boards, lastBackupSeconds: 0 };
+    const backups = { lastBackupSeconds: 1, lastExternalBackupSeconds: 1 };
+    const optional = { ...(await boardGauges()), boards, ...backups };
     const actualKinds = parseKinds(mntrText({ ...view(), ...optional }));
     // These values are not numeric.
     for (const name of ['version', 'server_state', 'peer_state']) actualKinds.delete(name);
