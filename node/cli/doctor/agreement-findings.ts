@@ -4,6 +4,7 @@ import path from 'node:path';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { parseSoftware } from '../../client/srvr-response.ts';
 import { NOT_SET, SET, type SharedSettings, sharedSettings } from '../../config/config-text.ts';
+import { findSimilarDomains } from '../../config/keys/domain-keys.ts';
 import { formatAge } from '../../core/boards/board-format.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { CLUSTER_TLS_STAGES } from '../../core/boards/cluster-tls.ts';
@@ -17,6 +18,7 @@ import { shellQuote } from '../../formats/shell-quote.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { explainSplitBrain } from '../../runtime/data-advice.ts';
+import { reportedDomains } from '../members/change-plan.ts';
 import { packageVersion } from '../package-files.ts';
 import { type Findings, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';
@@ -64,7 +66,14 @@ export async function settingFindings(local: LocalServer, survey: Survey): Promi
     ...valueFindings(settings, survey),
     ...fingerprintFindings(survey),
     ...unreported,
+    ...domainFindings(survey),
   ];
+}
+
+/** With automatic voters, each file may have only its own domains, so `check` cannot compare them. */
+function domainFindings({ leaderView }: Survey): Findings {
+  const similar = findSimilarDomains(reportedDomains(leaderView?.boards ?? []));
+  return Array.from(similar, ({ text }) => finding('warning', 'settings-differ', text));
 }
 
 export function* unreportedFindings(

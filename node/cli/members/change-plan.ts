@@ -84,7 +84,7 @@ export function withSwappedHosts(
 }
 
 /** With automatic voters, a board's failure domains may be only in its own zoo.cfg. */
-export function reportedDomains(boards: readonly BoardView[]): Domains {
+export function reportedDomains(boards: readonly Pick<BoardView, 'sid' | 'domains'>[]): Domains {
   return new Map(boards.map(({ sid, domains = {} }) => [sid, new Map(Object.entries(domains))]));
 }
 

@@ -20,6 +20,7 @@ import { accessEnsemble, queryOwnServer } from './ensemble-state.ts';
 import { LEAVE_REMEDY, type LocalBoard, SUPER_DIGEST } from './local-board.ts';
 import type { JoinRequest, Offer } from './messages.ts';
 import { poll } from './setup-run.ts';
+import { readSharedFiles } from './shared-files.ts';
 import { listSharedKeys } from './shared-keys.ts';
 
 type Request = JoinRequest & { readonly server: ServerSpec };
@@ -120,6 +121,7 @@ export async function makeOffer(
     members: formatMembership(members),
     onlineSids,
     settings: { ...listSharedKeys(settings), clientPort: `${config.clientPort}` },
+    files: readSharedFiles(board),
     domain: Object.entries(domains)
       .map((it) => it.join('='))
       .join(),

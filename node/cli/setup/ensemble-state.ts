@@ -1,6 +1,7 @@
 /** Connects a setup command to this board's server and its ensemble, and summarizes their state. */
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
+import { findSimilarDomains } from '../../config/keys/domain-keys.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';
 import { formatCriticalDomain, formatServers } from '../../core/boards/domains.ts';
@@ -16,6 +17,7 @@ import { exposureLines, listExposures } from '../check/exposures.ts';
 import { CommandError } from '../common/command-error.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import { resolveCommandTarget } from '../connection/target.ts';
+import { reportedDomains } from '../members/change-plan.ts';
 import { EnsembleAccess } from '../members/ensemble-access.ts';
 import { toleranceText } from '../status/status-text.ts';
 import type { LocalBoard } from './local-board.ts';
@@ -79,6 +81,8 @@ export async function summarize(board: LocalBoard, ensemble: EnsembleAccess): Pr
   const observers = sidsWithRole(current.servers, 'observer');
   const offline = [...voters, ...observers].filter((sid) => !online.has(sid));
   const mayGrow = voters.length < read.config.voters.max && online.size >= read.config.voters.max;
+  // The leader may not have this board's report yet.
+  const domains = new Map([...reportedDomains(boards?.boards ?? []), ...read.config.domains]);
   const sentences = [
     `Voters: ${formatServers(voters)}.`,
     observers.length > 0 && `Observers: ${formatServers(observers)}.`,
@@ -92,6 +96,7 @@ export async function summarize(board: LocalBoard, ensemble: EnsembleAccess): Pr
     ...(boards?.domains.lethal ?? [])
       .filter(() => voters.length > 2)
       .map((it) => `Warning: ${formatCriticalDomain(it)}.`),
+    ...Array.from(findSimilarDomains(domains), ({ text }) => `Warning: ${text}.`),
     `Connect string: ${connectString(read.config, current.servers)}`,
     ...exposureLines(listExposures(read)),
   ];

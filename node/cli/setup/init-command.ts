@@ -1,5 +1,7 @@
 /** `picket init`: makes this board an ensemble of one, which other boards can join. */
 import { createHash, randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import { readTextIfExists } from '../../config/text-file.ts';
 import { isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import { predictStart, readLocalState } from '../../offline/start-prediction.ts';
@@ -7,15 +9,17 @@ import { otherVoters } from '../../replica/start-decision.ts';
 import { NEWCOMER_REMEDY } from '../../runtime/data-advice.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
+import { warn } from '../common/report.ts';
 import { chooseAddress, isSameAddress, whileListening, withClientAddress } from './addresses.ts';
 import { turnOnBackups } from './daily-backups.ts';
 import { accessEnsemble, awaitOwnServer, summarize } from './ensemble-state.ts';
+import { type ChoiceOptions, readChoices } from './init-choices.ts';
 import { type InviteOptions, invite } from './invite-command.ts';
 import { type Installation, type LocalBoard, SUPER_DIGEST } from './local-board.ts';
 import { isRunning, startServer, stopServer } from './services.ts';
-import { checkDomainOption, print, runSetup } from './setup-run.ts';
+import { checkDomainOption, print, requireLiteralValues, runSetup } from './setup-run.ts';
 
-export interface InitOptions extends InviteOptions {
+export interface InitOptions extends InviteOptions, ChoiceOptions {
   readonly address?: string;
   readonly domain?: string;
   /** In milliseconds. */
@@ -29,9 +33,17 @@ const RESET_REMEDY = 'To start over, first run picket leave';
 export function runInit(options: InitOptions): Promise<number> {
   return runSetup('init', options.config, async (board) => {
     checkDomainOption(options.domain);
-    const installation = await planInstallation(board, options);
+    requireLiteralValues(board);
+    const planned = await planInstallation(board, options);
+    const { values, files, lines } = await readChoices(board, options);
+    const installation = { ...planned, values: { ...planned.values, ...values }, files };
     const edit = await board.prepare(installation);
-    if (edit.addedLines.length + edit.removedKeys.length > 0) await stopServer(board);
+    warnAboutLeftovers(board);
+    const hasNewFiles = [...files].some(([file, text]) => readTextIfExists(file) !== text);
+    if (hasNewFiles || edit.addedLines.length + edit.removedKeys.length > 0)
+      await stopServer(board);
+    // Before it is stored, so that an interruption cannot leave a password that nobody knows.
+    if (lines.length > 0) print(...lines);
     if (!isRunning(board)) board.install(installation, edit);
     await startServer(board);
     await awaitOwnServer(board, options.wait);
@@ -46,7 +58,24 @@ export function runInit(options: InitOptions): Promise<number> {
   });
 }
 
-async function planInstallation(board: LocalBoard, options: InitOptions): Promise<Installation> {
+/** `apt purge` deletes zoo.cfg, but not the secrets. They may also be there on purpose. */
+function warnAboutLeftovers(board: LocalBoard): void {
+  const { config, keyFile, loginFile } = board;
+  const unnamed = [!config.clusterKeyFile && keyFile, !config.superDigest && loginFile];
+  const files = unnamed.filter((it) => it && fs.existsSync(it));
+  if (files.length === 0) return;
+  const problem = `reusing ${files.join(' and ')} from an earlier installation`;
+  const remedy = board.withConfigOption('run picket leave --force before boards join');
+  warn(
+    `${problem}, so its boards have access to this ensemble. For new secrets, ${remedy}, ` +
+      'and repeat this command',
+  );
+}
+
+async function planInstallation(
+  board: LocalBoard,
+  options: InitOptions,
+): Promise<Omit<Installation, 'files'>> {
   const { config, settings } = board.read();
   const { sid, servers, clientPort, clientPortAddress } = config;
   const state = readLocalState(config);

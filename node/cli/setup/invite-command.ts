@@ -16,7 +16,12 @@ import { listenHostOf, listInvitationAddresses } from './addresses.ts';
 import { makeOffer, readSecrets, requireServer, type Secrets, updateMembers } from './admission.ts';
 import { accessEnsemble, summarize } from './ensemble-state.ts';
 import { type Channel, listen } from './invitation.ts';
-import { HANDSHAKE_TIMEOUT_MS, INVITATION_PORT, STEP_TIMEOUT_MS } from './limits.ts';
+import {
+  HANDSHAKE_TIMEOUT_MS,
+  INVITATION_PORT,
+  MESSAGE_BYTES_MAX,
+  STEP_TIMEOUT_MS,
+} from './limits.ts';
 import type { LocalBoard } from './local-board.ts';
 import { decodeRequest, type Offer, type Refusal } from './messages.ts';
 import { print, runSetup } from './setup-run.ts';
@@ -87,7 +92,8 @@ export async function invite(
     ...(alternatives.length > 0
       ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
       : []),
-    'Anyone with this secret can take over the ensemble. Press Ctrl-C when all boards have joined.',
+    "Anyone with this secret can take over the ensemble, and get its users' and its broker's passwords.",
+    'Press Ctrl-C when all boards have joined.',
     ...notes,
   );
   const reason = await ended;
@@ -122,8 +128,13 @@ async function respond(
 ): Promise<{ host: string; sid: number }> {
   try {
     const request = decodeRequest(message);
-    const offer = await makeOffer(board, request);
-    channel.send({ ...offer, ...secrets } satisfies Offer);
+    const offer: Offer = { ...(await makeOffer(board, request)), ...secrets };
+    if (Buffer.byteLength(JSON.stringify(offer)) > MESSAGE_BYTES_MAX)
+      throw new CommandError(
+        `the ensemble's settings and users exceed ${MESSAGE_BYTES_MAX / 1024} KiB; remove unused users`,
+        ExitCode.rejected,
+      );
+    channel.send(offer);
     return { host: request.server.host, sid: offer.sid };
   } catch (error) {
     const exitCode = error instanceof CommandError ? error.exitCode : ExitCode.rejected;

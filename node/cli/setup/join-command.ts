@@ -37,7 +37,14 @@ import { STEP_TIMEOUT_MS } from './limits.ts';
 import { LEAVE_REMEDY, type LocalBoard } from './local-board.ts';
 import { decodeOffer, type JoinerMembership, type JoinRequest } from './messages.ts';
 import { isRunning, startServer } from './services.ts';
-import { checkDomainOption, print, retryChange, runSetup } from './setup-run.ts';
+import {
+  checkDomainOption,
+  print,
+  requireLiteralValues,
+  retryChange,
+  runSetup,
+} from './setup-run.ts';
+import { planInheritedFiles } from './shared-files.ts';
 import { adoptSharedKeys } from './shared-keys.ts';
 
 export interface JoinOptions {
@@ -60,6 +67,7 @@ const VOTERS_MIN = 3;
 export function runJoin(invitation: string, options: JoinOptions): Promise<number> {
   return runSetup('join', options.config, async (board) => {
     checkDomainOption(options.domain);
+    requireLiteralValues(board);
     const { inviter, secret } = await readInvitation(invitation, options.secretFile);
     const address = await chooseAddress(options.address);
     // Only the inviter can tell whether a member should give up its data.
@@ -189,13 +197,25 @@ async function install(
     withClientAddress({ ...address, sid }, Number(clientPort), clientPortAddress);
   // Ids from an earlier ensemble or attempt mean other boards now.
   const isNew = earlierId(board, address) !== sid;
+  const { 'sasl.serverconfig': section = board.config.sasl.serverSection } = shared;
+  const { files, values: paths } = planInheritedFiles(board, offer.files, section);
   const values = {
     ...(isNew && board.withoutKeysOfIds),
     ...shared,
+    ...paths,
     'picket.cluster.secondKeyFile': null,
   };
   const servers = offer.servers.includes(own) ? offer.servers : [...offer.servers, own];
-  const installation = { sid, servers, values, domain, clusterKey, superLogin, isFounder: false };
+  const installation = {
+    sid,
+    servers,
+    values,
+    files,
+    domain,
+    clusterKey,
+    superLogin,
+    isFounder: false,
+  };
   board.install(installation, await board.prepare(installation));
   return own;
 }

@@ -15,7 +15,7 @@ import { storedInForce } from '../../core/zab/membership/configurations.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import { MY_ID_FILE_NAME } from '../../log/layout.ts';
+import { LAST_BACKUP_FILE_NAME, MY_ID_FILE_NAME } from '../../log/layout.ts';
 import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { lockAndSetAside } from '../../offline/set-aside.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -26,10 +26,12 @@ import { findRisks, planChange, reportedDomains, type Step } from '../members/ch
 import type { EnsembleAccess } from '../members/ensemble-access.ts';
 import { toFailure } from '../script/failure.ts';
 import { findForeignAddress, isSameAddress } from './addresses.ts';
+import { removeDefaultBackupSettings } from './daily-backups.ts';
 import { accessEnsemble, queryOwnServer, summarize } from './ensemble-state.ts';
 import { type LocalBoard, SUPER_DIGEST } from './local-board.ts';
 import { disableServices, isRunning, stopServer } from './services.ts';
 import { poll, print, retryChange, runSetup } from './setup-run.ts';
+import { planFileRemoval } from './shared-files.ts';
 
 export interface LeaveOptions {
   readonly config: string;
@@ -249,8 +251,13 @@ async function reset(board: LocalBoard): Promise<void> {
     if (file?.startsWith(board.keyFile)) board.remove(file);
     else if (file !== undefined) print(`Delete ${file} yourself, unless another server uses it.`);
   }
-  board.remove(path.join(config.dataDir, MY_ID_FILE_NAME));
+  const { files, values } = planFileRemoval(board);
+  for (const file of files) board.remove(file);
+  removeDefaultBackupSettings(board);
+  for (const name of [LAST_BACKUP_FILE_NAME, MY_ID_FILE_NAME])
+    board.remove(path.join(config.dataDir, name));
   board.update([], {
+    ...values,
     ...board.withoutKeysOfIds,
     ...Object.fromEntries(ENSEMBLE_KEYS.map((key) => [key, null])),
   });

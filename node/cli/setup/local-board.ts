@@ -4,6 +4,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { ConfigError } from '../../config/config-error.ts';
 import { canonicalKey } from '../../config/keys/known-keys.ts';
+import { CA_FILE_KEY } from '../../config/keys/mqtt-tls-keys.ts';
 import {
   type ConfigReadResult,
   PLAYBOOK_BLOCK,
@@ -14,8 +15,9 @@ import { isMembershipKey } from '../../config/membership.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { CLUSTER_KEY, readSecret, SecretFileError } from '../../config/secret-file.ts';
 import { readTextIfExists } from '../../config/text-file.ts';
+import { isAnyAddress, isLoopbackHost } from '../../core/zab/membership/client-address.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
-import { statOf } from '../../formats/optional-files.ts';
+import { realPath, statOf } from '../../formats/optional-files.ts';
 import { escapePropertyValue } from '../../formats/property-value.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { inspectDataDirs, makeDirectory } from '../../log/data-dir.ts';
@@ -46,6 +48,8 @@ export interface Installation {
   readonly sid: number;
   readonly servers: readonly ServerSpec[];
   readonly values: Values;
+  /** The texts of the other files that `values` name, by path. */
+  readonly files: ReadonlyMap<string, string>;
   /** The value of --domain. */
   readonly domain: string | undefined;
   readonly clusterKey: string;
@@ -140,7 +144,14 @@ export class LocalBoard {
   }
 
   /** Checks an installation as `picket check` would, and throws if it is invalid. */
-  async prepare({ sid, servers, values, domain, clusterKey }: Installation): Promise<FileEdit> {
+  async prepare({
+    sid,
+    servers,
+    values,
+    files,
+    domain,
+    clusterKey,
+  }: Installation): Promise<FileEdit> {
     const { file, config } = this;
     const edit = this.edit(servers, {
       ...values,
@@ -148,6 +159,7 @@ export class LocalBoard {
       ...(domain !== undefined && { [`picket.domain.${sid}`]: domain }),
     });
     const planned = new Map([
+      ...files,
       [this.keyFile, clusterKey],
       [path.join(config.dataDir, MY_ID_FILE_NAME), `${sid}`],
     ]);
@@ -157,7 +169,12 @@ export class LocalBoard {
     });
     checkPortNumbers(result);
     await checkStores(result);
-    const { problems, warningDetails } = result.findings;
+    const { problems } = result.findings;
+    // Stores are read from the disk, where a new CA is not yet.
+    const hasNewCa = files.has(result.settings.text(CA_FILE_KEY) ?? '');
+    const warningDetails = result.findings.warningDetails.filter(
+      ({ key }) => !hasNewCa || key !== CA_FILE_KEY,
+    );
     const fatal = [
       ...problems,
       ...warningDetails.filter(
@@ -173,18 +190,20 @@ export class LocalBoard {
     // The closing summary has the fault tolerance.
     for (const { key, message } of warningDetails)
       if (key !== 'picket.voters' && !isMembershipKey(key)) warn(`${file}: ${key}: ${message}`);
+    if (result.config.mqtt !== undefined) warnAboutLoopbackBroker(result.config.mqtt.url);
     inspectDataDirs(config);
     for (const { warning } of config.faults.isTrial ? [] : findVolatileData(config)) warn(warning);
     return edit;
   }
 
   /** Each file is durable before the next. The others have no effect until zoo.cfg is written. */
-  install({ sid, clusterKey, superLogin, isFounder }: Installation, edit: FileEdit): void {
+  install({ sid, files, clusterKey, superLogin, isFounder }: Installation, edit: FileEdit): void {
     const { dataDir } = this.config;
     const gid = this.server.user?.gid ?? 0;
     const forServer = process.geteuid?.() === 0 ? { uid: 0, gid, mode: 0o640 } : 0o600;
     this.writeSecret(this.keyFile, clusterKey, forServer);
     this.writeSecret(this.loginFile, superLogin, 0o600);
+    for (const [file, text] of files) this.write(realPath(file) ?? file, text, forServer);
     makeDirectory(this.disk, dataDir);
     const marker = path.join(dataDir, BOOTSTRAP_MARKER);
     if (isFounder) replaceFileSync(this.disk, marker, '');
@@ -227,16 +246,30 @@ export class LocalBoard {
 
   /** Keeps another secret in that place, because it may be the only copy. */
   private writeSecret(file: string, secret: string, permissions: Permissions): void {
-    const existing = statOf(file);
-    const isSame = readTextIfExists(file)?.trim() === secret;
-    if (existing !== undefined && !isSame) {
+    if (fs.existsSync(file) && readTextIfExists(file)?.trim() !== secret) {
       let number = 1;
       while (fs.existsSync(`${file}.old.${number}`)) number += 1;
       fs.renameSync(file, `${file}.old.${number}`);
       warn(`the previous ${file} is now ${file}.old.${number}`);
     }
-    replaceFileSync(this.disk, file, `${secret}\n`, { permissions });
+    this.write(file, `${secret}\n`, permissions);
+  }
+
+  private write(file: string, text: string, permissions: Permissions): void {
+    const existing = statOf(file);
+    const isSame = readTextIfExists(file)?.trim() === text.trim();
+    fs.mkdirSync(path.dirname(file), { recursive: true });
+    replaceFileSync(this.disk, file, text, { permissions });
     // Only the permissions may be new, so picket doctor must not ask for a restart.
     if (existing !== undefined && isSame) fs.utimesSync(file, existing.atime, existing.mtime);
   }
+}
+
+function warnAboutLoopbackBroker(url: string): void {
+  const host = new URL(url).hostname.replace(/^\[|\]$|\.$/g, '');
+  if (!isLoopbackHost(host) && !isAnyAddress(host)) return;
+  warn(
+    `picket.mqtt.url: ${host} is a loopback address, so each board looks for the broker on itself. ` +
+      'Unless all servers run on one machine, set a name that all boards reach, on every board',
+  );
 }

@@ -17,6 +17,7 @@ import {
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { packageVersion } from '../package-files.ts';
+import type { SharedFiles } from './shared-files.ts';
 
 export interface JoinRequest {
   readonly version: string;
@@ -52,6 +53,7 @@ export interface Offer {
   readonly domain: string;
   readonly clusterKey: string;
   readonly superLogin: string;
+  readonly files: SharedFiles;
 }
 
 export interface Refusal {
@@ -92,7 +94,7 @@ export function decodeOffer(
   message: JsonObject,
 ): Offer & { readonly servers: readonly ServerSpec[] } {
   const { refusal, exitCode, sid, ensembleId, members, onlineSids, settings } = message;
-  const { domain, clusterKey, superLogin } = message;
+  const { domain, clusterKey, superLogin, files } = message;
   if (refusal !== undefined)
     throw new CommandError(
       textOf(refusal, TEXT_MAX),
@@ -115,6 +117,22 @@ export function decodeOffer(
     domain: textOf(domain, TEXT_MAX),
     clusterKey,
     superLogin,
+    files: decodeFiles(files),
+  };
+}
+
+function decodeFiles(value: unknown): SharedFiles {
+  const { users, brokerPassword, brokerCa } = fieldsOf(value);
+  const text = (it: unknown): string | undefined => (typeof it === 'string' ? it : undefined);
+  const decodeUser = (pair: unknown): [string, string] => {
+    const [user, password] = itemsOf(pair).map(text);
+    if (user === undefined || password === undefined) throw malformed('offer');
+    return [user, password];
+  };
+  return {
+    users: Array.isArray(users) ? users.map(decodeUser) : undefined,
+    brokerPassword: text(brokerPassword),
+    brokerCa: text(brokerCa),
   };
 }
 

@@ -1,5 +1,5 @@
 /** Defines `picket init`, `invite`, `join` and `leave`. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { durationOption, HOUR_MS } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import type { InitOptions } from './init-command.ts';
@@ -18,6 +18,19 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
 
   const init = define('init', 'start an ensemble on this board, and invite other boards');
   addInvitationOptions(addServerOptions(init))
+    .option('--mqtt <url>', 'publish to this MQTT broker, such as mqtt://broker.local')
+    .option('--mqtt-username <name>', 'the login at the broker; asks for its password')
+    .option('--mqtt-password-file <file>', 'read that password from this file; - is standard input')
+    .option('--mqtt-ca-file <file>', "the CA of the broker's certificate, as PEM")
+    .addOption(
+      new Option('--web-ui <mode>', 'read and write open the web UI to the network').choices([
+        'off',
+        'local',
+        'read',
+        'write',
+      ]),
+    )
+    .option('--require-login [name]', 'require logins, and add this first user (default: admin)')
     .option('--no-invite', 'exit once the server is serving')
     .action(async (options: InitOptions) => {
       const { runInit } = await import('./init-command.ts');

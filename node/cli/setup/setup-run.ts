@@ -1,16 +1,20 @@
 /** Error handling, output and waiting for the setup commands. */
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
+import { ConfigError } from '../../config/config-error.ts';
 import { parseDomains } from '../../config/keys/domain-keys.ts';
+import { canonicalKey } from '../../config/keys/known-keys.ts';
 import { printable } from '../../core/printable.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
+import { warn } from '../common/report.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { POLL_MS } from '../members/ensemble-access.ts';
 import { toFailure } from '../script/failure.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import { LocalBoard } from './local-board.ts';
 
+const USED_KEYS = /^((secureC|c)lientPort(Address)?|(init|sync)Limit)$/;
 const ATTEMPTS_MAX = 10;
 const RETRIED_CODES: readonly number[] = [ExitCode.conflict, ExitCode.outcomeUnknown];
 
@@ -32,6 +36,22 @@ export function runSetup(
 export function checkDomainOption(domain: string | undefined): void {
   const parsed = domain === undefined ? null : parseDomains(domain);
   if (typeof parsed === 'string') throw new CommandError(`--domain: ${parsed}`);
+}
+
+/** An invalid value reads as its default, which the command would then build on or write back. */
+export function requireLiteralValues(board: LocalBoard): void {
+  const { config, findings } = board.read();
+  // The other problems of picket.voters are about keys that the command is going to set.
+  const isUsed = (key: string): boolean =>
+    key === 'picket.voters' ? config.voters.max === 0 : USED_KEYS.test(key);
+  const problems = findings.problems.filter(
+    ({ key, value }) => value !== undefined && isUsed(canonicalKey(key)),
+  );
+  if (problems.length > 0) throw new ConfigError(problems);
+  // A standalone server tolerates invalid limits.
+  for (const { key, line, message } of findings.warningDetails)
+    if (line !== undefined && /^(init|sync)Limit$/.test(key))
+      warn(`${board.file}: ${key}: ${message}`);
 }
 
 export function print(...lines: readonly string[]): void {

@@ -1,6 +1,7 @@
 /** The text output of `picket status`: a headline, a table of the boards, and notes. */
 
 import { parseSrvr } from '../../client/srvr-response.ts';
+import { findSimilarDomains } from '../../config/keys/domain-keys.ts';
 import {
   formatAge,
   formatHeartbeatTimeout,
@@ -30,6 +31,7 @@ import {
   explainSplitBrain,
   NEWCOMER_REMEDY,
 } from '../../runtime/data-advice.ts';
+import { reportedDomains } from '../members/change-plan.ts';
 
 const COLUMNS_MAX = 80;
 const GAP = '  ';
@@ -259,6 +261,7 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
   yield* voterNotes(status, askedSid);
   yield* bridgeNotes(status.mqtt, status.leaderSid);
   for (const domain of domains.lethal) yield `Warning: ${formatCriticalDomain(domain)}.`;
+  for (const { text } of findSimilarDomains(reportedDomains(boards))) yield `Warning: ${text}.`;
   for (const domain of domains.shared) yield `Note: ${formatSharedDomain(domain)}.`;
 }
 

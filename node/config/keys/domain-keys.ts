@@ -29,7 +29,27 @@ export function readDomains(
     else domains.set(sid, parsed);
   }
   if (!areReported) warnAboutMissingDomains(settings, membership.servers, domains);
+  for (const { sid, text } of findSimilarDomains(domains)) settings.warn(`${PREFIX}${sid}`, text);
   return domains;
+}
+
+/** Domains that differ only in case, quotes or separators, and so hide a shared supply or rack. */
+export function* findSimilarDomains(domains: Domains): Generator<{ sid: number; text: string }> {
+  const firstByLetters = new Map<string, { sid: number; domain: string }>();
+  for (const [sid, values] of domains) {
+    for (const domain of Array.from(values, (it) => it.join('='))) {
+      // A separator between digits counts: 1-12 is not 11-2.
+      const letters = domain.toLowerCase().replace(/(?<!\d)[-_. ]|[-_. ](?!\d)|["'“”‘’]/g, '');
+      const first = firstByLetters.get(letters) ?? { sid, domain };
+      firstByLetters.set(letters, first);
+      if (first.domain === domain) continue;
+      const both = `${domain} of server ${sid} and ${first.domain} of server ${first.sid}`;
+      yield {
+        sid,
+        text: `${both} count as two failure domains; if they are one, spell them alike`,
+      };
+    }
+  }
 }
 
 /** Returns the values by name, or an error message. */
