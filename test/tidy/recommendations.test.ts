@@ -160,8 +160,8 @@ describe('messages', () => {
 
   it('are checked for each kind of mistake', () => {
     const text =
-      'run picket mend, picket log repair, picket members drop 3, or picket leave with --address; ' +
-      'see picket log dump DIR --after 1 and picket status --yes. Then add --force';
+      'run picket mend, picket log repair, picket members drop 3, or picket leave with ' +
+      '--address; see picket log dump DIR --after 1 and picket status --yes. Then add --force';
     const { wrong, rest } = checkCommands(text);
     const expected = ['mend', 'log repair', 'members drop', 'leave --address', 'status --yes'];
     assert.deepEqual(

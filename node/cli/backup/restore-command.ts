@@ -36,6 +36,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import type { Progress } from '../common/progress.ts';
 import { warn } from '../common/report.ts';
+import { explainDenial } from '../common/sudo-advice.ts';
 import {
   describeHold,
   lockHoldMs,
@@ -256,6 +257,8 @@ async function showLastBackups(directory: string, progress: Progress): Promise<v
 
 /** On a new disk, --sid stands in for the missing `myid`. */
 function loadOwnConfig({ config: file, sid }: RestoreOptions): PeerConfig {
+  const denial = explainDenial(file, false);
+  if (denial !== undefined) throw new CommandError(denial);
   const readText = (name: string): string | undefined => {
     const text = readTextIfExists(name);
     if (text !== undefined || sid === undefined || path.basename(name) !== MY_ID_FILE_NAME)

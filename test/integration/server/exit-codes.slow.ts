@@ -264,7 +264,7 @@ test('an unreadable myid is not reported as missing', async () => {
   assertExit(
     await runAsNobody(),
     ExitCode.invalidInvocation,
-    new RegExp(`${file}: .*give .* read`),
+    new RegExp(`${file}: cannot be read .* a user with access`),
   );
 });
 
