@@ -1,6 +1,5 @@
 /** Finds secrets that were replaced while the ensemble still uses the old ones. */
 import { createHash } from 'node:crypto';
-import path from 'node:path';
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import { readClusterKey } from '../../config/cluster-key.ts';
 import { NOT_SET, SET } from '../../config/config-text.ts';
@@ -18,6 +17,7 @@ import { queryServer } from '../../ensemble/query-server.ts';
 import { attempt } from '../../formats/optional-files.ts';
 import { CommandError } from '../common/command-error.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
+import { secretFileOf } from '../connection/client-logins.ts';
 import { resolveTarget } from '../connection/target.ts';
 
 const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
@@ -45,10 +45,7 @@ export async function checkRunningKey({ config, settings }: ConfigReadResult): P
 export function checkSuperLogin({ config, settings }: ConfigReadResult): void {
   const { file, digestAlgorithm, superDigest, isFromSetup } = config;
   if (!isFromSetup || digestAlgorithm === null || superDigest === undefined) return;
-  const loginFile =
-    path.basename(file) === 'zoo.cfg'
-      ? path.join(path.dirname(file), 'super-login')
-      : `${file}.super-login`;
+  const loginFile = secretFileOf(file, 'super-login');
   const login = attempt(() => readSecret(loginFile, MQTT_LOGIN).text);
   if (login === undefined) return;
   if (superDigest.endsWith(`:${createHash(digestAlgorithm).update(login).digest('base64')}`))
@@ -60,7 +57,10 @@ export function checkSuperLogin({ config, settings }: ConfigReadResult): void {
   );
 }
 
-function isKeyReplaced(config: PeerConfig, { lines, fingerprints }: BrdsResponse): boolean {
+export function isKeyReplaced(
+  config: PeerConfig,
+  { lines, fingerprints }: Pick<BrdsResponse, 'lines' | 'fingerprints'>,
+): boolean {
   const isKnown = (it: string | undefined): boolean => ![undefined, SET, NOT_SET].includes(it);
   if (lines === undefined) {
     // Version 0.4.0 reports no fingerprint of the key, but others that depend on it.

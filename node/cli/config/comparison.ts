@@ -110,8 +110,9 @@ export function describeOthers(
     const group = commands.join('\n');
     groups.set(group, [...(groups.get(group) ?? []), ...names]);
   }
+  const heading = scope === 'whole' ? 'Run there:' : "To give them this board's values, run there:";
   return [...groups].flatMap(([commands, names]) =>
-    commands === '' ? names : [...names, 'Run there:', ...commands.split('\n')],
+    commands === '' ? names : [...names, heading, ...commands.split('\n')],
   );
 }
 

@@ -84,7 +84,7 @@ export function checkKey(
 /** Whether the value suits this board alone, so that a joining board would not take it over. */
 export function isLocal(key: string, value: string | null): boolean {
   const text = value ?? '0.0.0.0';
-  return adoptSharedKeys({ [key]: text }, NO_SETTINGS, '')[key] !== text;
+  return key === 'clientPort' || adoptSharedKeys({ [key]: text }, NO_SETTINGS, '')[key] !== text;
 }
 
 /** An unknown key may be a misspelled secret, and an invalid URL may have a login. */

@@ -9,6 +9,7 @@ import { decodeText, readTextFile } from '../../config/text-file.ts';
 import { attempt } from '../../formats/optional-files.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { replaceFileSync } from '../../log/replace-file.ts';
+import { secretFileOf } from '../connection/client-logins.ts';
 import type { LocalBoard } from '../setup/local-board.ts';
 import { readUndo } from './undo-file.ts';
 
@@ -35,6 +36,6 @@ function listSpareFiles(board: LocalBoard, key: string): string[] {
   const versions = [fs.readFileSync(board.file), readUndo(board) ?? Buffer.alloc(0)];
   const entries = versions.flatMap((it) => parseProperties(decodeText(it).text).entries);
   return [1, 2, 3]
-    .map((number) => board.keyFile.replace(/cluster-key$/, `${name.toLowerCase()}.${number}`))
+    .map((number) => secretFileOf(board.file, `${name.toLowerCase()}.${number}`))
     .filter((file) => !entries.some(({ value }) => value.includes(file)));
 }

@@ -62,7 +62,15 @@ export async function changeSettings(
   const edit = (): Buffer => setLines(fs.readFileSync(board.file), values);
   const planned = edit();
   const { text } = decodeText(planned);
-  for (const warning of await validate(board, text, values)) warn(warning);
+  const warnings = await validate(board, text, values).catch(async (error: unknown) => {
+    if (readUndo(board) === undefined || isRunning(board)) throw error;
+    print('Undoing the change of an interrupted picket config, and starting the server again.');
+    undo(board);
+    await safeRestart(board, { force, waitMs: wait });
+    forgetUndo(board);
+    throw error;
+  });
+  for (const warning of warnings) warn(warning);
   const keys = Object.keys(values).join(', ');
   if (!(await needsRestart(board, text, values))) {
     const bytes = edit();

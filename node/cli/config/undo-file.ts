@@ -24,8 +24,8 @@ export function writeWithUndo(board: LocalBoard, bytes: Buffer): void {
 }
 
 /** Also true after `undo`, until the server is known to run again. */
-export function isUnfinished({ file }: LocalBoard): boolean {
-  return fs.existsSync(`${file}.undo`);
+export function isUnfinished({ file, config }: LocalBoard): boolean {
+  return fs.existsSync(`${file}.undo`) && !config.hasLeft;
 }
 
 export function undo(board: LocalBoard): void {

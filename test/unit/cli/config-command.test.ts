@@ -5,17 +5,23 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
+import { isKeyReplaced } from '../../../node/cli/check/key-findings.ts';
 import { comparerOf, describeOthers } from '../../../node/cli/config/comparison.ts';
 import { checkKey, PROCEDURES } from '../../../node/cli/config/key-rules.ts';
 import { setLines } from '../../../node/cli/config/set-lines.ts';
+import { writeWithUndo } from '../../../node/cli/config/undo-file.ts';
 import { validate } from '../../../node/cli/config/validation.ts';
 import { LocalBoard } from '../../../node/cli/setup/local-board.ts';
+import { readClusterKey } from '../../../node/config/cluster-key.ts';
 import { sharedSettings } from '../../../node/config/config-text.ts';
 import { linePrints } from '../../../node/config/line-prints.ts';
 import { readConfig } from '../../../node/config/load-config.ts';
+import { privateSettings } from '../../../node/config/private-settings.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
+import { assertExit } from '../../helpers/commands/recover-command.ts';
 import { SetupBoard } from '../../helpers/commands/setup-board.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
+import { killAll } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const read = (...lines: string[]) =>
@@ -128,4 +134,33 @@ test("the manual's command generates a cluster key, but keeps an existing one", 
   const [first, second] = [1, 2].map(() => execFileSync('sh', ['-c', script]).toString());
   assert.equal(first?.length, 45);
   assert.equal(second, first);
+});
+
+test('a key counts as replaced, also on a 0.4.0 server, but in no step of a rotation', () => {
+  const dir = tempDir();
+  for (const name of 'ab') fs.writeFileSync(path.join(dir, name), `${name}7c1e09f4b2d85a36e\n`);
+  const configOf = ([first, second]: string) =>
+    read(
+      `DigestAuthenticationProvider.superDigest=super:${'A'.repeat(27)}=`,
+      `picket.cluster.keyFile=${dir}/${first}`,
+      second === undefined ? '' : `picket.cluster.secondKeyFile=${dir}/${second}`,
+    ).config;
+  for (const step of ['a a', 'a ab', 'ab ba', 'ba b', 'a b', 'a ba']) {
+    const [running = '', written = ''] = step.split(' ');
+    const [old, now] = [configOf(running), configOf(written)];
+    assert.equal(isKeyReplaced(now, { lines: linePrints(old) }), step.startsWith('a b'), step);
+    const fingerprints = privateSettings(old, readClusterKey(old));
+    assert.equal(isKeyReplaced(now, { fingerprints }), step === 'a b', step);
+  }
+});
+
+test('an interrupted change that is no longer valid is undone', async (t) => {
+  t.after(killAll);
+  const board = await SetupBoard.create();
+  const text = board.read();
+  const line = `picket.sasl.jaasFile=${board.path('deleted')}`;
+  writeWithUndo(new LocalBoard('config', board.file), Buffer.from(`${text}${line}\n`));
+  assertExit(await board.run(`config set ${line}`), ExitCode.invalidInvocation, /Undoing.*exist/s);
+  assert.equal(board.read(), text);
+  await board.write('/serving');
 });
