@@ -221,3 +221,13 @@ test('an old copy is never the source, although its epoch is higher', () => {
   for (const own of [image, stopped])
     assert.match(reasonOf(decideFor(5, [own, { sid: 2 }])), /this server's data is an old copy/);
 });
+
+test('a returning server does not join under an id that another board has got', () => {
+  const decideWith = (host: string): Decision => {
+    const source = recovered(1, false);
+    const members = `server.1=board1:2888:3888\nserver.3=${host}:2888:3888\nversion=3eb00000005`;
+    return decideFor(3, [{ sid: 3 }, { ...source, recovery: { ...source.recovery, members } }]);
+  };
+  accepted(decideWith('board3'));
+  assert.match(reasonOf(decideWith('board4')), /id 3 now belongs to the server at board4/);
+});
