@@ -63,8 +63,8 @@ const UNKNOWN_ADDRESS = '0.0.0.0';
 /** One message for all failures, so that a refusal cannot confirm the super user's password. */
 const LOGIN_FAILED =
   'Wrong user or password. The user must appear in an ACL or be a SASL user, and the super user ' +
-  'can log in only from localhost or over HTTPS. To get a login, run sudo picket user add NAME on ' +
-  'this board.';
+  'can log in only from localhost or over HTTPS. To get a login, run sudo picket user add NAME ' +
+  'on this board.';
 
 export class Logins {
   private readonly options: LoginsOptions;

@@ -61,7 +61,8 @@ export class EnsembleAccess extends MemberQueries {
         const asked = (await Promise.all(reports))
           .map((it) => formatHostPort(it.endpoint) + (it.lookupError ? ' (does not resolve)' : ''))
           .join(', ');
-        const remedy = `run picket status${this.target.isFixed ? '' : ', or name every server with --server'}`;
+        const alternative = this.target.isFixed ? '' : ', or name every server with --server';
+        const remedy = `run picket status${alternative}`;
         throw new CommandError(`none of ${asked} is the leader; ${remedy}`, ExitCode.unreachable);
       }
       await delay(POLL_MS);
