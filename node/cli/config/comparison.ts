@@ -81,7 +81,7 @@ export function comparerOf(
 
 /**
  * Names the servers that may differ in `keys`, and the commands that would give them `values`. A
- * change is pasted whole, also where it could not be compared, because its keys may need each other.
+ * change is pasted whole, also where it could not be compared, as its keys may need each other.
  */
 export function describeOthers(
   servers: readonly RunningServer[],
@@ -102,10 +102,10 @@ export function describeOthers(
     const commands = Object.entries({ set, unset })
       .filter(([, words]) => words.length > 0)
       .map(([action, words]) => `  sudo picket config ${action} ${words.join(' ')}`);
+    const extent = differing.length > 0 ? 'fully ' : '';
     const names = [
       differing.length > 0 && `${host} (server ${sid}) still differs in ${differing.join(', ')}.`,
-      isUnknown &&
-        `${host} (server ${sid}) could not be ${differing.length > 0 ? 'fully ' : ''}compared: ${obstacle}.`,
+      isUnknown && `${host} (server ${sid}) could not be ${extent}compared: ${obstacle}.`,
     ].filter((it) => it !== false);
     const group = commands.join('\n');
     groups.set(group, [...(groups.get(group) ?? []), ...names]);

@@ -49,9 +49,9 @@ test('an edit keeps comments, line endings and the encoding, and drops duplicate
 });
 
 test('a key that needs a procedure is refused with a section of the manual', () => {
-  const keys = `server.4 weight.1 peerType dataDir dataLogDir clientPort picket.cluster.tls sslQuorum
+  const keys = `server.4 weight.1 peerType dataDir dataLogDir clientPort picket.cluster.tls
     picket.cluster.keyFile picket.cluster.secondKeyFile quorum.auth.enableSasl reconfigEnabled
-    standaloneEnabled db.autocreate DigestAuthenticationProvider.superDigest`;
+    sslQuorum standaloneEnabled db.autocreate DigestAuthenticationProvider.superDigest`;
   for (const key of keys.split(/\s+/))
     for (const isRemoval of [false, true])
       assert.throws(() => checkKey(key, isRemoval, read()), /needs a procedure/, key);
@@ -70,7 +70,8 @@ test('a value that the server would reject or ignore is refused', async () => {
     const planned = Object.assign(Object.create(board), { server });
     return validate(planned, `${setLines(fs.readFileSync(board.file), values)}`, values);
   };
-  const lines = `tickTime=soon jute.maxbuffer=4M audit.enable=on skipACL=true picket.mqtt.catchUp=true
+  const lines = `tickTime=soon jute.maxbuffer=4M audit.enable=on skipACL=true
+    picket.mqtt.catchUp=true
     sessionRequireClientSASLAuth=true secureClientPort=2281 4lw.commands.whitelist=stats`;
   for (const line of lines.split(/\s+/))
     await assert.rejects(check(line), /nothing was changed/, line);
@@ -80,7 +81,8 @@ test('a value that the server would reject or ignore is refused', async () => {
   fs.chmodSync(path.dirname(board.file), 0o777);
   const file = path.join(path.dirname(board.file), 'password');
   fs.writeFileSync(file, 'secret\n', { mode: 0o600 });
-  const login = `picket.mqtt.url=mqtt://127.0.0.1 picket.mqtt.username=a picket.mqtt.passwordFile=${file}`;
+  const broker = 'picket.mqtt.url=mqtt://127.0.0.1 picket.mqtt.username=a';
+  const login = `${broker} picket.mqtt.passwordFile=${file}`;
   await assert.rejects(check(login, { ...board.server, user }), /user nobody cannot/);
 });
 
