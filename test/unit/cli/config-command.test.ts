@@ -108,7 +108,7 @@ test('what a server does not report is never taken for agreement', () => {
   ]);
 });
 
-test('the commands keep a symlink and its mode, hide secrets, and refuse managed boards', async () => {
+test('the commands keep a symlink and mode, hide secrets, and refuse managed boards', async () => {
   const board = await SetupBoard.create(
     'ssl.keyStore.password=hunter2',
     'ssl.keystore.pasword=hunter3',
