@@ -49,7 +49,7 @@ export class UserReload {
     return watchFiles(files, systemClock, () => void this.reload());
   }
 
-  /** Serves `picket user`. The first reply is immediate, and tells this server from an older one. */
+  /** Serves `picket user`. The immediate first reply shows that the server is new enough. */
   async handle(message: Fields, link: LocalLink): Promise<void> {
     if (message.get('type') !== 'reloadUsers') return;
     link.send({ type: 'reloadingUsers' });

@@ -12,7 +12,7 @@ import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 afterEach(killAll);
 
-test('root manages an ensemble that requires logins and has no user; nobody else gets in', async () => {
+test('only root gets into an ensemble that requires logins and has no user', async () => {
   const jaas = `${tempDir()}/jaas.conf`;
   fs.writeFileSync(jaas, `Server { ${LOGIN_MODULE}; };`, { mode: 0o600 });
   const lines = [`picket.sasl.jaasFile=${jaas}`, 'sessionRequireClientSASLAuth=true'];
