@@ -71,8 +71,8 @@ export function planLines(
     ...(managesServices
       ? ['All sessions end, and with them all locks. This server starts after the session timeout.']
       : [
-          'All sessions end, and with them all locks. Before you start this server, stop the clients or',
-          'let their session timeout pass.',
+          'All sessions end, and with them all locks. Before you start this server, stop the',
+          'clients or let their session timeout pass.',
         ]),
   ];
   const warnings = [
