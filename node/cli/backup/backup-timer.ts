@@ -1,4 +1,4 @@
-/** The package's daily backups: their settings in backup.env, their timer and their default place. */
+/** The package's daily backups: their settings, their timer and their default place. */
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';

@@ -15,7 +15,7 @@ const RESERVE_BYTES = 128 * MIB;
 /** On a small disk that holds no server data, this fraction of the disk is reserved instead. */
 const RESERVE_SHARE = 1 / 20;
 
-/** Nobody has asked for the default backups, so they leave this much, or a tenth of a small disk. */
+/** The default backups come unasked, so they leave this much, or a tenth of a small disk. */
 const DEFAULT_RESERVE_BYTES = 1024 * MIB;
 
 export class NoSpaceError extends CommandError {}

@@ -70,7 +70,7 @@ export async function settingFindings(local: LocalServer, survey: Survey): Promi
   ];
 }
 
-/** With automatic voters, each file may have only its own domains, so `check` cannot compare them. */
+/** With automatic voters, a file may have only its own domains, so `check` sees no others. */
 function domainFindings({ leaderView }: Survey): Findings {
   const similar = findSimilarDomains(reportedDomains(leaderView?.boards ?? []));
   return Array.from(similar, ({ text }) => finding('warning', 'settings-differ', text));

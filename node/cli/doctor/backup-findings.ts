@@ -37,7 +37,8 @@ export function* backupFindings({ config, unit }: LocalServer, { views }: Survey
   const [latest, external] = [findLatest('seconds'), findLatest('externalSeconds')];
   const [age, externalAge] = [latest, external].map(({ seconds }) => formatIfOld(seconds));
   if (latest.seconds === 0) {
-    const text = `the backup timer of ${formatServers([...timesBySid.keys()])} has taken no backup yet`;
+    const servers = formatServers([...timesBySid.keys()]);
+    const text = `the backup timer of ${servers} has taken no backup yet`;
     yield finding('warning', 'backup', text, REMEDY);
   } else if (age !== undefined) {
     const text = `the latest known backup, from server ${latest.sid}, is ${age}`;
@@ -48,7 +49,8 @@ export function* backupFindings({ config, unit }: LocalServer, { views }: Survey
     yield finding('note', 'backup', text, ELSEWHERE_REMEDY);
   } else if (externalAge !== undefined) {
     // The default backups of the other boards must not hide that these have stopped.
-    const text = `the latest known backup off the cards, from server ${external.sid}, is ${externalAge}`;
+    const { sid } = external;
+    const text = `the latest known backup off the cards, from server ${sid}, is ${externalAge}`;
     yield finding('warning', 'backup', text, REMEDY);
   }
 }
@@ -59,7 +61,7 @@ function* skippedFindings(ensembleId: string | undefined): Findings {
   const earlier = [...new Set(ids)].filter((it) => ensembleId && it !== null && it !== ensembleId);
   const patterns = earlier.map((id) => `${DEFAULT_DIRECTORY}/*-${id}-*.backup`).join(' ');
   const remedy = patterns
-    ? `delete the backups of earlier ensembles, if you no longer need them: sudo sh -c 'rm ${patterns}'`
+    ? `unless you need them, delete earlier ensembles' backups: sudo sh -c 'rm ${patterns}'`
     : `free up space, or ${ELSEWHERE_REMEDY}`;
   const text = "this board's last daily backup was skipped, because it would have crowded the card";
   yield finding('warning', 'backup', text, remedy);

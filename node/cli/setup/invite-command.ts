@@ -92,7 +92,7 @@ export async function invite(
     ...(alternatives.length > 0
       ? [`On a board that cannot reach ${address}, replace it with ${alternatives.join(' or ')}.`]
       : []),
-    "Anyone with this secret can take over the ensemble, and get its users' and its broker's passwords.",
+    'Anyone with this secret can take over the ensemble, and get all user and broker passwords.',
     'Press Ctrl-C when all boards have joined.',
     ...notes,
   );
@@ -131,7 +131,7 @@ async function respond(
     const offer: Offer = { ...(await makeOffer(board, request)), ...secrets };
     if (Buffer.byteLength(JSON.stringify(offer)) > MESSAGE_BYTES_MAX)
       throw new CommandError(
-        `the ensemble's settings and users exceed ${MESSAGE_BYTES_MAX / 1024} KiB; remove unused users`,
+        `the settings and users exceed ${MESSAGE_BYTES_MAX / 1024} KiB; remove unused users`,
         ExitCode.rejected,
       );
     channel.send(offer);

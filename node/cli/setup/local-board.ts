@@ -269,7 +269,7 @@ function warnAboutLoopbackBroker(url: string): void {
   const host = new URL(url).hostname.replace(/^\[|\]$|\.$/g, '');
   if (!isLoopbackHost(host) && !isAnyAddress(host)) return;
   warn(
-    `picket.mqtt.url: ${host} is a loopback address, so each board looks for the broker on itself. ` +
+    `picket.mqtt.url: ${host} is a loopback address, so each board expects its own broker. ` +
       'Unless all servers run on one machine, set a name that all boards reach, on every board',
   );
 }

@@ -1,5 +1,5 @@
 /**
- * The users, the broker's password and the broker's CA. `init` writes their files, and an invitation
+ * The users, and the broker's password and CA. `init` writes their files, and an invitation
  * carries their contents. Each board chooses its own paths.
  */
 import { X509Certificate } from 'node:crypto';
@@ -52,7 +52,7 @@ export function readSharedFiles(board: LocalBoard): SharedFiles {
   };
 }
 
-/** Only the certificates, since the file may also have a key. Undefined unless it is a small PEM. */
+/** Only the certificates, since the file may have a key. Undefined unless it is a small PEM. */
 export function readCertificates(file: string): string | undefined {
   return attempt(() => {
     const blocks = readTextIfExists(file)?.match(/-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+/g);

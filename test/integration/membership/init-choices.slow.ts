@@ -1,4 +1,4 @@
-/** The options of `picket init`, what joining boards inherit, and the near misses that are named. */
+/** The options of `picket init`, what joining boards inherit, and near misses. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, test } from 'node:test';
@@ -20,12 +20,13 @@ afterEach(killAll);
 const MODULE = 'org.apache.zookeeper.server.auth.DigestLoginModule required';
 const usersOf = (file: string) => Object.fromEntries(readJaasFile(file).users('Server'));
 
-test('joining boards inherit the broker, the web UI and the users, and leave deletes them', async () => {
+test('joining boards inherit the choices and secrets, and leave deletes them', async () => {
   const [a, b, c] = await threeBoards();
   const [ca = ''] = rootCertificates;
   fs.writeFileSync(a.path('ca.pem'), `${ca}\n-----BEGIN PRIVATE KEY-----\n`);
-  const broker = `--mqtt mqtts://localhost:${await claimPorts(1)} --mqtt-ca-file ${a.path('ca.pem')}`;
-  const init = `init ${broker} --mqtt-username bridge --web-ui read --require-login ann --domain power=ups1`;
+  const url = `mqtts://localhost:${await claimPorts(1)}`;
+  const broker = `--mqtt ${url} --mqtt-ca-file ${a.path('ca.pem')} --mqtt-username bridge`;
+  const init = `init ${broker} --web-ui read --require-login ann --domain power=ups1`;
   const first = await a.succeeds(
     `${init} --mqtt-password-file - --no-invite`,
     /localhost .* loopback/,
@@ -36,7 +37,7 @@ test('joining boards inherit the broker, the web UI and the users, and leave del
   const [, password = ''] = /user +ann\n +password +(\w+)/.exec(first) ?? [];
 
   const { program, join } = await a.invite(init);
-  assert.match(program.output, /keep their passwords: ann.*users' and its broker's passwords/s);
+  assert.match(program.output, /keep their passwords: ann.*user and broker passwords/s);
   assert.doesNotMatch(program.output, /Stopping|reusing/);
   const others = `Other { ${MODULE} token="unrelated"; };\n`;
   const added = a.read('jaas.conf').replace('user_ann', '"user_b@x"="q\\"x" user_ann');
@@ -82,7 +83,7 @@ test('joining boards inherit the broker, the web UI and the users, and leave del
   await b.succeeds('init --no-invite', /earlier ensemble required logins/);
 });
 
-test('init refuses bad options and quoted values, and names secrets that a purge has left', async () => {
+test('init refuses bad options and quoted values, and names leftover secrets', async () => {
   const board = await SetupBoard.create();
   const broker = '--mqtt mqtt://127.0.0.1:1 --mqtt-username u';
   const refused: [string, RegExp][] = [

@@ -1,4 +1,4 @@
-/** The daily backups of `picket init`. The package's paths exist only in a private mount namespace. */
+/** The daily backups of `picket init`. Their paths exist only in a private mount namespace. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -15,7 +15,9 @@ const DIRECTORY = '/var/backups/picket';
 const SETTINGS = '/etc/picket/backup.env';
 /** The card has the data and the default backups. */
 const MOUNTS = `cd "$0"; mkdir card stick upper work
-  for it in card stick; do truncate -s 200M $it.img; mkfs.ext4 -q -m0 $it.img; mount -o loop $it.img $it; done
+  for it in card stick; do
+    truncate -s 200M $it.img; mkfs.ext4 -q -m0 $it.img; mount -o loop $it.img $it
+  done
   mkdir card/backups; mount --bind card/backups /var/backups
   mount -t tmpfs tmpfs upper; mkdir upper/etc upper/work
   mount -t overlay -o "lowerdir=/etc,upperdir=$0/upper/etc,workdir=$0/upper/work" overlay /etc
