@@ -38,8 +38,9 @@ export class Turn {
   async findHolder(): Promise<string | undefined> {
     const client = await this.connect();
     const [holder] = await client.contenders(TURN_PATH, { ...CALL, sync: true });
-    if (holder !== undefined) {
-      const session = (await client.stat(holder.path, CALL))?.ephemeralOwner ?? 'none';
+    const stat = holder && (await client.stat(holder.path, CALL));
+    if (holder && stat) {
+      const session = stat.ephemeralOwner ?? 'none';
       const name = holder.id.slice(0, NAME_LENGTH_MAX) || 'another client';
       return `${name} has the turn (session ${session}, znode ${holder.path})`;
     }
