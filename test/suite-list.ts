@@ -62,6 +62,10 @@ export const SUITES: Suites = {
     about: '`picket init`, `invite`, `join` and `leave` with mistakes and interruptions; root',
     steps: ['--long membership/joining'],
   },
+  restart: {
+    about: '`picket restart` from 0.4.0, with a paused command, and without a quorum',
+    steps: ['--long cli/restart'],
+  },
   'home-network': {
     about: 'commands with unplugged or renamed boards, and without DNS; root, Avahi, dnsmasq',
     steps: ['--long integration/names/'],

@@ -79,6 +79,8 @@ export class Board {
   crash: string | undefined;
   /** Whether `picket leave` may have stopped the server. */
   isLeaving = false;
+  /** Set while a command may stop the server. */
+  onStopped: (() => void) | undefined;
   private readonly env: BoardEnvironment;
   private readonly server: ServerService;
   private membersFile: string;
@@ -318,6 +320,10 @@ export class Board {
     this.isRunning = false;
     // Cancels the automatic restart.
     void this.stop();
+    if (this.onStopped && how === ExitCode.ok) {
+      this.onStopped();
+      return;
+    }
     if (this.isLeaving && how === ExitCode.ok) return;
     const lines = `${fs.readFileSync(this.files.log).subarray(this.logOffset)}`.trim().split('\n');
     const errors = lines.filter((line) => !/^{"level":"(info|warn)"/.test(line));

@@ -5,6 +5,7 @@ import * as boards from './board-operations.ts';
 import * as data from './data-operations.ts';
 import * as former from './former-operations.ts';
 import * as members from './member-operations.ts';
+import * as settings from './settings-operations.ts';
 import { JOIN_INTERRUPTIONS } from './setup-commands.ts';
 import * as setup from './setup-operations.ts';
 import { type Choice, type Operation, type Site, votersOf } from './site.ts';
@@ -58,11 +59,19 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   'boot-image': [former.bootImage, 8],
   'init-again': [former.initAgain, 3],
   'start-left': [former.startLeft, 10],
+  'safe-restart': [settings.safeRestart, 5, settings.RESTART_INTERRUPTIONS],
+  'needed-restart': [settings.neededRestart, 3],
+  'config-set': [settings.configSet, 5, settings.RESTART_INTERRUPTIONS + 8],
+  'user-add': [settings.userAdd, 3, settings.RESTART_INTERRUPTIONS + 4],
+  'user-remove': [settings.userRemove, 3, settings.RESTART_INTERRUPTIONS + 4],
 };
 
 const ONLY_JOINED = /^(join|leave|restore-init|image|boot-image|init-again|start-left)/;
 /** These need hand-written files. */
 const NEVER_JOINED = /^(add|replace|move|empty-file)/;
+
+/** Manual seeds do not draw these, so that they keep finding the seeded bugs. */
+const NOT_DRAWN_MANUALLY = /^(safe|needed)-restart/;
 
 /** Most operations need three voters, so a smaller ensemble should soon grow. */
 const GROWTH_WEIGHT = 16;
@@ -74,6 +83,7 @@ export function drawStep(site: Site, prng: Prng, mode: Mode): string {
     Object.entries(KINDS).flatMap(([name, [, weight]]) => {
       if ((name.startsWith('found') && name !== start) || choicesOf(site, name).length === 0)
         return [];
+      if (mode === 'manual' && NOT_DRAWN_MANUALLY.test(name)) return [];
       return Array<string>(name === 'add' && isSmall ? GROWTH_WEIGHT : weight).fill(name);
     }),
   );
@@ -97,6 +107,7 @@ export function kindOf(step: string): string {
 function choicesOf(site: Site, kind: string): Choice[] {
   if (kind.startsWith('found') !== (site.members.size === 0)) return [];
   if (kind.startsWith('damage') && site.votersMax === 0) return [];
+  if (/^(config|user)-/.test(kind) && !site.isJoined) return [];
   if ((site.isJoined ? NEVER_JOINED : ONLY_JOINED).test(kind)) return [];
   return KINDS[kind]?.[0](site) ?? [];
 }
