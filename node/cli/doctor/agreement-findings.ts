@@ -39,7 +39,8 @@ const SUBJECTS: ReadonlyMap<string, string> = new Map([
   ],
   ['picket.sasl.jaasFile', 'the list of users and passwords in picket.sasl.jaasFile'],
 ]);
-const SAME_VALUE_REMEDY = 'use the same value everywhere, and restart the servers that you change';
+const SAME_VALUE_REMEDY =
+  'use the same value everywhere, and run sudo picket restart after a change';
 const CLOCK_REMEDY =
   'set the clock, and check NTP with timedatectl. Certificates, logs and znode times depend on it';
 
@@ -93,7 +94,8 @@ async function memberFindings(
   survey: Survey,
 ): Promise<Findings> {
   const lists = mapValues(settings, serversOf);
-  const remedy = 'use the same server.N lines everywhere, and restart the servers that you change';
+  const remedy =
+    'use the same server.N lines everywhere, and run sudo picket restart after a change';
   const voters = new Map<number, string>();
   for (const { askedSid, voters: reported } of survey.views.values()) {
     if (reported.own === '') continue;
@@ -220,7 +222,7 @@ export function* clusterKeyFindings({ views, leaderView }: Survey): Findings {
     const text = `the cluster key of ${minority} differs from that of ${majority}`;
     const remedy =
       "they ignore each other's dying gasps; copy the same picket.cluster.keyFile to every " +
-      'board, and restart the servers that you change';
+      'board, and run sudo picket restart after a change';
     yield finding('error', 'key-differs', text, remedy);
   }
 }
@@ -335,7 +337,7 @@ export function* versionFindings(local: LocalServer, survey: Survey): Findings {
     const software = sid === local.sid ? undefined : softwareOf(contact);
     if (software !== undefined) versions.set(sid, software);
   }
-  const remedy = 'upgrade and restart the servers one at a time: see docs/upgrading.md';
+  const remedy = 'upgrade each board, and run sudo picket restart: see docs/upgrading.md';
   if (differs(versions)) {
     const text = `the servers run different versions: ${describe(versions)}`;
     yield finding('warning', 'versions-differ', text, remedy);

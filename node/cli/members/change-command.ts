@@ -129,7 +129,7 @@ async function checkPermission(client: Client): Promise<void> {
     await client.set(CONFIG_PATH, '', { version }).catch(ignoreBadVersion);
   } catch (error) {
     if (isError(error, 'ReconfigDisabled')) {
-      const remedy = 'set reconfigEnabled=true on every server, and restart them one at a time';
+      const remedy = 'set reconfigEnabled=true on every server, and run picket restart there';
       throw new CommandError(`dynamic reconfiguration is off; ${remedy}`, ExitCode.rejected);
     }
     if (!isError(error, 'NoAuth')) throw error;

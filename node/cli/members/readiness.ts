@@ -22,7 +22,10 @@ const HAS_CLOSED_PORT = 'does not accept connections on its quorum port or elect
 const REMEDIES = new Map([
   [IS_BEHIND, 'give it more time with --wait'],
   [IS_UNTESTED, 'give it more time with --wait'],
-  [HAS_OTHER_KEY, 'give it the same keys as the members, also the second one, and run picket restart'],
+  [
+    HAS_OTHER_KEY,
+    'give it the same keys as the members, also the second one, and run picket restart',
+  ],
   [HAS_CLOSED_PORT, 'check its line and its firewall'],
 ]);
 

@@ -234,7 +234,8 @@ class Restart {
         if (isAlone && performance.now() >= endMs) return 'noLeader';
       }
       if (performance.now() >= deadlineMs) throw failure(`the server is not serving: ${reason}`);
-      if (performance.now() - orderedAtMs > ELECTION_MS) this.report(`the server is not serving yet: ${reason}`);
+      if (performance.now() - orderedAtMs > ELECTION_MS)
+        this.report(`the server is not serving yet: ${reason}`);
     }
   }
 

@@ -46,7 +46,13 @@ export const configSet = pasted(async (site, boards) => {
 export const userAdd = pasted(async (site, boards) => {
   const file = `${site.env.run.dir}/password`;
   fs.writeFileSync(file, `${USER.password}\n`, { mode: 0o600 });
-  for (const board of await paste(site, boards, ['user', 'add', USER.user, '--password-file', file]))
+  for (const board of await paste(site, boards, [
+    'user',
+    'add',
+    USER.user,
+    '--password-file',
+    file,
+  ]))
     await awaitLogin(site, board, true);
 });
 
@@ -148,7 +154,9 @@ class Supervisor {
     // The voters may be changing, so any server's list will do.
     const hasQuorum = views.some((view) => {
       const voters = view?.boards.filter(({ isObserver }) => !isObserver) ?? [];
-      return 2 * voters.filter((it) => left.some(({ sid }) => sid === it.sid)).length > voters.length;
+      return (
+        2 * voters.filter((it) => left.some(({ sid }) => sid === it.sid)).length > voters.length
+      );
     });
     site.count('checked: restarts');
     const text = `server ${stopped.sid} was stopped, which left servers ${left.map((it) => it.sid)}`;
