@@ -8,29 +8,36 @@ import { CommandError } from './command-error.ts';
 
 const INPUT_BYTES_MAX = 4096;
 
-/** `file` is the value of `option`, and `-` is standard input. The result may be empty. */
+/** `file` is the value of `option`, and `-` is standard input. Throws CommandError. */
 export async function readPassword(option: string, file: string, prompt: string): Promise<string> {
-  if (file === '-' && process.stdin.isTTY) return await ask(prompt);
+  const password = (await readText(option, file, prompt)).trim();
+  if (password === '') throw new CommandError(`${option}: the password is empty`);
+  if (/[\r\n]/.test(password)) throw new CommandError(`${option}: the password must be one line`);
+  return password;
+}
+
+async function readText(option: string, file: string, prompt: string): Promise<string> {
+  if (file === '-') return process.stdin.isTTY ? await ask(prompt) : await readInput(option);
   // Do not repeat the name: it may be the password.
-  if (file !== '-' && !fs.existsSync(file))
+  if (!fs.existsSync(file))
     throw new CommandError(
       `${option}: there is no such file; give a file, or - for standard input`,
     );
   try {
-    const { text } = file === '-' ? await readInput() : readTextFile(file, INPUT_BYTES_MAX);
-    return text.trim();
+    return readTextFile(file, INPUT_BYTES_MAX).text;
   } catch (error) {
     throw error instanceof TextFileError ? new CommandError(`${option}: ${error.message}`) : error;
   }
 }
 
-async function readInput(): Promise<{ text: string }> {
+async function readInput(option: string): Promise<string> {
   let bytes = Buffer.alloc(0);
   for await (const chunk of process.stdin) {
     bytes = Buffer.concat([bytes, chunk]);
-    if (bytes.length > INPUT_BYTES_MAX) break;
+    if (bytes.length > INPUT_BYTES_MAX)
+      throw new CommandError(`${option}: the password is longer than ${INPUT_BYTES_MAX} bytes`);
   }
-  return decodeText(bytes);
+  return decodeText(bytes).text;
 }
 
 function ask(prompt: string): Promise<string> {

@@ -20,7 +20,7 @@ import { queryOwnServer } from '../setup/ensemble-state.ts';
 import type { LocalBoard, Values } from '../setup/local-board.ts';
 import { isRunning } from '../setup/services.ts';
 import { print, runSetup } from '../setup/setup-run.ts';
-import { readPassword } from '../user/password-input.ts';
+import { readPassword } from '../common/password-input.ts';
 import { comparerOf, describeOthers, surveySettings } from './comparison.ts';
 import { checkKey, isLocal, isSecret, keyOf } from './key-rules.ts';
 import { removeUnusedSecrets, storeSecret } from './secret-values.ts';
@@ -43,7 +43,7 @@ export function runChange(
     const values = { ...given };
     try {
       for (const key of asked)
-        values[key] = storeSecret(board, key, await readPassword(`Secret for ${key}`));
+        values[key] = storeSecret(board, key, await readPassword(key, '-', `Secret for ${key}: `));
       await changeSettings(board, values, options);
     } finally {
       for (const key of Object.keys(given))

@@ -6,7 +6,7 @@ import { MQTT_PASSWORD, readSecret, SecretFileError } from '../../config/secret-
 import { CommandError } from '../common/command-error.ts';
 import { warn } from '../common/report.ts';
 import { checkUserName, generatePassword, readUsers } from '../user/board-users.ts';
-import { readPassword } from '../user/password-input.ts';
+import { readPassword } from '../common/password-input.ts';
 import type { LocalBoard } from './local-board.ts';
 import { type FilePlan, planFiles, readCertificates } from './shared-files.ts';
 
@@ -100,7 +100,7 @@ async function readBrokerPassword(
   }
   if (user === undefined) throw new CommandError(`${option} needs --mqtt-username`);
   if (mqttPasswordFile === undefined || mqttPasswordFile === '-')
-    return await readPassword(`Password of ${user} at the broker`);
+    return await readPassword(option, '-', `Password of ${user} at the broker: `);
   // Do not repeat the name: it may be the password.
   if (!fs.existsSync(mqttPasswordFile))
     throw new CommandError(
