@@ -7,6 +7,7 @@ import { awaitStatus } from './checks.ts';
 import { confirmationIn, runAsAdvised } from './remedies.ts';
 import {
   type Backup,
+  type Choice,
   choice,
   expectSuccess,
   type FormerEnsemble,
@@ -43,7 +44,13 @@ export const restore: Operation = (site) => {
 };
 
 /** Loses all but one or two boards. A survivor that was down lacks the latest writes. */
-export const recover: Operation = (site) => {
+export const recover: Operation = (site) =>
+  recoveries(site, (survivors, unplugs) => recoverFrom(site, survivors, unplugs));
+
+export function recoveries(
+  site: Site,
+  run: (survivors: readonly Board[], unplugs: boolean) => Promise<void>,
+): Choice[] {
   if (votersOf(site.members).length < 2) return [];
   const candidates = site.memberBoards.filter(
     (board) =>
@@ -60,11 +67,11 @@ export const recover: Operation = (site) => {
       // Unplugged boards are the rarer case, because the command waits several seconds for them.
       ['killed', 'killed', 'unplugged'].map((how) =>
         choice([survivors.map(({ number }) => number).join('+'), how], () =>
-          recoverFrom(site, survivors, how === 'unplugged'),
+          run(survivors, how === 'unplugged'),
         ),
       ),
     );
-};
+}
 
 /** The lost boards that can reach a survivor start one after the other, and stay on. */
 export const bringBack: Operation = (site) => {
@@ -158,11 +165,13 @@ function haveUsableFiles(site: Site, boards: readonly Board[]): boolean {
   );
 }
 
-async function recoverFrom(
+/** Returns the survivor to recover first. */
+export async function loseOthers(
   site: Site,
   survivors: readonly Board[],
   unplugs: boolean,
-): Promise<void> {
+  awaitsClients: boolean,
+): Promise<Board> {
   const { members, memberBoards, healthy } = site;
   const lost = memberBoards.filter((board) => !survivors.includes(board));
   const informed = lost.filter((board) => healthy.includes(board));
@@ -175,13 +184,22 @@ async function recoverFrom(
   site.down.clear();
   site.images.clear();
   await site.start(...survivors);
-  await awaitLockLoss(site);
+  if (awaitsClients) await awaitLockLoss(site);
 
   const first = await findFirstSurvivor(site, survivors);
   site.members = new Map([...members].filter(([it]) => survivors.includes(it))).set(
     first,
     'participant',
   );
+  return first;
+}
+
+async function recoverFrom(
+  site: Site,
+  survivors: readonly Board[],
+  unplugs: boolean,
+): Promise<void> {
+  const first = await loseOthers(site, survivors, unplugs, true);
   for (const board of new Set([first, ...survivors])) {
     await board.stop();
     const args = ['recover', board.files.config];

@@ -81,7 +81,7 @@ export const leave: Operation = (site) =>
     .filter((board) => isQuorum(without(site.members, board), site.healthy))
     .map((board) => choice([board.number], () => leaveAsAdvised(site, board)));
 
-/** "Restoring a backup" in docs/joining.md. */
+/** Starts over from a backup, as when most boards are gone. */
 export const restoreInit: Operation = (site) => {
   const { backup, memberBoards } = site;
   if (backup === undefined) return [];

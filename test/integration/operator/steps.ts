@@ -4,6 +4,7 @@ import * as automatic from './automatic-operations.ts';
 import * as boards from './board-operations.ts';
 import * as data from './data-operations.ts';
 import * as former from './former-operations.ts';
+import * as managed from './managed-operations.ts';
 import * as members from './member-operations.ts';
 import * as settings from './settings-operations.ts';
 import { JOIN_INTERRUPTIONS } from './setup-commands.ts';
@@ -55,6 +56,8 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   'join-undo': [setup.joinUndo, 3, JOIN_INTERRUPTIONS],
   leave: [setup.leave, 10, 24],
   'restore-init': [setup.restoreInit, 5, 24],
+  'restore-managed': [managed.restoreManaged, 8, 60],
+  'recover-managed': [managed.recoverManaged, 2, 24],
   image: [former.image, 3],
   'boot-image': [former.bootImage, 8],
   'init-again': [former.initAgain, 3],
@@ -66,7 +69,7 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   'user-remove': [settings.userRemove, 3, settings.RESTART_INTERRUPTIONS + 4],
 };
 
-const ONLY_JOINED = /^(join|leave|restore-init|image|boot-image|init-again|start-left)/;
+const ONLY_JOINED = /^(join|leave|restore-init|\w+-managed|image|boot-image|init-again|start-left)/;
 /** These need hand-written files. */
 const NEVER_JOINED = /^(add|replace|move|empty-file)/;
 
