@@ -14,6 +14,7 @@ import { print } from '../setup/setup-run.ts';
 
 export type OrderResult = 'done' | 'late' | 'failed';
 
+const SERVER = 'picket.service';
 const AGENT = 'picket-host.service';
 const LATE_CODE = 75;
 /** The child reads the clock, because this process may be paused just before it starts one. */
@@ -30,7 +31,7 @@ export class ServerProcess {
     const hasAgent =
       unit !== undefined &&
       ['is-active', 'is-enabled'].some((it) => outputOf('systemctl', it, AGENT) !== '');
-    this.units = unit === undefined ? [] : ['picket.service', ...(hasAgent ? [AGENT] : [])];
+    this.units = unit === undefined ? [] : [SERVER, ...(hasAgent ? [AGENT] : [])];
     const { pid } = this;
     if (pid === undefined) return;
     // The lock may also belong to a command such as picket restore.
@@ -45,7 +46,10 @@ export class ServerProcess {
 
   /** Undefined while no server runs; null if it is not visible, or has only just started. */
   get pid(): number | null | undefined {
-    return lockOwner(this.board.server.config.dataDir);
+    const pid = lockOwner(this.board.server.config.dataDir);
+    if (pid !== null || !this.isManaged) return pid;
+    // In a container, the unit's sandbox can have another boot id, which hides the lock's owner.
+    return Number(outputOf('systemctl', 'show', '--value', '-p', 'MainPID', SERVER)) || null;
   }
 
   get isManaged(): boolean {
