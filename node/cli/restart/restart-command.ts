@@ -6,19 +6,18 @@ import { packageVersion } from '../package-files.ts';
 import { LocalBoard } from '../setup/local-board.ts';
 import { print } from '../setup/setup-run.ts';
 import { runTool } from '../storage/tool-errors.ts';
-import type { RestartFlags } from './restart-options.ts';
-import { safeRestart } from './safe-restart.ts';
+import { type RestartOptions, safeRestart } from './safe-restart.ts';
 
-export function runRestart({ config, force, wait }: RestartFlags): Promise<number> {
+export function runRestart(file: string, options: RestartOptions): Promise<number> {
   return runTool('restart', async () => {
-    const board = new LocalBoard('restart', config, { editsConfig: false });
+    const board = new LocalBoard('restart', file, { editsConfig: false });
     const { unit, user } = board.server;
     const uid = process.geteuid?.() ?? 0;
     if (uid !== 0 && (unit !== undefined || uid !== user?.uid))
       throw new CommandError(
         'cannot restart the services as this user; run this command with sudo',
       );
-    if ((await safeRestart(board, { force, waitMs: wait })) === 'noLeader') {
+    if ((await safeRestart(board, options)) === 'noLeader') {
       const problem = 'the server has restarted, but the ensemble still has no leader';
       throw new CommandError(problem, ExitCode.noQuorum, 'Run picket status');
     }

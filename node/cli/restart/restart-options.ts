@@ -15,9 +15,9 @@ export function addRestartCommand(program: Command, setExitCode: (exitCode: numb
     .description("restart this board's services when that is safe")
     .option('--config <file>', "this board's zoo.cfg", '/etc/picket/zoo.cfg')
     .addHelpText('after', '\nExample:\n  picket restart');
-  addRestartOptions(command).action(async (options: RestartFlags) => {
+  addRestartOptions(command).action(async ({ config, force, wait }: RestartFlags) => {
     const { runRestart } = await import('./restart-command.ts');
-    setExitCode(await runRestart(options));
+    setExitCode(await runRestart(config, { force, waitMs: wait }));
   });
 }
 

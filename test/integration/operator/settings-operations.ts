@@ -159,7 +159,7 @@ class Supervisor {
       );
     });
     site.count('checked: restarts');
-    const text = `server ${stopped.sid} was stopped, which left servers ${left.map((it) => it.sid)}`;
+    const text = `server ${stopped.sid} stopped, which left ${left.map((it) => it.sid)}`;
     if (!hasQuorum) site.clients.violation ??= new Violation('rolling restart', text);
   }
 }
