@@ -86,7 +86,7 @@ export function* processFindings(local: LocalServer, survey: Survey): Findings {
       ],
       refused: [
         `refuses connections to ${at}${listens}`,
-        'wait if it is loading its data. If zoo.cfg changed, run picket restart. Check the firewall',
+        'wait if it is loading its data. After a change, run picket restart. Check the firewall',
       ],
       silent: [`${at}, is blocked`, 'allow that port in the firewall'],
     }[own.port];

@@ -1,4 +1,4 @@
-/** Finds out, before a server is stopped, whether the installed version would start in its place. */
+/** Finds out, before a server is stopped, whether the installed version would start. */
 import { ConfigError, formatProblem } from '../../config/config-error.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { isServingRole } from '../../core/boards/board-report.ts';

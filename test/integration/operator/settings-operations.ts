@@ -73,7 +73,7 @@ function pasted(run: (site: Site, boards: readonly Board[]) => Promise<void>): O
   };
 }
 
-/** Returns the boards on which the command succeeded. It may refuse only if a member has a fault. */
+/** Returns the boards on which the command succeeded. A refusal needs a member with a fault. */
 async function paste(
   site: Site,
   boards: readonly Board[],
