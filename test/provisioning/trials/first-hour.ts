@@ -13,9 +13,9 @@ import { readFile } from '../../helpers/repository/source-files.ts';
 import { type Program, run, until } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';
 import { Site, WAIT_MS } from '../site.ts';
+import { awaitOutput, interrupt, withInvitation } from '../user-steps.ts';
 
 const BLOCKS = blocksOf(readFile('docs/first-hour.md'));
-const CTRL_C = '\x03';
 const NAMES = 'board1.local,board2.local,board3.local';
 /** Runs until it reads a line. */
 const HOLD = `sh -c 'echo held; read line'`;
@@ -263,25 +263,12 @@ async function install(board: Board): Promise<void> {
 }
 
 /** Passes the join command to `work`, and resolves to the inviter's output. */
-async function whileInviting(
+function whileInviting(
   board: Board,
   script: string,
   work: (command: string) => Promise<void>,
 ): Promise<string> {
-  const terminal = board.openTerminal(script);
-  try {
-    const [, invitation = ''] = await terminal.waitFor(/picket join (\S+)\s/, WAIT_MS);
-    await work(typed('picket join').replace(/\S+SECRET/, invitation));
-  } finally {
-    await interrupt(terminal);
-  }
-  assert.match(terminal.output, /The invitation has ended.*Connect string/s);
-  return terminal.output;
-}
-
-async function interrupt(terminal: Program): Promise<void> {
-  terminal.write(CTRL_C);
-  await terminal.awaitExit(WAIT_MS);
+  return withInvitation(board, script, (it) => work(typed('picket join').replace(/\S+SECRET/, it)));
 }
 
 function join(t: TestContext, board: Board, command: string): Promise<string> {
@@ -307,16 +294,6 @@ async function reboot(board: Board): Promise<void> {
   // ssh may lose its connection before the command returns.
   await board.sh('systemctl reboot').catch(() => undefined);
   await awaitOutput(board, 'test -e /run/old-boot || echo booted', /^booted/m);
-}
-
-/** Unlike `waitForOutput`, this outlasts a reboot and the delay of automatic voters. */
-async function awaitOutput(board: Board, script: string, pattern: RegExp): Promise<void> {
-  let output = '';
-  const isMatch = async (): Promise<boolean> => {
-    output = await board.shAsUser(script).catch(String);
-    return pattern.test(output);
-  };
-  await until(script, WAIT_MS, isMatch, 1000).catch(() => assert.match(output, pattern));
 }
 
 /** A resolver process would also show that the units' sandbox keeps them from Avahi. */

@@ -1,26 +1,14 @@
 /** Upgrades each released package to this version and rolls back, with cluster TLS in between. */
 import assert from 'node:assert/strict';
-import path from 'node:path';
 import { after, test } from 'node:test';
-import { pathToFileURL } from 'node:url';
 import { packageVersion } from '../../../node/cli/package-files.ts';
-import { buildReleased, isBefore, RELEASES, type Release } from '../../helpers/apache/released.ts';
+import { isBefore, RELEASES } from '../../helpers/apache/released.ts';
 import { Load } from '../load.ts';
 import { playThroughPowerCut } from '../power-cut.ts';
 import { Site } from '../site.ts';
 
 const site = await Site.start({ boards: 3 });
 after(() => site.rig.stop());
-
-async function addReleasePackage(release: Release): Promise<void> {
-  const file = path.join(buildReleased(release).directory, 'dist/deploy/debian/make-package.js');
-  const { makePackage }: typeof import('../../../deploy/debian/make-package.ts') = await import(
-    pathToFileURL(file).href
-  );
-  const out = path.join(site.rig.dir, 'packages');
-  const arch = process.arch === 'arm64' ? 'arm64' : 'amd64';
-  await makePackage({ out, version: release.version, arch, isQuick: true });
-}
 
 async function install(playbook: string, version: string): Promise<void> {
   await site.play(playbook, '-e', `picket_version=${version}`);
@@ -33,7 +21,7 @@ for (const release of RELEASES.filter(({ version }) => version !== '0.1.0')) {
   const skip = release.version === packageVersion() && 'package.json still has this version';
   test(`upgrades from ${release.version} and rolls back, under load`, { skip }, async (t) => {
     await Promise.all(site.rig.boards.map((board) => board.reflash()));
-    await addReleasePackage(release);
+    await site.addReleasePackage(release);
     await install('site', release.version);
     const hasTls = !isBefore(release, '0.3.0');
     if (!hasTls) await site.assertRefused(/run picket.cluster.upgrade first/, 'secure');

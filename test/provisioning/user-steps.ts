@@ -1,0 +1,39 @@
+/** What a user does in a board's terminal, for the trials without playbooks. */
+import assert from 'node:assert/strict';
+import { type Program, until } from '../helpers/system/processes.ts';
+import type { Board } from './rig/board.ts';
+import { WAIT_MS } from './site.ts';
+
+const CTRL_C = '\x03';
+
+/** Passes the invitation that `script` prints to `work`, and resolves to the inviter's output. */
+export async function withInvitation(
+  board: Board,
+  script: string,
+  work: (invitation: string) => Promise<void>,
+): Promise<string> {
+  const terminal = board.openTerminal(script);
+  try {
+    const [, invitation = ''] = await terminal.waitFor(/picket join (\S+)\s/, WAIT_MS);
+    await work(invitation);
+  } finally {
+    await interrupt(terminal);
+  }
+  assert.match(terminal.output, /The invitation has ended.*Connect string/s);
+  return terminal.output;
+}
+
+export async function interrupt(terminal: Program): Promise<void> {
+  terminal.write(CTRL_C);
+  await terminal.awaitExit(WAIT_MS);
+}
+
+/** Unlike `waitForOutput`, this outlasts a reboot and the delay of automatic voters. */
+export async function awaitOutput(board: Board, script: string, pattern: RegExp): Promise<void> {
+  let output = '';
+  const isMatch = async (): Promise<boolean> => {
+    output = await board.shAsUser(script).catch(String);
+    return pattern.test(output);
+  };
+  await until(script, WAIT_MS, isMatch, 1000).catch(() => assert.match(output, pattern));
+}
