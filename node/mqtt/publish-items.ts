@@ -95,8 +95,8 @@ export class PublishItems {
   }
 
   /**
-   * Has the next resync begin with the evicted events after `from` of the znodes that seem to have
-   * lost none. By default, they follow the last event taken. An unfinished replay continues instead.
+   * Has the next resync begin with the evicted events after `from` of the znodes that seem to
+   * have lost none. By default, they follow the last event taken. An unfinished replay goes on.
    */
   replayEvicted(from = this.chain.previous): void {
     this.replay ??= { from, after: from, toZxid: 0 };

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { buildReleased, type Release } from '../helpers/apache/released.ts';
 import { packageVersion } from '../../node/cli/package-files.ts';
 import type { ZooKeeperClientOptions } from '../../node/client/client-options.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { fourLetter, parseSrvr, type ServerReport } from '../helpers/admin/four-letter.ts';
+import { buildReleased, type Release } from '../helpers/apache/released.ts';
 import { assertSameTrees, type ClientTree, readTree } from '../helpers/clients/client-tree.ts';
 import { buildPackage } from '../helpers/commands/debian-package.ts';
 import { until } from '../helpers/system/processes.ts';
@@ -47,15 +47,15 @@ export class Site {
     await buildPackage(version === undefined ? { out } : { out, version });
   }
 
-async addReleasePackage(release: Release): Promise<void> {
-  const file = path.join(buildReleased(release).directory, 'dist/deploy/debian/make-package.js');
-  const { makePackage }: typeof import('../../deploy/debian/make-package.ts') = await import(
-    pathToFileURL(file).href
-  );
-  const out = path.join(this.rig.dir, 'packages');
-  const arch = process.arch === 'arm64' ? 'arm64' : 'amd64';
-  await makePackage({ out, version: release.version, arch, isQuick: true });
-}
+  async addReleasePackage(release: Release): Promise<void> {
+    const file = path.join(buildReleased(release).directory, 'dist/deploy/debian/make-package.js');
+    const { makePackage }: typeof import('../../deploy/debian/make-package.ts') = await import(
+      pathToFileURL(file).href
+    );
+    const out = path.join(this.rig.dir, 'packages');
+    const arch = process.arch === 'arm64' ? 'arm64' : 'amd64';
+    await makePackage({ out, version: release.version, arch, isQuick: true });
+  }
 
   /** Writes the inventory. `hostVariables` holds additional variables per board. */
   writeInventory(

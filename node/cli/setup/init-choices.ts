@@ -4,9 +4,9 @@ import process from 'node:process';
 import { readConfigText } from '../../config/load-config.ts';
 import { MQTT_PASSWORD, readSecret, SecretFileError } from '../../config/secret-file.ts';
 import { CommandError } from '../common/command-error.ts';
+import { readPassword } from '../common/password-input.ts';
 import { warn } from '../common/report.ts';
 import { checkUserName, generatePassword, readUsers } from '../user/board-users.ts';
-import { readPassword } from '../common/password-input.ts';
 import type { LocalBoard } from './local-board.ts';
 import { type FilePlan, planFiles, readCertificates } from './shared-files.ts';
 

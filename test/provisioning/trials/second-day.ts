@@ -61,8 +61,13 @@ describe('boards with the choices of init', () => {
     const before = await second.sh('cat /etc/picket/zoo.cfg');
     const set = (setting: string) => second.shAsUser(`sudo picket config set ${setting}`);
     await assert.rejects(set('dataDir=/srv'), /Changing the data directory|package\.md/);
-    // Only the start shows that the service may not open this port.
-    await assert.rejects(set('admin.serverPort=80'), /undone, and the server is serving again/);
+    // Only the start shows that the service has a /tmp of its own.
+    await second.shAsUser('echo secret >/tmp/password');
+    const login = 'picket.mqtt.username=picket picket.mqtt.passwordFile=/tmp/password';
+    await assert.rejects(
+      set(`picket.mqtt.url=mqtt://board1.local:1883 ${login}`),
+      /undone, and the server is serving again/,
+    );
     assert.equal(await second.sh('cat /etc/picket/zoo.cfg'), before);
     await awaitOutput(second, 'picket status', /^Healthy/);
   });
@@ -133,8 +138,10 @@ async function install(version: string): Promise<string[]> {
 
 async function formEnsemble(options: string): Promise<void> {
   await withInvitation(first, `sudo picket init ${options}`, async (invitation) => {
+    // 0.4.0 prints the address of the board's docker0.
+    const target = invitation.replace(/^[^/]+/, first.address);
     for (const board of [second, third])
-      await board.shAsUser(`sudo picket join ${invitation} --domain rack=${board.name}`);
+      await board.shAsUser(`sudo picket join ${target} --domain rack=${board.name}`);
   });
 }
 

@@ -175,7 +175,14 @@ describe('the metrics', () => {
     const counts = { received: 0, refused: 0, throttled: 0, superseded: 0, droppedReplies: 0 };
     const requests = { isListening: true, ...counts };
     const retained = { state: 'verified', reason: '', wrong: 0, repairs: 0 } as const;
-    const mqtt = { state: 'publishing', reason: '', lag: 0, resyncs: 1, requests, retained } as const;
+    const mqtt = {
+      state: 'publishing',
+      reason: '',
+      lag: 0,
+      resyncs: 1,
+      requests,
+      retained,
+    } as const;
     const certificates = [{ key: 'ssl.keyStore.location', subject: 'CN=pi2', expiresAtMs: 1000 }];
     const own = board(2, { certificates });
     const data = { state: 'intact', reason: '', repairs: 0, scrubs: 0 } as const;
