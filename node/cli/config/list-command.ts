@@ -6,9 +6,14 @@ import { PLAYBOOK_BLOCK, readConfig, readConfigText } from '../../config/load-co
 import { printable } from '../../core/printable.ts';
 import { attempt } from '../../formats/optional-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { warn } from '../common/report.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import { describeOthers, type RunningServer, surveySettings } from './comparison.ts';
 import { checkKey, isLocal, isSecret, showKey } from './key-rules.ts';
+import { describeUnfinished } from './undo-file.ts';
+
+/** Servers on one machine each need their own. */
+const PER_SERVER_KEY = /(port|jaasFile|Store\.location)$/i;
 
 export interface ListOptions {
   readonly config: string;
@@ -22,11 +27,14 @@ export function runList(options: ListOptions): Promise<number> {
     const read = readConfig(text, { file });
     const { sid } = read.config;
     const servers = await surveySettings(read);
+    const unfinished = describeUnfinished(file);
+    if (unfinished !== undefined) warn(unfinished);
+    const sharesHost = new Set(servers.map(({ host }) => host)).size < servers.length;
     const own = Array.from(read.settings.entries(), ([key]) => key);
     const keys = [...new Set([...own, ...servers.flatMap((it) => it.keys)])];
     const rows = keys.flatMap((key) => {
       const value = read.settings.text(key) ?? null;
-      const isBoardLocal = isLocal(key, value);
+      const isBoardLocal = isLocal(key, value) || (sharesHost && PER_SERVER_KEY.test(key));
       const asked = servers.filter((it) => isCompared(key) && (it.sid === sid || !isBoardLocal));
       const sidsWith = (result: ReturnType<RunningServer['compare']>): number[] =>
         asked.filter((it) => it.compare(key) === result).map((it) => it.sid);
@@ -50,7 +58,7 @@ export function runList(options: ListOptions): Promise<number> {
     const isManaged = PLAYBOOK_BLOCK.test(text);
     const pasted = shared.flatMap(({ key, value, isHidden }) => {
       const isAccepted = attempt(() => checkKey(key, value === null, read) ?? true);
-      if (isManaged || isHidden || !isAccepted) return [];
+      if (unfinished || isManaged || isHidden || !isAccepted) return [];
       return [[key, value !== null && SECRET_FILE_KEY.test(key) ? '-' : value] as const];
     });
     const notes = describeOthers(

@@ -20,13 +20,16 @@ import { type RestartOutcome, safeRestart } from '../restart/safe-restart.ts';
 import { queryOwnServer } from '../setup/ensemble-state.ts';
 import type { LocalBoard, Values } from '../setup/local-board.ts';
 import { isRunning } from '../setup/services.ts';
-import { print, runSetup } from '../setup/setup-run.ts';
+import { poll, print, runSetup } from '../setup/setup-run.ts';
 import { comparerOf, describeOthers, surveySettings } from './comparison.ts';
 import { checkKey, isLocal, isSecret, keyOf } from './key-rules.ts';
 import { removeUnusedSecrets, storeSecret } from './secret-values.ts';
 import { setLines } from './set-lines.ts';
 import { forgetUndo, isUnfinished, readUndo, undo, writeWithUndo } from './undo-file.ts';
 import { isPathKey, validate } from './validation.ts';
+
+/** The bridge's first attempt to connect normally ends within this time. */
+const BRIDGE_WAIT_MS = 5000;
 
 export function runChange(
   action: 'set' | 'unset',
@@ -49,6 +52,7 @@ export function runChange(
       for (const key of Object.keys(given))
         if (SECRET_FILE_KEY.test(key)) removeUnusedSecrets(board, key);
     }
+    if (Object.keys(given).some((key) => key.startsWith('picket.mqtt.'))) await checkBridge(board);
     await reportOthers(board, given);
   });
 }
@@ -78,7 +82,7 @@ export async function changeSettings(
     if (!isSame) writeEdit({ file: board.file, text: bytes });
     forgetUndo(board);
     const effect = isRunning(board) ? 'No restart is needed' : 'The server is not running';
-    return print(`${isSame ? 'Already as requested' : 'Changed'}: ${keys}. ${effect}.`);
+    return print(`${isSame ? 'Unchanged' : 'Changed'}: ${keys}. ${effect}.`);
   }
   const wasUnfinished = readUndo(board) !== undefined;
   let outcome: RestartOutcome;
@@ -157,6 +161,15 @@ function isOlderThanFile(board: LocalBoard): boolean {
   return isRunning(board) && startedAtMs < fs.statSync(board.file).mtimeMs;
 }
 
+/** The server runs without its broker, so a wrong address or login does not fail the restart. */
+async function checkBridge(board: LocalBoard): Promise<void> {
+  await poll(BRIDGE_WAIT_MS, async () => {
+    const { state, reason } = (await queryOwnServer(board))?.mqtt ?? {};
+    if (state === 'disconnected') warn(`the MQTT bridge cannot connect: ${reason}`);
+    return state !== 'connecting';
+  });
+}
+
 async function reportOthers(board: LocalBoard, given: Values): Promise<void> {
   const read = board.read();
   const shared = Object.entries(given).filter(([key, it]) => isCompared(key) && !isLocal(key, it));
@@ -169,7 +182,7 @@ async function reportOthers(board: LocalBoard, given: Values): Promise<void> {
   if (lines.length > 0 && files.length > 0) lines.push(`They also need ${files.join(' and ')}.`);
   if (lines.length > 0 && pasted.length < shared.length)
     lines.push('Add the values that are not shown, because they may contain a secret.');
-  if (lines.length === 0 && others.length > 0) lines.push('All boards agree.');
+  if (lines.length === 0 && others.length > 0) lines.push(`All boards agree on ${keys.join(', ')}.`);
   // The commands are for other boards, so they keep the name picket.
   for (const line of lines) process.stdout.write(`${printable(line)}\n`);
 }

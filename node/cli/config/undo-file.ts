@@ -28,6 +28,15 @@ export function isUnfinished({ file, config }: LocalBoard): boolean {
   return fs.existsSync(`${file}.undo`) && !config.hasLeft;
 }
 
+/** A warning for the other commands, if a change is still running or was interrupted. */
+export function describeUnfinished(file: string): string | undefined {
+  if (!fs.existsSync(`${file}.undo`)) return undefined;
+  return (
+    'a change of the settings has not finished, and may be faulty; repeat that picket config ' +
+    `command to finish or undo it (the old file is ${file}.undo)`
+  );
+}
+
 export function undo(board: LocalBoard): void {
   const previous = readUndo(board);
   if (previous !== undefined) writeEdit({ file: board.file, text: previous });

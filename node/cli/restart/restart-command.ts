@@ -2,6 +2,8 @@
 import process from 'node:process';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
+import { warn } from '../common/report.ts';
+import { describeUnfinished } from '../config/undo-file.ts';
 import { packageVersion } from '../package-files.ts';
 import { LocalBoard } from '../setup/local-board.ts';
 import { print } from '../setup/setup-run.ts';
@@ -17,6 +19,8 @@ export function runRestart(file: string, options: RestartOptions): Promise<numbe
       throw new CommandError(
         'cannot restart the services as this user; run this command with sudo',
       );
+    const unfinished = describeUnfinished(board.file);
+    if (unfinished !== undefined) warn(unfinished);
     if ((await safeRestart(board, options)) === 'noLeader') {
       const problem = 'the server has restarted, but the ensemble still has no leader';
       throw new CommandError(problem, ExitCode.noQuorum, 'Run picket status');

@@ -52,6 +52,7 @@ test('MQTT with a login takes one command per board, and a client keeps its lock
   const local = 'picket.flash.dailyBudgetMb=900';
   const first = await run(a, ['config', 'set', ...settings, local], `${PASSWORD}\r\n`);
   assertExit(first, 0, /server 2\) still differs.*server 3\) still differs.*Run there/s);
+  assert.match(first.output, /the MQTT bridge cannot connect/);
   assert.equal(a.read('mqtt-password.1'), `${PASSWORD}\n`);
   assert.equal(fs.statSync(a.path('mqtt-password.1')).mode & 0o7, 0);
   const line = /^ {2}sudo picket (.*)$/m.exec(first.output)?.[1];
@@ -64,15 +65,16 @@ test('MQTT with a login takes one command per board, and a client keeps its lock
   const others = await Promise.all([run(b, pasted, PASSWORD), run(c, pasted, 'mistyped')]);
   for (const exit of others) assertExit(exit, 0, /is serving/);
   const list = await a.succeeds('config list', /server 3\) still differs in .*passwordFile\.\n/);
+  assert.doesNotMatch(list, /differs in .*Port/);
   assert.match(list, /superDigest=\(hidden\)/);
-  assertExit(await run(c, pasted, PASSWORD), 0, /is serving\.\nAll boards agree/);
+  assertExit(await run(c, pasted, PASSWORD), 0, /is serving\..*All boards agree/s);
   assert.deepEqual(
     fs.readdirSync(c.dir).filter((it) => /mqtt|undo/.test(it)),
     ['mqtt-password.2'],
   );
 
   const { pid } = systemOf(c);
-  assertExit(await run(c, pasted, PASSWORD), 0, /Already.*No restart/);
+  assertExit(await run(c, pasted, PASSWORD), 0, /Unchanged.*No restart/);
   await c.succeeds('config set picket.domain.3=rack=c maxClientCnxns=60', /Changed.*No restart/);
   assert.equal(systemOf(c).pid, pid);
   const brds = (await run(a, ['4lw', 'brds'])).output;
@@ -99,6 +101,7 @@ test('if the server exits, the old file returns, also after a killed command', a
   release();
   const hasExited = () => systemOf(c).log.includes(`${port}`) && systemOf(c).pid === undefined;
   await until('the exit of the new server', 60_000, hasExited);
+  assert.doesNotMatch(await c.succeeds('config list', /has not finished/), /config set metrics/);
   assertExit(await c.run(line), ExitCode.unreachable, /undone, and .* serving again/);
   assert.equal(c.read(), text);
   await c.refuses(line, ExitCode.invalidInvocation, /metrics port \d+ is taken/);

@@ -61,9 +61,11 @@ describe('boards with the choices of init', () => {
     const before = await second.sh('cat /etc/picket/zoo.cfg');
     const set = (setting: string) => second.shAsUser(`sudo picket config set ${setting}`);
     await assert.rejects(set('dataDir=/srv'), /Changing the data directory|package\.md/);
-    // Only the start shows that the service has a /tmp of its own.
-    await second.shAsUser('echo secret >/tmp/password');
-    const login = 'picket.mqtt.username=picket picket.mqtt.passwordFile=/tmp/password';
+    // Only the start shows that the service cannot see this file.
+    await second.sh(`echo secret >/srv/password; mkdir /run/systemd/system/picket.service.d
+      printf '[Service]\\nInaccessiblePaths=/srv\\n' >/run/systemd/system/picket.service.d/srv.conf
+      systemctl daemon-reload`);
+    const login = 'picket.mqtt.username=picket picket.mqtt.passwordFile=/srv/password';
     await assert.rejects(
       set(`picket.mqtt.url=mqtt://board1.local:1883 ${login}`),
       /undone, and the server is serving again/,
