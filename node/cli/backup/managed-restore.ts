@@ -147,10 +147,29 @@ export class ManagedRestore {
     if (readFormerData(this.config).previousIds.includes(id))
       throw new CommandError(`ensemble ${id} has since been replaced. Nothing was changed`);
     if (this.ownId !== id) {
+      await this.refuseUnlessBegun(id);
       await this.stop();
       await this.becomeFollower(id);
     }
     await this.startAndServe();
+  }
+
+  /** The board with the backup has stopped its server before it prints the id. */
+  private async refuseUnlessBegun(id: string): Promise<void> {
+    const { servers, onlyInFile } = this.known;
+    const { survivors, outsiders, refusingSids } = await queryServers(
+      this.target,
+      servers,
+      onlyInFile,
+    );
+    const isServing = survivors.some((it) => it.sid === this.config.sid && it.hasLeader);
+    const hasId = [...survivors, ...outsiders].some((it) => it.ensembleId === id);
+    if (!isServing || hasId || refusingSids.length > 0) return;
+    throw new CommandError(
+      `no board has begun a restore with the id ${id}`,
+      ExitCode.conflict,
+      'Nothing was changed. Begin on the board with the backup, and paste what it prints',
+    );
   }
 
   /** While a plan is stored, the data is still that of the old ensemble. */
@@ -213,7 +232,7 @@ export class ManagedRestore {
     if (others.length > 0)
       print(
         '',
-        `The server is stopped. Now run this on ${others.map(({ host }) => host).join(', ')}:`,
+        `The server is stopped. Now run this on ${others.map((it) => `${it.host} (server ${it.sid})`).join(', ')}:`,
         `  ${this.joinCommand(note.id, config.sid)}`,
         '',
       );

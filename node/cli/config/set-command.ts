@@ -182,7 +182,8 @@ async function reportOthers(board: LocalBoard, given: Values): Promise<void> {
   if (lines.length > 0 && files.length > 0) lines.push(`They also need ${files.join(' and ')}.`);
   if (lines.length > 0 && pasted.length < shared.length)
     lines.push('Add the values that are not shown, because they may contain a secret.');
-  if (lines.length === 0 && others.length > 0) lines.push(`All boards agree on ${keys.join(', ')}.`);
+  if (lines.length === 0 && others.length > 0)
+    lines.push(`All boards agree on ${keys.join(', ')}.`);
   // The commands are for other boards, so they keep the name picket.
   for (const line of lines) process.stdout.write(`${printable(line)}\n`);
 }

@@ -51,6 +51,9 @@ describe('--manage-services on boards that have joined', () => {
     const identities = [a, b, c].map(identityOf);
     const callCounts = [...systemds.values()].map(({ calls }) => calls.length);
     await b.refuses('restore --manage-services --join nonsense', 2, /takes an ensemble id/);
+    const mistaken = 'restore --manage-services --join 0123456789abcdef --yes --wait 0';
+    await b.refuses(mistaken, 40, /no board has begun/);
+    assert.notEqual(pidOf(b), undefined);
 
     const alone = await b.run(`${restoreOn(b)} --wait 0`);
     assertExit(alone, 42, /old ensemble serves on servers 1.*data is unchanged/s);
