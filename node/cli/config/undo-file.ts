@@ -32,7 +32,7 @@ export function isUnfinished({ file, config }: LocalBoard): boolean {
 export function describeUnfinished(file: string): string | undefined {
   if (!fs.existsSync(`${file}.undo`)) return undefined;
   return (
-    'a change of the settings has not finished, and may be faulty; repeat that picket config ' +
+    'a change by picket config set or unset has not finished, and may be faulty; repeat that ' +
     `command to finish or undo it (the old file is ${file}.undo)`
   );
 }

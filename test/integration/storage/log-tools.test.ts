@@ -154,7 +154,8 @@ test('an interrupted write is reported as torn, and corrupt flushed data as dama
 test('an invalid target is rejected with a hint', async () => {
   for (const [target, message] of [
     [path.join(home.dir, 'none'), /none does not exist. Specify a server's dataDir/],
-    [home.configFile, /is not a Picket or ZooKeeper file name/],
+    [import.meta.filename, /is not a Picket or ZooKeeper file name/],
+    [home.configFile, /data.journal does not exist/],
     [home.dir, /journal does not exist. Specify the server's dataDir, and add --log-dir/],
   ] as const) {
     const { code, output } = await runPicket(['log', 'verify', target]);

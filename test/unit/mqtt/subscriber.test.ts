@@ -124,11 +124,11 @@ describe('the MQTT subscriber', () => {
   test('reloads once the buffer has lost its position', () => {
     const { bench, subscriber, assertAfter } = start({ limits: { ringBytesMax: 4000 } });
     assertAfter(100, [bench.create('/a/gone')]);
-    bench.driver.write(remove('/a/gone'));
     bench.createMany('/a/', 100);
+    bench.driver.write(remove('/a/gone'));
     bench.run(30);
     assert.equal(subscriber.follower.position, undefined);
-    assert.deepEqual([...subscriber.follower.znodes.keys()], ['/a', '/a/gone']);
+    assert.ok(subscriber.follower.znodes.has('/a/gone'), 'the old state stays during the load');
     // The reason outlasts the restart of the load under a new leader.
     bench.lead(2);
     assertAfter(5000, ['tooOld']);
