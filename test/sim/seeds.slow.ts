@@ -36,8 +36,17 @@ test('MQTT subscribers follow the tree through broker failovers', async () => {
   const { violation, trace, sightings, hash } = await run(plan, { linesMax: 60 });
   assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
   assert.ok(sightings.get('MQTT events replayed'), 'no gap was filled');
-  assert.ok(sightings.get('MQTT quiet subtree outlasts a busy one'), 'the buffer never filled');
   assert.equal((await run(plan)).hash, hash, 'random stream ids must not affect the run');
+});
+
+test('an MQTT subscriber of a quiet znode catches up beside busy ones', async () => {
+  // About a third of the seeds fill the replay buffer while that subscriber is away.
+  for (let seed = 5; seed <= 25; seed += 1) {
+    const { violation, sightings } = await run(brokerFailoverPlan(generatePlan(seed)));
+    assert.equal(violation, null, `seed ${seed}: ${violation?.message}`);
+    if (sightings.get('MQTT quiet subtree outlasts a busy one')) return;
+  }
+  assert.fail('the buffer never filled');
 });
 
 test('a plan is deterministic', async () => {
