@@ -228,11 +228,13 @@ export class ManagedRestore {
     );
     this.known = known;
     this.holdMs = lockHoldMs(config, longestSessionMs(config, tree));
-    const others = known.servers.filter(({ sid }) => sid !== config.sid);
-    if (others.length > 0)
+    const names = known.servers
+      .filter(({ sid }) => sid !== config.sid)
+      .map(({ host, sid }) => `${host} (server ${sid})`);
+    if (names.length > 0)
       print(
         '',
-        `The server is stopped. Now run this on ${others.map((it) => `${it.host} (server ${it.sid})`).join(', ')}:`,
+        `The server is stopped. Now run this on ${names.join(', ')}:`,
         `  ${this.joinCommand(note.id, config.sid)}`,
         '',
       );
