@@ -105,7 +105,7 @@ test('a missing or invalid configuration is reported with file, line and remedy'
 
 test('invalid arguments exit with code 2', async () => {
   for (const args of [
-    ['server'],
+    ['server', '--config'],
     ['server', 'a', 'b'],
     ['serve'],
     ['server', '--port', '1', 'a'],
