@@ -1,4 +1,4 @@
-# Three Picket servers and an MQTT broker on one machine: see docs/containers.md.
+# Three Picket servers and an MQTT broker on one machine: see docs/start/containers.md.
 # The ports are published on loopback only, because nothing here requires a login.
 
 x-server: &server

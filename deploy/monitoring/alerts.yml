@@ -1,4 +1,4 @@
-# Prometheus alert rules for Picket: see docs/monitoring.md.
+# Prometheus alert rules for Picket: see docs/operate/monitoring.md.
 # Each job whose name starts with "picket" is one ensemble.
 groups:
   - name: picket

@@ -29,7 +29,8 @@ export interface AnnouncerOptions {
 
 /** Each gasp is sent this many times: datagrams can be lost, and retries would be late. */
 const COPIES = 3;
-const REMEDY = 'set picket.cluster.keyFile on every board: see docs/security.md, "Cluster key"';
+const REMEDY =
+  'set picket.cluster.keyFile on every board: see docs/operate/security.md, "Cluster key"';
 
 export class Announcer {
   private readonly options: AnnouncerOptions;

@@ -162,7 +162,9 @@ export class ServerLauncher {
       code === null ? STOP_SIGNALS.has(signal ?? '') : noRestartExitCodes.has(code);
     const exitCause = code === null ? `on ${signal}` : `with code ${code}`;
     if (isPermanent) {
-      log.warn(`the server exited ${exitCause} and will not be restarted: see docs/exit-codes.md`);
+      log.warn(
+        `the server exited ${exitCause} and will not be restarted: see docs/reference/commands.md`,
+      );
       return;
     }
     this.scheduleRestart();

@@ -63,7 +63,7 @@ export const CLUSTER_KEY: SecretFile = {
     'copy it from another server. If none has a key, generate it with: ' +
     'head -c 32 /dev/urandom | base64',
   replacement:
-    'do not edit the file, but rotate to a random key: see docs/cluster-tls.md, "Rotating the key"',
+    'do not edit the file, but rotate to a random key: see docs/operate/tls.md, "Rotating the key"',
 };
 export const SECOND_CLUSTER_KEY: SecretFile = {
   ...CLUSTER_KEY,

@@ -5,6 +5,6 @@ export const Xid = {
   auth: -4,
   /** setWatches and setWatches2. */
   setWatches: -8,
-  /** Picket only: a sync probe whose reply may overtake others. See docs/consistency.md. */
+  /** Picket only: a sync probe whose reply may overtake others (docs/reference/consistency.md). */
   renewal: -80,
 } as const;

@@ -1,6 +1,6 @@
 /**
  * The names and paths in a server's data directories. Tests compare every exported string with
- * the table in docs/storage.md, and with the list that the Ansible playbooks use.
+ * the table in docs/reference/storage.md, and with the list that the Ansible playbooks use.
  */
 import path from 'node:path';
 

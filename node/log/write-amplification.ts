@@ -8,6 +8,6 @@ export function findWriteAmplification(dirs: Pick<DataDirs, 'dataLogDir'>): stri
   if (detectFileSystem(journal) !== 'btrfs') return null;
   return (
     `${journal} is on Btrfs, which writes 70 to 90 kB for each flush instead of 4 kB, and wears ` +
-    'out flash storage that much faster; put dataLogDir on ext4 (docs/storage.md)'
+    'out flash storage that much faster; put dataLogDir on ext4 (docs/reference/storage.md)'
   );
 }

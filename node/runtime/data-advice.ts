@@ -55,7 +55,7 @@ export function explainRecovery({ sid, relation }: RivalServer): Advice | null {
       }
     : {
         reason: "this server's data belongs to an ensemble that a recovery has replaced",
-        remedy: 'stop this server, and see docs/recovery.md, "When a lost board returns"',
+        remedy: 'stop this server, and see docs/operate/recovery.md, "When a lost board returns"',
       };
 }
 
@@ -71,8 +71,8 @@ export function explainSplitBrain(
         `split brain: a copy of ensemble ${ownId} with other members (${servers}) also accepts ` +
         'writes',
       remedy:
-        'stop the side that was started from an old copy of its data, and see docs/recovery.md, ' +
-        '"Split brain"',
+        'stop the side that was started from an old copy of its data, and see ' +
+        'docs/operate/recovery.md, "Split brain"',
     };
   }
   const related = rivals.find(({ relation }) => relation !== undefined);
@@ -81,7 +81,7 @@ export function explainSplitBrain(
     related === undefined ? 'one of them' : `${replacedId}, which a recovery has replaced`;
   return {
     reason: `split brain: ensembles ${ownId} and ${ids} (${servers}) can both accept writes`,
-    remedy: `stop the servers of ${side}, and see docs/recovery.md, "Split brain"`,
+    remedy: `stop the servers of ${side}, and see docs/operate/recovery.md, "Split brain"`,
   };
 }
 
@@ -101,7 +101,7 @@ export function explainNewcomer(board: string, isOldCopy: boolean, hasQuorum: bo
   const rejoin = hasQuorum
     ? 'picket join --replace, with an invitation from another member'
     : 'picket join --replace, once the others have a leader. If they are no quorum, or the new ' +
-      'ensemble is intended, see docs/joining.md, "A new card or an old image"';
+      'ensemble is intended, see docs/operate/joining.md, "A new card or an old image"';
   return {
     reason,
     remedy:

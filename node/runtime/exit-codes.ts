@@ -1,7 +1,7 @@
 /**
  * All process exit codes. Codes below 20 match ZooKeeper's where the meaning is the same, so that
  * existing units and scripts keep working; codes from 20 up are specific to Picket. `exitCodeTable`
- * describes each one, and a test compares it with docs/exit-codes.md.
+ * describes each one, and a test compares it with docs/reference/commands.md.
  */
 
 export const ExitCode = {
@@ -75,7 +75,7 @@ export interface ExitCodeEntry {
   readonly remedy: string;
 }
 
-/** Used by the CLI, lab reports and docs/exit-codes.md. */
+/** Used by the CLI, lab reports and docs/reference/commands.md. */
 export const exitCodeTable: readonly ExitCodeEntry[] = [
   row('ok', 'success, or a requested shutdown', 'no action needed'),
   row(

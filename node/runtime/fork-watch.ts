@@ -99,7 +99,7 @@ export class ForkWatch {
     return (
       `this server and server ${sid} have changed their members separately, so one of them was ` +
       'started from an old copy of its data; start any stopped members, and see ' +
-      'docs/recovery.md, "Split brain"'
+      'docs/operate/recovery.md, "Split brain"'
     );
   }
 

@@ -1,7 +1,8 @@
 /**
  * Renewals: sync probes with the xid `Xid.renewal`. They bypass admission control and the session's
  * queue, and so wait for no disk. One that the leader cannot or does not confirm is handled as an
- * ordinary sync, which is also what other servers do. docs/consistency.md has the safety argument.
+ * ordinary sync, which is also what other servers do. docs/reference/consistency.md has the
+ * safety argument.
  */
 import { int32At } from '../core/int32.ts';
 import { OpCode } from '../core/request/op-code.ts';

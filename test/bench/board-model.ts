@@ -1,6 +1,6 @@
 /**
  * Models of small boards: a CPU quota, a memory limit and a disk with slow flushes for each server.
- * docs/benchmarks.md gives the sources of the numbers.
+ * docs/reference/benchmarks.md gives the sources of the numbers.
  */
 import os from 'node:os';
 import { Cgroup, cgroupsMissing } from './cgroup.ts';

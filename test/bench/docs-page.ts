@@ -5,7 +5,7 @@ import { REPO_DIR } from '../helpers/servers/picket.ts';
 import type { Results } from './results.ts';
 import { formatMarkdown } from './table.ts';
 
-export const PAGE = 'docs/benchmarks.md';
+export const PAGE = 'docs/reference/benchmarks.md';
 const END = '<!-- end -->';
 const KINDS = 3;
 const ROUNDS_MIN = 3;

@@ -1,7 +1,7 @@
 /**
  * `npm run suite -- bench-library [--rounds N --seconds S]`: the bundled library beside
  * node-zookeeper-client and Curator, on one server. The clients take turns, so that a change in the
- * machine's load affects both. Prints the table of docs/benchmarks.md.
+ * machine's load affects both. Prints the table of docs/reference/benchmarks.md.
  */
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';

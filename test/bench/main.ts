@@ -1,7 +1,7 @@
 /**
  * `npm run bench`: compares Picket with Apache ZooKeeper and etcd, if installed, in one run on this
  * machine. Prints a table, and optionally saves the values, draws a chart and updates
- * docs/benchmarks.md.
+ * docs/reference/benchmarks.md.
  */
 
 import fs from 'node:fs';

@@ -117,7 +117,7 @@ interopTest('picket_znode as a replacement for community.general.znode', ['ansib
   withEnsemble(startThree(), testAsReplacement),
 );
 
-interopTest('the examples of docs/znode-module.md', ['ansible'], () =>
+interopTest('the examples of docs/reference/ansible.md', ['ansible'], () =>
   withEnsemble(startThree(), testExamples),
 );
 
@@ -197,7 +197,7 @@ async function testAsReplacement(ensemble: Ensemble): Promise<void> {
 /** Runs the manual's examples in order, with only the addresses replaced. */
 async function testExamples(ensemble: Ensemble): Promise<void> {
   const dir = tempDir();
-  const blocks = blocksOf(readFile('docs/znode-module.md'));
+  const blocks = blocksOf(readFile('docs/reference/ansible.md'));
   const tasks = blocks.filter(({ language }) => language === 'yaml').map(({ text }) => text);
   let text = tasks
     .join('\n')

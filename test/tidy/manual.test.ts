@@ -49,13 +49,15 @@ function brokenLinks({ name, text }: SourceFile): string[] {
   });
 }
 
-/** References of the form `docs/PAGE.md, "HEADING"` to a missing page or heading. */
+/** References such as `docs/PAGE.md, "HEADING"` or `docs/PAGE.md#ANCHOR` that do not resolve. */
 function brokenReferences({ text }: SourceFile): string[] {
-  const references = text.matchAll(/((?:docs\/[\w-]+|[A-Z]{4,})\.md)(?:, "([^"]+)")?/g);
-  return Array.from(references).flatMap(([reference, file = '', heading]) => {
-    const exists = fs.existsSync(path.join(ROOT, file));
-    if (exists && heading === undefined) return [];
-    return exists && headingsOf(readFile(file).text).includes(heading ?? '') ? [] : [reference];
+  const joined = text.replace(/['`](?: \+)?\n\s*f?['`]/g, '');
+  const references = joined.matchAll(/((?:docs\/[\w/-]+|[A-Z]{4,})\.md)(?:, "([^"]+)"|#([\w-]+))?/g);
+  return Array.from(references).flatMap(([reference, file = '', heading, anchor]) => {
+    if (!fs.existsSync(path.join(ROOT, file))) return [reference];
+    const wanted = anchor ?? (heading && anchorOf(heading));
+    const anchors = headingsOf(readFile(file).text).map(anchorOf);
+    return wanted === undefined || anchors.includes(wanted) ? [] : [reference];
   });
 }
 
@@ -89,12 +91,13 @@ describe('the manual', () => {
   });
 
   it('has every page and heading that the product refers to', () => {
-    const program = filesIn('node', '.ts');
+    const program = ['node', 'firmware-host', 'deploy', 'ansible'].flatMap((it) => filesIn(it, ''));
     const broken = program.flatMap((file) =>
       brokenReferences(file).map((it) => `${file.name}: ${it}`),
     );
     assert.deepEqual(broken, []);
-    const text = 'see docs/recovery.md, "Replacing a disk", docs/none.md and README.md, "None"';
+    const text =
+      'see docs/operate/recovery.md, "Replacing a disk", docs/none.md and README.md, "None"';
     assert.deepEqual(brokenReferences({ name: '', text }), ['docs/none.md', 'README.md, "None"']);
   });
 
@@ -124,7 +127,7 @@ describe('the manual', () => {
   });
 
   it('takes the figures in the README from the benchmarks', () => {
-    const benchmarks = readFile('docs/benchmarks.md').text;
+    const benchmarks = readFile('docs/reference/benchmarks.md').text;
     const figures = rowsOf(readFile('README.md').text, '').flatMap((cells) => cells.slice(1));
     assert.ok(figures.length >= 6);
     // The README may leave out a figure's range.
@@ -135,7 +138,7 @@ describe('the manual', () => {
 
 describe('the reference tables', () => {
   it('list exactly the supported keys of zoo.cfg', () => {
-    const rows = rowsOf(readFile('docs/configuration.md').text, 'key');
+    const rows = rowsOf(readFile('docs/reference/configuration.md').text, 'key');
     const listed = rows.flatMap(([key]) => codesIn(key));
     const supported = KNOWN_KEYS.filter(({ status }) => status === 'supported');
     assertSame(
@@ -145,7 +148,7 @@ describe('the reference tables', () => {
   });
 
   it('list exactly the exit codes, with the same wording', () => {
-    const rows = rowsOf(readFile('docs/exit-codes.md').text, 'code');
+    const rows = rowsOf(readFile('docs/reference/commands.md').text, 'code');
     assertSame(
       rows.map((cells) => `| ${cells.join(' | ')} |`),
       exitCodeTable.map((it) => `| ${[it.code, it.name, it.meaning, it.remedy].join(' | ')} |`),
@@ -153,7 +156,7 @@ describe('the reference tables', () => {
   });
 
   it("list every method and option of the library's interfaces", () => {
-    const codes = codesIn(readFile('docs/library-api.md').text).join(' ');
+    const codes = codesIn(readFile('docs/reference/library-api.md').text).join(' ');
     const members = ['node/library/api.ts', 'node/testing/testing-api.ts'].flatMap((file) => {
       // The fields of a stat are ZooKeeper's.
       const types = readFile(file).text.replace(/^export interface Stat \{[^}]*\}/m, '');
@@ -167,7 +170,7 @@ describe('the reference tables', () => {
   });
 
   it('send MQTT requests with version 3.1.1, the only one that the broker of picket up has', () => {
-    const commands = ['docs/mqtt-writes.md', 'docs/mqtt-recipes.md'].flatMap(
+    const commands = ['docs/reference/mqtt.md', 'docs/use/mqtt.md'].flatMap(
       (name) => readFile(name).text.match(/mosquitto_rr -.*/g) ?? [],
     );
     assert.ok(commands.length > 0);
@@ -178,7 +181,7 @@ describe('the reference tables', () => {
   });
 
   it('list exactly the four-letter words', () => {
-    const rows = rowsOf(readFile('docs/metrics.md').text, 'word');
+    const rows = rowsOf(readFile('docs/reference/metrics.md').text, 'word');
     assertSame(
       rows.flatMap(([word]) => codesIn(word)),
       [...FOUR_LETTER_WORDS],

@@ -54,7 +54,7 @@ def floating_address_of(brokers: Hosts, boards: Hosts) -> str:
 def url_of(brokers: Hosts, floating: str, cluster: Cluster) -> Optional[str]:
     if len(brokers) > 1 and not floating:
         raise Refusal(f'The group picket_broker has {listed(brokers)}: set {VARIABLE} to an unused '
-                      'address for them to share, or keep one host. See docs/mqtt-failover.md.')
+                      'address for them to share, or keep one host. See docs/use/mqtt-failover.md.')
     for name, variables in brokers.items():
         is_peer = any(board.name == name and board.role != 'gone' for board in cluster.boards)
         host = variables.get('picket_address') or variables.get('ansible_host') or name

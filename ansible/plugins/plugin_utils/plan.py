@@ -135,7 +135,8 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
         'gate': 'in_sync' if wish.may_pause and len(voters_of(members)) < 3 else 'spare',
         'lost': _lost_servers(cluster),
         'warnings': _warnings(cluster, wish.goal) + [
-            f'The data of {board} is not intact: {board.found["data_problem"]}. See docs/repair.md.'
+            f'The data of {board} is not intact: {board.found["data_problem"]}. '
+            'See docs/operate/recovery.md.'
             for board in cluster.seen if board.found['data_problem']
         ],
     }
@@ -212,7 +213,7 @@ def _warnings(cluster: Cluster, goal: str) -> list:
         return []
     return [
         f'{listed(new)} have no data, and the other voters do not form a quorum. The servers will '
-        'be installed but will not serve: see docs/recovery.md, "Data loss on a majority".'
+        'be installed but will not serve: see docs/operate/recovery.md, "Data loss on a majority".'
     ]
 
 

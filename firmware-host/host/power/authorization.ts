@@ -23,7 +23,7 @@ const PERMISSIONS: Readonly<
 };
 
 const NO_KEY_PREFIX = 'Without picket.cluster.keyFile';
-const DOCS_HINT = 'see docs/host-agent.md, "Authorization"';
+const DOCS_HINT = 'see docs/hardware/host-agent.md, "Authorization"';
 
 export interface AuthorizationRequest {
   readonly requester: PowerRequester;

@@ -9,7 +9,7 @@ import type { HostContext } from '../component.ts';
 import { outcome, type PowerOutcome } from './protocol.ts';
 
 const TIMEOUT_MS = 30_000;
-/** The service name is the one in docs/host-agent.md. */
+/** The service name is the one in docs/hardware/host-agent.md. */
 const START_HINT = 'start it on that board, for example with `sudo systemctl start picket`';
 
 export async function shutDown({ config, log, server }: HostContext): Promise<PowerOutcome> {

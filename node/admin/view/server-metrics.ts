@@ -59,8 +59,8 @@ function* collectCounters({ metrics, clientPort }: MetricsSource): Generator<[st
 
 /**
  * Dashboards expect these metrics, but they are always zero: Picket has no response cache or
- * dead-watcher thread, and halts on an unrecoverable error. docs/metrics.md lists the ZooKeeper
- * metrics that are omitted.
+ * dead-watcher thread, and halts on an unrecoverable error. docs/reference/metrics.md lists the
+ * ZooKeeper metrics that are omitted.
  */
 const ALWAYS_ZERO = [
   ...['response_packet_cache_hits', 'response_packet_cache_misses'],

@@ -20,7 +20,7 @@ export const SKIPPED_MARKER = path.join(DEFAULT_DIRECTORY, '.skipped');
 export const ELSEWHERE_REMEDY =
   'mount a USB stick or a share on one board, and run there: sudo picket backup DIRECTORY --daily';
 /** Has nothing that the unit of 0.4.0 would refuse after a rollback. */
-export const DEFAULT_SETTINGS = `# The default of picket init and picket join. See docs/backup.md.
+export const DEFAULT_SETTINGS = `# The default of picket init and join. See docs/operate/backup.md.
 PICKET_BACKUP_DIR=${DEFAULT_DIRECTORY}
 PICKET_BACKUP_KEEP=${DEFAULT_KEEP}
 PICKET_BACKUP_OPTIONS=--allow-same-disk

@@ -268,7 +268,10 @@ export class ManagedRestore {
       `epoch     ${plan.epoch + 1} or higher for new writes`,
     );
     if (lastEpoch < backup.epoch && minEpoch === undefined)
-      print('This board had no data from after the backup: see docs/backup.md, "Fencing tokens".');
+      print(
+        'This board had no data from after the backup: ' +
+          'see docs/operate/backup.md, "Fencing tokens".',
+      );
   }
 
   private async becomeFollower(id: string): Promise<void> {

@@ -67,7 +67,7 @@ const NAME_A_BACKUP =
 
 const NO_FORMER_DATA = `
 This board has no data from after the backup. If the ensemble has been restored or recovered since
-then, repeat this command with --min-epoch: see docs/backup.md, "Fencing tokens".`;
+then, repeat this command with --min-epoch: see docs/operate/backup.md, "Fencing tokens".`;
 
 export function runRestore(source: string | undefined, options: RestoreOptions): Promise<number> {
   return runTool('restore', async (progress) => {

@@ -35,7 +35,7 @@ import { checkStores } from './store-findings.ts';
 const WHITELIST_KEY = '4lw.commands.whitelist';
 const NO_CLUSTER_KEY_NOTE =
   'without picket.cluster.keyFile, the other servers are not notified immediately when a board ' +
-  'fails or its server hangs: see docs/failures.md, "Power failures"';
+  'fails or its server hangs: see docs/reference/consistency.md, "Power failures"';
 
 /** One element of `findings` in the JSON output. Some also have the fields of a `FindingCode`. */
 export interface CheckFinding {

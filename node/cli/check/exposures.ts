@@ -43,7 +43,7 @@ export function listExposures({ config, ownSid }: ConfigReadResult): Exposure[] 
 
 export function exposureLines(exposures: readonly Exposure[]): string[] {
   if (exposures.length === 0) return ['security: nothing is left open to other machines'];
-  const heading = 'security: still open (see docs/security.md, "Hardening checklist"):';
+  const heading = 'security: still open (see docs/operate/security.md, "Hardening checklist"):';
   return [heading, ...exposures.map(({ text }) => `  ${text}`)];
 }
 

@@ -35,7 +35,7 @@ export async function checkRunningKey({ config, settings }: ConfigReadResult): P
   settings.warn(
     CLUSTER_KEY.key,
     `${config.clusterKeyFile} is not the key that the running server uses${subject}. After a ` +
-      `restart, ${effect}; copy the file back from another board: see docs/security.md, ` +
+      `restart, ${effect}; copy the file back from another board: see docs/operate/security.md, ` +
       '"Cluster key"',
     isFatal ? { code: 'key-changed' } : undefined,
   );

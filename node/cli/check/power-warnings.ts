@@ -23,7 +23,9 @@ export function powerWarnings(config: PeerConfig): string[] {
   if (power.size > 0 && servers.length > 1 && clusterKeyFile === undefined) {
     const problem =
       'without picket.cluster.keyFile, a host agent cannot switch the power of another board';
-    lines.push(`${file}: picket.power: ${problem}: see docs/host-agent.md, "Authorization"`);
+    lines.push(
+      `${file}: picket.power: ${problem}: see docs/hardware/host-agent.md, "Authorization"`,
+    );
   }
   for (const [sid, line] of power) {
     if (line.driver !== 'lcus' || !line.port.startsWith('/dev/serial/by-id/')) continue;

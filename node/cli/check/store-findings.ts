@@ -126,7 +126,8 @@ function checkDates(settings: Settings, key: string, certificate: X509Certificat
   const subject = `the certificate ${subjectName(certificate)}`;
   const invalid = explainValidity([certificate], nowMs);
   if (isExpiring(expiresAtMs, nowMs)) {
-    const problem = invalid ?? `${formatExpiry(expiresAtMs - nowMs)}: see docs/tls.md, "Renewal"`;
+    const problem =
+      invalid ?? `${formatExpiry(expiresAtMs - nowMs)}: see docs/operate/tls.md, "Renewal"`;
     settings.warn(key, `${subject} ${problem}`, { code: 'certificate-expiry', expiresAtMs });
   } else if (invalid !== undefined) {
     settings.warn(key, `${subject} ${invalid}`);

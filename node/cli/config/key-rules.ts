@@ -18,31 +18,40 @@ type Procedure = readonly [
 export const PROCEDURES: readonly Procedure[] = [
   [
     /^(server|group|weight)\.|^(peerType|dynamicConfigFile|multiAddress\.enabled)$/,
-    'reconfiguration.md',
+    'setups/reconfiguration.md',
     'Changing the members',
   ],
-  [/^clientPort(Address)?$/, 'reconfiguration.md', 'Changing addresses'],
-  [/^secureClientPort/, 'reconfiguration.md', 'Changing addresses', (it) => it.clientPort === 0],
-  [/^data(Log)?Dir$/, 'package.md', 'Changing the data directory'],
-  [/^picket\.cluster\.tls$/, 'cluster-tls.md', 'Stages'],
-  [/^picket\.cluster\.\w+File$/, 'cluster-tls.md', 'Rotating the key'],
-  [/^(sslQuorum|portUnification)$/, 'cluster-tls.md', "ZooKeeper's sslQuorum"],
+  [/^clientPort(Address)?$/, 'setups/reconfiguration.md', 'Changing addresses'],
+  [
+    /^secureClientPort/,
+    'setups/reconfiguration.md',
+    'Changing addresses',
+    (it) => it.clientPort === 0,
+  ],
+  [/^data(Log)?Dir$/, 'start/install.md', 'Changing the data directory'],
+  [/^picket\.cluster\.tls$/, 'operate/tls.md', 'Stages'],
+  [/^picket\.cluster\.\w+File$/, 'operate/tls.md', 'Rotating the key'],
+  [/^(sslQuorum|portUnification)$/, 'operate/tls.md', "ZooKeeper's sslQuorum"],
   [
     /^ssl\.quorum\./,
-    'cluster-tls.md',
+    'operate/tls.md',
     "ZooKeeper's sslQuorum",
     (it) => it.quorumSecurity.sslQuorum,
   ],
-  [/^quorum\.auth\./, 'cluster-tls.md', 'SASL between servers'],
+  [/^quorum\.auth\./, 'operate/tls.md', 'SASL between servers'],
   [
     /^picket\.sasl\.jaasFile$/,
-    'cluster-tls.md',
+    'operate/tls.md',
     'SASL between servers',
     (it) => it.quorumSecurity.sasl !== 'off',
   ],
-  [/^(reconfigEnabled|standaloneEnabled)$/, 'reconfiguration.md', 'Enabling reconfiguration'],
-  [/^db\.autocreate$/, 'automatic-voters.md', 'Enabling automatic voters'],
-  [/^DigestAuthenticationProvider\./, 'security.md', 'Super user'],
+  [
+    /^(reconfigEnabled|standaloneEnabled)$/,
+    'setups/reconfiguration.md',
+    'Enabling reconfiguration',
+  ],
+  [/^db\.autocreate$/, 'operate/joining.md', 'Enabling automatic voters'],
+  [/^DigestAuthenticationProvider\./, 'operate/security.md', 'Super user'],
 ];
 
 const NO_SETTINGS = new Settings('', '', new Findings());
@@ -60,7 +69,8 @@ export function checkKey(
   const known = /^[\w.-]+$/.test(key) ? findKnownKey(key) : undefined;
   if (known === undefined && !(isRemoval && settings.get(key) !== undefined)) {
     const nearest = nearestKnownKey(key);
-    const hint = nearest === undefined ? 'see docs/configuration.md' : `did you mean ${nearest}?`;
+    const hint =
+      nearest === undefined ? 'see docs/reference/configuration.md' : `did you mean ${nearest}?`;
     throw new CommandError(`${key} is not a Picket or ZooKeeper key; ${hint}`);
   }
   if (known?.status !== 'supported') {

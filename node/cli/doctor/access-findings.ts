@@ -104,7 +104,8 @@ export function* accessFindings({ config, user, unit }: LocalServer): Findings {
   for (const directory of directories) {
     if (writable.some((it) => !path.relative(it, directory).startsWith('..'))) continue;
     const text = `the systemd unit does not allow the server to write to ${directory}`;
-    const remedy = 'add it to ReadWritePaths: see docs/package.md, "Changing the data directory"';
+    const remedy =
+      'add it to ReadWritePaths: see docs/start/install.md, "Changing the data directory"';
     yield finding('error', 'permissions', text, remedy);
   }
 }

@@ -72,7 +72,7 @@ export async function examineAddresses(
     const text = `server ${self.sid} is listed at ${pinned}, but this board has ${current}`;
     const remedy =
       'give the board that address again, and reserve it in the DHCP server, or see ' +
-      'docs/reconfiguration.md, "Changing addresses"';
+      'docs/setups/reconfiguration.md, "Changing addresses"';
     findings.push(finding('error', 'own-address', text, remedy));
     explained.add(self.sid);
   }

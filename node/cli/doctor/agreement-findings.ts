@@ -245,7 +245,7 @@ function* stageFindings(reported: Values, { members, leaderView }: Survey): Find
   });
   const text = `the TLS stages differ: picket.cluster.tls is ${describe(stages)}${notes.join('')}`;
   const remedy = areAdjacent
-    ? 'finish the change: see docs/cluster-tls.md, "Stages"'
+    ? 'finish the change: see docs/operate/tls.md, "Stages"'
     : 'only adjacent stages of off, accept, prefer and require can connect; use the same one';
   yield finding(areAdjacent ? 'warning' : 'error', 'protection-differs', text, remedy);
 }
@@ -337,7 +337,7 @@ export function* versionFindings(local: LocalServer, survey: Survey): Findings {
     const software = sid === local.sid ? undefined : softwareOf(contact);
     if (software !== undefined) versions.set(sid, software);
   }
-  const remedy = 'upgrade each board, and run sudo picket restart: see docs/upgrading.md';
+  const remedy = 'upgrade each board, and run sudo picket restart: see docs/operate/upgrading.md';
   if (differs(versions)) {
     const text = `the servers run different versions: ${describe(versions)}`;
     yield finding('warning', 'versions-differ', text, remedy);

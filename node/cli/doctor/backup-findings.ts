@@ -18,7 +18,7 @@ import type { Survey } from './survey.ts';
 const AGE_MS_MAX = 2 * 86_400_000;
 const REMEDY =
   'read journalctl -u picket-backup on that board, and take a backup. If it is to take no more ' +
-  'backups, see docs/backup.md, "Monitoring"';
+  'backups, see docs/operate/backup.md, "Monitoring"';
 
 export function* backupFindings({ config, unit }: LocalServer, { views }: Survey): Findings {
   if (unit !== undefined) yield* skippedFindings(views.get(config.sid)?.ensembleId);

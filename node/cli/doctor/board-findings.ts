@@ -32,7 +32,7 @@ export interface BoardExamination extends BoardInspection {
 
 const POWER_REMEDY = 'use a stronger power supply, and a short, thick cable';
 const UPS_REMEDY = 'restore mains power, and check the UPS';
-const DISK_REMEDY = 'replace the disk: see docs/recovery.md, "Replacing a disk"';
+const DISK_REMEDY = 'replace the disk: see docs/operate/recovery.md, "Replacing a disk"';
 const REMEDIES: Readonly<Partial<Record<SignalName, string>>> = {
   heat: 'improve the cooling: check the fan, the heat sink and the airflow',
   voltage: POWER_REMEDY,
@@ -45,7 +45,7 @@ const REMEDIES: Readonly<Partial<Record<SignalName, string>>> = {
   link: 'check the cable, the switch port or the Wi-Fi connection',
   memory: 'stop other programs, or lower picket.tree.bytesMax',
 };
-const FAULT_REMEDY = 'fix that fault; the server then rejoins: see docs/sensors.md';
+const FAULT_REMEDY = 'fix that fault; the server then rejoins: see docs/hardware/sensors.md';
 
 /** Without a configuration, uses the default fault policy and the root file system. */
 export async function examineBoard(config: PeerConfig | undefined): Promise<BoardExamination> {
@@ -90,7 +90,7 @@ export function* boardFindings(board: BoardInspection, local: LocalServer): Find
     yield finding('error', 'disk-read-only', text, READ_ONLY_REMEDY);
   }
   for (const it of board.findings) {
-    const remedy = REMEDIES[it.signal] ?? 'see docs/sensors.md';
+    const remedy = REMEDIES[it.signal] ?? 'see docs/hardware/sensors.md';
     if (it.signal === 'link') yield finding('error', 'link-down', it.reason, remedy);
     else {
       const text = `${it.reason}; if this persists, the server ${formatAction(it)}`;

@@ -18,14 +18,14 @@ import { verifyData } from '../log/verify.ts';
 import { type Findings, finding } from './finding.ts';
 import type { LocalServer } from './local-server.ts';
 
-/** The free space that even a small tree needs: see docs/storage.md. */
+/** The free space that even a small tree needs: see docs/reference/storage.md. */
 const FREE_BYTES_MIN = 100e6;
 const FREE_INODES_MIN = 4;
 const FULL_REMEDY =
   'delete other files there, but never the journal or snapshots, and start the server: see ' +
   'docs/troubleshooting.md, "Disk full"';
 export const READ_ONLY_REMEDY =
-  'look for disk errors in dmesg. If there are any, replace the disk (docs/recovery.md, ' +
+  'look for disk errors in dmesg. If there are any, replace the disk (docs/operate/recovery.md, ' +
   '"Replacing a disk"); otherwise mount it read-write';
 
 export function* diskFindings({ config, user }: LocalServer): Findings {

@@ -42,7 +42,7 @@ const BROKER_PORTS: Readonly<Record<string, number>> = {
 };
 /** systemd's `ExecMainCode` for a process that exited by itself. */
 const EXITED = '1';
-const DAMAGE_REMEDY = 'until this is fixed, keep all servers running; see docs/repair.md';
+const DAMAGE_REMEDY = 'until this is fixed, keep all servers running; see docs/operate/recovery.md';
 const RESTART = 'run sudo picket restart';
 
 export function* processFindings(local: LocalServer, survey: Survey): Findings {
@@ -213,7 +213,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
     } = boardOf(survey, sid) ?? {};
     const catchUp = findCatchUp(sid, [...survey.views.values()]);
     if (catchUp !== undefined) {
-      const remedy = 'wait; see docs/storage.md, "Catching up"';
+      const remedy = 'wait; see docs/reference/storage.md, "Catching up"';
       yield finding('warning', 'not-serving', `server ${sid} is catching up: ${catchUp}`, remedy);
     }
     // A server that waits for a repair reports a more precise reason below.
@@ -244,7 +244,7 @@ export function* reportedFindings(local: LocalServer, survey: Survey): Findings 
       if (isSelf || !isExpiring(expiresAtMs, nowMs)) continue;
       const certificate = `the certificate ${subject} in ${key} of server ${sid}`;
       const text = `${certificate} ${formatExpiry(expiresAtMs - nowMs)}`;
-      const remedy = 'renew it: see docs/tls.md, "Renewal"';
+      const remedy = 'renew it: see docs/operate/tls.md, "Renewal"';
       yield finding(expiresAtMs < nowMs ? 'error' : 'warning', 'certificate', text, remedy);
     }
   }

@@ -96,7 +96,7 @@ export class EnsembleAccess extends MemberQueries {
       throw new CommandError(
         `${server} does not accept this board's super-login as the super user`,
         ExitCode.denied,
-        'Compare the boards with sudo picket doctor, and see docs/security.md, "Super user"',
+        'Compare the boards with sudo picket doctor; see docs/operate/security.md, "Super user"',
       );
     } finally {
       await client.close();

@@ -53,7 +53,7 @@ export function readPlan(dataDir: string): RecoveryPlan | null {
   if (!fs.existsSync(file)) return null;
   const plan = decodePlan(fs.readFileSync(file, 'utf8'));
   if (plan !== null) return plan;
-  const remedy = 'See docs/recovery.md, "Undoing a recovery"';
+  const remedy = 'See docs/operate/recovery.md, "Undoing a recovery"';
   throw new StorageError('RecoveryPlanError', `${file} is not a valid recovery plan`, remedy);
 }
 

@@ -141,7 +141,7 @@ export function decide(situation: Situation, newEnsembleId: string): Decision {
   const ranked = rank(all, known.inForce);
   const [best] = ranked;
   if (best === undefined) {
-    const remedy = 'Start any other survivors. If there are none, see docs/backup.md';
+    const remedy = 'Start any other survivors. If there are none, see docs/operate/backup.md';
     return refuse('no reachable server has usable data', remedy);
   }
   if (best !== own) {
@@ -325,7 +325,7 @@ export function planJoin(
   const listed = configuration === null ? undefined : findServer(configuration, own.sid);
   if (configuration === null || listed === undefined) {
     const remedy =
-      'Keep it stopped. To add it again, see docs/recovery.md, "When a lost board returns"';
+      'Keep it stopped. To add it again, see docs/operate/recovery.md, "When a lost board returns"';
     return refuse(`${formatServers(sids)} recovered the ensemble without this server`, remedy);
   }
   const isPending = recovered.every(({ recovery }) => recovery?.isPending);

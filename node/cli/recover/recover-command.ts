@@ -171,7 +171,7 @@ async function reinstate(config: PeerConfig, target: Target): Promise<ExitCode> 
   if (running !== undefined && successor.isOldCopy)
     return refuse(`server ${running.sid} still has newer data. Run picket status on its board.`);
   if (running !== undefined) {
-    const remedy = 'See docs/recovery.md, "Undoing a recovery"';
+    const remedy = 'See docs/operate/recovery.md, "Undoing a recovery"';
     return refuse(`server ${running.sid} still runs the recovered ensemble. ${remedy}.`);
   }
   const unchecked = explainUnchecked(lookupErrors);
@@ -321,7 +321,7 @@ async function resume(
     .map(({ sid }) => sid)
     .filter((sid) => removed.some((it) => it.sid === sid));
   if (returned.length > 0) {
-    const remedy = 'Switch those boards off, or see docs/recovery.md, "Undoing a recovery"';
+    const remedy = 'Switch those boards off, or see docs/operate/recovery.md, "Undoing a recovery"';
     return refuse(`the plan leaves out ${formatServers(returned)}, now running again. ${remedy}.`);
   }
   return await finish(config, plan, findUnrecoveredSids({ survivors }, plan.ensembleId), flags);

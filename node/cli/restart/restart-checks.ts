@@ -56,7 +56,7 @@ async function findStageConflict(board: LocalBoard, config: PeerConfig): Promise
   if (other === undefined) return [];
   return [
     `picket.cluster.tls is ${config.clusterTls}, which does not work with ${other.clusterTls} on ` +
-      `server ${other.sid}; change one stage at a time: see docs/cluster-tls.md`,
+      `server ${other.sid}; change one stage at a time: see docs/operate/tls.md`,
   ];
 }
 

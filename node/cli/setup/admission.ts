@@ -30,7 +30,7 @@ export type Secrets = Pick<Offer, 'clusterKey' | 'superLogin'>;
 const LEADER_TIMEOUT_MS = 5000;
 /** Also in the lines that a command has commented out, since other files may still list that id. */
 const USED_ID = /^(?:# Before picket \w+: )?(?:server|picket\.domain|picket\.power)\.(\d+)/gm;
-const ROTATION_REMEDY = 'finish it first (docs/cluster-tls.md, "Rotating the key")';
+const ROTATION_REMEDY = 'finish it first (docs/operate/tls.md, "Rotating the key")';
 
 /** Throws unless this board has all that an invitation needs. */
 export function readSecrets(board: LocalBoard): Secrets {
@@ -50,7 +50,7 @@ export function readSecrets(board: LocalBoard): Secrets {
   ].filter(Boolean);
   if (missing.length > 0)
     throw new CommandError(
-      `every member first needs ${missing.join(', ')}; see docs/automatic-voters.md`,
+      `every member first needs ${missing.join(', ')}; see docs/operate/joining.md`,
     );
   if (config.secondClusterKeyFile !== undefined)
     throw new CommandError(`a key rotation is in progress; ${ROTATION_REMEDY}`, ExitCode.rejected);
@@ -78,7 +78,7 @@ export async function updateMembers(
       'the ensemble has no quorum; picket status on a member shows the missing voters',
       ExitCode.noQuorum,
       'Start them. If their data is lost, run picket recover on a surviving board ' +
-        '(docs/recovery.md), and then join without --replace',
+        '(docs/operate/recovery.md), and then join without --replace',
     );
   }
   const { current, leader } = await (await accessEnsemble(board)).findLeader();

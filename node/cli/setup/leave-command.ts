@@ -71,7 +71,8 @@ export function runLeave(options: LeaveOptions): Promise<number> {
     await reset(board);
     print(
       'This board has left. Its server is stopped, and its secrets are deleted.',
-      'Only a key rotation and a new super user revoke copies of them: see docs/joining.md.',
+      'Only a key rotation and a new super user revoke copies of them: ' +
+        'see docs/operate/joining.md.',
       ...lines,
     );
   });
@@ -109,7 +110,7 @@ async function removeMember(board: LocalBoard, isForced: boolean): Promise<strin
   }
   if (!config.reconfigEnabled || board.superLogin === undefined) {
     const problem = `this needs reconfigEnabled=true, and the super user in ${board.loginFile}`;
-    throw new CommandError(problem, undefined, 'See docs/reconfiguration.md');
+    throw new CommandError(problem, undefined, 'See docs/setups/reconfiguration.md');
   }
   const ensemble = await accessEnsemble(board, servers);
   await ensemble.findLeader().catch((error: unknown) => {

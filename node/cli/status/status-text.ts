@@ -255,7 +255,8 @@ function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<str
   for (const conflict of status.idConflicts ?? []) yield `Warning: ${formatIdConflict(conflict)}.`;
   for (const { sid, key, subject, expiresInMs } of status.expiringCertificates ?? []) {
     const certificate = `the certificate ${subject} in ${key} of server ${sid}`;
-    yield `Warning: ${certificate} ${formatExpiry(expiresInMs)}: see docs/tls.md, "Renewal".`;
+    yield `Warning: ${certificate} ${formatExpiry(expiresInMs)}: ` +
+      'see docs/operate/tls.md, "Renewal".';
   }
   if (status.automaticVoters) yield* formatVoterStatus(status.automaticVoters, boards);
   yield* voterNotes(status, askedSid);

@@ -52,7 +52,7 @@ export function checkSelfCare(settings: Settings, config: PeerConfig): void {
     config.mayStartEmpty && 'db.autocreate=false',
   ].filter((line) => line !== false);
   if (missing.length > 0) {
-    settings.problem(VOTERS_KEY, `also needs ${missing.join(' and ')} (docs/automatic-voters.md)`);
+    settings.problem(VOTERS_KEY, `also needs ${missing.join(' and ')} (docs/operate/joining.md)`);
   }
   if (config.groups.size > 0) {
     settings.problem(VOTERS_KEY, 'needs a majority quorum; remove the group.N and weight.N lines');

@@ -14,7 +14,7 @@ export const VOLATILE_VOTER_REASON = 'it votes, but a power loss erases its data
 
 /** `storage` is, for example, `tmpfs`. Returns a sentence without a final period. */
 export function formatVolatileStorage(subject: string, storage: string): string {
-  const remedy = 'move it to a disk: see docs/storage.md, "Volatile storage"';
+  const remedy = 'move it to a disk: see docs/reference/storage.md, "Volatile storage"';
   return `${subject} is on ${storage}, so a power loss erases what is written there; ${remedy}`;
 }
 

@@ -69,7 +69,7 @@ export const SERVING_ROLES = ['leading', 'following', 'observing'] as const;
 export const BOARD_ROLES = [
   ...SERVING_ROLES,
   'looking',
-  /** Waiting for its board to recover: see docs/sensors.md. */
+  /** Waiting for its board to recover: see docs/hardware/sensors.md. */
   'waiting',
   /** Unreachable. */
   'offline',

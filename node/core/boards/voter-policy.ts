@@ -1,5 +1,5 @@
 /**
- * Decides which members should vote (docs/automatic-voters.md). Each change leads to a set with a
+ * Decides which members should vote (docs/operate/joining.md). Each change leads to a set with a
  * strictly lower cost, so the changes end once the boards stop changing.
  */
 import { MajorityVerifier } from '../zab/quorum-verifier.ts';

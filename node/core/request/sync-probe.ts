@@ -1,6 +1,6 @@
 /**
  * The sync probe: a `sync` whose reply shows whether the leader confirmed it with a quorum. Without
- * that confirmation, the reply echoes the path of the request. See docs/consistency.md.
+ * that confirmation, the reply echoes the path of the request. See docs/reference/consistency.md.
  */
 
 export const SYNC_PROBE_PATH = '/zookeeper/picket/sync';

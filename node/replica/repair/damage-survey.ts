@@ -43,7 +43,7 @@ export function isDamage(error: unknown): error is Damage {
 export function refuseRepair(disk: Disk, config: PeerConfig, damage: Damage): Error | null {
   if (config.mode === 'standalone' || isOnlyServer(disk, config)) {
     const reason = 'No other server has a copy of the data';
-    return new NotRepairedError(damage, reason, 'Restore a backup: see docs/backup.md');
+    return new NotRepairedError(damage, reason, 'Restore a backup: see docs/operate/backup.md');
   }
   const obstacle = findObstacle(disk, config);
   if (!config.repair.isEnabled) {
@@ -52,7 +52,8 @@ export function refuseRepair(disk: Disk, config: PeerConfig, damage: Damage): Er
   }
   if (obstacle === null) return null;
   // Setting the data aside would let the failing disk vote again.
-  const remedy = obstacle === TOO_MANY_REPAIRS ? 'See docs/repair.md, "Limits"' : damage.remedy;
+  const remedy =
+    obstacle === TOO_MANY_REPAIRS ? 'See docs/operate/recovery.md, "Limits"' : damage.remedy;
   return new NotRepairedError(damage, `Not repaired: ${obstacle}`, remedy);
 }
 

@@ -26,7 +26,8 @@ export interface RepairRecord {
 }
 
 const RECORD_NAME = 'repair';
-const FILE_HEADER = '# This server is repairing its data, and has no vote: see docs/repair.md';
+const FILE_HEADER =
+  '# This server is repairing its data, and has no vote: see docs/operate/recovery.md';
 
 /** Also true for a damaged record, which must still keep the server from voting. */
 export function hasRepairRecord(disk: Disk, dirs: DataDirs): boolean {

@@ -1,5 +1,5 @@
 /**
- * Opens a server's store, after a repair if the data is damaged (docs/repair.md).
+ * Opens a server's store, after a repair if the data is damaged (docs/operate/recovery.md).
  *
  * A damaged server runs with an empty history and without a store. Its core only probes, so it
  * promises and acknowledges nothing. Once a leader agrees, the disk is made to match that empty

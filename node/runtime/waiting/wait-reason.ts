@@ -90,7 +90,7 @@ function explainElectionDelay(
   if (!verifier.containsQuorum(new Set(reachableVoters.filter((voter) => !cannotVote(voter))))) {
     const voterNames = formatServers(reachableVoters.filter(cannotVote));
     return (
-      `${voterNames} cannot vote with a new or damaged dataDir (docs/recovery.md, ` +
+      `${voterNames} cannot vote with a new or damaged dataDir (docs/operate/recovery.md, ` +
       '"Data loss on a majority")'
     );
   }

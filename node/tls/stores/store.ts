@@ -13,7 +13,7 @@ export interface StoreContent {
 export const DERIVATIONS_MAX = 16;
 
 export const IGNORED_CRL =
-  'has a revocation list, which is ignored: see docs/tls.md, "Revoking a certificate"';
+  'has a revocation list, which is ignored: see docs/operate/tls.md, "Revoking a certificate"';
 
 /** Large enough for a Java runtime's list of public CAs, which may be used as a trust store. */
 const ENTRIES_MAX = 1000;

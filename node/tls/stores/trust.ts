@@ -52,7 +52,7 @@ export function* trustWarnings(
         (it) => it !== authority && [authority.subject, authority.issuer].includes(it.subject),
       );
       const remedy = isCovered
-        ? 'another entry may still admit it: see docs/tls.md, "Revoking a certificate"'
+        ? 'another entry may still admit it: see docs/operate/tls.md, "Revoking a certificate"'
         : 'to trust it, replace the block with a plain CERTIFICATE';
       yield `marks ${name} as not trusted for ${usage}; ${remedy}`;
     }

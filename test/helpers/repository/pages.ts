@@ -5,7 +5,7 @@
 import { filesIn, readFile, type SourceFile } from './source-files.ts';
 
 export interface Block {
-  /** The first line of the block, such as `docs/backup.md:12`. */
+  /** The first line of the block, such as `docs/operate/backup.md:12`. */
   readonly place: string;
   readonly language: string;
   /** The text after the language: the boards to run on, or the reason not to run. */
@@ -13,25 +13,48 @@ export interface Block {
   readonly text: string;
 }
 
+const FENCED = /^ *```[\s\S]*?^ *```$/gm;
+
 /** Each group of pages sets up its own ensemble; all other pages assume a running one. */
 export const SETTING_UP = [
   ['README.md'],
-  ['docs/ensemble.md', 'docs/reconfiguration.md'],
-  ['docs/migration.md'],
+  ['docs/setups/reconfiguration.md'],
+  ['docs/setups/migration.md'],
 ];
 
-/** Pages whose commands need systemd and dpkg; test/provisioning runs them. */
+/** Pages and sections whose commands need systemd and dpkg; test/provisioning runs them. */
 export const ON_SYSTEMD = [
-  'docs/first-hour.md',
-  'docs/highly-available-service.md',
-  'docs/mqtt-failover.md',
-  'docs/package.md',
+  'docs/start/first-hour.md',
+  'docs/use/shell-scripts.md#a-highly-available-service',
+  'docs/use/mqtt-failover.md',
+  'docs/start/install.md',
 ];
 
 /** The manual and the top-level documents, except the changelog. */
 export function pages(): SourceFile[] {
   const top = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'SECURITY.md'].map(readFile);
   return [...top, ...filesIn('docs', '.md')];
+}
+
+/** `PAGE` or `PAGE#ANCHOR`. A section includes its subsections, and keeps its line numbers. */
+export function readPage(link: string): SourceFile {
+  const [name = '', anchor] = link.split('#');
+  const page = readFile(name);
+  if (anchor === undefined) return page;
+  const lines = page.text.replace(FENCED, (it) => it.replace(/.+/g, '')).split('\n');
+  const levelOf = (line = ''): number => /^#+(?= )/.exec(line)?.[0].length ?? Infinity;
+  const first = lines.findIndex((it) => headingsOf(it).map(anchorOf).includes(anchor));
+  if (first < 0) throw new Error(`${link} does not exist`);
+  const end = lines.findIndex((it, index) => index > first && levelOf(it) <= levelOf(lines[first]));
+  const section = page.text.split('\n').slice(first, end < 0 ? undefined : end);
+  return { name, text: `${'\n'.repeat(first)}${section.join('\n')}\n` };
+}
+
+/** The blocks of a page that can run without systemd. */
+export function portableBlocksOf(page: SourceFile): Block[] {
+  const parts = ON_SYSTEMD.filter((it) => it.split('#')[0] === page.name).map(readPage);
+  const places = parts.flatMap(blocksOf).map(({ place }) => place);
+  return blocksOf(page).filter(({ place }) => !places.includes(place));
 }
 
 export function blocksOf({ name, text }: SourceFile): Block[] {
@@ -75,7 +98,7 @@ export function patternOf(text: string): RegExp {
 
 /** Removes fenced blocks, whose contents could look like headings or links. */
 export function proseOf(text: string): string {
-  return text.replace(/^ *```[\s\S]*?^ *```$/gm, '');
+  return text.replace(FENCED, '');
 }
 
 /** Link and image targets, as written. */

@@ -29,7 +29,7 @@ describe('the AdminServer', () => {
   after(() => standalone.stop());
 
   it('has the 28 commands in the manual, and none of them exposes a secret', async () => {
-    const rows = rowsOf(readFile('docs/admin-server.md').text, 'name');
+    const rows = rowsOf(readFile('docs/reference/http-api.md').text, 'name');
     assert.deepEqual(rows.flatMap(([names]) => codesIn(names)).sort(), COMMAND_NAMES.flat().sort());
     assert.equal((await text('')).match(/<a href="\/zk\//g)?.length, 28);
     for (const names of COMMAND_NAMES) {

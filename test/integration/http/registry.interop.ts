@@ -39,7 +39,7 @@ interopTest(
     t.after(() => ensemble.stop());
 
     const manualExample = (language: string, index = 0): string => {
-      const blocks = blocksOf(readFile('docs/service-registry.md')).filter(
+      const blocks = blocksOf(readFile('docs/use/service-registry.md')).filter(
         (it) => it.language === language,
       );
       return (blocks[index]?.text ?? '').replace(/board(\d)\.local:2058/g, (_, sid) => {

@@ -27,7 +27,7 @@ const SCRIPTS = new Map([
 interopTest('a browser follows a subtree and fills a gap', ['mosquitto', 'chromium'], async (t) => {
   t.after(cleanUp);
   const [wsPort, httpPort] = await claimPorts(2);
-  const acl = blocksOf(readFile('docs/mqtt-subscribers.md')).find((it) => it.language === 'ini');
+  const acl = blocksOf(readFile('docs/use/mqtt.md')).find((it) => it.language === 'ini');
   const aclFile = path.join(tempDir(), 'acl');
   // The first line applies only to clients without a user name, such as the server.
   fs.writeFileSync(aclFile, `topic readwrite #\n${acl?.text}`);

@@ -64,7 +64,7 @@ describe('MQTT bridge with mosquitto', () => {
     const { url, port } = await startTestMosquitto();
     const tree = new FakeTree();
     await startLeadingBridge(url, tree);
-    const [, options = ''] = /`(-i NAME[^`]*)`/.exec(readFile('docs/mqtt.md').text) ?? [];
+    const [, options = ''] = /`(-i NAME[^`]*)`/.exec(readFile('docs/use/mqtt.md').text) ?? [];
     const args = `-h 127.0.0.1 -p ${port} -t picket/event/lamp ${options}`.split(' ');
     await run('mosquitto_sub', [...args, '-E']);
     for (const path of ['/other', '/lamp']) tree.create(path, 'on');

@@ -1,4 +1,4 @@
-/** Runs the flow of docs/mqtt-recipes.md in Node-RED, with three servers and Mosquitto. */
+/** Runs the flow of docs/use/mqtt.md in Node-RED, with three servers and Mosquitto. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -20,7 +20,7 @@ const LAMP = '/home/lamp';
 assert.equal(softwareMissing(['nodeRed', 'mosquitto']), undefined);
 const broker = await startMosquitto();
 assert.ok(broker !== undefined);
-const keys = blocksOf(readFile('docs/mqtt-recipes.md')).find((it) => it.language === 'properties');
+const keys = blocksOf(readFile('docs/use/mqtt.md')).find((it) => it.language === 'properties');
 const ensemble = await PicketEnsemble.start(3, {
   config: [`picket.mqtt.url=${broker.url}`, keys?.text ?? ''],
 });

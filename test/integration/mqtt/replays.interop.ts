@@ -23,7 +23,7 @@ import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const KEYS = ['picket.mqtt.writable=/home', 'picket.mqtt.values=true'];
 const BOTH = 'connection picket\naddress board1.local:1883\ncleansession true\ntopic picket/# both';
-const MANUAL = blocksOf(readFile('docs/mqtt.md')).find(({ text }) => /^connection/.test(text));
+const MANUAL = blocksOf(readFile('docs/use/mqtt.md')).find(({ text }) => /^connection/.test(text));
 
 afterEach(cleanUp);
 

@@ -44,7 +44,7 @@ function awaitListener(ensemble: Ensemble, sids: readonly number[]): Promise<num
 
 /** Starts Mosquitto with the manual's settings and ACL, and a lower size limit. */
 async function startRestrictedBroker(dir: string): Promise<string> {
-  const blocks = blocksOf(readFile('docs/mqtt-writes.md')).map(({ text }) => text);
+  const blocks = blocksOf(readFile('docs/reference/mqtt.md')).map(({ text }) => text);
   const [settings = '', acl = ''] = blocks.slice(-2);
   const users = Array.from(acl.matchAll(/^user (.+)$/gm), ([, user]) => `${user}:${PASSWORD}\n`);
   fs.writeFileSync(path.join(dir, 'acl'), acl);

@@ -18,7 +18,7 @@ const TSC = path.join(REPO_DIR, 'node_modules/typescript/lib/tsc.js');
 const INSTALL = ['install', '--offline', '--no-audit', '--no-fund', '--no-update-notifier'];
 const STRICT = { strict: true, module: 'nodenext', target: 'es2023', skipLibCheck: false };
 const EXAMPLES = 'docs/examples/node';
-const PROGRAMS = ['README.md', 'docs/library.md'].flatMap((page) =>
+const PROGRAMS = ['README.md', 'docs/use/library.md'].flatMap((page) =>
   programsOf(readFile(page), 'js', 'ts'),
 );
 /** The folders of `node` that a client needs, and the parts of `core` that only a server does. */
@@ -52,7 +52,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
   }
 
   function subscriberBlock(language: string): string {
-    const [block] = programsOf(readFile('docs/mqtt-subscribers.md'), language)[0] ?? assert.fail();
+    const [block] = programsOf(readFile('docs/use/mqtt.md'), language)[0] ?? assert.fail();
     const text = block.text.replace('mqtt://127.0.0.1:1883', broker.url);
     assert.doesNotMatch(text, /:1883\b/);
     return text;

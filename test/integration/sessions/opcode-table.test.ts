@@ -38,12 +38,12 @@ interface OpcodeResponse {
   readonly isOpen: boolean;
 }
 
-const PAGE = 'docs/compatibility.md';
+const PAGE = 'docs/reference/compatibility.md';
 const XID = 7;
 const NODE = '/table';
 const NO_OPCODE = 99;
 
-test('the table in docs/compatibility.md lists each opcode once, with its number', () => {
+test('the table in docs/reference/compatibility.md lists each opcode once, with its number', () => {
   const claims = parseClaims(readPage());
   const numbers = Object.values(OpCode).sort((a, b) => a - b);
   assert.deepEqual(
@@ -52,7 +52,7 @@ test('the table in docs/compatibility.md lists each opcode once, with its number
   );
 });
 
-test('Picket handles every opcode as docs/compatibility.md states', async () => {
+test('Picket handles every opcode as docs/reference/compatibility.md states', async () => {
   const ensemble = await PicketEnsemble.start(1);
   try {
     await checkAll(ensemble, (claim) => claim);
@@ -61,7 +61,7 @@ test('Picket handles every opcode as docs/compatibility.md states', async () => 
   }
 });
 
-test('ZooKeeper handles every opcode as docs/compatibility.md states', {
+test('ZooKeeper handles every opcode as docs/reference/compatibility.md states', {
   skip: apacheUnavailableReason() ?? false,
 }, async () => {
   const ensemble = await ApacheEnsemble.start(1, {

@@ -72,7 +72,7 @@ interopTest(
   ['curator', 'kazoo'],
   async (t) => {
     const dir = tempDir();
-    const [subclasses, ...programs] = programsOf(readFile('docs/kazoo.md'), 'python');
+    const [subclasses, ...programs] = programsOf(readFile('docs/use/clients.md'), 'python');
     fs.writeFileSync(path.join(dir, 'shared_recipes.py'), subclasses?.[0].text ?? '');
     const { ensemble, registryOf } = await startRegistries(1, {
       tickTimeMs: 2000,

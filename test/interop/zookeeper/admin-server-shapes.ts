@@ -1,13 +1,14 @@
 /**
  * Compares the shapes of two AdminServers' responses and lists the known differences.
- * `docs/admin-server.md` explains each difference.
+ * `docs/reference/http-api.md` explains each difference.
  */
 import { codesIn, rowsOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 
-const ABSENT_METRICS = rowsOf(readFile('docs/metrics.md').text, 'ZooKeeper metric').flatMap(
-  ([names]) => codesIn(names),
-);
+const ABSENT_METRICS = rowsOf(
+  readFile('docs/reference/metrics.md').text,
+  'ZooKeeper metric',
+).flatMap(([names]) => codesIn(names));
 
 /** A difference has the form `MODE COMMAND lacks|adds PATH:TYPE`. */
 const KNOWN_DIFFERENCES: readonly RegExp[] = [

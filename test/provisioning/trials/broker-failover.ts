@@ -183,7 +183,7 @@ async function awaitPublished(holder: Board, isPublished: boolean): Promise<void
 
 async function setUpByHand(board: Board): Promise<void> {
   await board.reflash();
-  const page = readFile('docs/mqtt-failover.md');
+  const page = readFile('docs/use/mqtt-failover.md');
   const text = page.text
     .replaceAll('192.168.1.50', FLOATING_ADDRESS)
     .replace(/\w*PASSWORD/g, PASSWORD)

@@ -47,8 +47,10 @@ test('the service is set up by the commands in the manual', async () => {
     await board.put(file, `/home/pi/${path.basename(file)}`);
     await board.sh(`cd /usr/local/bin; echo ${quoteForShell(PROGRAM)} >scheduler; chmod +x *`);
   }
-  const setup = blocksOf(readFile('docs/package.md')).filter(({ note }) => /board3/.test(note));
-  await runBlocks(rig, [...setup, ...blocksOf(readFile('docs/highly-available-service.md'))]);
+  const setup = blocksOf(readFile('docs/start/install.md')).filter(({ note }) =>
+    /board3/.test(note),
+  );
+  await runBlocks(rig, [...setup, ...blocksOf(readFile('docs/use/shell-scripts.md'))]);
   assert.equal(await rig.board(1).sh('systemd-analyze verify scheduler.service'), '');
   await awaitRun(0);
 });

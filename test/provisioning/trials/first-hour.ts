@@ -1,7 +1,7 @@
 /**
- * Follows docs/first-hour.md on three boards, and then takes five new boards through the tasks of
- * docs/joining.md while a client writes. In each suite, a test continues from the previous one.
- * In the first hour, the board that is unplugged is also the network's DNS server.
+ * Follows docs/start/first-hour.md on three boards, and then takes five new boards through the
+ * tasks of docs/operate/joining.md while a client writes. In each suite, a test continues from the
+ * previous one. In the first hour, the board that is unplugged is also the network's DNS server.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -15,7 +15,7 @@ import type { Board } from '../rig/board.ts';
 import { Site, WAIT_MS } from '../site.ts';
 import { awaitOutput, interrupt, withInvitation } from '../user-steps.ts';
 
-const BLOCKS = blocksOf(readFile('docs/first-hour.md'));
+const BLOCKS = blocksOf(readFile('docs/start/first-hour.md'));
 const NAMES = 'board1.local,board2.local,board3.local';
 /** Runs until it reads a line. */
 const HOLD = `sh -c 'echo held; read line'`;

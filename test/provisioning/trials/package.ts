@@ -43,7 +43,7 @@ function defineEnsembleTests(boards: readonly Board[]): void {
 
   it('is set up by the commands in the manual', async () => {
     for (const board of boards) await board.put(current, `/home/pi/${path.basename(current)}`);
-    await runBlocks(rig, blocksOf(readFile('docs/package.md')));
+    await runBlocks(rig, blocksOf(readFile('docs/start/install.md')));
   });
 
   it("writes to another directory with the manual's drop-in", async () => {

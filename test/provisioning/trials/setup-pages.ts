@@ -1,6 +1,6 @@
 /**
  * Follows the manual's setup pages on new boards, with the commands and files as printed. Only the
- * boards' network and the server ids differ. The `package` trial follows docs/package.md.
+ * boards' network and the server ids differ. The `package` trial follows docs/start/install.md.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -30,7 +30,7 @@ after(() => rig.stop());
 
 test('the Ansible guide sets up an ensemble', async () => {
   fs.symlinkSync(COLLECTION_DIR, path.join(rig.dir, 'ansible'));
-  const blocks = blocksOf(readFile('docs/ansible.md'));
+  const blocks = blocksOf(readFile('docs/setups/ansible.md'));
   for (const { language, note, text } of blocks) {
     const typed = text.replaceAll('192.168.1.', '10.77.0.').replace(DOWNLOADS, '');
     if (language === 'ini') fs.writeFileSync(path.join(rig.dir, 'inventory.ini'), typed);
@@ -58,16 +58,16 @@ test('the pages for npm set up an ensemble that returns after a power cut', asyn
     timeoutMs: TIMEOUT_MS,
   });
   await reflashWith(rig.dir, '.tgz');
-  const [config] = blocksOf(readFile('docs/configuration.md'));
+  const [config] = blocksOf(readFile('docs/reference/configuration.md'));
   await site.runOnAll(`${LINK_NPM}
     mkdir /etc/picket; echo '${config?.text}' >/etc/picket/zoo.cfg`);
   await runBlocks(rig, [
-    onAllBoards('docs/install.md', 'npm install'),
-    onAllBoards('docs/ensemble.md', 'useradd'),
-    onAllBoards('docs/ensemble.md', 'myid'),
+    onAllBoards('docs/start/install.md', 'npm install'),
+    onAllBoards('docs/setups/reconfiguration.md', 'useradd'),
+    onAllBoards('docs/setups/reconfiguration.md', 'myid'),
   ]);
   await site.leader();
-  await runBlocks(rig, blocksOf(readFile('docs/ensemble.md')).slice(1, 3));
+  await runBlocks(rig, blocksOf(readFile('docs/setups/reconfiguration.md')).slice(1, 3));
   await site.cycleAllPower();
   await site.leader();
 });
@@ -76,9 +76,9 @@ test('picket init works after an installation with npm', async () => {
   await reflashWith(rig.dir, '.tgz');
   await site.runOnAll(LINK_NPM);
   await runBlocks(rig, [
-    onAllBoards('docs/install.md', 'npm install'),
-    onAllBoards('docs/ensemble.md', 'useradd'),
-    onAllBoards('docs/install.md', 'dataDir'),
+    onAllBoards('docs/start/install.md', 'npm install'),
+    onAllBoards('docs/setups/reconfiguration.md', 'useradd'),
+    onAllBoards('docs/start/install.md', 'dataDir'),
   ]);
   const board = rig.board(1);
   assert.match(await board.shAsUser('sudo picket init --no-invite'), /^Serving as server 1/);
@@ -92,7 +92,7 @@ test('adopting an ensemble with .local names keeps it off Wi-Fi', async () => {
     systemctl restart avahi-daemon`);
   await runBlocks(
     rig,
-    ['dpkg -i', 'server.1', 'myid'].map((it) => onAllBoards('docs/package.md', it)),
+    ['dpkg -i', 'server.1', 'myid'].map((it) => onAllBoards('docs/start/install.md', it)),
   );
   await site.leader();
   await site.play('site');

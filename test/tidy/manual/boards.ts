@@ -31,7 +31,7 @@ const TOOLS: Readonly<Record<string, string>> = {
   sudo: `exec ${asUser(0)} "$@"`,
   // It would wait for the writes of all other tests.
   sync: 'exit 0',
-  // Emulates the service in docs/ensemble.md. `start` returns when the server serves or exits.
+  // Emulates the systemd service. `start` returns when the server serves or exits.
   systemctl: `
 [ "$1" = show ] && exit 1
 [ $UID = 0 ] || { echo 'systemctl: Access denied' >&2; exit 1; }

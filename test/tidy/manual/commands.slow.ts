@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { SOFTWARE } from '../../helpers/interop/software.ts';
-import { blocksOf, ON_SYSTEMD, pages, SETTING_UP } from '../../helpers/repository/pages.ts';
+import { pages, portableBlocksOf, SETTING_UP } from '../../helpers/repository/pages.ts';
 import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
@@ -33,9 +33,10 @@ function missing(): string | undefined {
 }
 
 const withCommands = pages()
-  .filter(({ name }) => !ON_SYSTEMD.includes(name))
   .filter((page) => {
-    return blocksOf(page).some(({ language, note }) => language === 'sh' && !/^not run/.test(note));
+    return portableBlocksOf(page).some(
+      ({ language, note }) => language === 'sh' && !/^not run/.test(note),
+    );
   })
   .map(({ name }) => name);
 /** The pages that assume a running ensemble. They run in one test, on the same ensemble. */

@@ -10,6 +10,7 @@ import {
   blocksOf,
   boardsOf,
   patternOf,
+  portableBlocksOf,
   SETTING_UP,
 } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
@@ -89,10 +90,10 @@ function quoted(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** The example in docs/configuration.md, plus the settings in `blocks`. */
+/** The example in docs/reference/configuration.md, plus the settings in `blocks`. */
 function configFor(blocks: readonly Block[]): string {
   const isConfig = ({ language }: Block): boolean => language === 'properties';
-  const example = blocksOf(readFile('docs/configuration.md')).find(isConfig)?.text ?? '';
+  const example = blocksOf(readFile('docs/reference/configuration.md')).find(isConfig)?.text ?? '';
   const added = blocks.filter(isConfig).map(({ text }) => text);
   return [example, ...added.filter((text) => text !== example)].join('');
 }
@@ -120,7 +121,7 @@ async function startEnsemble(boards: Boards): Promise<void> {
 
 async function run(dir: string, names: readonly string[]): Promise<void> {
   const boards = await Boards.make(dir, REPO_DIR);
-  const blocks = names.map((name) => blocksOf(readFile(name)));
+  const blocks = names.map((name) => portableBlocksOf(readFile(name)));
   const config = configFor(blocks.flat());
   for (const sid of boards.sids) {
     fs.writeFileSync(boards.fileOn(sid, 'etc/picket/zoo.cfg'), config);

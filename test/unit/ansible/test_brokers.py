@@ -95,7 +95,7 @@ class Brokers(Boards):
 
 class Files(unittest.TestCase):
     def test_the_manual_shows_the_files_of_the_role(self):
-        manual = (Path(__file__).parents[3] / 'docs/mqtt-failover.md').read_text()
+        manual = (Path(__file__).parents[3] / 'docs/use/mqtt-failover.md').read_text()
         config = failover_files.config('192.168.1.50', 'eth0', 50, 250, 1883)
         files = {failover_files.CHECK: failover_files.CHECK_SCRIPT, **failover_files.DROP_INS,
                  failover_files.CONFIG: config}

@@ -131,7 +131,7 @@ test('the commands keep a symlink and mode, hide secrets, and refuse managed boa
 test("the manual's command generates a cluster key, but keeps an existing one", () => {
   const dir = tempDir();
   const [, block = ''] =
-    /```sh\n([^`]*urandom[^`]*)```/.exec(readFile('docs/security.md').text) ?? [];
+    /```sh\n([^`]*urandom[^`]*)```/.exec(readFile('docs/operate/security.md').text) ?? [];
   const script = `${block.replaceAll('sudo ', '').replaceAll('/etc/picket', dir)} cat ${dir}/*`;
   const [first, second] = [1, 2].map(() => execFileSync('sh', ['-c', script]).toString());
   assert.equal(first?.length, 45);

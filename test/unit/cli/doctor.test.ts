@@ -23,7 +23,7 @@ describe('the findings of picket doctor', () => {
   });
 
   it('are listed in the manual in their order', () => {
-    const rows = rowsOf(readFile('docs/doctor.md').text, 'codes');
+    const rows = rowsOf(readFile('docs/troubleshooting.md').text, 'codes');
     assert.deepEqual(
       rows.flatMap(([codes]) => codesIn(codes)),
       FINDING_CODES,
@@ -63,7 +63,8 @@ describe('free text in a bundle', () => {
   });
 
   it('keeps zxids, data files and references to the manual', () => {
-    const text = '/var/lib/picket/journal is damaged after 0x100000002: see docs/failures.md';
+    const text =
+      '/var/lib/picket/journal is damaged after 0x100000002: see docs/reference/consistency.md';
     assert.equal(redact(text), text);
   });
 });

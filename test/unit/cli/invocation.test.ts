@@ -22,7 +22,7 @@ const localProgram = createEntry('project/node_modules/picket-zk/picket.js');
 createEntry('project/node_modules/.bin/picket', localProgram);
 createEntry('project/package.json');
 createEntry('project/part/package.json');
-createEntry('project/docs/web-ui.md');
+createEntry('project/docs/operate/monitoring.md');
 createEntry('stranger/bin/picket');
 const cloneProgram = createEntry('a clone/deploy/bin/picket.js');
 createEntry('a clone/package.json');

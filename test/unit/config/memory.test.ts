@@ -87,8 +87,8 @@ test('a configured limit above the available memory is kept, with a warning', (t
   assert.match(warnings.join(), /picket\.watches\.bytesMax.*out of memory/);
 });
 
-test('docs/configuration.md lists the actual default limits', (t) => {
-  const rows = readFile('docs/configuration.md').text.match(/^\| \d+ MiB \|.*$/gm) ?? [];
+test('docs/reference/configuration.md lists the actual default limits', (t) => {
+  const rows = readFile('docs/reference/configuration.md').text.match(/^\| \d+ MiB \|.*$/gm) ?? [];
   assert.ok(rows.length > 0);
   for (const row of rows) {
     const [mib = 0, ...documented] = (row.match(/\d+/g) ?? []).map(Number);

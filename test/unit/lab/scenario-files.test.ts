@@ -234,7 +234,7 @@ test('a scenario that unplugs a board also checks the power cut guarantee', () =
 });
 
 test('the manual lists every key, step, guarantee and scenario, and its examples are valid', () => {
-  const page = readFile('docs/lab-scenarios.md');
+  const page = readFile('docs/reference/lab-scenarios.md');
   const listed = (column: string): string[] =>
     rowsOf(page.text, column)
       .flatMap(([cell]) => codesIn(cell))

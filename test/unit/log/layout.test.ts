@@ -11,7 +11,7 @@ const NAMES = Object.values(layout)
   .sort();
 
 test('the manual lists every entry of a data directory', () => {
-  const paths = rowsOf(readFile('docs/storage.md').text, 'Path').map(([cell]) => cell);
+  const paths = rowsOf(readFile('docs/reference/storage.md').text, 'Path').map(([cell]) => cell);
   const names = paths.join(', ').replace(/`|data(Log)?Dir\/|\.N\b/g, '');
   assert.deepEqual(names.split(', ').sort(), NAMES);
 });

@@ -118,9 +118,11 @@ const BY_HOUR: readonly Case[] = [
 
 describe('the alert rules', () => {
   it('are listed in the manual with their delay and troubleshooting section', () => {
-    const listed = rowsOf(readFile('docs/monitoring.md').text, 'alert').map(([link, , delay]) => {
-      return `${link} ${delay?.replace(/ |in$/g, '')}`;
-    });
+    const listed = rowsOf(readFile('docs/operate/monitoring.md').text, 'alert').map(
+      ([link, , delay]) => {
+        return `${link} ${delay?.replace(/ |in$/g, '')}`;
+      },
+    );
     const shipped = RULES.flatMap(({ alert, annotations, for: delay }) => {
       const page = path.basename(annotations?.runbook_url ?? '');
       return alert === undefined ? [] : `[\`${alert}\`](${page}) ${delay}`;
@@ -129,7 +131,7 @@ describe('the alert rules', () => {
   });
 
   it('and the dashboard query only metrics that the manual lists', () => {
-    const listed = rowsOf(readFile('docs/metrics.md').text, 'metric').flatMap(([it]) =>
+    const listed = rowsOf(readFile('docs/reference/metrics.md').text, 'metric').flatMap(([it]) =>
       codesIn(it),
     );
     const queries = [...RULES.map(({ expr }) => expr), ...DASHBOARD_QUERIES].join('\n');
@@ -140,7 +142,7 @@ describe('the alert rules', () => {
   });
 
   it('come with sample targets that need no mDNS, which official Prometheus builds lack', () => {
-    for (const file of ['deploy/monitoring/prometheus.yml', 'docs/monitoring.md']) {
+    for (const file of ['deploy/monitoring/prometheus.yml', 'docs/operate/monitoring.md']) {
       const [, targets = ''] = /targets: \[(.*)\]/.exec(readFile(file).text) ?? [];
       for (const target of targets.split(', '))
         assert.ok(isIP(target.replace(/:\d+$/, '')), target);

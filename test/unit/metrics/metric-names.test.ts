@@ -1,7 +1,7 @@
 /**
  * Compares Picket's metric names with those captured from Apache ZooKeeper 3.8 (standalone and a
- * three-server ensemble) and those used by public dashboards and alert rules. docs/metrics.md
- * lists each metric with its kind, and the missing ones.
+ * three-server ensemble) and those used by public dashboards and alert rules.
+ * docs/reference/metrics.md lists each metric with its kind, and the missing ones.
  */
 
 import assert from 'node:assert/strict';
@@ -45,7 +45,7 @@ const apache = {
 };
 const queries = fixture<readonly string[]>('dashboard-queries.json');
 
-const page = fs.readFileSync(new URL('docs/metrics.md', ROOT), 'utf8');
+const page = fs.readFileSync(new URL('docs/reference/metrics.md', ROOT), 'utf8');
 
 /** Each metric in the manual with its kind. A row with several metrics may list several kinds. */
 function readManualKinds(): Map<string, string> {

@@ -88,4 +88,4 @@ def _refuse_foreign_broker(foreign: Files) -> None:
             raise Failure(f'{path} sets {found[1]}, so Mosquitto is already configured. Remove its '
                           'listener and access settings, or remove the host from the group '
                           'picket_broker and set picket_mqtt_url. The manual steps in '
-                          'docs/mqtt-failover.md add failover to such a broker.')
+                          'docs/use/mqtt-failover.md add failover to such a broker.')

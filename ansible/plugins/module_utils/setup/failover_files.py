@@ -1,4 +1,4 @@
-"""The files of broker failover. docs/mqtt-failover.md shows the same ones."""
+"""The files of broker failover. docs/use/mqtt-failover.md shows the same ones."""
 import re
 from typing import Optional
 

@@ -1,4 +1,4 @@
-/** The routes under `api/`, by name and method. docs/web-ui-api.md describes each. */
+/** The routes under `api/`, by name and method. docs/reference/http-api.md describes each. */
 import { HttpError } from '../../../http/http-error.ts';
 import type { CurrentUser, EventsResponse } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';

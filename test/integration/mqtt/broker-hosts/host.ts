@@ -127,7 +127,7 @@ export class Host {
 
   async followManual(): Promise<string> {
     let output = '';
-    for (const { language, text } of blocksOf(readFile('docs/mqtt-failover.md'))) {
+    for (const { language, text } of blocksOf(readFile('docs/use/mqtt-failover.md'))) {
       if (language === 'sh') output += await this.sh(`set -o pipefail\n${text}`);
     }
     return output;

@@ -1,6 +1,6 @@
 /**
  * Real servers on fake boards, Mosquitto, and Home Assistant's own MQTT integration. The settings,
- * the broker ACL and the recipes come from docs/home-assistant.md. Each step starts where the
+ * the broker ACL and the recipes come from docs/use/home-assistant.md. Each step starts where the
  * previous one ended.
  */
 import assert from 'node:assert/strict';
@@ -70,7 +70,7 @@ const each = (sids: number[], field: string, state: string | RegExp) =>
   Object.fromEntries(sids.map((sid) => [entity(sid, field), state]));
 
 function fromPage(language: string): string {
-  const blocks = blocksOf(readFile('docs/home-assistant.md'));
+  const blocks = blocksOf(readFile('docs/use/home-assistant.md'));
   return blocks.flatMap((it) => (it.language === language ? it.text : [])).join('');
 }
 
@@ -199,7 +199,7 @@ describe('Home Assistant', () => {
     process.kill(broker.pid, 'SIGHUP');
     await home.awaitDevices(devicesOf(SIDS));
     await awaitHealthy();
-    const documented = readFile('docs/home-assistant.md').text.match(/(?<=^\| `)sensor\.\w+/gm);
+    const documented = readFile('docs/use/home-assistant.md').text.match(/(?<=^\| `)sensor\.\w+/gm);
     const { devices } = home.current;
     const entities = [devices[device(1)], devices['Picket ensemble']].flat();
     assert.deepEqual(entities.sort(), documented?.sort());

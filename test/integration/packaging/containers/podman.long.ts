@@ -1,4 +1,4 @@
-/** Tries the container image and docs/containers.md with podman, on an amd64 machine, as root. */
+/** Tries the container image and docs/start/containers.md with podman, on amd64, as root. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
