@@ -4,7 +4,6 @@
  * --boards N [--zookeeper] --hold` boots boards and keeps them running for manual experiments.
  */
 
-import fs from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { errorMessage } from '../../node/core/system-error.ts';
@@ -13,6 +12,7 @@ import { buildCardImage } from './rig/card-image.ts';
 import { BOARDS_MAX } from './rig/rig.ts';
 import { runInLab } from './rig/run-in-lab.ts';
 import { rigSkipReason } from './rig/run-trial.ts';
+import { listTrials } from './trial-list.ts';
 
 const TRIALS_DIR = path.join(import.meta.dirname, 'trials');
 const HOLD = path.join(import.meta.dirname, 'rig/hold.js');
@@ -32,8 +32,7 @@ async function runProgramInLab(program: readonly string[], ...args: string[]): P
 }
 
 async function runTrials(names: readonly string[], only: string | undefined): Promise<void> {
-  const files = fs.readdirSync(TRIALS_DIR).filter((file) => file.endsWith('.js'));
-  const known = files.map((file) => path.basename(file, '.js'));
+  const known = listTrials().map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
   if (unknown !== undefined) {
     throw new Error(`there is no trial "${unknown}": choose from ${known.join(', ')}`);
