@@ -47,6 +47,13 @@ export class Site {
     await buildPackage(version === undefined ? { out } : { out, version });
   }
 
+  /** Installs the site's only package, as a user does without the playbooks. */
+  async installPackage(board: Board): Promise<void> {
+    const dir = path.join(this.rig.dir, 'packages');
+    await board.put(path.join(dir, ...fs.readdirSync(dir)), '/home/pi/picket.deb');
+    await board.shAsUser('sudo dpkg -i picket.deb');
+  }
+
   async addReleasePackage(release: Release): Promise<void> {
     const file = path.join(buildReleased(release).directory, 'dist/deploy/debian/make-package.js');
     const { makePackage }: typeof import('../../deploy/debian/make-package.ts') = await import(

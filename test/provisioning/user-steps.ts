@@ -1,5 +1,6 @@
 /** What a user does in a board's terminal, for the trials without playbooks. */
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import { type Program, until } from '../helpers/system/processes.ts';
 import type { Board } from './rig/board.ts';
 import { WAIT_MS } from './site.ts';
@@ -36,4 +37,11 @@ export async function awaitOutput(board: Board, script: string, pattern: RegExp)
     return pattern.test(output);
   };
   await until(script, WAIT_MS, isMatch, 1000).catch(() => assert.match(output, pattern));
+}
+
+export async function timed<T>(t: TestContext, what: string, work: () => Promise<T>): Promise<T> {
+  const startMs = performance.now();
+  const result = await work();
+  t.diagnostic(`${what} took ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+  return result;
 }
