@@ -1,4 +1,4 @@
-/** Interrupts site.yml at each of its tasks, on fresh boards, and runs it again. */
+/** Interrupts site.yml at each task that changes a board, on fresh boards, and runs it again. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { Site } from '../site.ts';
@@ -10,14 +10,16 @@ const STATE = `grep -hv superDigest /etc/picket/zoo.cfg /etc/hosts; dpkg --audit
   systemctl is-enabled picket picket-host; systemctl is-active picket picket-host`;
 
 test('the next run completes the installation', async (t) => {
-  const tasks = (await site.play('site')).output.match(/^TASK \[.*\]/gm) ?? [];
+  const [, ...tasks] = (await site.play('site')).output.split(/^TASK /m);
+  const changingTasks = [...tasks.entries()].filter(([, output]) => /^changed:/m.test(output));
   const expectedState = await site.runOnAll(STATE);
-  assert.ok(tasks.length > 10);
-  for (const [taskIndex, task] of tasks.entries()) {
-    await t.test(task, async () => {
+  assert.ok(changingTasks.length >= 5, tasks.join(''));
+  for (const [taskIndex, output] of changingTasks) {
+    await t.test(output.slice(1, output.indexOf(']')), async () => {
       await Promise.all(site.rig.boards.map((board) => board.reflash()));
       let startedTasks = 0;
-      await site.interrupt('site', () => startedTasks++ === taskIndex);
+      const { code } = await site.interrupt('site', () => startedTasks++ === taskIndex);
+      assert.equal(code, null);
       // Board 3 also loses its unflushed data. On the others, the interrupted task keeps running.
       await site.rig.board(3).cutPower();
       await site.rig.board(3).powerOn();
