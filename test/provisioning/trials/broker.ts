@@ -41,7 +41,6 @@ test('a writer sets a znode under the login, and Home Assistant finds the boards
     'picket_mqtt_home_assistant_prefix=ha',
   ];
   writeInventory(...variables);
-  await site.assertRefused(/must start with \//, 'site', '-e', 'picket_mqtt_writable=home');
   const { output } = await site.play('site', '-vvv', '--diff');
   assert.doesNotMatch(output, /sesame|unknown key/);
   const loginFile = await site.rig.board(1).sh('stat -c "%a %U %G" /etc/picket/mqtt-login');

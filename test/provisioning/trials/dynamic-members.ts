@@ -93,7 +93,6 @@ test('site gives a new card the list in force, and corrects old files without a 
   await site.play('site');
   assert.deepEqual(await readPids(1, 4), pids);
   await assertVoters(1, 4, 5);
-  await site.assertRefused(/must stay on/, 'site', '-e', 'picket_dynamic_reconfig=false');
 });
 
 test('a backup of a reconfigured ensemble is restored on other members', async () => {

@@ -31,7 +31,6 @@ test('one server grows to three', async () => {
 
 test('three servers grow to five, despite a power cut during a promotion to voter', async (t) => {
   site.writeInventory([1, 2, 3, 4, 5]);
-  await site.assertRefused(/change the members with picket.cluster.reconfigure/, 'site');
   const cut = { playbook: 'reconfigure', turn: 5 };
   const grow = (load: Load) => playThroughPowerCut(site, load, cut);
   t.diagnostic(await Load.runWith(site, grow, boards(1, 2, 3)));
@@ -68,8 +67,6 @@ test('a server is replaced by a new SD card, then by another board, without othe
     await site.play('site');
     assert.deepEqual(site.takenDown, []);
     await site.rig.board(3).cutPower();
-    site.writeInventory([1, 2, 4]);
-    await site.assertRefused(/Give a new board the picket_id of the lost server 3/, 'reconfigure');
     site.writeInventory([1, 2, 4], { 4: 'picket_id=3' });
     await site.play('reconfigure');
     assert.deepEqual(site.takenDown, []);

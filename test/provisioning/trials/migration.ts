@@ -31,7 +31,6 @@ test('migrates to Picket and back', async (t) => {
     await site.runOnAll('grep -qx maxClientCnxns=77 /etc/picket/zoo.cfg');
     await site.assertStage('off');
     await site.play('secure');
-    await site.assertRefused(/Run picket.cluster.secure/, 'migrate', ...ROLLBACK_ARGS);
     await site.play('secure', '-e', 'picket_cluster_tls=off');
     await site.play('migrate', ...ROLLBACK_ARGS);
     assert.equal(await countPicketServers(), 0);

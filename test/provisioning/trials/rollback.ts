@@ -40,8 +40,6 @@ for (const release of RELEASES.filter(({ version }) => version !== '0.1.0')) {
         await playThroughPowerCut(site, load, { playbook: 'secure', args, turn: 2 });
         await site.assertStage(stage);
       }
-      const rollback = ['-e', `picket_version=${release.version}`];
-      await site.assertRefused(/Run picket.cluster.secure/, 'upgrade', ...rollback);
       await site.play('secure', '-e', 'picket_cluster_tls=off');
       await install('upgrade', release.version);
     });

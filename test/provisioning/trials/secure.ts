@@ -110,8 +110,6 @@ test('a replaced board and an added one get the key and a certificate', async (t
   const key = await clusterKey();
   const replace = async (): Promise<void> => {
     await site.play('reset', '--limit', 'board3', '-e', 'picket_confirm=kitchen');
-    site.writeInventory([4, 1, 2], { 4: REPLACEMENT }, 'picket_certificates=/nonexistent');
-    await site.assertRefused(/does not have the CA/, 'site');
     site.writeInventory([4, 1, 2], { 4: REPLACEMENT }, COMMAND);
     const { output } = await site.play('site', ...VERBOSE);
     assertNoSecrets(output, key);
@@ -134,7 +132,6 @@ test('a backup is restored into a new ensemble that never opens the plain port',
   await site.play('backup');
   const [name = ''] = fs.readdirSync(path.join(site.rig.dir, 'backups'));
   const backup = ['-e', `picket_backup=${path.join(site.rig.dir, 'backups', name)}`];
-  await site.assertRefused(/holds data/, 'restore', ...backup);
   await site.play('reset', '-e', 'picket_confirm=kitchen');
   site.writeInventory([1, 2, 3], {}, REQUIRE);
   await site.play('restore', ...backup);

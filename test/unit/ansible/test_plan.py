@@ -155,6 +155,15 @@ class Plans(unittest.TestCase):
             self.hosts[f'b{sid}']['ansible_host'] = f'10.0.0.{sid}'
         self.refuses('omit --limit', 'site')
 
+    def test_only_reconfigure_adds_a_member(self):
+        self.hosts['b4'], self.found['b4'] = {'picket_id': 4}, fresh(4)
+        self.refuses('change the members with picket.cluster.reconfigure', 'site')
+
+    def test_a_new_board_should_get_the_id_of_a_lost_one(self):
+        del self.hosts['b3'], self.found['b3']
+        self.hosts['b4'], self.found['b4'] = {'picket_id': 4}, fresh(4)
+        self.refuses('Give a new board the picket_id of the lost server 3', 'reconfigure')
+
     def test_mistakes_in_a_line(self):
         for message, variables in {
             'picket_id of b3 is missing': {'picket_id': None},
@@ -274,7 +283,7 @@ class Plans(unittest.TestCase):
             ('home_assistant_prefix', 'ha/', 'empty levels'), ('include', 'home', 'start with /'),
             ('exclude', '/a /b', 'comma is missing'), ('writable', '/home/#', 'wildcard'),
             ('writable', ['/a', '/zookeeper/b'], 'has /zookeeper'),
-            ('writable', '/a\nskipACL=yes', 'one line'),
+            ('writable', '/a\nskipACL=yes', 'one line'), ('writable', 'home', 'start with /'),
             ('login', 'sesame', 'must be USER:PASSWORD, in quotes.$'),
         ]:
             self.set_for_all(**{f'picket_mqtt_{name}': value})
