@@ -23,7 +23,7 @@ describe('the findings of picket doctor', () => {
   });
 
   it('are listed in the manual in their order', () => {
-    const rows = rowsOf(readFile('docs/troubleshooting.md').text, 'codes');
+    const rows = rowsOf(readFile('docs/reference/diagnostics.md').text, 'codes');
     assert.deepEqual(
       rows.flatMap(([codes]) => codesIn(codes)),
       FINDING_CODES,
