@@ -8,7 +8,7 @@ import path from 'node:path';
 import { after, describe, it } from 'node:test';
 import { packageVersion } from '../../../node/cli/package-files.ts';
 import { buildPackage } from '../../helpers/commands/debian-package.ts';
-import { blocksOf } from '../../helpers/repository/pages.ts';
+import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { runBlocks } from '../manual-installs.ts';
@@ -43,7 +43,10 @@ function defineEnsembleTests(boards: readonly Board[]): void {
 
   it('is set up by the commands in the manual', async () => {
     for (const board of boards) await board.put(current, `/home/pi/${path.basename(current)}`);
-    await runBlocks(rig, blocksOf(readFile('docs/start/install.md')));
+    const blocks = blocksOf(readFile('docs/start/install.md'));
+    const installed = blocks.findIndex(({ note }) => note.includes('board3')) + 1;
+    blocks.splice(installed, 0, ...blocksOf(readPage('docs/setups/reconfiguration.md#setup')));
+    await runBlocks(rig, blocks);
   });
 
   it("writes to another directory with the manual's drop-in", async () => {

@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { COLLECTION_DIR } from '../../helpers/commands/ansible.ts';
-import { type Block, blocksOf } from '../../helpers/repository/pages.ts';
+import { type Block, blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, run } from '../../helpers/system/processes.ts';
@@ -20,6 +20,7 @@ const TIMEOUT_MS = 20 * 60_000;
 const DOWNLOADS = /^(?:sudo apt install|npm) .*\n/gm;
 const NPM_DIR = path.join(process.execPath, '../../lib/node_modules/npm');
 const LINK_NPM = 'ln -s /opt/npm/bin/npm-cli.js /usr/local/bin/npm';
+const MANUAL_SETUP = blocksOf(readPage('docs/setups/reconfiguration.md#setup'));
 
 const site = await Site.start({
   boards: 3,
@@ -58,16 +59,13 @@ test('the pages for npm set up an ensemble that returns after a power cut', asyn
     timeoutMs: TIMEOUT_MS,
   });
   await reflashWith(rig.dir, '.tgz');
-  const [config] = blocksOf(readFile('docs/reference/configuration.md'));
-  await site.runOnAll(`${LINK_NPM}
-    mkdir /etc/picket; echo '${config?.text}' >/etc/picket/zoo.cfg`);
+  await site.runOnAll(LINK_NPM);
   await runBlocks(rig, [
     onAllBoards('docs/start/install.md', 'npm install'),
     onAllBoards('docs/setups/reconfiguration.md', 'useradd'),
-    onAllBoards('docs/setups/reconfiguration.md', 'myid'),
+    onAllBoards('docs/start/install.md', 'dataDir'),
+    ...MANUAL_SETUP,
   ]);
-  await site.leader();
-  await runBlocks(rig, blocksOf(readFile('docs/setups/reconfiguration.md')).slice(1, 3));
   await site.cycleAllPower();
   await site.leader();
 });
@@ -90,10 +88,7 @@ test('adopting an ensemble with .local names keeps it off Wi-Fi', async () => {
   // Avahi answers with the address of either interface. This selects the worse one.
   await site.runOnAll(`sed -i 's/^#allow-interfaces=.*/allow-interfaces=wlan0/' /etc/avahi/*.conf
     systemctl restart avahi-daemon`);
-  await runBlocks(
-    rig,
-    ['dpkg -i', 'server.1', 'myid'].map((it) => onAllBoards('docs/start/install.md', it)),
-  );
+  await runBlocks(rig, [onAllBoards('docs/start/install.md', 'dpkg -i'), ...MANUAL_SETUP]);
   await site.leader();
   await site.play('site');
   const names = await rig.board(1).sh('getent ahostsv4 board2.local');
