@@ -1,4 +1,4 @@
-/** Web UI limits, shared by the server and the browser. docs/operate/monitoring.md lists them. */
+/** Web UI limits, shared by the server and the browser. docs/reference/http-api.md lists them. */
 export const WEB_UI_LIMITS = {
   /** Changes kept in the history, and the memory for their paths, old data and old ACLs. */
   changesMax: 2000,

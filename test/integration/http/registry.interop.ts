@@ -38,17 +38,17 @@ interopTest(
     });
     t.after(() => ensemble.stop());
 
-    const manualExample = (language: string, index = 0): string => {
-      const blocks = blocksOf(readFile('docs/use/service-registry.md')).filter(
+    const manualExample = (language: string): string => {
+      const block = blocksOf(readFile('docs/use/service-registry.md')).findLast(
         (it) => it.language === language,
       );
-      return (blocks[index]?.text ?? '').replace(/board(\d)\.local:2058/g, (_, sid) => {
+      return (block?.text ?? '').replace(/board(\d)\.local:2058/g, (_, sid) => {
         return `127.0.0.1:${registryOf(sid === '1' ? 3 : 4).port}`;
       });
     };
     const noProxy = { env: { no_proxy: '*' } };
-    const python = (index: number, ...args: string[]): Program => {
-      const program = new Program(PYTHON, ['-c', manualExample('python', index), ...args], noProxy);
+    const python = (id: string): Program => {
+      const program = new Program(PYTHON, ['-c', manualExample('python'), id], noProxy);
       t.after(() => program.stop());
       return program;
     };
@@ -56,7 +56,7 @@ interopTest(
       until(ids, 30_000, async () => `${await registryOf(4).ids(SERVICE)}` === ids);
 
     assert.match(await run('sh', ['-ec', manualExample('sh')], noProxy), /"group 7".*SerVector/);
-    const plain = python(0);
+    const plain = python('pi3');
     await awaitInstances('pi3');
 
     await t.test('Java finds what Python registered', async () => {
@@ -117,7 +117,7 @@ interopTest(
     await t.test(
       'the renewal loop from the manual stops on an invalid request and prints the error',
       async () => {
-        await python(1, 'pi/4').waitFor(/400 .*slash/);
+        await python('pi/4').waitFor(/400 .*slash/);
       },
     );
 
@@ -127,9 +127,9 @@ interopTest(
         const client = new ZooKeeperClient({ connectString: apache.connectString });
         t.after(() => client.close());
         await client.connect();
-        python(1, 'pi4');
+        python('pi4');
         await awaitInstances('pi3,pi4');
-        const abandoned = python(1, 'pi5');
+        const abandoned = python('pi5');
         await awaitInstances('pi3,pi4,pi5');
         const first = await client.exists(`${SERVICE}/pi4`);
         await Promise.all([plain.stop(), abandoned.stop()]);

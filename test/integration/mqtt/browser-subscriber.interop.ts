@@ -14,7 +14,7 @@ import {
   startTestMosquitto,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { blocksOf } from '../../helpers/repository/pages.ts';
+import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
@@ -27,7 +27,7 @@ const SCRIPTS = new Map([
 interopTest('a browser follows a subtree and fills a gap', ['mosquitto', 'chromium'], async (t) => {
   t.after(cleanUp);
   const [wsPort, httpPort] = await claimPorts(2);
-  const acl = blocksOf(readFile('docs/use/mqtt.md')).find((it) => it.language === 'ini');
+  const acl = blocksOf(readPage('docs/reference/mqtt.md#broker-acl')).at(-1);
   const aclFile = path.join(tempDir(), 'acl');
   // The first line applies only to clients without a user name, such as the server.
   fs.writeFileSync(aclFile, `topic readwrite #\n${acl?.text}`);
@@ -41,7 +41,7 @@ interopTest('a browser follows a subtree and fills a gap', ['mosquitto', 'chromi
   const html = `<script type="module">
     import mqtt from '/mqtt.js';
     import { followTree } from '/picket.js';
-    window.client = mqtt.connect('ws://127.0.0.1:${wsPort}', { username: 'dashboard' });
+    window.client = mqtt.connect('ws://127.0.0.1:${wsPort}', { username: 'subscriber' });
     followTree(client, {
       onState: (znodes) => console.log('state', znodes.get('/home').data),
       onChange: (change) => console.log(change.event, change.data),

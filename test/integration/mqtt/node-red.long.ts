@@ -7,7 +7,8 @@ import { connectClient } from '../../helpers/clients/client-tree.ts';
 import { NODE_RED, softwareMissing } from '../../helpers/interop/software.ts';
 import { readRetained, startMosquitto } from '../../helpers/mqtt/mqtt.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
-import { blocksOf } from '../../helpers/repository/pages.ts';
+import { settingsOf } from '../../helpers/repository/page-settings.ts';
+import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { awaitLeader } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
@@ -20,9 +21,9 @@ const LAMP = '/home/lamp';
 assert.equal(softwareMissing(['nodeRed', 'mosquitto']), undefined);
 const broker = await startMosquitto();
 assert.ok(broker !== undefined);
-const keys = blocksOf(readFile('docs/use/mqtt.md')).find((it) => it.language === 'properties');
+const keys = settingsOf(blocksOf(readPage('docs/use/mqtt.md#mqtt-recipes')));
 const ensemble = await PicketEnsemble.start(3, {
-  config: [`picket.mqtt.url=${broker.url}`, keys?.text ?? ''],
+  config: [`picket.mqtt.url=${broker.url}`, keys],
 });
 const dir = tempDir();
 const [adminPort = 0] = await claimPorts(1);

@@ -16,14 +16,13 @@ import {
   withoutMqtt5,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { Requester } from '../../helpers/mqtt/requester.ts';
-import { blocksOf } from '../../helpers/repository/pages.ts';
-import { readFile } from '../../helpers/repository/source-files.ts';
+import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const KEYS = ['picket.mqtt.writable=/home', 'picket.mqtt.values=true'];
 const BOTH = 'connection picket\naddress board1.local:1883\ncleansession true\ntopic picket/# both';
-const MANUAL = blocksOf(readFile('docs/use/mqtt.md')).find(({ text }) => /^connection/.test(text));
+const [MANUAL] = blocksOf(readPage('docs/reference/mqtt.md#bridging-two-brokers'));
 
 afterEach(cleanUp);
 

@@ -19,8 +19,7 @@ import {
   WAIT_MS,
 } from '../../helpers/mqtt/mqtt-bridge.ts';
 import { Requester } from '../../helpers/mqtt/requester.ts';
-import { blocksOf } from '../../helpers/repository/pages.ts';
-import { readFile } from '../../helpers/repository/source-files.ts';
+import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { run, until } from '../../helpers/system/processes.ts';
@@ -44,8 +43,8 @@ function awaitListener(ensemble: Ensemble, sids: readonly number[]): Promise<num
 
 /** Starts Mosquitto with the manual's settings and ACL, and a lower size limit. */
 async function startRestrictedBroker(dir: string): Promise<string> {
-  const blocks = blocksOf(readFile('docs/reference/mqtt.md')).map(({ text }) => text);
-  const [settings = '', acl = ''] = blocks.slice(-2);
+  const blocks = blocksOf(readPage('docs/reference/mqtt.md#broker-acl')).map(({ text }) => text);
+  const [settings = '', acl = ''] = blocks;
   const users = Array.from(acl.matchAll(/^user (.+)$/gm), ([, user]) => `${user}:${PASSWORD}\n`);
   fs.writeFileSync(path.join(dir, 'acl'), acl);
   fs.writeFileSync(path.join(dir, 'passwords'), users.join(''));

@@ -8,7 +8,14 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect } from '../../../node/library/index.ts';
 import { TestBroker } from '../../helpers/mqtt/mqtt.ts';
-import { type Block, patternOf, programsOf } from '../../helpers/repository/pages.ts';
+import { settingsOf } from '../../helpers/repository/page-settings.ts';
+import {
+  type Block,
+  blocksOf,
+  patternOf,
+  programsOf,
+  readPage,
+} from '../../helpers/repository/pages.ts';
 import { filesIn, readFile } from '../../helpers/repository/source-files.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, run } from '../../helpers/system/processes.ts';
@@ -51,9 +58,13 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     return write(`${place.replace(/\W/g, '-')}.${extension}`, program);
   }
 
-  function subscriberBlock(language: string): string {
-    const [block] = programsOf(readFile('docs/use/mqtt.md'), language)[0] ?? assert.fail();
-    const text = block.text.replace('mqtt://127.0.0.1:1883', broker.url);
+  function subscriberProgram(): string {
+    const [block] = programsOf(readFile('docs/use/mqtt.md'), 'js')[0] ?? assert.fail();
+    return withBroker(block.text);
+  }
+
+  function withBroker(example: string): string {
+    const text = example.replace('mqtt://board1.local:1883', broker.url);
     assert.doesNotMatch(text, /:1883\b/);
     return text;
   }
@@ -74,7 +85,8 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     fs.mkdirSync(path.dirname(mqtt), { recursive: true });
     fs.symlinkSync(path.join(REPO_DIR, 'node_modules/mqtt'), mqtt, 'junction');
     broker = await TestBroker.start();
-    const config = [`picket.mqtt.url=${broker.url}`, subscriberBlock('properties')];
+    const setup = blocksOf(readPage('docs/use/mqtt.md#turning-the-bridge-on'));
+    const config = [withBroker(settingsOf(setup))];
     ensemble = await PicketEnsemble.start(1, { tickTimeMs: 2000, config });
   });
   after(async () => {
@@ -152,7 +164,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
     );
     assert.equal(examples.length, 3);
     assert.ok(PROGRAMS.length > 5);
-    const subscriber = write('subscriber/manual.mts', subscriberBlock('js'));
+    const subscriber = write('subscriber/manual.mts', subscriberProgram());
     await compile([...PROGRAMS.map(([block]) => save(block, 'mts')), ...examples, subscriber], {
       lib: ['es2023'],
       types: ['node'],
@@ -182,7 +194,7 @@ describe('the library in an empty project', { timeout: 600_000 }, () => {
         onState() { throw new Error('thrown'); },
         onChange: () => client.end(),
       });`;
-    const manual = node(write('subscriber/manual.mjs', subscriberBlock('js')));
+    const manual = node(write('subscriber/manual.mjs', subscriberProgram()));
     const plain = node('--no-experimental-require-module', write('subscriber/plain.cjs', program));
     t.after(() => Promise.all([manual.stop(), plain.stop()]));
     await Promise.all([manual.waitFor(/^created \/home $/m), plain.waitFor(/^thrown$/m)]);

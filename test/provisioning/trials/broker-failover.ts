@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { queryMdns } from '../../../node/names/mdns.ts';
+import { settingsOf } from '../../helpers/repository/page-settings.ts';
 import { blocksOf } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { until } from '../../helpers/system/processes.ts';
@@ -196,7 +197,7 @@ async function setUpByHand(board: Board): Promise<void> {
   const settings = [
     ...rig.boards.map((it) => `server.${it.number}=${it.name}.local:2888:3888`),
     ...['values=true', 'homeAssistant=true', 'writable=/home'].map((it) => `picket.mqtt.${it}`),
-    blocks.find((block) => block.text.includes('picket.mqtt.url'))?.text,
+    settingsOf(blocks).replace('passwordFile=-', 'passwordFile=/etc/picket/mqtt.password'),
   ];
   const packages = path.join(rig.dir, 'packages');
   await board.put(path.join(packages, ...fs.readdirSync(packages)), '/tmp/picket.deb');

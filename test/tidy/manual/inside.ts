@@ -5,6 +5,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheFixture, create } from '../../helpers/apache/apache-files.ts';
+import { settingsOf } from '../../helpers/repository/page-settings.ts';
 import {
   type Block,
   blocksOf,
@@ -22,9 +23,7 @@ const TIMEOUT_MS = 60_000;
 /** Commands that keep running, and the output that shows they are ready. */
 const LONG_RUNNING: ReadonlyArray<readonly [command: RegExp, isReady: RegExp]> = [
   [/^npm start/m, /Stop all/],
-  // Events are not retained, and during a resync they can precede the state of their znode.
-  [/^mosquitto_sub .*'picket\/#'/m, /^picket\/cursor (?!.*"resync":true).*\n/m],
-  // The other subscribers get retained messages, so they may start late.
+  // Subscribers get retained messages, so they may start late.
   [/^mosquitto_sub/m, /(?:)/],
 ];
 /** Mosquitto must stay root, because its default user may not be mapped in the namespace. */
@@ -95,7 +94,8 @@ function configFor(blocks: readonly Block[]): string {
   const isConfig = ({ language }: Block): boolean => language === 'properties';
   const example = blocksOf(readFile('docs/reference/configuration.md')).find(isConfig)?.text ?? '';
   const added = blocks.filter(isConfig).map(({ text }) => text);
-  return [example, ...added.filter((text) => text !== example)].join('');
+  const set = settingsOf(blocks.filter(({ note }) => note === 'not run: added to zoo.cfg'));
+  return [example, ...added.filter((text) => text !== example), set].join('');
 }
 
 /** Creates the data and configuration of a stopped ZooKeeper server on every board. */

@@ -125,7 +125,7 @@ describe('the alert rules', () => {
     );
     const shipped = RULES.flatMap(({ alert, annotations, for: delay }) => {
       const page = path.basename(annotations?.runbook_url ?? '');
-      return alert === undefined ? [] : `[\`${alert}\`](${page}) ${delay}`;
+      return alert === undefined ? [] : `[\`${alert}\`](../${page}) ${delay}`;
     });
     assert.deepEqual(listed, shipped);
   });

@@ -127,8 +127,8 @@ export class Host {
 
   async followManual(): Promise<string> {
     let output = '';
-    for (const { language, text } of blocksOf(readFile('docs/use/mqtt-failover.md'))) {
-      if (language === 'sh') output += await this.sh(`set -o pipefail\n${text}`);
+    for (const { language, note, text } of blocksOf(readFile('docs/use/mqtt-failover.md'))) {
+      if (language === 'sh' && note === '') output += await this.sh(`set -o pipefail\n${text}`);
     }
     return output;
   }

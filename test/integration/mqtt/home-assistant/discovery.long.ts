@@ -23,6 +23,7 @@ import {
   connect,
 } from '../../../helpers/mqtt/mqtt-bridge.ts';
 import { claimPorts } from '../../../helpers/net/ports.ts';
+import { settingsOf } from '../../../helpers/repository/page-settings.ts';
 import { blocksOf } from '../../../helpers/repository/pages.ts';
 import { readFile } from '../../../helpers/repository/source-files.ts';
 import { awaitLeader } from '../../../helpers/servers/ensemble.ts';
@@ -69,9 +70,10 @@ const devicesOf = (sids: number[], title = 'Picket') => [
 const each = (sids: number[], field: string, state: string | RegExp) =>
   Object.fromEntries(sids.map((sid) => [entity(sid, field), state]));
 
+const BLOCKS = blocksOf(readFile('docs/use/home-assistant.md'));
+
 function fromPage(language: string): string {
-  const blocks = blocksOf(readFile('docs/use/home-assistant.md'));
-  return blocks.flatMap((it) => (it.language === language ? it.text : [])).join('');
+  return BLOCKS.flatMap((it) => (it.language === language ? it.text : [])).join('');
 }
 
 async function startBroker(): Promise<void> {
@@ -173,7 +175,7 @@ describe('Home Assistant', () => {
     home = new HomeAssistant(dir, openPort);
     for (const { tree } of boards.slice(0, 2)) tree.mapJournalDisk(dir);
     boards[2]?.tree.removeFile('sys/class/thermal/thermal_zone0/temp');
-    const settings = fromPage('properties').replace(/board1\.local:\d+/, `127.0.0.1:${serverPort}`);
+    const settings = settingsOf(BLOCKS).replace(/board1\.local:\d+/, `127.0.0.1:${serverPort}`);
     ensemble = await PicketEnsemble.start(3, {
       main: QUICK_BOARD,
       commandPrefix: (sid) => boards[sid - 1]?.commandPrefix ?? [],

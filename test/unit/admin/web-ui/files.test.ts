@@ -31,6 +31,6 @@ test('the manual lists exactly the routes of the web UI API', () => {
   const calls = Object.entries(API_ROUTES).flatMap(([name, methods]) =>
     Object.keys(methods).map((method) => `${method} ${name}`),
   );
-  const listed = readFile('docs/reference/http-api.md').text.match(/(?<=^\| `)[A-Z]+ \w+/gm);
+  const listed = readFile('docs/reference/http-api.md').text.match(/(?<=^- `)[A-Z]+ \w+/gm);
   assert.deepEqual(listed?.sort(), calls.sort());
 });
