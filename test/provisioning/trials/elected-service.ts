@@ -9,7 +9,7 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { findOverlaps, type Heartbeat } from '../../../node/lab/course/elected-command.ts';
 import { buildPackage } from '../../helpers/commands/debian-package.ts';
-import { blocksOf } from '../../helpers/repository/pages.ts';
+import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';
 import { runBlocks } from '../manual-installs.ts';
@@ -50,7 +50,8 @@ test('the service is set up by the commands in the manual', async () => {
   const setup = blocksOf(readFile('docs/start/install.md')).filter(({ note }) =>
     /board3/.test(note),
   );
-  await runBlocks(rig, [...setup, ...blocksOf(readFile('docs/use/shell-scripts.md'))]);
+  const service = blocksOf(readPage('docs/use/shell-scripts.md#a-highly-available-service'));
+  await runBlocks(rig, [...setup, ...service]);
   assert.equal(await rig.board(1).sh('systemd-analyze verify scheduler.service'), '');
   await awaitRun(0);
 });
