@@ -8,9 +8,9 @@ import { formatPolicyRow } from '../../firmware-host/signals/signal-format.ts';
 import { codesIn, rowsOf } from '../helpers/repository/pages.ts';
 import { readFile } from '../helpers/repository/source-files.ts';
 
-const { text } = readFile('docs/hardware/sensors.md');
+const { text } = readFile('docs/reference/hardware.md');
 
-describe('docs/hardware/sensors.md', () => {
+describe('docs/reference/hardware.md', () => {
   it('lists exactly the default fault policy', () => {
     const model = parseBoardModel('Raspberry Pi 5 Model B Rev 1.0');
     const rows = buildFaultTable({ model, rules: DEFAULT_FAULT_RULES, criticalCelsius: 110 });
