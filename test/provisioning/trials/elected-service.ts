@@ -47,9 +47,12 @@ test('the service is set up by the commands in the manual', async () => {
     await board.put(file, `/home/pi/${path.basename(file)}`);
     await board.sh(`cd /usr/local/bin; echo ${quoteForShell(PROGRAM)} >scheduler; chmod +x *`);
   }
-  const setup = blocksOf(readFile('docs/start/install.md')).filter(({ note }) =>
-    /board3/.test(note),
-  );
+  const setup = [
+    readFile('docs/start/install.md'),
+    readPage('docs/setups/reconfiguration.md#setup'),
+  ]
+    .flatMap(blocksOf)
+    .filter(({ note }) => /board3/.test(note));
   const service = blocksOf(readPage('docs/use/shell-scripts.md#a-highly-available-service'));
   await runBlocks(rig, [...setup, ...service]);
   assert.equal(await rig.board(1).sh('systemd-analyze verify scheduler.service'), '');
