@@ -49,7 +49,7 @@ function brokenLinks({ name, text }: SourceFile): string[] {
   });
 }
 
-/** References such as `docs/PAGE.md, "HEADING"` or `docs/PAGE.md#ANCHOR` that do not resolve. */
+/** References to a missing page or heading: `docs/PAGE.md, "HEADING"` or `docs/PAGE.md#ANCHOR`. */
 function brokenReferences({ text }: SourceFile): string[] {
   const joined = text.replace(/['`](?: \+)?\n\s*f?['`]/g, '');
   const references = joined.matchAll(/((?:docs\/[\w/-]+|[A-Z]{4,})\.md)(?:, "([^"]+)"|#([\w-]+))?/g);
