@@ -4,10 +4,13 @@
  * PICKET_INTEROP_ON=apache runs the scenarios on Apache ZooKeeper only: a failure there is a bug in
  * the test.
  */
+import fs from 'node:fs';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { ApacheEnsemble, type ApacheOptions } from '../apache/apache.ts';
-import { KAZOO_ENV } from '../apache/versions.ts';
+import { KAZOO_ENV, ZOOKEEPER_LINE } from '../apache/versions.ts';
+import { filesIn, readFile } from '../repository/source-files.ts';
+import { recall, remember } from '../runner/earlier-runs.ts';
 import { isShortRun } from '../runner/short-run.ts';
 import { type Ensemble, logsOf } from '../servers/ensemble.ts';
 import { PicketEnsemble, picketSkipReason, REPO_DIR, STABLE_LEADER } from '../servers/picket.ts';
@@ -81,7 +84,8 @@ const CONTROL = [
 
 /**
  * Runs a test on one Picket server, on three, and on ZooKeeper. A failure on ZooKeeper is a bug in
- * the test or the client. `--short` uses only the three servers.
+ * the test or the client, so that control is repeated only after one of them has changed. `--short`
+ * uses only the three servers.
  */
 export function interopTestOnEach(
   name: string,
@@ -89,11 +93,23 @@ export function interopTestOnEach(
   body: (ensemble: Ensemble) => Promise<void>,
   options: EnsembleOptions = {},
 ): void {
-  const targets = isShortRun ? TARGETS.slice(-1) : [...TARGETS, CONTROL];
-  for (const [target, start] of onApache ? [CONTROL] : targets) {
-    const all: SoftwareName[] = target === CONTROL[0] ? [...needs, 'zookeeper'] : [...needs];
-    interopTest(`${name}: ${target}`, all, () => withEnsemble(start(options), body));
-  }
+  for (const [target, start] of onApache ? [] : TARGETS.slice(isShortRun ? -1 : 0))
+    interopTest(`${name}: ${target}`, needs, () => withEnsemble(start(options), body));
+  const key = controlKeyOf(name);
+  if (!onApache && (isShortRun || recall(key) === 'passed')) return;
+  const [target, start] = CONTROL;
+  interopTest(`${name}: ${target}`, [...needs, 'zookeeper'], async () => {
+    await withEnsemble(start(options), body);
+    remember(key, 'passed');
+  });
+}
+
+/** The running test file, the clients' programs, and the pinned versions. */
+function controlKeyOf(name: string): string {
+  const pinned = ['test/helpers/apache/versions.ts', 'package-lock.json'].map(readFile);
+  const programs = filesIn('test/interop/programs', '.c', '.java', '.py', '.js', '.yml', '.xml');
+  const testFile = fs.readFileSync(process.argv[1] ?? '', 'utf8');
+  return JSON.stringify([name, ZOOKEEPER_LINE, testFile, pinned, programs]);
 }
 
 /** Runs `body` on an ensemble that is stopped afterwards; a failure carries the servers' logs. */

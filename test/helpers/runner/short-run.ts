@@ -7,9 +7,8 @@ const { PICKET_TEST_SHORT } = process.env;
 export const isShortRun = PICKET_TEST_SHORT === '1';
 
 export const OMITTED_FILES: readonly string[] = [
-  // These check the checkers.
+  // This checks the checkers.
   'differential/planted.slow.ts',
-  'sim/bugs.slow.ts',
   // These repeat the library's tests on ZooKeeper.
   'integration/library/api.interop.ts',
   'integration/library/faults.interop.ts',

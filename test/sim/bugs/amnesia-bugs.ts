@@ -22,7 +22,6 @@ export const AMNESIA_BUGS: readonly Bug[] = [
     to: 'snapshots: [],\n    hasVote: true,',
     narrow: emptyCardPlan,
     seedsMax: 5,
-    isQuick: true,
   },
   {
     name: 'amnesiac-elects-and-promises',

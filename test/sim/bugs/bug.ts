@@ -23,6 +23,4 @@ export interface Bug extends Patch {
   readonly test?: string;
   /** Narrows a seed's random plan to the conditions that trigger the bug. */
   readonly narrow?: (plan: Plan) => Plan;
-  /** Quick enough for `npm test`. */
-  readonly isQuick?: true;
 }

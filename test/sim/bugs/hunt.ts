@@ -4,6 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { recall, remember } from '../../helpers/runner/earlier-runs.ts';
 import { WorkerPool } from '../campaign/pool.ts';
 import { runToVerdict } from '../campaign/verdict.ts';
 import { generatePlan, type Plan } from '../plan.ts';
@@ -12,43 +13,52 @@ import { makeMutant } from './mutant.ts';
 
 const DURATION_MS = 20_000;
 
+/** Whether each test passes without any bug. Many bugs name the same test. */
+const controls = new Map<string, Promise<boolean>>();
+
 export interface BugDetection {
-  /** Number of seeds needed; 0 if a test found it. */
-  readonly seeds: number;
+  /** 0 if a test found it. */
+  readonly seed: number;
   readonly text: string;
 }
 
-/** Returns null if no seed up to the bug's limit finds it. */
+/** Returns null if no seed up to the bug's limit finds it. The last to find it is tried first. */
 export async function searchForBug(bug: Bug): Promise<BugDetection | null> {
   if (bug.test !== undefined) return await findByTest(bug, bug.test);
   const mutant = makeMutant(bug);
   const pool = new WorkerPool({ workers: 1, worker: mutant.worker, linesMax: 0 });
-  let seed = 0;
-  let detection: BugDetection | null = null;
+  const lastSeed = Number(recall(`seed ${bug.name}`));
+  const seeds = Array.from({ length: bug.seedsMax }, (_, index) => index + 1);
+  seeds.sort((a, b) => Number(b === lastSeed) - Number(a === lastSeed));
+  const detections: BugDetection[] = [];
   const next = (): Plan | null => {
-    seed += 1;
-    return detection !== null || seed > bug.seedsMax ? null : planFor(bug, seed);
+    const seed = seeds.shift();
+    return detections.length > 0 || seed === undefined ? null : planFor(bug, seed);
   };
   try {
     await pool.run(next, (plan, { violation }) => {
-      if (violation !== null) detection = { seeds: plan.seed, text: violation.text };
+      if (violation !== null) detections.push({ seed: plan.seed, text: violation.text });
     });
   } finally {
     pool.close();
     mutant.remove();
   }
-  if (detection !== null) await expectPassWithoutBug(bug, seed - 1);
+  const [detection] = detections;
+  if (detection === undefined) return null;
+  await expectPassWithoutBug(bug, detection.seed);
+  remember(`seed ${bug.name}`, `${detection.seed}`);
   return detection;
 }
 
 /** The test must fail with the bug and pass without it. */
 async function findByTest(bug: Bug, test: string): Promise<BugDetection | null> {
   const originalTest = fileURLToPath(new URL(`../../${test}.js`, import.meta.url));
-  if (!(await passes(originalTest)))
+  if (!controls.has(test)) controls.set(test, passes(originalTest));
+  if (!(await controls.get(test)))
     throw new Error(`${test} fails without the bug "${bug.name}", too`);
   const mutant = makeMutant(bug);
   try {
-    return (await passes(mutant.testFile(test))) ? null : { seeds: 0, text: `${test} fails` };
+    return (await passes(mutant.testFile(test))) ? null : { seed: 0, text: `${test} fails` };
   } finally {
     mutant.remove();
   }

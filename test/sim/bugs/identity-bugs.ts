@@ -14,7 +14,6 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     to: '|| true',
     narrow,
     seedsMax: 10,
-    isQuick: true,
   },
   {
     name: 'id-settled-without-quorum',

@@ -18,7 +18,7 @@ async function report(bug: Bug): Promise<void> {
       process.exitCode = 1;
     } else if (bug.test !== undefined) line = detection.text;
     else {
-      line = `seed ${detection.seeds} of ${bug.seedsMax}: ${detection.text.split('\n')[0]}`;
+      line = `seed ${detection.seed} of ${bug.seedsMax}: ${detection.text.split('\n')[0]}`;
     }
   } catch (error) {
     line = `FAILED: ${errorMessage(error)}`;
@@ -29,6 +29,8 @@ async function report(bug: Bug): Promise<void> {
 }
 
 const names = process.argv.slice(2);
+const unknown = names.find((it) => !BUGS.some(({ name }) => name === it));
+if (unknown !== undefined) throw new Error(`there is no seeded bug ${JSON.stringify(unknown)}`);
 const selectedBugs = names.length === 0 ? BUGS : BUGS.filter(({ name }) => names.includes(name));
 const queue = [...selectedBugs];
 async function work(): Promise<void> {
