@@ -8,6 +8,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { seedOfCommit } from '../helpers/runner/seeds.ts';
 import { coverageGaps } from './campaign/coverage-gaps.ts';
 import { WorkerPool } from './campaign/pool.ts';
 import { CampaignReport } from './campaign/report.ts';
@@ -39,7 +40,7 @@ const PROGRESS_MS = 1000;
 const HELP = `usage: npm run soak -- [options]
   --minutes N     run for N minutes of real time
   --seeds N       run N seeds (default 100)
-  --first S       the first seed (default 1)
+  --first S       the first seed (default: derived from the commit)
   --seconds N     simulated seconds of faults per run (default 30)
   --workers N     processes (default 2)
   --failures N    stop after N failing seeds (default 1)
@@ -70,7 +71,7 @@ const { values } = parseArgs({
   options: {
     minutes: { type: 'string' },
     seeds: { type: 'string', default: '100' },
-    first: { type: 'string', default: '1' },
+    first: { type: 'string', default: seedOfCommit() },
     seconds: { type: 'string', default: '30' },
     workers: { type: 'string', default: '2' },
     failures: { type: 'string', default: '1' },
@@ -178,6 +179,7 @@ async function soak(): Promise<void> {
     values.minutes === undefined ? first + numberOption('seeds') - 1 : Number.POSITIVE_INFINITY;
   const report = new CampaignReport(performance.now());
   const failed: { plan: Plan; verdict: Verdict }[] = [];
+  print(`first seed: ${first}`);
   let seed = first;
   const next = (): Plan | null => {
     const isDone = seed > lastSeed || performance.now() >= endMs;

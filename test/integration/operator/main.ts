@@ -1,13 +1,14 @@
 /** `npm run suite -- operator`: runs the random operator. README.md lists the options. */
 import { parseArgs } from 'node:util';
 import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
+import { seedOfCommit } from '../../helpers/runner/seeds.ts';
 import { KINDS, kindOf, MODES } from './steps.ts';
 import { describeFailure, runTrial, STEPS_PER_SEED, shrink, type Trial } from './trial.ts';
 
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '5' },
-    first: { type: 'string', default: '1' },
+    first: { type: 'string', default: seedOfCommit() },
     seed: { type: 'string' },
     mode: { type: 'string' },
     length: { type: 'string', default: `${STEPS_PER_SEED}` },

@@ -9,6 +9,7 @@ import { ZooKeeperClient } from '../../../../node/client/zookeeper-client.ts';
 import { Prng } from '../../../../node/core/prng.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../../node/core/request/requests.ts';
+import { seedOfCommit } from '../../../helpers/runner/seeds.ts';
 import { type SupervisedBoard, SupervisedBoards } from './boards.ts';
 import { IncarnationLog } from './incarnations.ts';
 import { namespacesSkipReason, rerunInNamespaces } from './namespaces.ts';
@@ -94,6 +95,7 @@ function pause(ms: number): Promise<void> {
 }
 
 async function run(seed: number, faults: number): Promise<void> {
+  process.stdout.write(`seed ${seed}\n`);
   const random = new Prng(seed);
   const cluster = await SupervisedBoards.start({ isServerExternal: true });
   const incarnations = new IncarnationLog(cluster);
@@ -125,7 +127,7 @@ async function run(seed: number, faults: number): Promise<void> {
 const { values } = parseArgs({
   options: {
     faults: { type: 'string', default: '100' },
-    seed: { type: 'string', default: '1' },
+    seed: { type: 'string', default: seedOfCommit() },
   },
 });
 const missingReason = namespacesSkipReason();

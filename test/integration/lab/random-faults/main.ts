@@ -5,6 +5,7 @@
  */
 import { parseArgs } from 'node:util';
 import { virtualUnavailableReason } from '../../../../node/lab/boards/virtual/requirements.ts';
+import { seedOfCommit } from '../../../helpers/runner/seeds.ts';
 import { measureGaps } from './gap.ts';
 import { generateEachFaultPlan, generateLabPlan } from './lab-plan.ts';
 import { runPlan } from './lab-run.ts';
@@ -16,7 +17,7 @@ function print(text: string): void {
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '1' },
-    seed: { type: 'string', default: '1' },
+    seed: { type: 'string', default: seedOfCommit() },
     gap: { type: 'string' },
   },
 });

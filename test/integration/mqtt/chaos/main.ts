@@ -14,6 +14,7 @@ import { errorMessage } from '../../../../node/core/system-error.ts';
 import { type ClientTree, readTree } from '../../../helpers/clients/client-tree.ts';
 import { Mirror } from '../../../helpers/mqtt/mirror.ts';
 import { mosquittoSkipReason, readRetained } from '../../../helpers/mqtt/mqtt.ts';
+import { seedOfCommit } from '../../../helpers/runner/seeds.ts';
 import { connectStringOf, hostPort, logsOf } from '../../../helpers/servers/ensemble.ts';
 import { LeaderKiller } from '../../../helpers/servers/leader-killer.ts';
 import { PicketEnsemble } from '../../../helpers/servers/picket.ts';
@@ -186,7 +187,10 @@ function sumOf<Name extends string>(all: readonly Record<Name, number>[]): Recor
 }
 
 const { values } = parseArgs({
-  options: { minutes: { type: 'string', default: '10' }, seed: { type: 'string', default: '1' } },
+  options: {
+    minutes: { type: 'string', default: '10' },
+    seed: { type: 'string', default: seedOfCommit() },
+  },
 });
 const [minutes, seed] = [Number(values.minutes), Number(values.seed)];
 const problem =
