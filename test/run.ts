@@ -2,14 +2,17 @@
 import os from 'node:os';
 import process from 'node:process';
 import { runFiles } from './helpers/runner/runner.ts';
+import { selectShard, takeShard } from './helpers/runner/shards.ts';
 import { OMITTED_FILES } from './helpers/runner/short-run.ts';
 import { groupFiles, nameOf, selectFiles, TIERS } from './helpers/runner/test-files.ts';
 
 /** The longest files start first, so that none of them runs alone at the end. */
 const START_ORDER = [/^sim\/|\/(mixed|playbooks)\./, /operator\/|manual\//, /^inte/, /./];
-const FLAGS = [...Object.keys(TIERS), '--all', '--list', '--short'];
+const FLAGS = [...Object.keys(TIERS), '--all', '--list', '--short', '--shard'];
 
 const args = process.argv.slice(2);
+const shard = takeShard(args);
+if (typeof shard === 'string') refuse(shard);
 const parts = args.filter((it) => !it.startsWith('--'));
 const unknown = args.find((it) => it.startsWith('--') && !FLAGS.includes(it));
 if (unknown !== undefined) refuse(`unknown option ${unknown}; choose from ${FLAGS.join(', ')}`);
@@ -19,12 +22,14 @@ if (unmatched !== undefined) refuse(`no test file has ${unmatched} in its path; 
 const hasTier = args.some((it) => Object.hasOwn(TIERS, it));
 const isShort = args.includes('--short');
 const selected = selectFiles(args.includes('--list') && !hasTier ? ['--all', ...parts] : args);
-const files = selected.filter((it) => !isShort || !OMITTED_FILES.includes(nameOf(it)));
+const kept = selected.filter((it) => !isShort || !OMITTED_FILES.includes(nameOf(it)));
 const others = selectFiles(['--all', ...parts]).filter((it) => !selected.includes(it));
 const listOf = (list: string[]): string => list.map((it) => `test/${nameOf(it)}\n`).join('');
 const hint = `Add --all to include these files of other tiers:\n${listOf(others)}`;
 if (selected.length === 0) refuse(`No file of this tier matches. ${hint}`);
-if (files.length === 0) refuse('--short omits every matching file; run them without it');
+if (kept.length === 0) refuse('--short omits every matching file; run them without it');
+const files = selectShard(kept, shard);
+if (files.length === 0) refuse(`--shard: only ${kept.length} files match; use fewer shards`);
 
 if (args.includes('--list')) {
   process.stdout.write(listOf(files));

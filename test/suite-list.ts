@@ -10,26 +10,33 @@ export interface Suite {
   readonly env?: Readonly<Record<string, string>>;
   /** The arguments that `release` passes. */
   readonly releaseArgs?: string;
+  /** Path prefixes of the test code and pages that it uses without naming them in its code. */
+  readonly reads?: readonly string[];
+  /** An estimate for two slow cores, if it is more than a few. `nightly` runs for this long. */
+  readonly minutes?: number;
 }
 
 type Suites = Readonly<Record<string, Suite>>;
 
 const INSTALL = 'helpers/interop/install';
 
-/** `release` runs all of these. */
-export const SUITES: Suites = {
+/** `release` runs all of these, and each provisioning trial separately. */
+export const SUITES = {
   quick: {
     about: 'lint and the quick tests (in CI)',
     steps: ['npm run lint', `${INSTALL} zookeeper kazoo`, '--quick'],
+    reads: [''],
   },
   slow: {
     about: 'simulations, lab runs and the longest tests with real processes [--short, as in CI]',
     steps: ['sim/main --first 7 --seeds 44 --seconds 20', '--slow'],
+    minutes: 35,
   },
   interop: {
     about:
       'ZooKeeper, its clients, browsers, packages, playbooks; uses apt-get [--short, as in CI]',
     steps: [INSTALL, '--interop'],
+    minutes: 30,
   },
   'interop-3.8': {
     about: "the main interop tests with Debian's ZooKeeper 3.8, Curator and kazoo",
@@ -39,15 +46,18 @@ export const SUITES: Suites = {
         quorum-wire zkcli`,
     ],
     env: { PICKET_ZOOKEEPER: '3.8' },
+    minutes: 12,
   },
   ecosystem: {
     about: 'interop, interop-3.8, and applications such as Kafka, also on ZooKeeper as the control',
     steps: ['suites interop', 'suites interop-3.8', `${INSTALL} kafka`, '--long interop/'],
+    minutes: 10,
   },
   'interop-kills': {
-    about: 'recipes, clients and Patroni while the leader is killed repeatedly; 10 minutes',
+    about: 'recipes, clients and Patroni while the leader is killed repeatedly',
     steps: [INSTALL, '--interop kills'],
     env: { PICKET_KILLS: '4' },
+    minutes: 10,
   },
   differential: {
     about: 'random requests to Picket and ZooKeeper [--ops N --seed S --ensemble --reconfig]',
@@ -83,14 +93,19 @@ export const SUITES: Suites = {
     steps: ['--quick replication/writes'],
     env: { PICKET_WRITES: '100000' },
   },
+  elections: {
+    about: 'counts needless elections with the default timeouts on a busy machine; run it alone',
+    steps: ['--long needless-elections'],
+  },
   'all-damage': {
-    about: 'starts a simulated server after each damage to each region of each file; 5 minutes',
+    about: 'starts a simulated server after each damage to each region of each file',
     steps: ['--long damage/all-damage'],
+    minutes: 5,
   },
   long: {
-    about: 'more simulator seeds of each kind, and seeded bugs that need many seeds; 10 minutes',
+    about: 'more simulator seeds of each kind',
     steps: [
-      'sim/main --first 7 --seeds 134 --seconds 20',
+      'sim/main --first 51 --seeds 100 --seconds 20',
       'sim/main --first 4 --seeds 15 --seconds 40 --leaders',
       'sim/main --first 3 --seeds 16 --seconds 20 --cards',
       'sim/main --first 2 --seeds 32 --seconds 20 --relapses',
@@ -99,26 +114,21 @@ export const SUITES: Suites = {
       'sim/main --first 2 --seeds 24 --seconds 60 --hosts',
       'sim/main --first 1 --seeds 32 --seconds 20 --words',
       'sim/main --first 3 --seeds 40 --seconds 60 --members',
-      'sim/main --seeds 100 --self-care',
-      `sim/bugs/main applied-when-proposed applied-wrongly-on-one-peer digests-not-compared
-        amnesiac-acknowledges list-guards-only-after-its-commit uncommitted-tail-recovered
-        container-deleted-over-a-create requests-prepared-against-the-past`,
+      'sim/main --first 1 --seeds 100 --self-care',
       '--quick --slow sim/failover replication/writes',
     ],
     env: { PICKET_FAILOVER_SEEDS: '6', PICKET_WRITES: '8000' },
-  },
-  soak: {
-    about: 'the simulator with random seeds, like `npm run soak`',
-    steps: ['sim/main'],
-    releaseArgs: '--minutes 30',
+    minutes: 10,
   },
   bugs: {
     about: 'injects each seeded bug and checks that the simulator finds it [BUG...]',
     steps: ['sim/bugs/main'],
+    minutes: 20,
   },
   'recipe-bugs': {
     about: "seeds bugs in the library and checks that the recipes' checkers find them [BUG...]",
     steps: ['integration/library/recipes/bugs'],
+    reads: ['test/integration/library/'],
   },
   'old-programs': {
     about: "each release's tests of the library, against today's package [VERSION...]",
@@ -127,6 +137,7 @@ export const SUITES: Suites = {
   lab: {
     about: 'servers in network namespaces under random faults; root [--minutes N --seed S --gap N]',
     steps: ['integration/lab/random-faults/main'],
+    minutes: 10,
   },
   'lab-bugs': {
     about: 'injects seeded bugs into real servers and checks that `picket lab` reports them',
@@ -144,33 +155,29 @@ export const SUITES: Suites = {
     about: 'kills `picket lab` at every step and checks that it leaves nothing behind; root',
     steps: ['--long lab/killed/kills', 'integration/boards/supervised/lab --all'],
   },
-  operator: {
-    about: 'random maintenance and mistakes on real servers; root [--minutes N --first S --seed S]',
-    steps: ['integration/operator/main'],
-  },
   'operator-bugs': {
     about: 'removes safeguards and checks that the random operator notices; root [BUG...]',
     steps: ['integration/operator/bugs'],
+    minutes: 10,
   },
   security: {
     about: 'upgrades, TLS stages and key rotations under load, and other long security tests',
-    steps: [
-      INSTALL,
-
-      '--long security/',
-    ],
+    steps: [INSTALL, '--long security/'],
+    minutes: 10,
   },
   'home-assistant': {
-    about: "discovery and the manual's recipes in Home Assistant; root, micromamba, 10 minutes",
+    about: "discovery and the manual's recipes in Home Assistant; root, micromamba",
     steps: [`${INSTALL} homeAssistant mosquitto zookeeper`, '--long mqtt/home-assistant/discovery'],
+    minutes: 10,
   },
   reconfig: {
     about: 'reconfiguration under load, with other software, and in the simulator [--minutes N]',
     steps: [
       `${INSTALL} zookeeper kazoo curator`,
       '--long membership/reconfiguration',
-      'sim/main --reconfig --seeds 200 --seconds 20',
+      'sim/main --reconfig --first 1 --seeds 200 --seconds 20',
     ],
+    minutes: 10,
   },
   supervised: {
     about: 'random faults of servers, host agents and the supervisor [--faults N --seed S]',
@@ -186,17 +193,15 @@ export const SUITES: Suites = {
       '--long mqtt/large-mirror',
       '--long mqtt/nanomq',
     ],
-  },
-  'mqtt-chaos': {
-    about: 'MQTT while leaders are killed and the broker restarts [--minutes 10 --seed S]',
-    steps: [`${INSTALL} mosquitto`, 'integration/mqtt/chaos/main'],
+    reads: ['test/integration/mqtt/'],
+    minutes: 10,
   },
   'node-red': {
     about: "the manual's flow in Node-RED",
     steps: [`${INSTALL} mosquitto nodeRed`, '--long mqtt/node-red'],
   },
   provisioning: {
-    about: 'package and playbooks on boards with systemd; root, 2 hours [TRIAL --only PATTERN]',
+    about: 'package and playbooks on boards with systemd; root [TRIAL --only PATTERN]',
     steps: [INSTALL, 'provisioning/main'],
   },
   arm: {
@@ -204,8 +209,9 @@ export const SUITES: Suites = {
     steps: [`${INSTALL} boards qemu`, 'provisioning/arm/main'],
   },
   containers: {
-    about: 'the container image and its Compose files under podman; root, 10 minutes',
+    about: 'the container image and its Compose files under podman; root',
     steps: [`${INSTALL} podman zookeeper packaging`, '--long packaging/containers/podman'],
+    minutes: 10,
   },
   alerts: {
     about: 'the alert rules and the dashboard in Prometheus, with injected faults; root',
@@ -218,10 +224,13 @@ export const SUITES: Suites = {
   packages: {
     about: 'npm installs from git, and the three Debian packages under lintian and emulation',
     steps: [INSTALL, '--long packaging/git-install', '--long packaging/debian-release'],
+    reads: ['docs/', 'README.md', 'CHANGELOG.md', 'ansible/', '.github/'],
   },
   versions: {
-    about: "unit and scenario tests and the library's guide on Node.js 20, 22 and 24 [PART...]",
+    about: 'the quick tests and those of real servers on the other Node.js releases [PART...]',
     steps: ['integration/packaging/versions/run'],
+    reads: ['test/'],
+    minutes: 25,
   },
   windows: {
     about: 'the Windows commands; on Linux under Wine [PATH/node.exe]',
@@ -230,6 +239,26 @@ export const SUITES: Suites = {
   'bench-regression': {
     about: 'CPU and memory beside the last release',
     steps: ['bench/regression'],
+    minutes: 5,
+  },
+} satisfies Suites;
+
+/** Random searches, whose time is better spent on new seeds than before each release. */
+export const NIGHTLY: Suites = {
+  soak: {
+    about: 'the simulator with random seeds, like `npm run soak`',
+    steps: ['sim/main'],
+    minutes: 30,
+  },
+  'mqtt-chaos': {
+    about: 'MQTT while leaders are killed and the broker restarts [--minutes 10 --seed S]',
+    steps: [`${INSTALL} mosquitto`, 'integration/mqtt/chaos/main'],
+    minutes: 10,
+  },
+  operator: {
+    about: 'random maintenance and mistakes on real servers; root [--minutes N --first S --seed S]',
+    steps: ['integration/operator/main'],
+    minutes: 30,
   },
 };
 

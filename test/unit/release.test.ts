@@ -13,13 +13,17 @@ const COMMIT = 'git add . && git -c user.name=a -c user.email=a@b commit -qm a -
 
 function createProject(scripts: Record<string, string>) {
   const cwd = tempDir();
-  const suites = Object.entries(scripts).map(([name, it]) => [
-    name,
-    [{ command: ['sh', '-c', it] }],
-  ]);
+  const suites = Object.entries(scripts).map(([name, it]) => {
+    return { name, steps: [{ command: ['sh', '-c', it] }], minutes: it.length };
+  });
   const main = `import { runRelease } from '${TESTS_DIR}/helpers/runner/release.js';
     import { stopSignal } from '${TESTS_DIR}/helpers/runner/suite-process.js';
-    const suites = new Map(${JSON.stringify(suites)});
+    import { SuiteInputs } from '${TESTS_DIR}/helpers/runner/suite-inputs.js';
+    const all = ${JSON.stringify(suites)};
+    const entryOf = ({ name }) => 'test/' + name + '.ts';
+    const inputs = new SuiteInputs(all.map(entryOf));
+    const keyOf = (it) => inputs.keyOf({ entries: [entryOf(it)], reads: [] }, '');
+    const suites = () => all.map((it) => ({ ...it, key: keyOf(it) }));
     process.exitCode = await runRelease(suites, process.argv.slice(2), stopSignal());`;
   fs.writeFileSync(`${cwd}/main.mjs`, main);
   fs.writeFileSync(`${cwd}/package.json`, '{ "scripts": { "suite": "true && node main.mjs" } }');
@@ -29,7 +33,11 @@ function createProject(scripts: Record<string, string>) {
   const release = async (...args: string[]) => {
     const program = new Program('node', ['main.mjs', ...args], { cwd });
     const { code } = await program.exited;
-    return { code, text: program.output, ran: program.output.match(/(?<=^Running )\w+/gm) ?? [] };
+    return {
+      code,
+      text: program.output,
+      ran: program.output.match(/(?<=^Running )[\w/]+/gm) ?? [],
+    };
   };
   return { cwd, sh, release };
 }
@@ -47,7 +55,7 @@ test('release continues after a failure, and a skipped suite has not passed', as
   assert.equal((await release('other')).code, 2);
 });
 
-test('a result counts only for its commit, and only if its record is intact', async () => {
+test('a result counts only for its inputs, and only if its record is intact', async () => {
   const { sh, release } = createProject({ good: 'true', edits: 'touch new' });
   assert.equal((await release('good')).code, 0);
   assert.match((await release()).text, /^edits +outdated \(passed\) +\w+-dirty/m);
@@ -57,6 +65,38 @@ test('a result counts only for its commit, and only if its record is intact', as
   assert.equal((await release()).code, 0);
   sh('truncate -s 9 test-results/good.json');
   assert.deepEqual((await release()).ran, ['good']);
+});
+
+test('a change voids only the suites that it can affect', async () => {
+  const { cwd, sh, release } = createProject({ a: 'true', b: 'true' });
+  sh('mkdir -p test/programs docs node');
+  const a = "import './shared.ts';\n// See docs/b.md.\nread('docs/a.md');";
+  fs.writeFileSync(`${cwd}/test/a.ts`, a);
+  fs.writeFileSync(`${cwd}/test/b.ts`, "import './shared.ts'; start('programs/child.js');");
+  fs.writeFileSync(`${cwd}/test/programs/child.ts`, "read('docs/b.md');");
+  sh(COMMIT);
+  await release();
+  for (const [files, voided] of Object.entries({
+    'CHANGELOG.md docs/other.md': [],
+    'docs/a.md test/a.ts': ['a'],
+    'docs/b.md': ['b'],
+    'test/programs/child.ts': ['b'],
+    'test/shared.ts': ['a', 'b'],
+    'test/unknown.ts': ['a', 'b'],
+    'node/server.ts': ['a', 'b'],
+  })) {
+    sh(`echo | tee -a ${files} && ${COMMIT}`);
+    assert.deepEqual((await release()).ran, voided, files);
+  }
+});
+
+test('shards share the suites by their duration, and a group can be named', async () => {
+  const { release } = createProject({ 'b/1': ':', long: 'true', 'b/2': ':', bc: ':' });
+  const first = await release('--shard', '1/2');
+  assert.deepEqual([first.code, first.ran], [0, ['long']]);
+  assert.deepEqual((await release('--shard=2/2')).ran, ['b/1', 'b/2', 'bc']);
+  assert.deepEqual((await release('b')).ran, ['b/1', 'b/2']);
+  assert.match((await release('--shard', '3/2')).text, /--shard "3\/2" is not I\/N/);
 });
 
 for (const [signal, launcher, ...args] of [

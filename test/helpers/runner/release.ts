@@ -1,4 +1,4 @@
-/** `npm run suite -- release`: runs the suites that have not passed on this commit. */
+/** `npm run suite -- release`: runs the suites that have not passed with today's inputs. */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -11,10 +11,21 @@ import { LOCKED_REMEDY, StorageError } from '../../../node/log/errors.ts';
 import { lockDirectories } from '../../../node/log/lock/lock-file.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
 import { replaceFileSync } from '../../../node/log/replace-file.ts';
+import { selectShard, takeShard } from './shards.ts';
 import { runSteps, type Step } from './suite-process.ts';
+
+export interface ReleaseSuite {
+  readonly name: string;
+  readonly steps: readonly Step[];
+  /** A hash of its inputs. A result is valid while this stays the same. */
+  readonly key: string;
+  /** An estimate, which balances the shards. */
+  readonly minutes: number;
+}
 
 interface Outcome {
   readonly result: string;
+  readonly key: string;
   readonly commit: string;
   readonly seconds: number;
 }
@@ -27,52 +38,61 @@ const SKIPPED = /^[#ℹ] (skipped [1-9]|tests 0$|SKIPPED)|skipped: needs/m;
 
 /** Works in the current directory's repository. Resolves to 0 if the requested suites passed. */
 export async function runRelease(
-  suites: ReadonlyMap<string, readonly Step[]>,
-  args: readonly string[],
+  listSuites: () => ReleaseSuite[],
+  [...args]: readonly string[],
   stop: AbortSignal,
 ): Promise<number> {
-  const all = [...suites.keys()];
-  const named = args.filter((it) => it !== '--table');
-  const unknown = named.find((it) => !suites.has(it));
-  if (unknown !== undefined)
-    return refuse(`${JSON.stringify(unknown)} is neither --table nor one of ${all.join(', ')}`);
+  const shard = takeShard(args);
+  if (typeof shard === 'string') return refuse(shard);
   const commit = currentCommit();
   if (commit === '') return refuse('results belong to a commit, so run this in a git clone');
-  const resultOf = (name: string): string | undefined => {
+  const suites = listSuites();
+  const names = args.filter((it) => it !== '--table');
+  const withName = (it: string) => suites.filter(({ name }) => `${name}/`.startsWith(`${it}/`));
+  const unknown = names.find((it) => withName(it).length === 0);
+  if (unknown !== undefined) {
+    const known = suites.map(({ name }) => name).join(', ');
+    return refuse(`${JSON.stringify(unknown)} is not --table, --shard or one of ${known}`);
+  }
+  const requested = names.length > 0 ? [...new Set(names.flatMap(withName))] : suites;
+  const selected = selectShard(requested, shard, ({ minutes }) => minutes);
+  const resultOf = ({ name, key }: ReleaseSuite): string | undefined => {
     const outcome = readOutcome(name);
-    return outcome?.commit === commit && !commit.endsWith(DIRTY) ? outcome.result : undefined;
+    const isClean = ![commit, outcome?.commit].some((it) => it?.endsWith(DIRTY));
+    return outcome?.key === key && isClean ? outcome.result : undefined;
   };
-  const hasPassed = (name: string): boolean => resultOf(name) === 'passed';
+  const hasPassed = (suite: ReleaseSuite): boolean => resultOf(suite) === 'passed';
 
   if (!args.includes('--table')) {
     if (commit.endsWith(DIRTY)) return refuse('commit or stash your changes first: see git status');
     if (!lockResults()) return refuse('another release run is using this clone; wait for it');
     // Failed suites come last, so that they do not delay those that have no result yet.
-    const rank = (name: string): number => Number(resultOf(name) === 'failed');
-    const due = all.filter((it) => !hasPassed(it)).sort((a, b) => rank(a) - rank(b));
-    for (const name of named.length > 0 ? named : due) {
+    const rank = (suite: ReleaseSuite): number => Number(resultOf(suite) === 'failed');
+    const due = selected.filter((it) => !hasPassed(it)).sort((a, b) => rank(a) - rank(b));
+    for (const suite of names.length > 0 ? selected : due) {
       if (stop.aborted || currentCommit() !== commit) break;
-      await runAndRecord(name, suites.get(name) ?? [], commit, stop);
+      await runAndRecord(suite, commit, stop);
     }
     if (currentCommit() !== commit) refuse('the checkout has changed during the run; start again');
   }
 
-  const rows = all.map((name) => {
+  const rows = suites.map((suite) => {
+    const { name } = suite;
     const outcome = readOutcome(name);
     if (outcome === undefined) return [name, 'not run'];
-    const result = resultOf(name) ?? `outdated (${outcome.result})`;
+    const result = resultOf(suite) ?? `outdated (${outcome.result})`;
     return [name, result, outcome.commit, (outcome.seconds / 60).toFixed(1)];
   });
   const table = formatTable([['suite', 'result', 'commit', 'minutes'], ...rows], '').join('\n');
-  const total = `${all.filter(hasPassed).length} of ${all.length} suites passed on ${commit}`;
+  const passed = suites.filter(hasPassed).length;
+  const total = `${passed} of ${suites.length} suites passed for ${commit}`;
   process.stdout.write(`\n${table}\n\n${total}\n`);
   if (stop.aborted) return stop.reason;
-  return (named.length > 0 ? named : all).every(hasPassed) ? 0 : 1;
+  return selected.every(hasPassed) ? 0 : 1;
 }
 
 async function runAndRecord(
-  name: string,
-  steps: readonly Step[],
+  { name, steps, key }: ReleaseSuite,
   commit: string,
   stop: AbortSignal,
 ): Promise<void> {
@@ -80,11 +100,12 @@ async function runAndRecord(
   const record = (result: string): void => {
     const seconds = Math.round((performance.now() - startMs) / 1000);
     const tested = currentCommit() === commit ? commit : commit + DIRTY;
-    const text = JSON.stringify({ result, commit: tested, seconds } satisfies Outcome);
+    const text = JSON.stringify({ result, key, commit: tested, seconds } satisfies Outcome);
     replaceFileSync(new OsDisk(), path.join(RESULTS_DIR, `${name}.json`), text);
   };
-  record('unfinished');
   const logFile = path.join(RESULTS_DIR, `${name}.log`);
+  fs.mkdirSync(path.dirname(logFile), { recursive: true });
+  record('unfinished');
   process.stdout.write(`Running ${name}; its output is in ${logFile}\n`);
   const log = fs.openSync(logFile, 'w');
   const code = await runSteps(steps, stop, log);
@@ -96,9 +117,9 @@ async function runAndRecord(
 
 /** A damaged record counts as none. */
 function readOutcome(name: string): Outcome | undefined {
-  const { result, commit, seconds } = parseFields(readOrEmpty(`${RESULTS_DIR}/${name}.json`));
+  const { result, key, commit, seconds } = parseFields(readOrEmpty(`${RESULTS_DIR}/${name}.json`));
   if (typeof result !== 'string' || typeof commit !== 'string') return undefined;
-  return { result, commit, seconds: Number(seconds) };
+  return { result, key: String(key), commit, seconds: Number(seconds) };
 }
 
 /** Empty outside a repository. */

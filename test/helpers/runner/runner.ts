@@ -1,12 +1,14 @@
 /**
- * Runs test files and prints a short report: each failure in full when it occurs, the reasons for
- * skipped tests, the failures again in brief (CI often keeps only the last lines), and the totals.
- * With PICKET_TEST_VERBOSE=1 it lists every test instead.
+ * Runs test files and prints a short report: each file's duration, each failure in full, the
+ * reasons for skipped tests, the failures again in brief (CI often keeps only the last lines), and
+ * the totals. With PICKET_TEST_VERBOSE=1 it lists every test instead.
  */
+import path from 'node:path';
 import process from 'node:process';
 import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 import { withSourcePositions } from './source-positions.ts';
+import { nameOf } from './test-files.ts';
 
 type Failure = Extract<TestEvent, { type: 'test:fail' }>['data'];
 
@@ -36,6 +38,10 @@ async function* shortReport(events: AsyncIterable<TestEvent>): AsyncGenerator<st
   for await (const { type, data } of events) {
     if (type === 'test:stderr') {
       stderr.set(data.file, (stderr.get(data.file) ?? '') + data.message);
+    } else if (type === 'test:complete' && path.resolve(data.name) === data.file) {
+      const seconds = (data.details.duration_ms / 1000).toFixed(1).padStart(6);
+      const result = data.details.passed ? '' : 'FAILED ';
+      yield `${clearLine}${seconds} s  ${result}${nameOf(data.file)}\n`;
     } else if (type === 'test:pass') {
       if (typeof data.skip === 'string') skipReasons.add(`SKIPPED: ${data.skip}`);
       else if (data.details.type !== 'suite') passed += 1;

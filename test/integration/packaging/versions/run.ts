@@ -1,30 +1,34 @@
 /**
- * `npm run suite -- versions [PART...]`: the unit and scenario tests and the library's guide on
- * each supported Node.js release line. Arguments select files by a part of their path. Exits with
- * code 1 if a line fails or is missing.
+ * `npm run suite -- versions [PART...]`: the quick tests, and the slow ones that depend on
+ * Node.js, on each supported release line but this one, which the other suites cover. Arguments
+ * select files by a part of their path. Exits with code 1 if a line fails or is missing.
  */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
-import { nameOf, selectFiles } from '../../../helpers/runner/test-files.ts';
+import { TESTS_DIR } from '../../../helpers/runner/test-files.ts';
 import { REPO_DIR } from '../../../helpers/servers/picket.ts';
 import { binaryOf, installNodeVersions, NODE_VERSIONS } from './node-lines.ts';
 
 const { PATH = '' } = process.env;
+/** These use Node's sockets, TLS, files, processes and module loader. */
+const SLOW_PARTS = 'server replication sessions storage security http mqtt library cli'
+  .split(' ')
+  .map((it) => `integration/${it}/`);
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
 /** Runs the tests on one release line and prints the result. */
-function runTests(line: string, files: readonly string[]): boolean {
+function runTests(line: string, args: readonly string[]): boolean {
   const binary = binaryOf(line);
   const version = spawnSync(binary, ['--version'], { encoding: 'utf8' }).stdout?.trim();
   if (version === undefined || version === '') {
     print(`versions: Node ${line}: ABSENT, npm could not install it`);
     return false;
   }
-  const { status } = spawnSync(binary, ['--enable-source-maps', '--test', ...files], {
+  const { status } = spawnSync(binary, [path.join(TESTS_DIR, 'run.js'), ...args], {
     stdio: 'inherit',
     cwd: REPO_DIR,
     // Child processes must use the same Node.js.
@@ -36,13 +40,7 @@ function runTests(line: string, files: readonly string[]): boolean {
 
 installNodeVersions();
 const parts = process.argv.slice(2);
-const files = selectFiles(['unit/', 'scenario/', 'package-library']).filter(
-  (file) => parts.length === 0 || parts.some((it) => nameOf(file).includes(it)),
-);
-if (files.length === 0) {
-  print('versions: no test file in dist matches');
-  process.exitCode = 1;
-} else {
-  const failed = NODE_VERSIONS.filter((line) => !runTests(line, files));
-  if (failed.length > 0) process.exitCode = 1;
-}
+const runs =
+  parts.length > 0 ? [parts] : [[], ['--slow', '--short', 'package-library', ...SLOW_PARTS]];
+for (const line of NODE_VERSIONS.filter((it) => !process.version.startsWith(`v${it}.`)))
+  for (const args of runs) if (!runTests(line, args)) process.exitCode = 1;

@@ -1,0 +1,64 @@
+/** Turns the entries of suite-list.ts into commands, and into the rows of the release run. */
+import path from 'node:path';
+import process from 'node:process';
+import { listTrials } from '../../provisioning/trial-list.ts';
+import { BENCHMARKS, NIGHTLY, SUITES, type Suite, TOOLS } from '../../suite-list.ts';
+import type { ReleaseSuite } from './release.ts';
+import { SuiteInputs } from './suite-inputs.ts';
+import type { Step } from './suite-process.ts';
+import { nameOf, selectFiles, TESTS_DIR } from './test-files.ts';
+
+/** Only for these programs, because source maps slow down every process that a test starts. */
+const USES_SOURCE_MAPS = /^(sim|integration\/lab|differential|provisioning)\//;
+const MINUTES_DEFAULT = 3;
+
+export const ALL_SUITES = new Map(
+  Object.entries({ ...SUITES, ...NIGHTLY, ...BENCHMARKS, ...TOOLS }),
+);
+
+export function stepsOf({ steps, env }: Suite, lastArgs: readonly string[]): Step[] {
+  return steps.map((step, index) => {
+    const [program, args] = parseStep(step);
+    if (index === steps.length - 1) args.push(...lastArgs);
+    if (program === 'npm') return { command: [program, ...args] };
+    const flags = USES_SOURCE_MAPS.test(step) ? ['--enable-source-maps'] : [];
+    const file = path.join(TESTS_DIR, `${program}.js`);
+    return { command: [process.execPath, ...flags, file, ...args], env };
+  });
+}
+
+export function listReleaseSuites(): ReleaseSuite[] {
+  const { provisioning, ...others } = SUITES;
+  const trials = listTrials().map(({ name }): [string, Suite] => [
+    `provisioning/${name}`,
+    { ...provisioning, releaseArgs: name, reads: [`test/provisioning/trials/${name}.ts`] },
+  ]);
+  const rows = [...Object.entries<Suite>(others), ...trials].map(([name, suite]) => {
+    // A suite that is part of another has a row of its own.
+    const steps = suite.steps.filter((it) => !it.startsWith('suites '));
+    return { ...suite, name, steps };
+  });
+  const inputs = new SuiteInputs([
+    'test/suites.ts',
+    ...[...ALL_SUITES.values()].flatMap(entriesOf),
+    ...trials.flatMap(([, { reads = [] }]) => reads),
+  ]);
+  return rows.map((suite) => {
+    const { name, steps, env, releaseArgs, reads = [], minutes = MINUTES_DEFAULT } = suite;
+    const definition = JSON.stringify([steps, env, releaseArgs]);
+    const key = inputs.keyOf({ entries: entriesOf(suite), reads }, definition);
+    return { name, steps: stepsOf(suite, releaseArgs?.split(' ') ?? []), key, minutes };
+  });
+}
+
+function entriesOf({ steps }: Suite): string[] {
+  return steps.map(parseStep).flatMap(([program, args]) => {
+    const tests = program === 'run' ? selectFiles(args).map(nameOf) : [];
+    return [`${program}.ts`, ...tests].map((it) => `test/${it}`);
+  });
+}
+
+function parseStep(step: string): [program: string, args: string[]] {
+  const [program = '', ...args] = step.replace(/^--/, 'run --').split(/\s+/);
+  return [program, args];
+}
