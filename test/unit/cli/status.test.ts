@@ -1,6 +1,6 @@
 /**
  * `picket status`: response decoding and text output. Querying servers is tested in
- * test/integration/cli/status.test.ts.
+ * test/integration/cli/status.slow.ts.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
