@@ -1,44 +1,48 @@
 /** The package's control files: description, dependencies, checksums and maintainer scripts. */
 import { createHash } from 'node:crypto';
-import fs from 'node:fs';
 import { NODE_VERSION } from './architectures.ts';
-import { checkoutPath } from './checkout.ts';
 import { MAINTAINER, type PackageTarget } from './package-target.ts';
-import { EXECUTABLE, type Staging } from './staging.ts';
+import { NODE } from './program-files.ts';
+import { EXECUTABLE, Staging } from './staging.ts';
 
 /** Every system with apt and systemd has these packages, so `dpkg -i` needs no network. */
 const DEPENDS = ['libc6 (>= 2.28)', 'libgcc-s1', 'libstdc++6 (>= 8)', 'systemd | systemd-sysusers'];
 const DEBIAN_NODE = 'nodejs (>= 20.19), nodejs (<< 21) | nodejs (>= 22.3)';
 
-/** Call after staging all other files. Returns a sentence that states the installed size. */
-export function addControl(staging: Staging, target: PackageTarget): string {
-  const files = staging.files.toSorted();
-  const bytes = files.reduce((sum, name) => sum + fs.statSync(staging.pathOf(name)).size, 0);
-  const isConffile = (name: string): boolean => name.startsWith('etc/');
+export function stageControl(data: Staging, target: PackageTarget): Staging {
+  const files = [...data.files].sort(([a], [b]) => (a < b ? -1 : 1));
   const checksums = files
-    .filter((name) => !isConffile(name))
-    .map((name) => `${md5Of(staging.pathOf(name))}  ${name}\n`);
-  const conffiles = files.filter(isConffile).map((name) => `/${name}\n`);
-  staging.write('DEBIAN/md5sums', checksums.join(''));
-  staging.write('DEBIAN/conffiles', conffiles.join(''));
-  staging.write('DEBIAN/control', formatControlFile(target, bytes));
+    .filter(([name]) => !isConffile(name))
+    .map(([name, { content }]) => `${createHash('md5').update(content).digest('hex')}  ${name}\n`);
+  const conffiles = files.filter(([name]) => isConffile(name)).map(([name]) => `/${name}\n`);
+  const control = new Staging();
+  control.write('md5sums', checksums.join(''));
+  control.write('conffiles', conffiles.join(''));
+  control.write('control', formatControlFile(data, target));
   for (const script of ['postinst', 'prerm', 'postrm']) {
-    staging.copy(`DEBIAN/${script}`, checkoutPath(`deploy/debian/scripts/${script}`), EXECUTABLE);
+    control.copy(script, `deploy/debian/scripts/${script}`, EXECUTABLE);
   }
-  return describeSize(target, bytes);
+  return control;
+}
+
+export function describeSize(data: Staging): string {
+  const total = `The installed size is ${formatMegabytes(installedBytes(data))}`;
+  const node = data.files.get(NODE);
+  if (node === undefined) return `${total}. Picket runs on Debian's Node.js.`;
+  const nodeSize = formatMegabytes(node.content.length);
+  return `${total}, including ${nodeSize} for Node.js ${NODE_VERSION}.`;
 }
 
 export function formatMegabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
-function formatControlFile(target: PackageTarget, bytes: number): string {
-  const { version, arch, node } = target;
+function formatControlFile(data: Staging, { version, arch, node }: PackageTarget): string {
   return `Package: picket
 Version: ${version}
 Architecture: ${arch}
 Maintainer: ${MAINTAINER}
-Installed-Size: ${Math.ceil(bytes / 1024)}
+Installed-Size: ${Math.ceil(installedBytes(data) / 1024)}
 Depends: ${(node === null ? [...DEPENDS, DEBIAN_NODE] : DEPENDS).join(', ')}
 Suggests: avahi-daemon, bash-completion, gpiod, libnss-mdns, polkitd
 Section: net
@@ -48,17 +52,14 @@ Description: ZooKeeper-compatible coordination service for small boards
  Apache ZooKeeper on a cluster of Raspberry Pi-class boards. Installing it
  starts nothing, and upgrading it restarts nothing.
  .
- ${describeSize(target, bytes)}
+ ${describeSize(data)}
 `;
 }
 
-function describeSize({ node }: PackageTarget, bytes: number): string {
-  const total = `The installed size is ${formatMegabytes(bytes)}`;
-  if (node === null) return `${total}. Picket runs on Debian's Node.js.`;
-  const nodeSize = formatMegabytes(fs.statSync(node.binary).size);
-  return `${total}, including ${nodeSize} for Node.js ${NODE_VERSION}.`;
+function installedBytes({ files }: Staging): number {
+  return [...files.values()].reduce((sum, { content }) => sum + content.length, 0);
 }
 
-function md5Of(file: string): string {
-  return createHash('md5').update(fs.readFileSync(file)).digest('hex');
+function isConffile(name: string): boolean {
+  return name.startsWith('etc/');
 }

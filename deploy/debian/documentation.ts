@@ -2,8 +2,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { createProgram } from '../../node/cli/command-line.ts';
+import { generateBashCompletion } from '../../node/cli/completion/bash-completion.ts';
 import { NODE_VERSION } from './architectures.ts';
-import { generateBashCompletion } from './bash-completion.ts';
 import { checkoutPath, readCheckoutFile } from './checkout.ts';
 import { generateManPage } from './man-page.ts';
 import { MAINTAINER, type PackageTarget } from './package-target.ts';
@@ -16,10 +16,10 @@ export function addDocumentation(staging: Staging, target: PackageTarget): void 
   staging.writeCompressed('usr/share/man/man1/picket.1', generateManPage(picket, target));
   staging.write('usr/share/bash-completion/completions/picket', generateBashCompletion(picket));
   const pages = manualFiles(checkoutPath('docs')).map((name) => `docs/${name}`);
-  for (const name of ['README.md', ...pages]) staging.copy(`${DOC}/${name}`, checkoutPath(name));
-  staging.copy(`${DOC}/examples/zoo.cfg.sample`, checkoutPath('deploy/zoo.cfg.sample'));
+  for (const name of ['README.md', ...pages]) staging.copy(`${DOC}/${name}`, name);
+  staging.copy(`${DOC}/examples/zoo.cfg.sample`, 'deploy/zoo.cfg.sample');
   for (const name of fs.readdirSync(checkoutPath('deploy/monitoring'))) {
-    staging.copy(`${DOC}/examples/monitoring/${name}`, checkoutPath(`deploy/monitoring/${name}`));
+    staging.copy(`${DOC}/examples/monitoring/${name}`, `deploy/monitoring/${name}`);
   }
   staging.writeCompressed(`${DOC}/NEWS`, readCheckoutFile('CHANGELOG.md'));
   staging.writeCompressed(`${DOC}/changelog`, formatChangelog(target));
@@ -28,14 +28,14 @@ export function addDocumentation(staging: Staging, target: PackageTarget): void 
   if (target.node === null) return;
   const nodeLicense = fs.readFileSync(target.node.licenseFile, 'utf8');
   staging.writeCompressed(`${DOC}/copyright.node`, nodeLicense);
-  const overrides = checkoutPath('deploy/debian/files/lintian-overrides');
-  staging.copy('usr/share/lintian/overrides/picket', overrides);
+  staging.copy('usr/share/lintian/overrides/picket', 'deploy/debian/files/lintian-overrides');
 }
 
 /** The files below `dir`, except what Maven has built in the examples. */
 export function manualFiles(dir: string): string[] {
   return fs
     .readdirSync(dir, { recursive: true, encoding: 'utf8' })
+    .map((name) => name.replaceAll(path.sep, '/'))
     .filter((name) => !/^examples\/[^/]+\/target\//.test(name))
     .filter((name) => fs.statSync(path.join(dir, name)).isFile());
 }

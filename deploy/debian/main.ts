@@ -7,6 +7,7 @@ import { packageVersion } from '../../node/cli/package-files.ts';
 import { ARCH_NAMES, type ArchName } from './architectures.ts';
 import { checkoutPath } from './checkout.ts';
 import { makePackage } from './make-package.ts';
+import { stripHint } from './strip.ts';
 import { PackagingError } from './tools.ts';
 
 const command = new Command('npm run package --')
@@ -27,8 +28,9 @@ const request = {
 
 try {
   for (const arch of options.arch === undefined ? ARCH_NAMES : [options.arch]) {
-    const { file, sizes } = await makePackage({ ...request, arch });
+    const { file, sizes, isStripped } = await makePackage({ ...request, arch });
     process.stdout.write(`${displayPath(file, invokedFrom)}: ${sizes}\n`);
+    if (!isStripped) process.stdout.write(`  Works, but is not stripped: ${stripHint(arch)}.\n`);
   }
 } catch (error) {
   if (!(error instanceof PackagingError)) throw error;

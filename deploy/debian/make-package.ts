@@ -1,14 +1,15 @@
-/** Builds one Debian package from the compiled program in `dist`. Does not need root. */
+/** Builds one Debian package from the compiled program in `dist`. Needs only Node.js and npm. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { ARCHITECTURES, type ArchName } from './architectures.ts';
 import { sourceDate } from './checkout.ts';
-import { addControl, formatMegabytes } from './control.ts';
+import { describeSize, formatMegabytes, stageControl } from './control.ts';
+import { encodeDeb } from './deb-archive.ts';
 import { addDocumentation } from './documentation.ts';
 import { fetchNodeRuntime } from './node-runtime.ts';
 import { addProgram } from './program-files.ts';
 import { Staging } from './staging.ts';
-import { PackagingError, runTool } from './tools.ts';
+import { PackagingError } from './tools.ts';
 
 export interface PackageRequest {
   /** Output directory. */
@@ -23,6 +24,8 @@ export interface BuiltPackage {
   readonly file: string;
   /** Human-readable download and installed sizes. */
   readonly sizes: string;
+  /** False if this machine has no `strip` for the architecture. */
+  readonly isStripped: boolean;
 }
 
 export async function makePackage(request: PackageRequest): Promise<BuiltPackage> {
@@ -37,25 +40,21 @@ export async function makePackage(request: PackageRequest): Promise<BuiltPackage
   const scratch = createScratchDirectory(out);
   try {
     const target = { version, arch, date, node: await fetchNodeRuntime(ARCHITECTURES[arch]) };
-    const staging = new Staging(path.join(scratch, 'root'));
-    await addProgram(staging, target);
-    addDocumentation(staging, target);
-    const installedSize = addControl(staging, target);
-    const archive = path.join(scratch, 'packed');
-    const compression = isQuick ? ['-Zzstd', '-z1'] : ['-Zxz'];
-    const args = ['--root-owner-group', ...compression, '--build', staging.root, archive];
-    const SOURCE_DATE_EPOCH = String(Math.floor(date.getTime() / 1000));
-    await runTool('dpkg-deb', 'dpkg', args, { SOURCE_DATE_EPOCH });
+    const data = new Staging();
+    const isStripped = await addProgram(data, target);
+    addDocumentation(data, target);
+    const deb = await encodeDeb({ control: stageControl(data, target), data, date }, isQuick);
     const file = path.resolve(out, `picket_${version}_${arch}.deb`);
-    fs.renameSync(archive, file);
-    return { file, sizes: `${formatMegabytes(fs.statSync(file).size)}. ${installedSize}` };
+    fs.writeFileSync(path.join(scratch, 'packed'), deb);
+    fs.renameSync(path.join(scratch, 'packed'), file);
+    return { file, sizes: `${formatMegabytes(deb.length)}. ${describeSize(data)}`, isStripped };
   } finally {
     fs.rmSync(scratch, { recursive: true, force: true });
   }
 }
 
 /** The scratch directory is inside `out`, so a rename publishes the package atomically. */
-function createScratchDirectory(out: string): string {
+export function createScratchDirectory(out: string): string {
   try {
     fs.mkdirSync(out, { recursive: true });
     return fs.mkdtempSync(path.resolve(out, '.picket-'));

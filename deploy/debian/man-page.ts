@@ -1,7 +1,7 @@
 /** Generates picket(1) from the command definitions and the table of exit codes. */
 import type { Command } from 'commander';
+import { flattenCommands, type NamedCommand } from '../../node/cli/completion/command-tree.ts';
 import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
-import { flattenCommands, type NamedCommand } from './command-tree.ts';
 import type { PackageTarget } from './package-target.ts';
 
 const SERVICES = {
@@ -18,8 +18,10 @@ const FILES = {
   '/usr/share/doc/picket/docs': 'the manual; begin with start/first-hour.md',
 };
 
-export function generateManPage(picket: Command, { version, date }: PackageTarget): string {
-  const leaves = flattenCommands(picket).filter(({ command }) => command.commands.length === 0);
+export function generateManPage(
+  picket: Command,
+  { version, date }: Pick<PackageTarget, 'version' | 'date'>,
+): string {
   return [
     `.TH PICKET 1 ${date.toISOString().slice(0, 10)} "Picket ${version}" "User Commands"`,
     // Disable hyphenation and justification: both garble paths and options.
@@ -30,7 +32,7 @@ export function generateManPage(picket: Command, { version, date }: PackageTarge
     escapeRoff(`${picket.description()}. Every command takes --help.`),
     escapeRoff('"picket --version" prints the version.'),
     '.SH COMMANDS',
-    ...leaves.flatMap(formatCommandSection),
+    ...flattenCommands(picket).slice(1).flatMap(formatCommandSection),
     '.SH SERVICES',
     ...Object.entries(SERVICES).map(([name, text]) => formatItem(name, text)),
     '.SH EXIT STATUS',

@@ -1,12 +1,13 @@
 /** The package's runtime files: program, Node.js, configuration and systemd units. */
 import fs from 'node:fs';
-import { ARCHITECTURES } from './architectures.ts';
+import { ARCHITECTURES, serialPortFile } from './architectures.ts';
 import { checkoutPath, readCheckoutFile } from './checkout.ts';
 import type { PackageTarget } from './package-target.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
-import { strip } from './tools.ts';
+import { strip } from './strip.ts';
 
 const INSTALL_DIR = 'usr/lib/picket';
+export const NODE = `${INSTALL_DIR}/bin/node`;
 const MAIN = 'dist/node/cli/main.js';
 
 /** Path in the package, path under deploy/, and mode. */
@@ -27,19 +28,17 @@ const COPIED_FILES: ReadonlyArray<readonly [string, string, number?]> = [
   ['usr/share/polkit-1/rules.d/50-picket.rules', 'systemd/50-picket.rules'],
 ];
 
+/** Resolves to whether all binaries were stripped. */
 export async function addProgram(
   staging: Staging,
   { version, arch, node }: PackageTarget,
-): Promise<void> {
-  for (const [name, from, mode] of COPIED_FILES)
-    staging.copy(name, checkoutPath(`deploy/${from}`), mode);
+): Promise<boolean> {
+  for (const [name, from, mode] of COPIED_FILES) staging.copy(name, `deploy/${from}`, mode);
   staging.link('usr/bin/picket', `${INSTALL_DIR}/bin/picket`);
-  if (node !== null) staging.copy(`${INSTALL_DIR}/bin/node`, node.binary, EXECUTABLE);
   // The program reads its version from this file, and Node.js reads the module format.
   const manifest = { name: 'picket-zk', version, type: 'module' };
   staging.write(`${INSTALL_DIR}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
 
-  const serialPort = `dist/node/shared/serialport-linux-${ARCHITECTURES[arch].nodeArch}.node`;
   const bundle = [
     ...listMatchingFiles('dist/node/cli', /-command\.js$/),
     ...listMatchingFiles('dist/node/shared', /\.c?js$/),
@@ -47,12 +46,21 @@ export async function addProgram(
     'dist/node/log/lock/heartbeat-worker.js',
     'dist/node/replica/scrub/dry-run-worker.js',
     ...listMatchingFiles('deploy/lab', /\.yaml$/),
-    serialPort,
   ];
   // Remove the shebang: the launcher selects the Node.js binary.
   staging.write(`${INSTALL_DIR}/${MAIN}`, readCheckoutFile(MAIN).replace(/^#!.*/, ''));
-  for (const name of bundle) staging.copy(`${INSTALL_DIR}/${name}`, checkoutPath(name));
-  await strip(staging.pathOf(`${INSTALL_DIR}/${serialPort}`), ARCHITECTURES[arch]);
+  for (const name of bundle) staging.copy(`${INSTALL_DIR}/${name}`, name);
+
+  let isStripped = true;
+  const addBinary = async (name: string, file: string, mode?: number): Promise<void> => {
+    const stripped = await strip(file, ARCHITECTURES[arch]);
+    staging.write(name, stripped ?? fs.readFileSync(file), mode);
+    isStripped &&= stripped !== null;
+  };
+  const serialPort = serialPortFile(ARCHITECTURES[arch]);
+  await addBinary(`${INSTALL_DIR}/${serialPort}`, checkoutPath(serialPort));
+  if (node !== null) await addBinary(NODE, node.binary, EXECUTABLE);
+  return isStripped;
 }
 
 function listMatchingFiles(folder: string, pattern: RegExp): string[] {

@@ -1,49 +1,48 @@
-/** The staging directory for dpkg-deb. Modes are explicit, so the builder's umask has no effect. */
-import fs from 'node:fs';
+/** The files of a package. They stay in memory, so the builder's file system has no effect. */
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { readCheckoutBytes } from './checkout.ts';
 
 const READABLE = 0o644;
 export const EXECUTABLE = 0o755;
+/** A gzip header names the builder's operating system at this offset. */
+const GZIP_SYSTEM_OFFSET = 9;
+const GZIP_UNIX = 3;
 
+export interface StagedFile {
+  readonly content: Uint8Array;
+  readonly mode: number;
+}
+
+/** All names are relative to the root of the package, and use slashes. */
 export class Staging {
-  readonly root: string;
-  /** The regular files staged so far, relative to `root`. */
-  readonly files: string[] = [];
-
-  constructor(root: string) {
-    this.root = root;
-  }
-
-  pathOf(name: string): string {
-    return path.join(this.root, name);
-  }
+  readonly files = new Map<string, StagedFile>();
+  /** Each symlink, and its relative target. */
+  readonly links = new Map<string, string>();
 
   write(name: string, content: string | Uint8Array, mode = READABLE): void {
-    this.makeDirectory(path.dirname(name));
-    fs.writeFileSync(this.pathOf(name), content);
-    fs.chmodSync(this.pathOf(name), mode);
-    this.files.push(name);
+    const bytes = typeof content === 'string' ? Buffer.from(content) : content;
+    this.files.set(name, { content: bytes, mode });
   }
 
   /** Writes the gzipped text to `name`.gz. */
   writeCompressed(name: string, text: string): void {
-    this.write(`${name}.gz`, gzipSync(text, { level: 9 }));
+    this.write(`${name}.gz`, gzip(Buffer.from(text), 9));
   }
 
+  /** Copies a file of the checkout. */
   copy(name: string, from: string, mode = READABLE): void {
-    this.write(name, fs.readFileSync(from), mode);
+    this.write(name, readCheckoutBytes(from), mode);
   }
 
-  /** Creates `name` as a relative symlink to `target`, another path in the package. */
+  /** `target` is another name in the package. */
   link(name: string, target: string): void {
-    this.makeDirectory(path.dirname(name));
-    fs.symlinkSync(path.relative(path.dirname(name), target), this.pathOf(name));
+    this.links.set(name, path.posix.relative(path.posix.dirname(`/${name}`), `/${target}`));
   }
+}
 
-  private makeDirectory(name: string): void {
-    if (name !== '.') this.makeDirectory(path.dirname(name));
-    fs.mkdirSync(this.pathOf(name), { recursive: true });
-    fs.chmodSync(this.pathOf(name), EXECUTABLE);
-  }
+export function gzip(bytes: Uint8Array, level: number): Buffer {
+  const compressed = gzipSync(bytes, { level, chunkSize: 1 << 20 });
+  compressed[GZIP_SYSTEM_OFFSET] = GZIP_UNIX;
+  return Buffer.from(compressed);
 }

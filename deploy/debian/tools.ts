@@ -1,28 +1,31 @@
-/** Runs the external packaging tools, and names the package to install if one is missing. */
+/** Runs external programs for the packages and the release files. */
 import { execFile } from 'node:child_process';
 import process from 'node:process';
-import type { Architecture } from './architectures.ts';
 
 /** An error whose message includes the remedy. */
 export class PackagingError extends Error {}
 
-/** Resolves to the output of `program`. `debianPackage` is the package that provides it. */
-export function runTool(
-  program: string,
-  debianPackage: string,
-  args: readonly string[],
-  env: Readonly<Record<string, string>> = {},
-): Promise<string> {
+/** Resolves to the output of `program`. */
+export function runTool(program: string, args: readonly string[], cwd?: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    execFile(program, args, { env: { ...process.env, ...env } }, (error, stdout) => {
-      if (error === null) return resolve(stdout);
-      const installHint = `${program} is missing: sudo apt-get install ${debianPackage}`;
-      reject(new PackagingError(error.code === 'ENOENT' ? installHint : error.message.trim()));
-    });
+    execFile(program, args, { cwd, maxBuffer: 1 << 26 }, (error, stdout) =>
+      error === null ? resolve(stdout) : reject(new PackagingError(error.message.trim())),
+    );
   });
 }
 
-export async function strip(file: string, { binutils }: Architecture): Promise<void> {
-  const args = ['--strip-unneeded', '--remove-section=.comment', file];
-  await runTool(`${binutils}-strip`, `binutils-${binutils.replace('_', '-')}`, args);
+export function succeeds(program: string, ...args: string[]): Promise<boolean> {
+  return runTool(program, args).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** Prefers the npm that runs this script: on Windows, only a shell can start `npm.cmd`. */
+export function runNpm(args: readonly string[], cwd: string): Promise<string> {
+  const { npm_execpath: npm } = process.env;
+  const all = [...args, '--loglevel=error'];
+  return npm?.endsWith('npm-cli.js')
+    ? runTool(process.execPath, [npm, ...all], cwd)
+    : runTool('npm', all, cwd);
 }

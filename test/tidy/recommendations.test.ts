@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import type { Command } from 'commander';
-import { flattenCommands } from '../../deploy/debian/command-tree.ts';
 import { createProgram } from '../../node/cli/command-line.ts';
+import { flattenCommands } from '../../node/cli/completion/command-tree.ts';
 import { SHARED_OPTIONS } from '../../node/cli/shell/options.ts';
 import { filesIn, type SourceFile } from '../helpers/repository/source-files.ts';
 

@@ -8,8 +8,8 @@ import { Program, run } from '../../helpers/system/processes.ts';
 
 const SLOW_MS = 300_000;
 
-export async function assertLintianIsClean(file: string, ...options: string[]): Promise<void> {
-  await run('lintian', ['--fail-on=error,warning', ...options, file], { timeoutMs: SLOW_MS });
+export async function assertLintianIsClean(file: string): Promise<void> {
+  await run('lintian', ['--fail-on=error,warning', file], { timeoutMs: SLOW_MS });
 }
 
 /** Unpacks a package next to its file. Resolves to the directory. */

@@ -2,6 +2,7 @@
  * `npm run suite -- packages`: runs lintian on all three release packages, and runs the armhf
  * package on Debian 13's Node.js under emulation. Takes minutes and needs a Debian mirror.
  */
+import assert from 'node:assert/strict';
 import path from 'node:path';
 import { ARCH_NAMES } from '../../../deploy/debian/architectures.ts';
 import { makePackage } from '../../../deploy/debian/make-package.ts';
@@ -16,13 +17,14 @@ const TIMEOUT_MS = 20 * 60_000;
 
 for (const arch of ARCH_NAMES) {
   const check = async (out: string): Promise<void> => {
-    const { file, sizes } = await makePackage({
+    const { file, sizes, isStripped } = await makePackage({
       out,
       arch,
       version: packageVersion(),
       isQuick: false,
     });
     process.stdout.write(`${arch}: ${sizes}\n`);
+    assert.ok(isStripped);
     await assertLintianIsClean(file);
   };
   interopTest(`${arch} passes lintian`, ['packaging'], () => check(tempDir()), TIMEOUT_MS);
