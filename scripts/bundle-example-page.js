@@ -6,7 +6,10 @@ import fs from 'node:fs';
 import { entryOf } from './bundle-web-ui.js';
 
 /** Packages that MQTT.js's browser build contains, although its Node.js build does not. */
-const CONTAINED = 'base64-js buffer events ieee754 worker-factory worker-timers-worker'.split(' ');
+const CONTAINED = [
+  ...['@jspm/core', 'base64-js', 'buffer', 'events', 'ieee754'],
+  ...['worker-factory', 'worker-timers-worker'],
+];
 
 /** Call after bundling the library. Returns a plugin that resolves the module for other bundles. */
 export function bundleExamplePage(out) {
