@@ -22,7 +22,7 @@ const PROGRAM_SOURCES = [
   'package-lock.json',
   'tsconfig.json',
 ];
-const OTHER_SOURCES = ['deploy/debian', 'test'];
+const OTHER_SOURCES = ['deploy/debian', 'deploy/release', 'test'];
 const STAMP = 'sources.json';
 
 expectRecentNode();

@@ -5,11 +5,13 @@ import path from 'node:path';
 import process from 'node:process';
 import { after, afterEach, test } from 'node:test';
 import { stringify } from 'yaml';
+import { packageVersion } from '../../../../node/cli/package-files.ts';
 import { SMALL_JVM } from '../../../helpers/apache/apache.ts';
 import { ZOOKEEPER } from '../../../helpers/apache/versions.ts';
 import { softwareMissing } from '../../../helpers/interop/software.ts';
 import { REPO_DIR } from '../../../helpers/servers/picket.ts';
 import { until } from '../../../helpers/system/processes.ts';
+import { SourceArchive } from '../source-archive.ts';
 import { buildArmImage, buildBrokerImage, buildImage } from './images.ts';
 import { LONG_MS, Podman } from './podman.ts';
 
@@ -48,6 +50,21 @@ test('the Compose file forms an ensemble that survives the removal of its leader
   assert.match(await podman.run('exec', leader, 'picket', 'status'), /Healthy/);
   await podman.run('exec', leader, 'picket', 'backup', '/logs', '--allow-same-disk');
   for (const name of names) await assertStops(name);
+});
+
+test('npm run release saves an image that loads and runs', async () => {
+  const { dir } = await SourceArchive.install();
+  // There is no network here: the layer that needs apt is cached from `buildImage`.
+  const release = ['npm', 'run', 'release', '--', '--quick', '--base-image=localhost/debian'];
+  const output = await podman.start(release, dir).awaitSuccess(LONG_MS);
+  assert.match(output, /^Left out the arm64 container image: that needs qemu-user-static/m);
+  const version = packageVersion();
+  const image = `${IMAGE}:${version}-amd64`;
+  await podman.run('rmi', image);
+  await podman.run('load', `--input=${dir}/release/picket-image_${version}_amd64.tar`);
+  assert.equal(await podman.run('run', '--rm', image, 'picket', '--version'), version);
+  assert.match(await podman.run('image', 'inspect', image), /"Healthcheck"/);
+  await podman.run('rmi', image);
 });
 
 test("a Compose file for ZooKeeper's image works with only the image name changed", async () => {

@@ -1,0 +1,21 @@
+name: Nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  nightly:
+    runs-on: ubuntu-24.04
+    container: {image: "node:24-bookworm", options: --privileged --init}
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v7
+        with: {persist-credentials: false, fetch-depth: 0}
+      - uses: ./.github/actions/debian
+      - run: .ci/run setup
+      - run: npm run suite -- nightly
+      - if: failure()
+        uses: actions/upload-artifact@v7
+        with: {name: test-results, path: test-results}

@@ -1,0 +1,56 @@
+name: Tests
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+jobs:
+  quick:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04]
+        node: [20, 22, 24]
+        include:
+          - {os: ubuntu-24.04-arm, node: 24}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with: {persist-credentials: false}
+      - uses: actions/setup-node@v7
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm ci
+      - run: npm test
+
+  start:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v7
+        with: {persist-credentials: false}
+      - uses: actions/setup-node@v7
+        with: {node-version: 24}
+      - run: npm ci
+      - run: npm run package
+      # The runner ends the ensemble with the job.
+      - run: npm start & node deploy/bin/picket.js cli -timeout 60000 ls /
+        shell: bash
+        env: {MSYS_NO_PATHCONV: 1}
+
+  ci:
+    runs-on: ubuntu-24.04
+    container: {image: "node:24-bookworm", options: --privileged --init}
+    timeout-minutes: 90
+    steps:
+      # The tests build earlier releases from the history.
+      - uses: actions/checkout@v7
+        with: {persist-credentials: false, fetch-depth: 0}
+      - uses: ./.github/actions/debian
+      - run: .ci/run
