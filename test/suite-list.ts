@@ -222,8 +222,12 @@ export const SUITES = {
     ],
   },
   packages: {
-    about: 'npm installs from git, and the three Debian packages under lintian and emulation',
-    steps: [INSTALL, '--long packaging/git-install', '--long packaging/debian-release'],
+    about: 'npm installs from git, the Debian packages, the release files and the workflows',
+    steps: [
+      INSTALL,
+      `${INSTALL} actionlint`,
+      '--long packaging/git-install packaging/debian-release packaging/release',
+    ],
     reads: ['docs/', 'README.md', 'CHANGELOG.md', 'ansible/', '.github/'],
   },
   versions: {
