@@ -115,9 +115,15 @@ export const SUITES = {
       'sim/main --first 1 --seeds 32 --seconds 20 --words',
       'sim/main --first 3 --seeds 40 --seconds 60 --members',
       'sim/main --first 1 --seeds 100 --self-care',
-      '--quick --slow sim/failover replication/writes',
+      '--quick --slow sim/failover replication/writes zab/random zab/identity zab/membership',
     ],
-    env: { PICKET_FAILOVER_SEEDS: '6', PICKET_WRITES: '8000' },
+    env: {
+      PICKET_FAILOVER_SEEDS: '6',
+      PICKET_WRITES: '8000',
+      PICKET_ZAB_SEEDS: '60',
+      PICKET_ID_SEEDS: '120',
+      PICKET_MEMBERS_SEEDS: '25',
+    },
     minutes: 10,
   },
   bugs: {
@@ -217,7 +223,7 @@ export const SUITES = {
     about: 'the alert rules and the dashboard in Prometheus, with injected faults; root',
     steps: [
       `${INSTALL} prometheus mosquitto`,
-      '--quick alert-rules',
+      '--slow alert-rules',
       '--long http/monitoring/alerts',
     ],
   },

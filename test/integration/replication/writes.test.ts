@@ -15,7 +15,7 @@ import { awaitLeader, logsOf } from '../../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
-const WRITES_DEFAULT = 2000;
+const WRITES_DEFAULT = 200;
 const CLIENTS = 8;
 const KILLS = 3;
 const WAIT_MS = 300_000;

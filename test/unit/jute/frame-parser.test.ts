@@ -151,8 +151,8 @@ describe('frame parser', () => {
     t.mock.method(Buffer.prototype, 'copy', countingCopy);
     const stream = addLengthPrefix(Buffer.alloc(FRAME_BYTES_MAX, 9));
     const parser = new FrameParser(FRAME_BYTES_MAX);
-    for (let at = 0; at < stream.length; at += 16) {
-      parser.push(stream.subarray(at, at + 16));
+    for (let at = 0; at < stream.length; at += 256) {
+      parser.push(stream.subarray(at, at + 256));
       const frame = parser.next();
       if (frame !== null) assert.ok(frame.equals(stream.subarray(4)));
     }

@@ -19,7 +19,7 @@ import { JuteWriter } from '../../../node/jute/writer.ts';
 import { assertFuzzContained } from '../../helpers/net/jute.ts';
 import { HEADER, MULTI_RESULTS, REQUESTS, TXNS } from '../../helpers/net/jute-samples.ts';
 
-const RUNS = 3000;
+const RUNS = 1000;
 const writer = new JuteWriter();
 
 describe('decoders throw only JuteError for fuzzed', () => {

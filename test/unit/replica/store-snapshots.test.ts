@@ -34,6 +34,7 @@ class TestServer {
     this.disk = disk;
     const onFailure = (error: Error): void => assert.fail(error);
     this.store = Store.open({
+      snapshotLogBytesMin: 512 * 1024,
       ...options,
       disk: this.disk,
       dataDir: '/data',
@@ -54,8 +55,8 @@ class TestServer {
     for (let i = 1; i <= ZNODES; i += 1) driver.write(create(`/n${i}`));
   }
 
-  /** Logs 17 MiB by default, which is enough to trigger a snapshot. */
-  log(txns = 17, txnBytes = 1024 * 1024): void {
+  /** By default, logs enough to trigger a snapshot. */
+  log(txns = 17, txnBytes = 64 * 1024): void {
     const records: TxnRecord[] = [];
     for (let i = 0; i < txns; i += 1) {
       this.counter += 1;
@@ -103,10 +104,10 @@ function leaderTree(epoch: number, megabytes = 0): DataTree {
 const fileOf = (epoch: number): string => snapshotName(makeZxid(epoch, 1));
 
 test('a snapshot is taken once enough has been logged, not at startup', () => {
-  const server = new TestServer();
+  const server = new TestServer({ snapshotLogBytesMin: undefined });
   server.commit();
   assert.deepEqual(server.snapshots, []);
-  server.log();
+  server.log(17, 1024 * 1024);
   server.commit();
   assert.equal(server.snapshots.length, 1);
   assert.ok(server.clock.time.nowMs > 0, 'the snapshot was rate-limited');

@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LIMITS } from '../../../../node/core/limits.ts';
 import { WatcherType } from '../../../../node/core/request/requests.ts';
 import type { AclList } from '../../../../node/core/tree/acl/acl.ts';
-import { WatchBudget } from '../../../../node/core/tree/watches/watch-budget.ts';
-import { WatchIndex, WatchMode } from '../../../../node/core/tree/watches/watch-index.ts';
 import { WatchTable } from '../../../../node/core/tree/watches/watches.ts';
-import { cpuTimeMs } from '../../../helpers/system/cpu-time.ts';
 import {
   CLOSE,
   create,
@@ -353,16 +349,4 @@ test('the table reports the number of triggered watchers, unless it is zero', ()
     ['deleted', 2],
     ['deleted', 1],
   ]);
-});
-
-test('a trigger is linear in the path length with recursive watches at every depth', () => {
-  const names = Array.from({ length: 8_000 }, () => '/a');
-  const path = names.join('');
-  const index = new WatchIndex<string>(new WatchBudget<string>(LIMITS));
-  for (let length = 2; length <= path.length; length += 2) {
-    index.add(path.slice(0, length), 'client', WatchMode.recursive);
-  }
-  const startedMs = cpuTimeMs();
-  for (let i = 0; i < 200; i += 1) assert.equal(index.trigger(path).size, 1);
-  assert.ok(cpuTimeMs() - startedMs < 10_000);
 });

@@ -7,7 +7,7 @@ import { describe, test } from 'node:test';
 import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
 
 const { PICKET_MEMBERS_SEEDS, PICKET_MEMBERS_FIRST } = process.env;
-const SEEDS = Number(PICKET_MEMBERS_SEEDS ?? 25);
+const SEEDS = Number(PICKET_MEMBERS_SEEDS ?? 8);
 const FIRST = Number(PICKET_MEMBERS_FIRST ?? 1);
 const BOARDS = 5;
 

@@ -7,7 +7,7 @@ import type { HistoryEntry } from '../../../../node/core/zab/history.ts';
 import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
 
 const { PICKET_ZAB_SEEDS, PICKET_ZAB_FIRST } = process.env;
-const SEEDS = Number(PICKET_ZAB_SEEDS ?? 60);
+const SEEDS = Number(PICKET_ZAB_SEEDS ?? 8);
 const FIRST = Number(PICKET_ZAB_FIRST ?? 1);
 
 function runSeed(seed: number, participants: number, observers: number): ZabCluster {
