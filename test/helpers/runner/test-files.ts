@@ -14,8 +14,10 @@ export const TIERS = {
 /** Folders of `test/unit` whose files leave no state behind that the next file could notice. */
 const STATELESS = new Set(
   `core jute config metrics proposals replica signals admin apache bench client differential host
-  mqtt net runtime serial sim`.split(/\s+/),
+  mqtt net runtime serial sim cli formats http lab log names server sessions tls`.split(/\s+/),
 );
+/** In a group, such a hook would also run for the tests of the other files. */
+const TOP_LEVEL_HOOK = /^(before|after)(Each)?\(/m;
 const GROUPS_DIR = path.join(TESTS_DIR, 'groups');
 
 /** The files that these arguments of `npm test` select. */
@@ -48,7 +50,8 @@ export function groupFiles(files: readonly string[]): string[] {
   for (const file of files) {
     const folder = path.relative(TESTS_DIR, path.dirname(file));
     const [kind, module = ''] = folder.split(path.sep);
-    const group = kind === 'unit' && STATELESS.has(module) ? folder : file;
+    const isSmall = kind === 'unit' && STATELESS.has(module) && file.endsWith('.test.js');
+    const group = isSmall && !TOP_LEVEL_HOOK.test(fs.readFileSync(file, 'utf8')) ? folder : file;
     groups.set(group, [...(groups.get(group) ?? []), file]);
   }
   return Array.from(groups, ([folder, [first = '', ...others]]) => {
