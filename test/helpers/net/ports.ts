@@ -11,7 +11,8 @@ import { until } from '../system/processes.ts';
 const PORT_FIRST = 12_000;
 const PORT_LAST = 31_999;
 const FIXED_PORT_WAIT_MS = 300_000;
-const CLAIMS_DIR = path.join(os.tmpdir(), 'picket-test-ports');
+/** One for each user, who could not write to the directory that a run as root has left. */
+const CLAIMS_DIR = path.join(os.tmpdir(), `picket-test-ports${process.getuid?.() || ''}`);
 
 /** Claim files of the ports that this process holds. */
 const claims = new Set<string>();
