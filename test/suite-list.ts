@@ -134,7 +134,10 @@ export const SUITES = {
   'recipe-bugs': {
     about: "seeds bugs in the library and checks that the recipes' checkers find them [BUG...]",
     steps: ['integration/library/recipes/bugs'],
+    // A stall would hide a bug: it ends a wrongly renewed lease, or the session of an orphan.
+    env: { PICKET_SLOWDOWN: '3' },
     reads: ['test/integration/library/'],
+    minutes: 15,
   },
   'old-programs': {
     about: "each release's tests of the library, against today's package [VERSION...]",

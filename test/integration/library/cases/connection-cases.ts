@@ -148,19 +148,6 @@ export const CONNECTION_CASES: Cases = {
     assert.notEqual(zk.sessionId, null);
   },
 
-  async 'closes its session even if it has to reconnect first'({ zk, openLinked }) {
-    // On a busy machine the reconnection can take longer than `close` waits.
-    await eventually('a close that reconnects', async () => {
-      const [leaving, link] = await openLinked();
-      const { path } = await leaving.create('/e', '', { ephemeral: true, sequential: true });
-      const status = leaving.watchStatus();
-      link.drop();
-      await next(status, ({ state }) => state === 'disconnected');
-      await Promise.all([fails(leaving.get('/'), 'Closed'), leaving.close()]);
-      return (await zk.stat(path)) === null;
-    });
-  },
-
   async 'says why it cannot connect'() {
     const servers = `127.0.0.1:${await claimPorts(1)}`;
     await fails(connect(servers, { timeoutMs: 2_000 }), 'Timeout', { detail: /ECONNREFUSED/ });

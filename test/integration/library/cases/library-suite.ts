@@ -11,7 +11,7 @@ import { claimMembers } from '../../../helpers/servers/picket.ts';
 import { until } from '../../../helpers/system/processes.ts';
 import { CONNECTION_CASES } from './connection-cases.ts';
 import { FAILOVER_CASES } from './failover-cases.ts';
-import { type Cases, eventually, fails, runCase } from './library-bench.ts';
+import { type Cases, eventually, fails, next, runCase } from './library-bench.ts';
 import { LOCK_CASES } from './lock-cases.ts';
 import { OPERATION_CASES } from './operation-cases.ts';
 import { PARENT_CASES } from './parent-cases.ts';
@@ -64,6 +64,25 @@ export function describeLibrary(
         }),
       );
     }
+
+    // Alone, because it replaces the timers of this process.
+    test('closes its session even if it has to reconnect first', { timeout }, (t) =>
+      run(async ({ zk, openLinked }) => {
+        const [leaving, link] = await openLinked();
+        await leaving.create('/e', '', { ephemeral: true });
+        const status = leaving.watchStatus();
+        link.drop();
+        await next(status, ({ state }) => state === 'disconnected');
+        // The time limits of `close` are a second or more. They never end, but backoffs do.
+        const startTimer = setTimeout;
+        const timers = t.mock.method(globalThis, 'setTimeout', (action: () => void, ms: number) =>
+          startTimer(action, ms < 1_000 ? ms : timeout),
+        );
+        await Promise.all([fails(leaving.get('/'), 'Closed'), leaving.close()]);
+        timers.mock.restore();
+        assert.equal(await zk.stat('/e'), null);
+      }),
+    );
 
     // Alone, because ZooKeeper throttles all connections while one has this many requests open.
     test('queues more calls than a session admits', { timeout }, () =>

@@ -13,8 +13,6 @@ import { SESSION_TIMEOUT_MS } from './history.ts';
 import { RUNS, type Run } from './seeded-bugs.ts';
 import { startSite, Trial } from './trial.ts';
 
-/** A stall can hide a bug: it ends a wrongly renewed lease, or the session that owns an orphan. */
-const ATTEMPTS = 3;
 const { PICKET_SEED = '1' } = process.env;
 const scratch = tempDir();
 
@@ -23,13 +21,9 @@ const names = process.argv.length > 2 ? process.argv.slice(2) : known;
 for (const name of names) assert.ok(known.includes(name), `the bugs are ${known.join(', ')}`);
 for (const run of RUNS) {
   const bugs = run.bugs.filter(({ name }) => names.includes(name));
-  const violations: string[] = [];
+  if (bugs.length === 0) continue;
+  const violations = await runWith({ ...run, bugs });
   const isSilent = (checker: string) => !violations.some((line) => line.startsWith(checker));
-  const isHidden = () => bugs.some(({ checkers }) => checkers.some(isSilent));
-  for (let attempt = 1; attempt <= ATTEMPTS && isHidden(); attempt += 1) {
-    if (attempt > 1) process.stdout.write(`repeating ${run.fault}\n`);
-    violations.push(...(await runWith({ ...run, bugs })));
-  }
   for (const { name, checkers } of bugs) {
     const missed = checkers.filter(isSilent);
     if (missed.length === 0) {
