@@ -15,8 +15,7 @@ import {
   withEnsemble,
 } from '../helpers/interop/harness.ts';
 import { PYTHON } from '../helpers/interop/software.ts';
-import { blocksOf } from '../helpers/repository/pages.ts';
-import { readFile } from '../helpers/repository/source-files.ts';
+import { blocksOf, readPage } from '../helpers/repository/pages.ts';
 import { type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
 import { Program } from '../helpers/system/processes.ts';
 import { tempDir } from '../helpers/system/temp-dir.ts';
@@ -197,7 +196,7 @@ async function testAsReplacement(ensemble: Ensemble): Promise<void> {
 /** Runs the manual's examples in order, with only the addresses replaced. */
 async function testExamples(ensemble: Ensemble): Promise<void> {
   const dir = tempDir();
-  const blocks = blocksOf(readFile('docs/reference/ansible.md'));
+  const blocks = blocksOf(readPage('docs/reference/ansible.md#ansible-modules'));
   const tasks = blocks.filter(({ language }) => language === 'yaml').map(({ text }) => text);
   let text = tasks
     .join('\n')
