@@ -14,6 +14,12 @@ export function runCommand(program: string, ...args: readonly string[]): string 
   throw new Error(`${program} ${args.join(' ')}: ${text}`);
 }
 
+/** The reason to skip a test that needs these programs, or false if all are installed. */
+export function lacksPrograms(...names: readonly string[]): string | false {
+  const missing = names.find((it) => spawnSync('sh', ['-c', `command -v ${it}`]).status !== 0);
+  return missing !== undefined && `needs ${missing}`;
+}
+
 /** For cleanup: ignores failures, and runs in a new session, which Ctrl-C does not reach. */
 export function tryCommand(program: string, ...args: readonly string[]): string {
   const command = ['--wait', program, ...args];

@@ -10,6 +10,7 @@ import { listDifferences } from '../../../node/config/jvm/flag-warnings.ts';
 import { findInstallation } from '../../../node/config/jvm/installation.ts';
 import { ShellVariables } from '../../../node/config/jvm/shell-variables.ts';
 import { Findings, Settings } from '../../../node/config/settings.ts';
+import { lacksPrograms } from '../../helpers/system/system-commands.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 const DEBIAN = '/etc/zookeeper/conf';
@@ -38,7 +39,7 @@ function additions(warnings: readonly string[]): string[] {
   return warnings.map((it) => /; add (\S+?),? /.exec(it)?.[1] ?? it);
 }
 
-test('variables get the values that bash gives them', () => {
+test('variables get the values that bash gives them', { skip: lacksPrograms('bash') }, () => {
   const scripts = [
     'X=a',
     'export X="a b" # it\'s a comment',

@@ -1,5 +1,6 @@
 /** Shutting a board down, with harmless programs instead of `systemctl poweroff`. */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
@@ -13,6 +14,7 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { RawServer } from '../../helpers/net/raw-sockets.ts';
 import { eventually, Program } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { lacksPrograms } from '../../helpers/system/system-commands.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 /**
@@ -63,7 +65,7 @@ describe('shutting the board down', () => {
     assert.match((await shutDownWith('false'))[1], /false failed \(exit code 1\)/);
   });
 
-  const skip = process.platform !== 'linux' && 'needs /proc';
+  const skip = process.platform === 'linux' ? lacksPrograms('flock', 'setsid') : 'needs /proc';
   it('kills what a failed program leaves running', { skip }, async () => {
     const directory = tempDir();
     const script = path.join(directory, 'off');
@@ -128,7 +130,7 @@ describe('the liveness probe', () => {
   });
 
   it('fails if the machine is unreachable', {
-    skip: process.getuid?.() === 0 ? false : 'needs a network namespace',
+    skip: spawnSync('unshare', ['--net', 'true']).status !== 0 && 'needs a network namespace',
   }, async () => {
     // In a new namespace even loopback is down.
     const module = new URL('../../../firmware-host/host/power/liveness-probe.js', import.meta.url);

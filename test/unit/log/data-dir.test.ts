@@ -1,4 +1,4 @@
-/** Checks on a server's data directories. `directory-lock.test.ts` covers the lock itself. */
+/** Checks on a server's data directories. `directory-lock.slow.ts` covers the lock itself. */
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';

@@ -5,8 +5,9 @@ import { test } from 'node:test';
 import { createChildLookup } from '../../../node/names/resolver-process.ts';
 import { waitFor } from '../../../node/names/waiting.ts';
 import { eventually } from '../../helpers/system/processes.ts';
+import { lacksPrograms } from '../../helpers/system/system-commands.ts';
 
-const skip = process.platform !== 'linux' && 'needs Linux';
+const skip = process.platform === 'linux' ? lacksPrograms('pgrep') : 'needs Linux';
 const fallback = async () => ['from the fallback'];
 
 test('the child exits when it is idle, and the next lookup starts another', { skip }, async () => {

@@ -20,7 +20,6 @@ import { WATCH_CASES } from './watch-cases.ts';
 
 const CASES = {
   ...CONNECTION_CASES,
-  ...FAILOVER_CASES,
   ...LOCK_CASES,
   ...WATCH_CASES,
   ...OPERATION_CASES,
@@ -53,7 +52,9 @@ export function describeLibrary(
       runCase(body, ensemble.server(1).clientPort, kind === 'ZooKeeper');
 
     describe('cases', { concurrency: 8 }, () => {
-      for (const [name, body] of Object.entries(CASES)) test(name, { timeout }, () => run(body));
+      // early-failover.slow.ts runs the others against Picket.
+      const cases = kind === 'Picket' ? CASES : { ...CASES, ...FAILOVER_CASES };
+      for (const [name, body] of Object.entries(cases)) test(name, { timeout }, () => run(body));
     });
 
     if (kind === 'Picket') {
