@@ -10,7 +10,6 @@ import type { Relay } from '../../../firmware-host/relays/relay.ts';
 import { watchConfigFile } from '../../../node/config/file-watch.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
-import { systemClock } from '../../../node/net/system-clock.ts';
 import { FakeSupervisor } from '../../helpers/boards/fake-supervisor.ts';
 import { NO_SOCAT, SerialCable } from '../../helpers/boards/serial-cable.ts';
 import { ManualClock } from '../../helpers/sim/manual-clock.ts';
@@ -63,25 +62,24 @@ describe('a power line', () => {
   }, async (t) => {
     const cable = new SerialCable();
     await cable.plug();
-    const supervisor = new FakeSupervisor(cable);
+    const clock = new ManualClock();
+    const supervisor = new FakeSupervisor(cable, () => clock.nowMs());
     const lines = [2, 3].map((sid) => `picket.power.${sid}=supervisor,board=${sid}\n`);
     const portLine = `picket.supervisor.port=${cable.path}\n`;
     const wiring = new Wiring(fileOf('abc', portLine));
     const gasps: number[] = [];
-    const context = { config: wiring.config, clock: systemClock, log: new RecordingLog() };
+    const context = { config: wiring.config, clock, log: new RecordingLog() };
     const announcer = { announcePowerLoss: (sid: number) => void gasps.push(sid) };
     const component = new SupervisorComponent(context, announcer, wiring);
     t.after(() => component.stop().then(() => cable.dispose()));
     await component.start();
     wiring.reload(fileOf('abc', portLine + lines.join('')));
     wiring.updateMembers(linesOf('abd'));
-    await until('the link to be up', 20_000, () => component.link?.state);
-    // Repeated, because the link ignores a report that a busy machine has delayed.
-    await until('a gasp', 20_000, () => {
-      for (const board of [3, 2]) supervisor.reportPowerLoss(board);
-      return gasps.length > 0;
-    });
-    assert.deepEqual([...new Set(gasps)], [2]);
+    await until('the link to be up', 20_000, () => component.link?.state ?? void clock.advance(50));
+    // From here on time stands still, so a busy machine makes no report late.
+    for (const board of [3, 2]) supervisor.reportPowerLoss(board);
+    await until('a gasp', 20_000, () => gasps.length > 0);
+    assert.deepEqual(gasps, [2]);
   });
 
   it('still restores the power that it has cut, and then gives way to its successor', async () => {
