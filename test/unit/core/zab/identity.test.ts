@@ -7,7 +7,7 @@ import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
 import { buildHistoryState, type DriverOptions } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
-const { PICKET_ID_SEEDS: SEEDS = '30' } = process.env;
+const { PICKET_ID_SEEDS: SEEDS = '120' } = process.env;
 
 /** Returns the ids that were ever proposed. */
 function runAgreement(seed: number, participants: number, hasDowngrades: boolean): Set<string> {
