@@ -2,15 +2,17 @@
 
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
+import { configText } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
+import { buildZabConfig } from '../config/zab-config.ts';
 import { formatServers } from '../core/boards/domains.ts';
 import type { Limits } from '../core/limits.ts';
 import { printable } from '../core/printable.ts';
 import type { ReconfigOptions, ReconfigState } from '../core/request/prepare-scope.ts';
 import { DataTree } from '../core/tree/data-tree.ts';
+import { CONFIG_PATH } from '../core/tree/special-znodes.ts';
 import { ENSEMBLE_ID_DIGITS, type EnsembleId } from '../core/zab/identity.ts';
-import type { ZabPeer } from '../core/zab/peer.ts';
-import type { QuorumVerifier } from '../core/zab/quorum-verifier.ts';
+import { ZabPeer } from '../core/zab/peer.ts';
 import type { VoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';
 import { explainDiskError } from '../log/errors.ts';
@@ -28,7 +30,6 @@ import { LogLimiter } from '../net/log-limiter.ts';
 import { systemNetwork } from '../net/system-network.ts';
 import { LeaderService, type Proposer } from '../proposals/leader-service.ts';
 import { TreeLimit } from '../proposals/tree-limit.ts';
-import { type DivergenceActions, DivergenceGuard } from '../replica/divergence-guard.ts';
 import {
   formatEnsembleFile,
   peekEnsembleId,
@@ -41,7 +42,7 @@ import { HASH_KEY } from '../replica/hash-key.ts';
 import { Quarantine } from '../replica/quarantine.ts';
 import { readRepairRecord } from '../replica/repair/repair-record.ts';
 import { moveDamagedData } from '../replica/repair/repair-steps.ts';
-import type { Replica } from '../replica/replica.ts';
+import { Replica } from '../replica/replica.ts';
 import {
   decideStart,
   EMPTY_START_STATE,
@@ -55,7 +56,8 @@ import { writeStateFileSync } from '../replica/state-file.ts';
 import { type OpenedStore, Store } from '../replica/store.ts';
 import { TransientAges } from '../replica/transient-ages.ts';
 import { formatVotersFile, readVoters } from '../replica/voters-file.ts';
-import type { ClientService } from '../sessions/client-service.ts';
+import { ClientService } from '../sessions/client-service.ts';
+import { buildClientOptions } from '../sessions/client-service-options.ts';
 import { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
 import { ExitCode } from './exit-codes.ts';
 import { HaltError } from './halt.ts';
@@ -219,16 +221,48 @@ function leaveEnsemble(disk: Disk, dataDir: string, journalId: string, id: strin
   disk.syncDirectorySync(dataDir);
 }
 
-export function newDivergenceGuard(
-  { config, clock, log }: PeerRuntimeOptions,
-  { quarantine, isDiverged }: LoadedData,
-  verifier: QuorumVerifier,
+export function newReplica(
+  { config, hooks }: PeerRuntimeOptions,
+  tree: DataTree,
+  metrics: MetricsRegistry,
+  limits: Limits,
+): Replica {
+  if (config.mode === 'replicated' && !config.reconfigEnabled)
+    tree.setConfig(configText(config), config.configVersion);
+  // A standalone server may run on a copy of an ensemble's data. Clear the config znode, or
+  // clients would discover that ensemble's servers.
+  if (config.mode === 'standalone' && tree.get(CONFIG_PATH)?.data?.length) tree.setConfig('', 0);
+  return new Replica(tree, hooks.onChange ?? null, metrics, limits);
+}
+
+export function newZabPeer(
+  { config, historyWindow }: PeerRuntimeOptions,
+  incarnation: string,
+  { history, decision, isDiverged, voters, ensemble, isBootstrapping, members }: LoadedData,
+): ZabPeer {
+  const zabConfig = {
+    ...buildZabConfig(config, incarnation, historyWindow),
+    mayStartEmpty: decision.kind === 'found',
+  };
+  const stored = { mustResync: isDiverged, remembered: voters, ensemble, isBootstrapping, members };
+  return new ZabPeer(zabConfig, history, stored);
+}
+
+export function newClientService(
+  { config, clusterKey, clock, log }: PeerRuntimeOptions,
+  limits: Limits,
   replica: Replica,
-  actions: DivergenceActions,
-): DivergenceGuard {
-  const { sid } = config;
-  const parts = { sid, verifier, replica, quarantine, isDiverged, timers: clock, log };
-  return new DivergenceGuard({ ...parts, ...actions });
+  zab: ZabPeer,
+): ClientService {
+  return new ClientService({
+    ...buildClientOptions(config, zab.verifier.participants.size),
+    clusterKey,
+    limits,
+    replica,
+    lastLogged: () => zab.history.last,
+    clock,
+    log,
+  });
 }
 
 export function newReadOnlyMode(

@@ -8,21 +8,17 @@
  * and the process exits with the code for the cause of the halt.
  */
 
-import path from 'node:path';
-import { describePowerSupply } from '../../firmware-host/signals/signal-format.ts';
-import { configText, isReconfigurable } from '../config/config-text.ts';
+import { isReconfigurable } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
-import { buildZabConfig } from '../config/zab-config.ts';
 import type { DataStatus } from '../core/boards/self-care.ts';
 import type { Cancel } from '../core/clock.ts';
 import { assertNever, invariant } from '../core/invariant.ts';
 import { checkLimits, type Limits, limitsFor } from '../core/limits.ts';
-import { CONFIG_PATH } from '../core/tree/special-znodes.ts';
 import { PeerState } from '../core/zab/election/vote.ts';
 import { DEFAULT_WINDOW_LIMITS, extendedWindow } from '../core/zab/history.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import type { Output, Role } from '../core/zab/outputs.ts';
-import { ZabPeer } from '../core/zab/peer.ts';
+import type { ZabPeer } from '../core/zab/peer.ts';
 import { watchDiskStalls } from '../log/disk-stalls.ts';
 import { DiskFullError, explainDiskError } from '../log/errors.ts';
 import { ENSEMBLE_FILE_NAME, VOTERS_FILE_NAME } from '../log/layout.ts';
@@ -31,48 +27,45 @@ import { PeerMetrics } from '../metrics/peer-metrics.ts';
 import type { ClientPort } from '../net/client/client-port.ts';
 import type { IdConflict } from '../net/peer/election-identity.ts';
 import type { LinkStats } from '../net/peer/link-stats.ts';
-import { systemNetwork } from '../net/system-network.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import { removeBootstrapMarker } from '../replica/bootstrap-marker.ts';
 import type { DivergenceGuard } from '../replica/divergence-guard.ts';
 import { formatEnsembleFile } from '../replica/ensemble-file.ts';
 import { LeaderSnapshot } from '../replica/leader-snapshot.ts';
-import { Replica } from '../replica/replica.ts';
+import type { Replica } from '../replica/replica.ts';
 import { Scrubber } from '../replica/scrub/scrubber.ts';
-import { StateFile } from '../replica/state-file.ts';
+import type { StateFile } from '../replica/state-file.ts';
 import type { Store } from '../replica/store.ts';
 import type { TransientAges } from '../replica/transient-ages.ts';
 import { formatVotersFile } from '../replica/voters-file.ts';
-import { ClientService } from '../sessions/client-service.ts';
-import { buildClientOptions } from '../sessions/client-service-options.ts';
+import type { ClientService } from '../sessions/client-service.ts';
 import type { InProcessClients } from '../sessions/in-process-clients.ts';
 import { outstandingShare } from '../sessions/limits/admission.ts';
 import type { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
-import { BoardMonitor } from './board/board-monitor.ts';
-import { BoardReports } from './board/board-reports.ts';
+import type { BoardMonitor } from './board/board-monitor.ts';
+import type { BoardReports } from './board/board-reports.ts';
 import type { FaultCause } from './board/fault-store.ts';
-import { REJOIN_TIMEOUTS } from './board/rejoin-backoff.ts';
 import { lostWritesAdvice } from './data-advice.ts';
-import { EnsembleNet } from './ensemble-net.ts';
+import type { EnsembleNet } from './ensemble-net.ts';
 import { ExitCode } from './exit-codes.ts';
 import { HALT_EXIT_CODES, startPort } from './halt.ts';
-import { MemberList } from './member-list.ts';
+import type { MemberList } from './member-list.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
 import {
   newClientPort,
-  newDivergenceGuard,
-  newIncarnation,
+  newClientService,
   newReadOnlyMode,
+  newReplica,
   newTransientAges,
-  openStore,
-  type StoreHandlers,
+  newZabPeer,
 } from './peer-parts.ts';
+import { PeerWiring } from './peer-wiring.ts';
 import { RepairGrants } from './repair/repair-grants.ts';
-import { StartupRepair } from './repair/startup-repair.ts';
+import type { StartupRepair } from './repair/startup-repair.ts';
 import { RoleService } from './role-service.ts';
-import { SplitBrainGuard } from './split-brain-guard.ts';
+import type { SplitBrainGuard } from './split-brain-guard.ts';
 import { SlowFlushMonitor } from './waiting/slow-flushes.ts';
-import { WaitMonitor } from './waiting/wait-monitor.ts';
+import type { WaitMonitor } from './waiting/wait-monitor.ts';
 
 export class PeerRuntime {
   /** Each reconfiguration updates the members, role and client port in this object. */
@@ -124,202 +117,56 @@ export class PeerRuntime {
     const options = isReconfigurable(fileConfig)
       ? { ...initialOptions, config: { ...fileConfig } }
       : initialOptions;
-    const { config, log, clock, hooks } = options;
+    const { config, log, clock } = options;
     this.limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
     checkLimits(this.limits, config.juteMaxBufferBytes);
     this.options = options;
     this.peerMetrics = new PeerMetrics(this.metrics, clock);
     this.config = config;
     this.slowFlushes = new SlowFlushMonitor(config.fsyncWarningMs, clock, log);
-    const incarnation = newIncarnation(options);
-    const handlers: StoreHandlers = {
-      onDurable: (token) => this.onDurable(token),
-      onProgress: (token, share) => this.step({ type: 'snapshotProgress', token, share }),
-      onFlushed: (flushMs) => this.slowFlushes.recordFlush(flushMs),
-      onFailed: (exitCode, error) => this.onStorageFailed(exitCode, error),
-      stop: () => {
-        hooks.onDiskFull?.();
-        return this.stop();
-      },
-    };
-    this.repair = new StartupRepair(
-      options,
-      () => openStore(options, incarnation, this.metrics, handlers),
-      (error) => this.onStorageFailed(ExitCode.journalIo, error),
-    );
-    const opened = this.repair.load();
-    const { tree, history, isDiverged, voters, ensemble, isBootstrapping, members } = opened;
-    const getStore = (): Store => this.store;
-    this.journalId = opened.journal;
-    this.hasBootstrapMarker = isBootstrapping;
-    this.leaderSnapshot = new LeaderSnapshot(config, getStore);
-    if (config.mode === 'replicated' && !config.reconfigEnabled)
-      tree.setConfig(configText(config), config.configVersion);
-    // A standalone server may run on a copy of an ensemble's data. Clear the config znode, or
-    // clients would discover that ensemble's servers.
-    if (config.mode === 'standalone' && tree.get(CONFIG_PATH)?.data?.length) tree.setConfig('', 0);
-    this.replica = new Replica(tree, hooks.onChange ?? null, this.metrics, this.limits);
-    this.ages = newTransientAges(options, this.replica);
-    const { decision } = opened;
-    const zabConfig = {
-      ...buildZabConfig(config, incarnation, options.historyWindow),
-      mayStartEmpty: decision.kind === 'found',
-    };
-    const stored = {
-      mustResync: isDiverged,
-      remembered: voters,
-      ensemble,
-      isBootstrapping,
-      members,
-    };
-    this.zab = new ZabPeer(zabConfig, history, stored);
-    const stateFile = (name: string, type: 'votersStored' | 'idStored'): StateFile =>
-      new StateFile(
-        options.disk,
-        path.join(config.dataDir, name),
-        (token) => this.step({ type, token }),
-        (error) => this.onStorageFailed(ExitCode.journalIo, error),
-      );
-    this.votersFile = stateFile(VOTERS_FILE_NAME, 'votersStored');
-    this.ensembleFile = stateFile(ENSEMBLE_FILE_NAME, 'idStored');
-    const boardClock = options.boardClock ?? clock;
-    this.boards = new BoardReports({
-      config,
-      zab: this.zab,
-      boot: incarnation,
-      clock: boardClock,
-      lastZxid: () => this.replica.tree.lastZxid,
-      card: options.describeDisk ?? (() => ''),
-      isEncrypted: () => (this.net === null ? undefined : options.peerSecurity?.isEncrypted),
-      facts: () => ({ ...options.facts?.(), ...describePowerSupply(this.monitor.state) }),
-      volatileStorage: options.volatileStorage,
-      certificates: options.certificates,
-      stats: options.stats,
-      voters: { config, zab: this.zab, clock, log, leaderService: () => this.leaderService },
-      data: () => this.dataStatus,
-      dialCheck: () => this.net?.dialCheck,
-      transferLeadership: (reason) => this.transferLeadership(reason),
-      toLeader: (message) => this.step({ type: 'toLeader', message }),
-      send: (link, message) => this.net?.send(link, message),
-      onChange: (view) => hooks.onBoards?.(view),
-    });
-    this.monitor = new BoardMonitor({
-      config,
-      source: options.board ?? null,
-      faults: options.faults,
-      rejoinTimeouts: options.rejoinTimeouts ?? REJOIN_TIMEOUTS,
-      server: this,
-      get store() {
-        return getStore();
-      },
-      boards: this.boards,
-      clock: boardClock,
-      log,
-    });
-    this.guard = newDivergenceGuard(options, opened, this.zab.verifier, this.replica, {
-      sendToLeader: (message) => this.step({ type: 'toLeader', message }),
-      send: (link, message) => this.net?.send(link, message),
-      halt: (reason) => this.halt(ExitCode.diverged, reason),
-    });
-    this.clients = new ClientService({
-      ...buildClientOptions(config, this.zab.verifier.participants.size),
-      clusterKey: options.clusterKey,
-      limits: this.limits,
-      replica: this.replica,
-      lastLogged: () => this.zab.history.last,
-      clock,
-      log,
-    });
-    this.net =
-      config.mode === 'standalone'
-        ? null
-        : new EnsembleNet({
-            config,
-            log,
-            onInput: (input) => {
-              this.boards.handleInput(input);
-              if (input.type === 'notification')
-                hooks.onVote?.(input.from, input.notification.boot);
-              if (input.type === 'electionLink' && !input.isUp)
-                hooks.onElectionLinkDown?.(input.sid);
-              this.waitMonitor.onInput(input);
-              this.splitBrainGuard.forward(input);
-            },
-            timers: clock,
-            network: options.network ?? systemNetwork,
-            boot: incarnation,
-            ensembleId: () => this.zab.ensembleId,
-            reportFor: (sid) => this.splitBrainGuard.reportFor(sid),
-            onCaller: (report) => this.splitBrainGuard.record(report),
-            onRepairRequest: (report, done) => this.grants.request(report, done),
-            clusterKey: options.clusterKey,
-            security: options.peerSecurity,
-            socketClosing: this.metrics.summaries.socket_closing_time,
-            onPortChange: () => this.joinIfPortsOpen(),
-            onPortFailed: (exitCode, error) => this.halt(exitCode, error.message),
-          });
-    const { limits, zab, net, replica, ages, clients } = this;
+    const store = (): Store => this.store;
     const step = (input: Input): void => this.step(input);
+    const wiring = new PeerWiring(options, this, {
+      store,
+      net: () => this.net,
+      grants: () => this.grants,
+      waitMonitor: () => this.waitMonitor,
+      onDurable: (token) => this.onDurable(token),
+      onPortChange: () => this.joinIfPortsOpen(),
+      onStorageFailed: (exitCode, error) => this.onStorageFailed(exitCode, error),
+      halt: (exitCode, reason) => this.halt(exitCode, reason),
+    });
+    this.repair = wiring.newStartupRepair();
+    const loaded = this.repair.load();
+    this.journalId = loaded.journal;
+    this.hasBootstrapMarker = loaded.isBootstrapping;
+    this.leaderSnapshot = new LeaderSnapshot(config, store);
+    this.replica = newReplica(options, loaded.tree, this.metrics, this.limits);
+    this.ages = newTransientAges(options, this.replica);
+    this.zab = newZabPeer(options, wiring.incarnation, loaded);
+    this.votersFile = wiring.newStateFile(VOTERS_FILE_NAME, 'votersStored');
+    this.ensembleFile = wiring.newStateFile(ENSEMBLE_FILE_NAME, 'idStored');
+    this.boards = wiring.newBoardReports();
+    this.monitor = wiring.newBoardMonitor();
+    this.guard = wiring.newDivergenceGuard(loaded);
+    this.clients = newClientService(options, this.limits, this.replica, this.zab);
+    this.net = wiring.newEnsembleNet();
+    const { limits, zab, net, replica, ages, clients } = this;
     const parts = { options, limits, zab, net, replica, ages, clients, step };
     this.service = new RoleService({
       ...parts,
       get store() {
-        return getStore();
+        return store();
       },
     });
     this.grants = new RepairGrants(config, zab, step);
-    this.splitBrainGuard = new SplitBrainGuard({
-      ...options,
-      boot: incarnation,
-      obstacle: decision.kind === 'wait' ? decision : null,
-      zab,
-      net,
-      boards: this.boards,
-      step,
-      onStorageFailed: (error) => this.onStorageFailed(ExitCode.journalIo, error),
-    });
-    this.readOnlyMode = config.readOnlyMode
-      ? newReadOnlyMode(options, this.zab, this.clients)
-      : null;
-    this.clientPort = newClientPort(options, this.limits, this.clients, (error) => {
+    this.splitBrainGuard = wiring.newSplitBrainGuard(loaded);
+    this.readOnlyMode = config.readOnlyMode ? newReadOnlyMode(options, zab, clients) : null;
+    this.clientPort = newClientPort(options, limits, clients, (error) => {
       this.halt(ExitCode.clientPort, error.message);
     });
-    this.waitMonitor = new WaitMonitor({
-      config,
-      clock,
-      log,
-      peer: zab,
-      blockedBy: () => {
-        const address = net?.pendingReason ?? null;
-        if (address === null)
-          return (
-            this.splitBrainGuard.waitReason ?? this.repair.waitReason ?? this.monitor.waitReason
-          );
-        const reason = `waiting for the address of server ${config.sid} (from myid): ${address}`;
-        const advice = this.memberList?.moveAdvice;
-        return advice ? `${reason}; ${advice}` : reason;
-      },
-      refusals: () => this.dialRefusals,
-      redial: () => net?.election.redial(zab.verifier.participants),
-      onPolled: () => hooks.onWaiting?.(),
-    });
-    const { configurations } = zab;
-    const { clientPort } = this;
-    this.memberList =
-      configurations &&
-      net &&
-      new MemberList({
-        file: fileConfig,
-        config,
-        zab,
-        configurations,
-        net,
-        clientPort,
-        replica,
-        log,
-        network: options.network ?? systemNetwork,
-        timers: options.clock,
-      });
+    this.waitMonitor = wiring.newWaitMonitor(this.repair);
+    this.memberList = wiring.newMemberList(fileConfig);
   }
 
   get dataStatus(): DataStatus {

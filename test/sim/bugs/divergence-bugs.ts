@@ -62,7 +62,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   {
     name: 'rejoins-by-a-difference',
     description: 'a diverged server rejoins with the tree from its own disk',
-    file: 'runtime/peer-runtime',
+    file: 'runtime/peer-parts',
     from: 'mustResync: isDiverged,',
     to: '',
     narrow: (plan) => corruptionPlan(plan, 1, 'apply'),
