@@ -111,7 +111,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   program.commandsGroup('Running a server:');
   addConfigArgument(program.command('server'))
     .description('run one server in the foreground')
-    .addHelpText('after', '\nExample:\n  picket server /etc/picket/zoo.cfg')
+    .addHelpText('after', `\nExample:\n  picket server ${CONFIG_DEFAULT}`)
     .action(async (file: string) => {
       const { runServer } = await import('./daemon/server-command.ts');
       setExitCode(await runServer(file));
@@ -119,7 +119,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
 
   addConfigArgument(program.command('await-space'))
     .description('wait until a server that halted on a full disk can start again')
-    .addHelpText('after', '\nExample:\n  picket await-space /etc/picket/zoo.cfg')
+    .addHelpText('after', `\nExample:\n  picket await-space ${CONFIG_DEFAULT}`)
     .action(async (file: string) => {
       const { runAwaitSpace } = await import('./daemon/await-space-command.ts');
       setExitCode(await runAwaitSpace(file));
@@ -128,7 +128,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addConfigArgument(program.command('host'))
     .description('run the host agent, which monitors a server and controls board power')
     .option('--watch', 'only monitor a server that runs as a separate service', false)
-    .addHelpText('after', '\nExample:\n  picket host /etc/picket/zoo.cfg')
+    .addHelpText('after', `\nExample:\n  picket host ${CONFIG_DEFAULT}`)
     .action(async (file: string, options: { watch: boolean }) => {
       const { runHost } = await import('./daemon/host-command.ts');
       setExitCode(await runHost(file, options));
@@ -137,7 +137,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addConfigArgument(program.command('check'))
     .description('validate a configuration file')
     .option('--json', 'print the errors, warnings and notes as JSON', false)
-    .addHelpText('after', '\nExample:\n  picket check /etc/picket/zoo.cfg')
+    .addHelpText('after', `\nExample:\n  picket check ${CONFIG_DEFAULT}`)
     .action(async (file: string, options: { json: boolean }) => {
       const { runCheck } = await import('./check/check-command.ts');
       setExitCode(await runCheck(file, options));
@@ -147,7 +147,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
     .description('print configuration values, one per line, for scripts')
     .usage('[options] [file] <key...>')
     .argument('<key...>', 'keys to print; an unset key prints an empty line')
-    .addHelpText('after', '\nExample:\n  picket setting /etc/picket/zoo.cfg dataDir clientPort')
+    .addHelpText('after', `\nExample:\n  picket setting ${CONFIG_DEFAULT} dataDir clientPort`)
     .action(async (words: string[], options: { config?: string }, command: Command) => {
       const { runSetting, splitArguments } = await import('./check/setting-command.ts');
       const { file, keys } = splitArguments(words, options.config !== undefined);
@@ -164,7 +164,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
     .option('--server <host:port,...>', 'client ports of other servers, if zoo.cfg lacks them')
     .option('--bundle [archive]', 'also write a .tar.gz for a bug report, without secrets')
     .option('--json', 'print the result as JSON', false)
-    .addHelpText('after', '\nExample:\n  picket doctor /etc/picket/zoo.cfg')
+    .addHelpText('after', `\nExample:\n  picket doctor ${CONFIG_DEFAULT}`)
     .action(async (file: string, options: DoctorOptions) => {
       const { runDoctor } = await import('./doctor/doctor-command.ts');
       setExitCode(await runDoctor(file, options));
@@ -194,7 +194,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
     .argument('[file]', "the server's zoo.cfg, for the fault rules and the journal's disk")
     .option('--json', 'print the result as JSON', false)
     .option('--clear', 'clear the record of why servers on this board stopped', false)
-    .addHelpText('after', '\nExample:\n  picket board /etc/picket/zoo.cfg')
+    .addHelpText('after', `\nExample:\n  picket board ${CONFIG_DEFAULT}`)
     .action(async (file: string | undefined, options: BoardCommandOptions, command: Command) => {
       const { runBoard } = await import('./board/board-command.ts');
       setExitCode(await runBoard(chooseConfig(command, file), options));
@@ -220,7 +220,7 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
   addConfigArgument(program.command('set-aside'))
     .description("move a stopped server's data aside, so that it rejoins its ensemble empty")
     .option('--new-ensemble', 'go ahead even if the server then starts a new ensemble', false)
-    .addHelpText('after', '\nExample:\n  picket set-aside /etc/picket/zoo.cfg')
+    .addHelpText('after', `\nExample:\n  picket set-aside ${CONFIG_DEFAULT}`)
     .action(async (file: string, options: { newEnsemble: boolean }) => {
       const { runSetAside } = await import('./storage/set-aside-command.ts');
       setExitCode(await runSetAside(file, options.newEnsemble));
@@ -353,7 +353,7 @@ const MQTT_ACTIONS = [
 
 function addMqttCommands(program: Command, setExitCode: (exitCode: number) => void): void {
   const example = (action: string): string =>
-    `\nExample:\n  picket mqtt ${action} /etc/picket/zoo.cfg`;
+    `\nExample:\n  picket mqtt ${action} ${CONFIG_DEFAULT}`;
   const mqtt = program
     .command('mqtt')
     .description('show or change the owner of the MQTT topic, or resync it')

@@ -20,6 +20,7 @@ import { resolvePicketDirectories } from '../../offline/config-directories.ts';
 import { peekEnsembleId } from '../../replica/ensemble-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import type { Progress } from '../common/progress.ts';
 import { notify, warn } from '../common/report.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
@@ -97,7 +98,7 @@ export function runBackup(destinationPath: string, options: BackupOptions): Prom
 }
 
 function planDaily({ directory, fileName }: Destination, options: BackupOptions): Promise<string> {
-  const isOwnServer = options.url === undefined && options.config === '/etc/picket/zoo.cfg';
+  const isOwnServer = options.url === undefined && options.config === CONFIG_DEFAULT;
   if (fileName !== null || !isOwnServer)
     throw new CommandError('--daily needs a directory, and takes neither --url nor --config');
   return planSettings(directory, options.keep, options.allowSameDisk);

@@ -1,7 +1,9 @@
 /** Defines `picket backup` and `picket restore`. */
+
 import { type Command, Option } from 'commander';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { EPOCH_MAX } from '../../core/zxid.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { durationOption } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import { connectionOptions } from '../connection/connection-options.ts';
@@ -14,7 +16,7 @@ const MIN_EPOCH_MAX = EPOCH_MAX - 10_000;
 const CONFIG_OPTION = [
   '--config <file>',
   'the zoo.cfg of the server on this board',
-  '/etc/picket/zoo.cfg',
+  CONFIG_DEFAULT,
 ] as const;
 
 export function addBackupCommands(program: Command, setExitCode: (exitCode: number) => void): void {

@@ -17,8 +17,6 @@ export interface BoardAccess {
   readonly sasl: SaslConfig;
 }
 
-export const BOARD_CONFIG_DEFAULT = '/etc/picket/zoo.cfg';
-
 export function boardAccessOf(config: PeerConfig): BoardAccess {
   return {
     file: config.file,

@@ -2,6 +2,7 @@
  * Decides where a command connects, and with which credentials. Options take precedence over client
  * properties, and both over the zoo.cfg of this board.
  */
+
 import fs from 'node:fs';
 import process from 'node:process';
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
@@ -13,13 +14,9 @@ import { JAAS_FILE_KEY, jaasPath } from '../../config/keys/sasl-keys.ts';
 import { readTls } from '../../config/keys/tls-keys.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { CommandError } from '../common/command-error.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { notify } from '../common/report.ts';
-import {
-  BOARD_CONFIG_DEFAULT,
-  type BoardAccess,
-  findSecureBoard,
-  readBoardAccess,
-} from './board-access.ts';
+import { type BoardAccess, findSecureBoard, readBoardAccess } from './board-access.ts';
 import {
   isReadable,
   readJaasLogin,
@@ -80,9 +77,8 @@ export async function resolveTarget(
     throw new CommandError(`--server takes no login${context.opensSession ? LOGIN_REMEDY : ''}`);
   const givenHosts = options.server === undefined ? undefined : parseHosts(options.server);
   const isManaging = context.isManaging === true && (context.board !== undefined || !givenHosts);
-  const isRoot = isManaging && isReadable(secretFileOf(BOARD_CONFIG_DEFAULT, 'super-login'));
-  const config =
-    options.config ?? (isRoot && !options.loginFile ? BOARD_CONFIG_DEFAULT : undefined);
+  const isRoot = isManaging && isReadable(secretFileOf(CONFIG_DEFAULT, 'super-login'));
+  const config = options.config ?? (isRoot && !options.loginFile ? CONFIG_DEFAULT : undefined);
   const board = context.board ?? (await findBoard(config, givenHosts, wantsTls));
   const isSecure = wantsTls || (board !== undefined && needsTls(board, givenHosts));
   const server = options.server ?? defaultServer(board, isSecure);
@@ -129,7 +125,7 @@ async function findBoard(
   wantsTls: boolean,
 ): Promise<BoardAccess | undefined> {
   if (config !== undefined) return await readBoardAccess(config);
-  const board = await findSecureBoard(BOARD_CONFIG_DEFAULT);
+  const board = await findSecureBoard(CONFIG_DEFAULT);
   if (board === undefined) return undefined;
   return needsTls(board, givenHosts) || (wantsTls && givenHosts === undefined) ? board : undefined;
 }

@@ -15,8 +15,8 @@ import { queryEndpoint } from '../../ensemble/member-queries.ts';
 import { type Client, isError } from '../../library/index.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { notify } from '../common/report.ts';
-import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveTarget } from '../connection/target.ts';
 import { runClientCommand } from '../script/failure.ts';
@@ -153,7 +153,7 @@ function parseLine(line: string): ServerSpec {
 
 /** Failure domains are declared only in zoo.cfg, not in the dynamic configuration. */
 function readDomains(configOption: string | undefined, joining: ServerSpec | undefined): Domains {
-  const file = configOption ?? BOARD_CONFIG_DEFAULT;
+  const file = configOption ?? CONFIG_DEFAULT;
   try {
     fs.accessSync(file, fs.constants.R_OK);
   } catch {

@@ -1,7 +1,9 @@
 /** Defines `picket members` and its subcommands. */
+
 import { type Command, Option } from 'commander';
 import { APACHE_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { addConfigArgument } from '../common/config-option.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { durationOption, HOUR_MS } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import { addConnectionOptions, serverOption } from '../connection/connection-options.ts';
@@ -19,7 +21,7 @@ export function addMembersCommand(program: Command, setExitCode: (exitCode: numb
       false,
     )
     .addOption(new Option('--json', 'print the current members as JSON').conflicts('forget'))
-    .addHelpText('after', '\nExample:\n  picket members /etc/picket/zoo.cfg')
+    .addHelpText('after', `\nExample:\n  picket members ${CONFIG_DEFAULT}`)
     .action(async (file: string, options: MembersOptions) => {
       const { runMembers } = await import('./members-command.ts');
       setExitCode(await runMembers(file, options));

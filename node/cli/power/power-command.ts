@@ -21,6 +21,7 @@ import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { readMembersInForce } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { formatNotice } from '../common/report.ts';
 import { formatTable } from '../common/table-lines.ts';
 import { withPicketInvocation } from '../invocation.ts';
@@ -50,7 +51,6 @@ const STDIO_PRINTER: Printer = {
   printError: (text) => void process.stderr.write(printableLines(text)),
 };
 
-export const CONFIG_DEFAULT = '/etc/picket/zoo.cfg';
 const OFF_MS_DEFAULT = 600_000;
 const CYCLE_MS_DEFAULT = 5000;
 

@@ -1,6 +1,8 @@
 /** Defines `picket recover`. */
+
 import { type Command, Option } from 'commander';
 import { addConfigArgument } from '../common/config-option.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { addConnectionOptions } from '../connection/connection-options.ts';
 import type { RecoverOptions } from './recover-command.ts';
 
@@ -27,7 +29,7 @@ export function addRecoverCommand(program: Command, setExitCode: (exitCode: numb
       ),
     );
   addConnectionOptions(command, ['tls'])
-    .addHelpText('after', '\nExample:\n  picket recover /etc/picket/zoo.cfg')
+    .addHelpText('after', `\nExample:\n  picket recover ${CONFIG_DEFAULT}`)
     .action(async (file: string, options: RecoverOptions) => {
       const { runRecover } = await import('./recover-command.ts');
       setExitCode(await runRecover(file, options));

@@ -1,5 +1,7 @@
 /** Defines `picket restart`, and the options of the commands that restart in the same way. */
+
 import type { Command } from 'commander';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { durationOption, HOUR_MS } from '../common/duration.ts';
 
 export interface RestartFlags {
@@ -13,7 +15,7 @@ export function addRestartCommand(program: Command, setExitCode: (exitCode: numb
   const command = program
     .command('restart')
     .description("restart this board's services when that is safe")
-    .option('--config <file>', "this board's zoo.cfg", '/etc/picket/zoo.cfg')
+    .option('--config <file>', "this board's zoo.cfg", CONFIG_DEFAULT)
     .addHelpText('after', '\nExample:\n  picket restart');
   addRestartOptions(command).action(async ({ config, force, wait }: RestartFlags) => {
     const { runRestart } = await import('./restart-command.ts');

@@ -1,4 +1,5 @@
 /** Turns on the daily backups of a board that `init` or `join` has set up. */
+
 import fs from 'node:fs';
 import { errorMessage } from '../../core/system-error.ts';
 import { detectVolatileStorage } from '../../log/file-system.ts';
@@ -15,8 +16,8 @@ import {
   startBackupService,
   writeSettings,
 } from '../backup/backup-timer.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { warn } from '../common/report.ts';
-import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import type { LocalBoard } from './local-board.ts';
 import { print } from './setup-run.ts';
 
@@ -52,7 +53,7 @@ export async function turnOnBackups(board: LocalBoard): Promise<void> {
 
 /** The unit backs up the server of the default zoo.cfg. */
 function hasBackupUnit({ server, file }: LocalBoard): boolean {
-  return server.unit !== undefined && file === BOARD_CONFIG_DEFAULT;
+  return server.unit !== undefined && file === CONFIG_DEFAULT;
 }
 
 /** The backups stay, and so do settings that the user has changed. */

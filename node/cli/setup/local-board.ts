@@ -1,4 +1,5 @@
 /** The files of this board that `init`, `invite`, `join` and `leave` read and write. */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -36,8 +37,8 @@ import { checkPortNumbers } from '../check/port-findings.ts';
 import { checkStores } from '../check/store-findings.ts';
 import { CommandError } from '../common/command-error.ts';
 import { editConfig, type FileEdit, isWritable, writeEdit } from '../common/config-editor.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { warn } from '../common/report.ts';
-import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import { readLoginFile } from '../connection/client-logins.ts';
 import { findLocalServer, type LocalServer } from '../doctor/local-server.ts';
 
@@ -135,7 +136,7 @@ export class LocalBoard {
 
   /** Adds --config to the commands in `text` that are meant for this board, if they need it. */
   withConfigOption(text: string): string {
-    if (this.file === BOARD_CONFIG_DEFAULT) return text;
+    if (this.file === CONFIG_DEFAULT) return text;
     const commands =
       this.command === 'join'
         ? /picket leave(?! --local on)/g

@@ -1,5 +1,7 @@
 /** Defines `picket init`, `invite`, `join` and `leave`. */
+
 import { type Command, Option } from 'commander';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { durationOption, HOUR_MS } from '../common/duration.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import type { InitOptions } from './init-command.ts';
@@ -13,7 +15,7 @@ export function addSetupCommands(program: Command, setExitCode: (exitCode: numbe
     program
       .command(name)
       .description(description)
-      .option('--config <file>', "this board's zoo.cfg", '/etc/picket/zoo.cfg')
+      .option('--config <file>', "this board's zoo.cfg", CONFIG_DEFAULT)
       .addHelpText('after', `\nExample:\n  picket ${name} ${example}`.trimEnd());
 
   const init = define('init', 'start an ensemble on this board, and invite other boards');

@@ -2,6 +2,7 @@
  * `picket status --history`: prints the fault history of each specified server. If none is
  * specified and the local server is down, it reads the local server's history from disk.
  */
+
 import process from 'node:process';
 import {
   type DecodedHistory,
@@ -20,8 +21,8 @@ import { findLookupError } from '../../names/resolver.ts';
 import { isFile, readConfiguredDirectories } from '../../offline/config-directories.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { readLocalHistory } from '../../server/fault-history.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { notify } from '../common/report.ts';
-import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 
 interface ServerHistory extends Pick<DecodedHistory, 'sid' | 'events'> {
@@ -38,7 +39,7 @@ export async function runHistory(
 ): Promise<number> {
   const results = await Promise.all(hosts.map(queryHistory));
   if (server === undefined && typeof results[0] === 'string')
-    results.push(...readFromDisk(config ?? BOARD_CONFIG_DEFAULT));
+    results.push(...readFromDisk(config ?? CONFIG_DEFAULT));
   for (const result of results) {
     if (typeof result === 'string') notify('status', result);
   }

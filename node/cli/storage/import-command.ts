@@ -29,8 +29,8 @@ import {
 import { writePicketData } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { warn } from '../common/report.ts';
-import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import {
   type ApacheSource,
   expectNoLogElsewhere,
@@ -111,8 +111,8 @@ function resolveTarget(location: string, options: ImportOptions): DataDirs {
 /** The zoo.cfg with which Picket will run, if it is known. */
 function findTargetConfig(to: string | undefined, dataDir: string): string | undefined {
   if (to !== undefined && isFile(to)) return to;
-  const packaged = attempt(() => resolvePicketDirectories(BOARD_CONFIG_DEFAULT, undefined));
-  return packaged?.dataDir === dataDir ? BOARD_CONFIG_DEFAULT : undefined;
+  const packaged = attempt(() => resolvePicketDirectories(CONFIG_DEFAULT, undefined));
+  return packaged?.dataDir === dataDir ? CONFIG_DEFAULT : undefined;
 }
 
 /** Returns the sid, or an error message. The target's `myid` takes precedence. */

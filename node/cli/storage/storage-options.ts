@@ -1,7 +1,9 @@
 /** Defines the commands that read and write data directories. */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { addConfigArgument } from '../common/config-option.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { wholeNumber } from '../common/whole-number.ts';
 import type { LogOptions } from '../log/log-command.ts';
 import type { ExportOptions } from './export-command.ts';
@@ -76,7 +78,7 @@ export function addStorageCommands(
     .description('show the write volume and estimate the remaining life of the disk')
     .option('--log-dir <directory>', 'the dataLogDir, if separate from dataDir')
     .option('--json', 'print the report as JSON')
-    .addHelpText('after', example('log wear /etc/picket/zoo.cfg'))
+    .addHelpText('after', example(`log wear ${CONFIG_DEFAULT}`))
     .action(async (target: string, options: LogOptions) => {
       const { runWear } = await import('../log/log-command.ts');
       setExitCode(await runWear(target, options));

@@ -1,4 +1,5 @@
 /** `picket user add`, `remove` and `list`. */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { JAAS_FILE_KEY } from '../../config/keys/sasl-keys.ts';
@@ -9,9 +10,9 @@ import { lockOpenFile } from '../../log/lock/kernel-lock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { editConfig, writeEdit } from '../common/config-editor.ts';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { readPassword } from '../common/password-input.ts';
 import { notify } from '../common/report.ts';
-import { BOARD_CONFIG_DEFAULT } from '../connection/board-access.ts';
 import type { LocalBoard } from '../setup/local-board.ts';
 import { isRunning } from '../setup/services.ts';
 import { poll, print, runSetup } from '../setup/setup-run.ts';
@@ -155,7 +156,7 @@ function printForOtherBoards(board: LocalBoard, command: string, addition = ''):
 }
 
 function commandFor({ file }: LocalBoard, command: string, config = shellQuote(file)): string {
-  return file === BOARD_CONFIG_DEFAULT
+  return file === CONFIG_DEFAULT
     ? `sudo picket ${command}`
     : `picket ${command} --config ${config}`;
 }

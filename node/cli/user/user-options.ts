@@ -1,5 +1,7 @@
 /** Defines `picket user` and its subcommands. */
+
 import type { Command } from 'commander';
+import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import type { UserOptions } from './user-command.ts';
 
 export function addUserCommands(program: Command, setExitCode: (exitCode: number) => void): void {
@@ -11,7 +13,7 @@ export function addUserCommands(program: Command, setExitCode: (exitCode: number
     user
       .command(name)
       .description(description)
-      .option('--config <file>', "this board's zoo.cfg", '/etc/picket/zoo.cfg')
+      .option('--config <file>', "this board's zoo.cfg", CONFIG_DEFAULT)
       .addHelpText('after', `\nExample:\n  picket user ${name} ${example}`.trimEnd());
   const load = () => import('./user-command.ts');
 
