@@ -1,4 +1,5 @@
 /** Guarantees about data repair and automatic voters, checked from the record. */
+import { isServingRole } from '../../core/boards/board-report.ts';
 import type { FaultKind } from '../boards/faults.ts';
 import type { Finding, RunEvent } from '../record.ts';
 import { formatElapsed } from '../report/format.ts';
@@ -79,9 +80,7 @@ function listRepairs({ faults, recorder: { events } }: RunObservations): Repair[
       const start = eventsOf(since(fromMs), 'board').find(({ detail }) => detail === 'starting');
       const startMs = start?.atMs ?? Number.POSITIVE_INFINITY;
       const logged = eventsOf(since(startMs), 'log').find(({ subject }) => subject === 'repaired');
-      const serving = eventsOf(since(startMs), 'board').find(({ state }) =>
-        ['leading', 'following', 'observing'].includes(state),
-      );
+      const serving = eventsOf(since(startMs), 'board').find(({ state }) => isServingRole(state));
       return { sid, startMs, endMs: logged && serving && Math.max(logged.atMs, serving.atMs) };
     }),
   );
