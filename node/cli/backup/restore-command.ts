@@ -37,6 +37,7 @@ import { CommandError } from '../common/command-error.ts';
 import type { Progress } from '../common/progress.ts';
 import { warn } from '../common/report.ts';
 import { explainDenial } from '../common/sudo-advice.ts';
+import { runTool } from '../common/tool-errors.ts';
 import {
   describeHold,
   lockHoldMs,
@@ -45,7 +46,6 @@ import {
   whileLocked,
 } from '../recover/managed-server.ts';
 import { describeReconfiguration } from '../storage/import-command.ts';
-import { runTool } from '../storage/tool-errors.ts';
 import { listBackups } from './backup-names.ts';
 import { describeBackup } from './backup-text.ts';
 import { type ManagedOptions, ManagedRestore } from './managed-restore.ts';

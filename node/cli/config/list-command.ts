@@ -7,7 +7,7 @@ import { printable } from '../../core/printable.ts';
 import { attempt } from '../../formats/optional-files.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { warn } from '../common/report.ts';
-import { runTool } from '../storage/tool-errors.ts';
+import { runTool } from '../common/tool-errors.ts';
 import { describeOthers, type RunningServer, surveySettings } from './comparison.ts';
 import { checkKey, isLocal, isSecret, showKey } from './key-rules.ts';
 import { describeUnfinished } from './undo-file.ts';

@@ -24,7 +24,7 @@ import { NotPicketDataError } from '../../offline/picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { warn } from '../common/report.ts';
-import { runTool } from '../storage/tool-errors.ts';
+import { runTool } from '../common/tool-errors.ts';
 import { dumpFile, dumpJournal, isDumpable } from './dump.ts';
 import { type DumpFields, formatDumpLine } from './fields.ts';
 import { readStableReport } from './stable-report.ts';

@@ -23,10 +23,10 @@ import { tryReadStoredMembership } from '../../offline/picket-data.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
+import { runTool } from '../common/tool-errors.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import { resolveCommandTarget, type Target } from '../connection/target.ts';
 import { queryServers } from '../recover/survey.ts';
-import { runTool } from '../storage/tool-errors.ts';
 import { describeStoredMembers, forgetStoredMembers, reportMembers } from './stored-members.ts';
 
 export interface MembersOptions {

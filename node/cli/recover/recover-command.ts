@@ -31,11 +31,11 @@ import { formatObstacle } from '../../replica/start-decision.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { isWritable, writeEdit } from '../common/config-editor.ts';
+import { runTool } from '../common/tool-errors.ts';
 import { boardAccessOf } from '../connection/board-access.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { resolveCommandTarget, type Target } from '../connection/target.ts';
 import { poll } from '../setup/setup-run.ts';
-import { runTool } from '../storage/tool-errors.ts';
 import {
   applyToData,
   areMembersInJournal,

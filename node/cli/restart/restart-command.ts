@@ -3,11 +3,11 @@ import process from 'node:process';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { warn } from '../common/report.ts';
+import { runTool } from '../common/tool-errors.ts';
 import { describeUnfinished } from '../config/undo-file.ts';
 import { packageVersion } from '../package-files.ts';
 import { LocalBoard } from '../setup/local-board.ts';
 import { print } from '../setup/setup-run.ts';
-import { runTool } from '../storage/tool-errors.ts';
 import { type RestartOptions, safeRestart } from './safe-restart.ts';
 
 export function runRestart(file: string, options: RestartOptions): Promise<number> {

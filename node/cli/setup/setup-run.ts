@@ -8,10 +8,10 @@ import { printable } from '../../core/printable.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { warn } from '../common/report.ts';
+import { runTool } from '../common/tool-errors.ts';
 import { withPicketInvocation } from '../invocation.ts';
 import { POLL_MS } from '../members/ensemble-access.ts';
 import { toFailure } from '../script/failure.ts';
-import { runTool } from '../storage/tool-errors.ts';
 import { LocalBoard } from './local-board.ts';
 
 const USED_KEYS = /^((secureC|c)lientPort(Address)?|(init|sync)Limit)$/;

@@ -25,7 +25,7 @@ import type { Epochs } from '../../offline/write-picket-data.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import type { Progress } from '../common/progress.ts';
 import { warn } from '../common/report.ts';
-import { runTool } from './tool-errors.ts';
+import { runTool } from '../common/tool-errors.ts';
 
 export interface ExportOptions {
   readonly to: string;

@@ -31,6 +31,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { CommandError } from '../common/command-error.ts';
 import { CONFIG_DEFAULT } from '../common/default-config.ts';
 import { warn } from '../common/report.ts';
+import { runTool } from '../common/tool-errors.ts';
 import {
   type ApacheSource,
   expectNoLogElsewhere,
@@ -38,7 +39,6 @@ import {
   withLocationHints,
 } from './apache-source.ts';
 import { findServerPid } from './running-server.ts';
-import { runTool } from './tool-errors.ts';
 
 export interface ImportOptions {
   readonly to?: string;

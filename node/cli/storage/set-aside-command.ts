@@ -9,8 +9,8 @@ import { lockAndSetAside, type MovedData } from '../../offline/set-aside.ts';
 import { predictStartAfter } from '../../offline/start-prediction.ts';
 import { formatObstacle, type StartDecision } from '../../replica/start-decision.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { runTool } from '../common/tool-errors.ts';
 import { withPicketInvocation } from '../invocation.ts';
-import { runTool } from './tool-errors.ts';
 
 export function runSetAside(file: string, wantsNewEnsemble: boolean): Promise<number> {
   return runTool('set-aside', async () => {

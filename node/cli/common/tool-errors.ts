@@ -12,10 +12,10 @@ import { TargetExistsError } from '../../offline/staging.ts';
 import { SplitOffError } from '../../offline/start-prediction.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
-import { CommandError } from '../common/command-error.ts';
-import { Progress } from '../common/progress.ts';
-import { runCommand } from '../common/report.ts';
 import { withPicketInvocation } from '../invocation.ts';
+import { CommandError } from './command-error.ts';
+import { Progress } from './progress.ts';
+import { runCommand } from './report.ts';
 
 /** `runCommand` for the commands that work on stored data. */
 export function runTool(
