@@ -8,7 +8,7 @@
 
 import process from 'node:process';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
-import type { Cancel } from '../../core/clock.ts';
+import type { Cancel, Timers } from '../../core/clock.ts';
 import { systemTimers } from '../../net/system-clock.ts';
 import { HeapGrowth } from './heap-growth.ts';
 
@@ -16,13 +16,23 @@ import { HeapGrowth } from './heap-growth.ts';
 const YOUNG_BYTES = 8 * 1024 * 1024;
 /** Same interval as the pause monitor, whose wake-ups it shares. */
 const POLL_MS = 500;
+/**
+ * Those of Node.js 20, 22 and 24. V8 does not promise that a flag may change after its start, so
+ * any other version keeps its defaults.
+ */
+const TESTED_V8_VERSIONS = ['11.3.', '12.4.', '13.6.'];
 
 /**
  * Call this right after the server's modules are loaded. Any later, and the heap would keep the
  * size that it reaches during recovery. Any earlier, and the changed flags would make V8 reject the
  * code cache of Node's built-in modules, which would then take four times as long to load.
  */
-export function keepHeapSmall(snapshotBytes = 0, largeBytes = (): number => 0): Cancel {
+export function keepHeapSmall(
+  snapshotBytes = 0,
+  largeBytes = (): number => 0,
+  timers: Pick<Timers, 'after'> = systemTimers,
+): Cancel {
+  if (!isTestedV8()) return () => undefined;
   // Preload node:cluster, which the first `listen` would otherwise load after the flags change.
   process.getBuiltinModule('node:cluster');
   const growth = new HeapGrowth((percent) =>
@@ -41,19 +51,24 @@ export function keepHeapSmall(snapshotBytes = 0, largeBytes = (): number => 0): 
     growth.update(largeBytes(), () => getHeapStatistics().used_heap_size, process.availableMemory);
     const targetFactor = readYoungGenerationBytes() < YOUNG_BYTES ? 2 : 1;
     if (targetFactor !== factor) factor = setGrowthFactor(targetFactor);
-    cancel = systemTimers.after(POLL_MS, poll, 'coarse');
+    cancel = timers.after(POLL_MS, poll, 'coarse');
   };
-  let cancel = systemTimers.after(POLL_MS, poll, 'coarse');
+  let cancel = timers.after(POLL_MS, poll, 'coarse');
   return () => cancel();
 }
 
 /** For the host agent, which allocates little. Call it at the same point as `keepHeapSmall`. */
 export function keepHeapMinimal(): void {
+  if (!isTestedV8()) return;
   process.getBuiltinModule('node:cluster');
   // Also makes V8 collect the garbage of the startup within seconds.
   setFlagsFromString('--optimize-for-size');
   setFlagsFromString('--no-parallel-scavenge');
   setGrowthFactor(1);
+}
+
+export function isTestedV8(): boolean {
+  return TESTED_V8_VERSIONS.some((prefix) => process.versions.v8.startsWith(prefix));
 }
 
 /** V8 grows the young generation by this factor once the surviving bytes exceed its capacity. */

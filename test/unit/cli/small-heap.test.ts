@@ -1,13 +1,15 @@
 /**
  * `keepHeapSmall` sets process-wide V8 flags, which is safe: each test file has its own process.
  */
-import { ok } from 'node:assert/strict';
+import { equal, ok } from 'node:assert/strict';
+import process from 'node:process';
 import { test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
-import { getHeapSpaceStatistics } from 'node:v8';
-import { keepHeapSmall } from '../../../node/cli/daemon/small-heap.ts';
+import { cachedDataVersionTag, getHeapSpaceStatistics } from 'node:v8';
+import { isTestedV8, keepHeapMinimal, keepHeapSmall } from '../../../node/cli/daemon/small-heap.ts';
 
 const MIB = 1024 * 1024;
+/** V8's defaults reach 32 MiB in a fraction of these. */
+const ROUNDS = 600;
 
 function youngBytes(): number {
   return (
@@ -15,14 +17,38 @@ function youngBytes(): number {
   );
 }
 
-test('the young generation grows under load', { timeout: 60_000 }, async (t) => {
-  t.after(keepHeapSmall());
+test('an untested V8 keeps its flags', (t) => {
+  const { v8 } = process.versions;
+  t.after(() => Object.defineProperty(process.versions, 'v8', { value: v8 }));
+  Object.defineProperty(process.versions, 'v8', { value: '13.60.1' });
+  // The tag includes a hash of the flags.
+  const tag = cachedDataVersionTag();
+  keepHeapSmall()();
+  keepHeapMinimal();
+  equal(cachedDataVersionTag(), tag);
+});
+
+const skip =
+  Number.parseInt(process.versions.node, 10) > 24 || /^2[13]/.test(process.versions.node);
+
+test('the young generation grows under load, but only to its target', { skip }, () => {
+  ok(isTestedV8(), process.versions.v8);
+  let poll = (): void => undefined;
+  keepHeapSmall(0, () => 0, {
+    after(_delayMs, action) {
+      poll = action;
+      return () => undefined;
+    },
+  });
   const initialBytes = youngBytes();
+  let largestBytes = 0;
   // Keep the newest few thousand objects alive, as requests in flight would.
   const liveObjects: number[][] = [];
-  for (let i = 0; youngBytes() < 8 * MIB && !t.signal.aborted; i += 1) {
-    for (let n = 0; n < 3000; n += 1) liveObjects[n] = new Array(50).fill(i);
-    await setImmediate();
+  for (let round = 0; round < ROUNDS; round += 1) {
+    for (let n = 0; n < 1000; n += 1) liveObjects[(round % 4) * 1000 + n] = new Array(50).fill(n);
+    largestBytes = Math.max(largestBytes, youngBytes());
+    poll();
   }
   ok(initialBytes < 8 * MIB, `${initialBytes} bytes before there was load`);
+  ok(largestBytes >= 8 * MIB && largestBytes < 16 * MIB, `${largestBytes} bytes under load`);
 });
