@@ -8,6 +8,7 @@ import path from 'node:path';
 import { build } from 'esbuild';
 import { bundleExamplePage } from './bundle-example-page.js';
 import { bundleLibrary } from './bundle-library.js';
+import { bundleShellScripts } from './bundle-shell-scripts.js';
 import { bundleWebUi } from './bundle-web-ui.js';
 import { wrapChunk } from './wrap-chunk.js';
 
@@ -208,6 +209,7 @@ async function bundleSerialPort(out) {
 export async function bundle(out) {
   const [page] = await Promise.all([bundleWebUi(out), bundleLibrary(`${out}/exports`)]);
   const example = bundleExamplePage(out);
+  const shellScripts = bundleShellScripts(out);
   const results = [...page.results];
   for (const files of GROUPS) {
     const layers = DAEMONS.get(files[0]) ?? [];
@@ -231,6 +233,7 @@ export async function bundle(out) {
         lazyBuiltins,
         page.plugin,
         example.plugin,
+        shellScripts,
         ...files.filter((file) => DAEMONS.has(file)).map(wholeDaemon),
       ],
       // The bundled CommonJS packages call `require` only for built-in modules.

@@ -8,36 +8,9 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
 import type { Readable, Writable } from 'node:stream';
-import { type ProcessTree, SHELL, WATCHDOG_NAME } from '../../net/local/process-tree.ts';
+import { type ProcessTree, SHELL } from '../../net/local/process-tree.ts';
 import { CommandError } from '../common/command-error.ts';
-import { describeTree, KILL_SCRIPT } from './kill-script.ts';
-
-/**
- * A POSIX shell cannot read with a timeout. So each message is two lines, written at once: the
- * first wakes a subshell, which cancels the timer, and the second has the next timeout and the
- * state of the process tree. Unless it receives `dismissed`, the script kills the command on exit:
- * when the timer expires or fails, the pipe closes, or the shell cannot fork.
- */
-const SCRIPT = `
-trap '' HUP INT QUIT TERM USR1 USR2 PIPE
-printf ${WATCHDOG_NAME} >/proc/self/comm
-eval "$KILL_SCRIPT"
-reader= tree=$1
-trap 'kill -s KILL $reader; kill_tree $tree; wait' EXIT
-sleep 0.001 || exit
-exec 3<&0
-echo ready
-read -r _
-while read -r seconds state; do
-  if [ "$seconds" = dismissed ]; then trap - EXIT; exit; fi
-  tree=$state
-  sleep "$seconds" & timer=$!
-  { read -r _ <&3; kill -s KILL "$timer"; } & reader=$!
-  wait "$timer"
-  [ $? -eq 137 ] || exit
-  wait "$reader"
-  reader=
-done`;
+import { KILL_SCRIPT, WATCHDOG_SCRIPT } from './shell-scripts.js';
 
 /** Timeouts are relative, so a send that takes longer than this is repeated with a new value. */
 const SEND_MS_MAX = 25;
@@ -63,11 +36,13 @@ export class Watchdog {
     tree.onChange = () => this.killAt(this.atMs);
     // The command's PATH may lack the system's programs.
     const { PATH = '' } = process.env;
-    this.child = spawn(SHELL, ['-c', SCRIPT, 'picket-watchdog', describeTree(tree)], {
+    // As arguments, the long scripts would clutter the output of `ps`.
+    const scripts = { KILL_SCRIPT, WATCHDOG_SCRIPT };
+    const args = ['-c', 'eval "$WATCHDOG_SCRIPT"', 'picket-watchdog', describeTree(tree)];
+    this.child = spawn(SHELL, args, {
       stdio: ['pipe', 'pipe', 'ignore'],
       detached: true,
-      // As an argument, the long script would clutter the output of `ps`.
-      env: { ...process.env, PATH: `/usr/bin:/bin:${PATH}`, LC_ALL: 'C', KILL_SCRIPT },
+      env: { ...process.env, PATH: `/usr/bin:/bin:${PATH}`, LC_ALL: 'C', ...scripts },
     });
     this.exited = once(this.child, 'exit').catch(() => undefined);
     this.child.stdin.on('error', () => undefined);
@@ -90,4 +65,12 @@ export class Watchdog {
     this.child.stdout.destroy();
     this.child.unref();
   }
+}
+
+/** The arguments of `kill_tree` in kill-tree.sh. */
+export function describeTree(tree: ProcessTree): string {
+  const { target, mark, owner, firstId, knownIds } = tree;
+  if (owner === undefined) return `${target}`;
+  const daemons = tree.options.allowDaemons ? 'keep' : 'kill';
+  return [target, mark, owner.startTicks, owner.session, daemons, firstId, ...knownIds].join(' ');
 }

@@ -4,7 +4,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
-import { describeTree, KILL_SCRIPT } from '../../../node/cli/script/kill-script.ts';
+import { KILL_SCRIPT } from '../../../node/cli/script/shell-scripts.js';
+import { describeTree } from '../../../node/cli/script/watchdog.ts';
 import { ProcessTree } from '../../../node/net/local/process-tree.ts';
 import { ScriptFixture } from '../../helpers/commands/script-commands.ts';
 import { type Program, until } from '../../helpers/system/processes.ts';
@@ -106,7 +107,7 @@ describe('the descendants of a command', { concurrency: 4, timeout: 600_000, ski
     const id = `${stranger.pid}:${Number(startOf(stranger.pid)) - 1}`;
     const state = { target: -stranger.pid, firstId: id, knownIds: [id] };
     const tree = Object.assign(new ProcessTree(), state);
-    await fixture.sh(`${KILL_SCRIPT}; kill_tree ${describeTree(tree)}`);
+    await fixture.sh(`${KILL_SCRIPT}\nkill_tree ${describeTree(tree)}`);
     tree.kill();
     stranger.write('alive\n');
     await stranger.waitFor(/alive/);
