@@ -1,7 +1,10 @@
 /** Checks that `picket restore` may replace a server's data, and replaces it. */
+
 import fs from 'node:fs';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
+import { verifierOf } from '../../core/zab/membership/configuration.ts';
+import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
 import { explainUnchecked, probeNamedPort } from '../../ensemble/probe-port.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import {
@@ -25,10 +28,12 @@ export async function checkTarget(config: PeerConfig): Promise<string[]> {
   checkDirectories(config);
   if (config.mode === 'standalone') return [];
   // Either the stored address of a server or the one in zoo.cfg may be outdated, so try both.
-  const stored = readMembersInForce(config)?.servers ?? [];
-  const lists = [[...config.servers, ...stored]];
-  if (stored.length > 0) lists.push([...stored, ...config.servers]);
-  const warnings = await Promise.all(lists.map((it) => checkOtherServers(config, it)));
+  const stored = readMembersInForce(config);
+  const memberships = stored === null ? [config] : [stored, config];
+  const all = memberships.flatMap(({ servers }) => servers);
+  const warnings = await Promise.all(
+    memberships.map((it) => checkOtherServers(config, [...all, ...it.servers], verifierOf(it))),
+  );
   return [...new Set(warnings.flat())];
 }
 
@@ -88,6 +93,7 @@ function foldersOf(config: PeerConfig): string[] {
 async function checkOtherServers(
   config: PeerConfig,
   listed: PeerConfig['servers'],
+  verifier: QuorumVerifier,
 ): Promise<string[]> {
   const servers = [...new Map(listed.map((it) => [it.sid, it])).values()];
   const ensemble = createEnsembleProbe({ ...config, servers });
@@ -99,8 +105,9 @@ async function checkOtherServers(
   const running = servers.filter((_, i) => results[i]?.isResponding || ports[i] === 'open');
   // `isOnline` is null unless the ensemble has a leader.
   const isServing = results.some(({ isOnline }) => isOnline !== null);
-  if (isServing || 2 * running.length > servers.length) {
-    const state = isServing ? 'the ensemble is serving' : 'most servers are running';
+  const runningSids = running.map(({ sid }) => sid);
+  if (isServing || verifier.containsQuorum(new Set(runningSids))) {
+    const state = isServing ? 'the ensemble is serving' : 'a quorum of the voters is running';
     throw new CommandError(
       `${state}, and restoring one member could lose acknowledged writes`,
       ExitCode.rejected,
@@ -114,7 +121,8 @@ async function checkOtherServers(
   });
   // A card may be restored on a machine without a network, which cannot check addresses either.
   const problem = listInterfaces().length > 0 ? explainUnchecked(unchecked) : null;
-  if (problem !== null && 2 * (running.length + unchecked.length) > servers.length)
+  const possibleSids = new Set([...runningSids, ...unchecked.map(([sid]) => sid)]);
+  if (problem !== null && verifier.containsQuorum(possibleSids))
     throw new CommandError(problem, ExitCode.rejected);
   return running.map(
     ({ sid, host }) =>

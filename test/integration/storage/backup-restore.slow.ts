@@ -206,7 +206,7 @@ describe('picket backup and restore', () => {
     const ownPort = `clientPort=${ensemble.server(3).clientPort}`;
     fs.writeFileSync(file, `${text.replace(/;.*|^clientPort=.*/gm, '')}\n${ownPort}\n`);
     const args = ['restore', good.file, '--config', file];
-    await assertFails(ExitCode.rejected, /most servers are running/, args);
+    await assertFails(ExitCode.rejected, /a quorum of the voters is running/, args);
   });
 
   it('takes no backup without a quorum', async () => {
