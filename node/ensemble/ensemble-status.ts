@@ -14,7 +14,7 @@ import { toleratedFailures } from '../core/boards/spare.ts';
 import { type CertificateExpiry, isExpiring } from '../core/certificate-expiry.ts';
 import { relationOf } from '../core/zab/identity.ts';
 import { clientAddressOf, isLoopbackHost } from '../core/zab/membership/client-address.ts';
-import { MajorityVerifier } from '../core/zab/quorum-verifier.ts';
+import { majorityVerifier } from '../core/zab/quorum-verifier.ts';
 import { OLD_COPY } from '../replica/start-decision.ts';
 import { type BridgeStatus, collectBridges } from './bridge-status.ts';
 import { classifyOutsider, explainOutsider, type Outsider } from './outsiders.ts';
@@ -329,8 +329,7 @@ function isHealthy({ role, health, failoverRisk, dataProblem }: BoardStatus): bo
 function faultTolerance(boards: readonly BoardStatus[], hasGroups: boolean): number | null {
   const voters = boards.filter(({ isObserver }) => !isObserver);
   if (hasGroups || voters.length === 0) return null;
-  const participants = voters.map(({ sid }) => sid);
-  const verifier = new MajorityVerifier({ version: 0, participants, observers: [] });
+  const verifier = majorityVerifier(voters.map(({ sid }) => sid));
   const servingSids = voters.filter(isDependable).map(({ sid }) => sid);
   const count = toleratedFailures(verifier, new Set(servingSids));
   return count < 0 ? null : count;

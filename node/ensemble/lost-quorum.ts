@@ -1,5 +1,7 @@
 /** The two ways out of a lost quorum, as `picket status` and `picket doctor` name them. */
+
 import { formatServers } from '../core/boards/domains.ts';
+import { majorityVerifier } from '../core/zab/quorum-verifier.ts';
 
 export interface LostQuorum {
   readonly reason: string;
@@ -15,8 +17,9 @@ export function explainLostQuorum(
   missing: readonly number[],
   outsiders: readonly number[] = [],
 ): LostQuorum | null {
-  const needed = Math.floor(voters.length / 2) + 1 - (voters.length - missing.length);
-  if (needed <= 0 || missing.length === 0) return null;
+  if (missing.length === 0) return null;
+  const needed = majorityVerifier(voters).quorumSize - (voters.length - missing.length);
+  if (needed <= 0) return null;
   const names = formatServers(missing);
   const choice = needed === missing.length ? names : `${needed} of ${names}`;
   const replaced = missing.filter((sid) => outsiders.includes(sid));

@@ -6,7 +6,7 @@ import { isServingRole } from '../core/boards/board-report.ts';
 import { formatFailoverRisk } from '../core/boards/failover-risks.ts';
 import { formatRestartRisk } from '../core/boards/self-care-format.ts';
 import { toleratedFailures } from '../core/boards/spare.ts';
-import { MajorityVerifier } from '../core/zab/quorum-verifier.ts';
+import { majorityVerifier } from '../core/zab/quorum-verifier.ts';
 import { type EnsembleStatus, isDependable } from './ensemble-status.ts';
 
 /** Servers whose joint failure would break the quorum, and their failure domain, if shared. */
@@ -67,14 +67,13 @@ export function computeRemainingQuorum(
   if (status.hasGroups || voters.length === 0) {
     return { ...membership, needed: null, isMajority: null, mayFail: null, fatal: null };
   }
-  const participants = voters.map((board) => board.sid);
-  const verifier = new MajorityVerifier({ version: 0, participants, observers: [] });
+  const verifier = majorityVerifier(voters.map((board) => board.sid));
   const tolerated = verifier.containsQuorum(new Set(left))
     ? Math.max(0, toleratedFailures(verifier, new Set(dependable)))
     : -1;
   return {
     ...membership,
-    needed: Math.floor(voters.length / 2) + 1,
+    needed: verifier.quorumSize,
     isMajority: tolerated >= 0,
     mayFail: tolerated < 0 ? null : tolerated,
     fatal:

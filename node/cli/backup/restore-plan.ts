@@ -7,6 +7,7 @@
  * reboots. Automatic voters may move the old quorum while the boards are being stopped, so each
  * board also waits until it sees no old leader, and no quorum for the latest voters that it knows.
  */
+
 import type { BackupSummary } from '../../apache/backup-file.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { formatServers } from '../../core/boards/domains.ts';
@@ -18,6 +19,7 @@ import {
   sidsWithRole,
 } from '../../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { parseVoterList, voterListOf } from '../../core/zab/voter-list.ts';
 import { epochOf, makeZxid, type Zxid } from '../../core/zxid.ts';
 import type { RecoveryPlan } from '../recover/decision.ts';
@@ -76,7 +78,7 @@ export function chooseFounders(
   { refusingSids }: Responses,
 ): number[] | null {
   const others = sidsWithRole(servers, 'participant').filter((it) => it !== sid);
-  const size = Math.floor((others.length + 1) / 2) + 1;
+  const size = majorityVerifier([sid, ...others]).quorumSize;
   const founders = [sid, ...others.filter((it) => refusingSids.includes(it))].slice(0, size);
   return founders.length === size ? founders : null;
 }

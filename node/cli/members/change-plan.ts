@@ -14,6 +14,7 @@ import {
   verifierOf,
 } from '../../core/zab/membership/configuration.ts';
 import { formatServerLine, type ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { isLoopback } from '../../net/names.ts';
 import { CommandError } from '../common/command-error.ts';
 
@@ -116,7 +117,7 @@ export function findRisks(
   if (
     dead !== undefined &&
     after.length > before.length &&
-    running.length <= after.length / 2 + 1
+    running.length <= majorityVerifier(after).quorumSize
   ) {
     const remedy = `start it, or first run picket members remove ${dead}`;
     risks.add(

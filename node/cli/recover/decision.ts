@@ -9,6 +9,7 @@
  * the first election cannot succeed without the source. The other survivors regain their votes
  * like any server with a new disk (core/zab/amnesia.ts).
  */
+
 import type { RecoveryView } from '../../admin/words/boards.ts';
 import { formatServers } from '../../core/boards/domains.ts';
 import { invariant } from '../../core/invariant.ts';
@@ -21,6 +22,7 @@ import {
 } from '../../core/zab/membership/configuration.ts';
 import { parseConfiguration } from '../../core/zab/membership/parse-membership.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
+import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { epochOf, makeZxid } from '../../core/zxid.ts';
 import type { RecoveryOrigin } from '../../replica/ensemble-file.ts';
@@ -289,7 +291,7 @@ function planSource(
     .flatMap(({ sid }) => known.servers.filter((server) => server.sid === sid))
     .map((it): ServerSpec => (it.sid === own.sid ? { ...it, role: 'participant' } : it));
   const voters = servers.filter(({ role }) => role === 'participant').map(({ sid }) => sid);
-  const founders = voters.slice(0, Math.floor(voters.length / 2) + 1);
+  const founders = voters.slice(0, majorityVerifier(voters).quorumSize);
   // Without a higher version, a pending reconfiguration in the history would replace the list.
   const configVersion = known.version > 0 ? makeZxid(epoch, 1) : 0;
   const format = (list: readonly ServerSpec[]): string =>

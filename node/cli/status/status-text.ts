@@ -18,6 +18,7 @@ import { formatFailoverRisk } from '../../core/boards/failover-risks.ts';
 import { formatRestartRisk, formatVoterStatus } from '../../core/boards/self-care-format.ts';
 import { formatExpiry } from '../../core/certificate-expiry.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
+import { majorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { formatVoters, parseVoterList, type VoterList } from '../../core/zab/voter-list.ts';
 import { bridgeNotes, hasBridgeProblem } from '../../ensemble/bridge-status.ts';
 import type { BoardStatus, EnsembleStatus } from '../../ensemble/ensemble-status.ts';
@@ -123,10 +124,11 @@ function describeQuorum({ boards, hasGroups, waitsFor }: EnsembleStatus): string
   const onlineCount = voters.filter(({ role }) => !ABSENT_ROLES.has(role)).length;
   const verb = onlineCount === 1 ? 'is' : 'are';
   const online = `${onlineCount} of ${voters.length} voters ${verb} online`;
-  const missingCount = Math.floor(voters.length / 2) + 1 - onlineCount;
   const unchecked = voters.filter((it) => it.role === null && it.lookupProblem).length;
   if (unchecked > 0) return `${online}; ${unchecked} could not be checked.`;
-  if (hasGroups || waitsFor?.includes(AWAITING_ALL_SERVERS)) return `${online}.`;
+  if (hasGroups || voters.length === 0 || waitsFor?.includes(AWAITING_ALL_SERVERS))
+    return `${online}.`;
+  const missingCount = majorityVerifier(voters.map(({ sid }) => sid)).quorumSize - onlineCount;
   if (missingCount > 0) return `${online}; a quorum needs ${missingCount} more.`;
   if (voters.some((it) => it.dataProblem)) return `${online}, but some have damaged data.`;
   if (voters.some((it) => it.catchUp)) return `${online}, but some are catching up.`;

@@ -2,7 +2,7 @@
  * Decides which members should vote (docs/operate/joining.md). Each change leads to a set with a
  * strictly lower cost, so the changes end once the boards stop changing.
  */
-import { MajorityVerifier } from '../zab/quorum-verifier.ts';
+import { majorityVerifier } from '../zab/quorum-verifier.ts';
 import type { Domains } from './domains.ts';
 import { toleratedFailures } from './spare.ts';
 
@@ -106,8 +106,7 @@ function demotable(voters: readonly Candidate[], situation: VoterSituation): Can
 }
 
 function costsOf(voters: readonly Candidate[], { max, domains }: VoterSituation): Costs {
-  const participants = voters.map(({ sid }) => sid);
-  const verifier = new MajorityVerifier({ version: 0, participants, observers: [] });
+  const verifier = majorityVerifier(voters.map(({ sid }) => sid));
   const alive = voters.filter(({ state }) => state !== 'dead');
   const tolerated = toleratedFailures(verifier, new Set(alive.map(({ sid }) => sid)));
   const domainSizes = [...countByDomain(alive, domains).values()];

@@ -42,6 +42,11 @@ export function createQuorumVerifier(layout: QuorumLayout): QuorumVerifier {
   return layout.groups.size === 0 ? new MajorityVerifier(layout) : new HierarchicalVerifier(layout);
 }
 
+/** For a list that is known to have no groups. It must not be empty. */
+export function majorityVerifier(participants: Iterable<number>): MajorityVerifier {
+  return new MajorityVerifier({ version: 0, participants, observers: [] });
+}
+
 export class MajorityVerifier implements QuorumVerifier {
   readonly version: number;
   readonly participants: ReadonlySet<number>;
@@ -54,6 +59,10 @@ export class MajorityVerifier implements QuorumVerifier {
     this.observers = new Set(layout.observers);
     checkMembers(this.participants, this.observers);
     this.groups = [{ members: [...this.participants], weight: this.participants.size }];
+  }
+
+  get quorumSize(): number {
+    return Math.floor(this.participants.size / 2) + 1;
   }
 
   containsQuorum(sids: ReadonlySet<number>): boolean {
