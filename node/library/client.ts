@@ -197,7 +197,9 @@ export class LibraryClient implements api.Client {
       parents: options.parents ? plainParents : undefined,
       isProtected: options.protected ?? true,
     };
-    const created = await createZnode(connection, znode, connection.deadline(options));
+    const deadline = connection.deadline(options);
+    const create = () => createZnode(connection, znode, deadline);
+    const created = await (options.parents ? connection.series(deadline, create) : create());
     return { path: created.path, stat: created.stat };
   }
 

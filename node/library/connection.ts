@@ -147,6 +147,11 @@ export class Connection {
     return this.queue.run({ path, isRepeatable: false, session, send, ...details }, deadline);
   }
 
+  /** Runs a call whose requests, all with this deadline, precede a later `login` or `close`. */
+  series<T>(deadline: Deadline, work: (leave: () => void) => Promise<T>): Promise<T> {
+    return this.queue.runSeries(deadline, work);
+  }
+
   async login(login: Login, deadline: Deadline): Promise<void> {
     const credentials = toCredentials(login);
     let answered: Promise<unknown> = Promise.resolve();

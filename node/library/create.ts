@@ -285,5 +285,6 @@ async function createChroot(
     listeners.delete(abortIfClosed);
     await outer?.close();
   }
-  await connection.read('/', deadline, (client) => client.sync('/'));
+  // With the call's own deadline, a closing client would let the request through.
+  await connection.read('/', closed.signal.aborted ? NO_DEADLINE : deadline, (it) => it.sync('/'));
 }

@@ -34,7 +34,7 @@ export interface Request<T> extends RequestDetails {
 
 interface Call {
   request: Request<unknown>;
-  readonly order: number;
+  order: number;
   readonly resolve: (value: unknown) => void;
   /** Takes an error from the underlying client, or an `ErrorCode`. `toError` converts both. */
   readonly reject: (failure: unknown) => void;
@@ -44,9 +44,15 @@ interface Call {
   readerCheck: 'due' | 'undecided' | 'passed';
 }
 
+/** A call of the application that takes several requests. */
+interface Series {
+  readonly order: number;
+  readonly ended: Promise<void>;
+}
+
 /** Well below the session's limit of 10,000 calls, because one request may make several calls. */
 const IN_FLIGHT_MAX = 2_000;
-/** How long `close` waits for a check of readers while no reply arrives. */
+/** How long `close` waits for a check of readers or a series while no reply arrives. */
 const CLOSE_WAIT_MS = 3_000;
 const RETRY_CODES = new Set<number>([
   WireCode.connectionLoss,
@@ -66,6 +72,10 @@ export class RequestQueue {
   private readonly describeOutage: () => string;
   private readonly chroot: string;
   private waiting = new Set<Call>();
+  /** Oldest first, by the deadline that all requests of a series share. */
+  private readonly series = new Map<Deadline, Series>();
+  /** The logins that have not been sent. */
+  private readonly logins: Call[] = [];
   private inFlight = 0;
   private unansweredWrites = 0;
   private checking: Promise<void> | undefined;
@@ -84,7 +94,8 @@ export class RequestQueue {
     let cancel: (() => void) | undefined;
     try {
       return (await new Promise<unknown>((resolve, reject) => {
-        const refusal = this.refusalOf(request) ?? interruptionOf(deadline);
+        const series = this.series.get(deadline);
+        const refusal = this.refusalOf(request, series) ?? interruptionOf(deadline);
         if (refusal !== undefined) return reject(refusal);
         const order = this.nextOrder++;
         const isReady = request.readers === undefined;
@@ -99,7 +110,9 @@ export class RequestQueue {
         };
         call = added;
         cancel = onDeadline(deadline, (code) => this.fail(added, code));
-        if (this.waiting.size === 0 && isReady && this.canSend) this.send(added);
+        if (request.isLogin) this.logins.push(added);
+        if (this.logins.length > 0) this.addAroundLogins(added, series);
+        else if (this.waiting.size === 0 && isReady && this.canSend) this.send(added);
         else if (this.waiting.add(added).size === 1) this.sendWaiting();
       })) as T;
     } catch (failure) {
@@ -111,6 +124,27 @@ export class RequestQueue {
     }
   }
 
+  /**
+   * Runs a call that takes several requests, all with this deadline. A later login or `close` waits
+   * until it has finished, or has called `leave`.
+   */
+  async runSeries<T>(deadline: Deadline, work: (leave: () => void) => Promise<T>): Promise<T> {
+    let leave = (): void => undefined;
+    const ended = new Promise<void>((resolve) => {
+      leave = () => {
+        if (this.series.delete(deadline) && this.logins.length > 0) this.sendWaiting();
+        resolve();
+      };
+    });
+    if (this.closedCode === undefined)
+      this.series.set(deadline, { order: this.nextOrder++, ended });
+    try {
+      return await work(leave);
+    } finally {
+      leave();
+    }
+  }
+
   /** Whether a caller would get the outcome `unknown` if the connection were lost now. */
   get hasUnansweredWrite(): boolean {
     return this.unansweredWrites > 0;
@@ -118,7 +152,7 @@ export class RequestQueue {
 
   /** Call this when the session has connected or ended. */
   update(): void {
-    this.waiting = new Set([...this.waiting].sort((a, b) => a.order - b.order));
+    this.sortWaiting();
     for (const call of this.waiting) {
       const refusal = this.refusalOf(call.request);
       if (refusal !== undefined) this.fail(call, refusal);
@@ -132,13 +166,24 @@ export class RequestQueue {
   async close(code: ErrorCode, detail?: string): Promise<void> {
     this.closedDetail = detail;
     this.closedCode = code;
-    // Without a check ahead of them, the waiting requests would be in flight already.
-    while (this.checking !== undefined) {
-      const { checking, inFlight } = this;
-      await awaitBriefly(checking, CLOSE_WAIT_MS);
-      if (this.checking === checking && this.inFlight === inFlight) break;
+    // Without a check or a series ahead of them, the waiting requests would be in flight already.
+    while (this.blocker !== undefined) {
+      const { blocker, inFlight, nextOrder } = this;
+      await awaitBriefly(blocker, CLOSE_WAIT_MS);
+      const isSilent = this.inFlight === inFlight && this.nextOrder === nextOrder;
+      if (this.blocker === blocker && isSilent) break;
     }
+    this.series.clear();
     this.update();
+  }
+
+  private get blocker(): Promise<void> | undefined {
+    const { isConnected } = this.currentSession();
+    return this.checking ?? (isConnected ? this.oldestSeries?.ended : undefined);
+  }
+
+  private get oldestSeries(): Series | undefined {
+    return this.series.values().next().value;
   }
 
   private get canSend(): boolean {
@@ -149,14 +194,38 @@ export class RequestQueue {
     );
   }
 
-  private refusalOf({ session }: Request<unknown>): ErrorCode | undefined {
+  private refusalOf({ session }: Request<unknown>, series?: Series): ErrorCode | undefined {
+    const current = this.currentSession();
+    // A series may finish while the client closes.
+    if (series !== undefined && current.isConnected && (session ?? current) === current) return;
     return this.closedCode ?? (session?.endReason === undefined ? undefined : 'SessionExpired');
+  }
+
+  /** The request of a series goes ahead of any login that was called after the series. */
+  private addAroundLogins(call: Call, series: Series | undefined): void {
+    const later = series && this.logins.find(({ order }) => order > series.order);
+    const session = this.currentSession();
+    if (session.isConnected) bindWrite(call, session);
+    this.waiting.add(call);
+    if (later !== undefined) {
+      call.order = later.order - 0.5;
+      this.sortWaiting();
+    }
+    this.sendWaiting();
+  }
+
+  private sortWaiting(): void {
+    this.waiting = new Set([...this.waiting].sort((a, b) => a.order - b.order));
   }
 
   private sendWaiting(): void {
     for (const call of this.waiting) {
       if (!this.canSend) return;
       if (call.readerCheck !== 'passed') return this.checkReaders();
+      if (call === this.logins[0]) {
+        if ((this.oldestSeries?.order ?? call.order) < call.order) return;
+        this.logins.shift();
+      }
       this.waiting.delete(call);
       this.send(call);
     }
@@ -190,12 +259,8 @@ export class RequestQueue {
     });
   }
 
-  /** A write that was held back must not outlive the session, whose locks the caller relied on. */
   private bindWrites(session: Session): void {
-    for (const call of this.waiting) {
-      if (call.request.isRepeatable || call.request.session !== undefined) continue;
-      call.request = { ...call.request, session };
-    }
+    for (const call of this.waiting) bindWrite(call, session);
     this.update();
   }
 
@@ -272,6 +337,12 @@ export class RequestQueue {
       index: failure instanceof MultiError ? failure.index : undefined,
     });
   }
+}
+
+/** A write that was held back must not outlive the session, whose locks the caller relied on. */
+function bindWrite(call: Call, session: Session): void {
+  if (call.request.isRepeatable || call.request.session !== undefined) return;
+  call.request = { ...call.request, session };
 }
 
 function needsReply({ isRepeatable, isRecoverable }: Request<unknown>): boolean {

@@ -37,7 +37,7 @@ import { afterSync, readZnode } from '../reads.ts';
 import { decode, encode, toStat, toWireAcl } from '../records.ts';
 import type { Watches } from '../watches.ts';
 
-/** How long a `change` holds up later updates. It may be waiting for one of them. */
+/** How long a `change` holds up later updates, logins and `close`. It may be waiting for one of them. */
 const CHANGE_WAIT_MS = 1_000;
 const BACKOFF_MS_MAX = 250;
 
@@ -72,18 +72,20 @@ export class CodecNode<T> implements TypedNode<T> {
     const deadline = this.#connection.deadline(options);
     const data = encode(this.path, value, this.codec);
     const { version = -1 } = options;
-    for (;;) {
-      try {
-        return await this.write(data, version, deadline, readersToCheck(options));
-      } catch (error) {
-        if (version !== -1 || !isError(error, 'NoNode')) throw error;
+    return await this.#connection.series(deadline, async () => {
+      for (;;) {
+        try {
+          return await this.write(data, version, deadline, readersToCheck(options));
+        } catch (error) {
+          if (version !== -1 || !isError(error, 'NoNode')) throw error;
+        }
+        try {
+          return await this.create(data, options, deadline);
+        } catch (error) {
+          if (!isError(error, 'NodeExists')) throw withCallerStack(error);
+        }
       }
-      try {
-        return await this.create(data, options, deadline);
-      } catch (error) {
-        if (!isError(error, 'NodeExists')) throw withCallerStack(error);
-      }
-    }
+    });
   }
 
   async update(
@@ -93,8 +95,7 @@ export class CodecNode<T> implements TypedNode<T> {
     check('change', change, FUNCTION);
     checkOptions(options, ACL_RULES);
     const deadline = this.#connection.deadline(options);
-    // Concurrent updates would read the same version, and all writes but one would fail.
-    return await this.#updates.run(this.path, deadline, async (leave) => {
+    const apply = async (leave: () => void): Promise<Entry<T>> => {
       for (let attempt = 1; ; attempt += 1) {
         const old = await this.read(deadline);
         const timer = setTimeout(leave, CHANGE_WAIT_MS);
@@ -111,7 +112,16 @@ export class CodecNode<T> implements TypedNode<T> {
         const backoffMs = Math.min((performance.now() - startMs) * 2 ** attempt, BACKOFF_MS_MAX);
         await until(deadline, delay(Math.random() * backoffMs), this.path);
       }
-    });
+    };
+    // Concurrent updates would read the same version, and all writes but one would fail.
+    return await this.#connection.series(deadline, (leaveSeries) =>
+      this.#updates.run(this.path, deadline, (leaveQueue) =>
+        apply(() => {
+          leaveQueue();
+          leaveSeries();
+        }),
+      ),
+    );
   }
 
   watch(options: ValueWatchOptions = {}): Stream<Entry<T> | null> {

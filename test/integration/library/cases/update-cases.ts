@@ -164,6 +164,61 @@ export const UPDATE_CASES: Cases = {
     await fails(bob.get('/ann'), 'NoAuth');
   },
 
+  async 'applies a login after earlier calls that take several requests'({ open }) {
+    const bobsLogin = { user: 'bob', password: 'x' };
+    const [ann, bob] = [await open({ login }), await open({ login: bobsLogin })];
+    await bob.create('/bob', '', { acl: [ME] });
+    await Promise.all([
+      ann.node('/set').set('', { acl: [ME] }),
+      ann.node('/update').update(async () => 'a', { acl: [ME] }),
+      ann.create('/parent/child', '', { acl: [ME], parents: true }),
+      ann.login(bobsLogin),
+      ann.node('/later').set('', { acl: [ME] }),
+      ann.get('/bob'),
+    ]);
+    for (const path of ['/set', '/update', '/parent/child']) await fails(bob.get(path), 'NoAuth');
+    assert.ok(await bob.get('/later'));
+  },
+
+  async 'lets the change of an update log in, or close the client'({ zk, open }) {
+    await zk.node('/v').update(() => zk.login(login).then(() => 'kept'));
+    const other = await open();
+    await fails(
+      other.node('/v').update(() => other.close().then(() => 'late')),
+      'Closed',
+    );
+    assert.equal((await zk.get('/v'))?.text(), 'kept');
+  },
+
+  async 'finishes earlier calls that take several requests on close'({ zk, open }) {
+    const other = await open();
+    const append = () => other.node('/update').update((old = '') => `${old}+`);
+    await Promise.all([
+      other.node('/a/set').set('set'),
+      append(),
+      append(),
+      other.create('/b/child', 'child', { parents: true }),
+      other.close(),
+      fails(append(), 'Closed'),
+    ]);
+    const znodes = await zk.getMany(['/a/set', '/update', '/b/child'], { sync: true });
+    assert.deepEqual(
+      znodes.map((it) => it?.text()),
+      ['set', '++', 'child'],
+    );
+  },
+
+  async 'sends no write that waited for a login in a later session'({ openLinked }) {
+    const [zk, link] = await openLinked();
+    await zk.create('/v', 'kept');
+    link.silence();
+    const earlier = [zk.node('/w').update(() => ''), zk.login(login)];
+    const failure = fails(zk.set('/v', 'b'), 'SessionExpired', { outcome: 'not-done' });
+    await link.endSession();
+    link.heal();
+    await Promise.all([failure, ...earlier]);
+  },
+
   async 'sends no write that waited for an ACL check in a later session'({ openLinked }) {
     const [zk, link] = await openLinked();
     await zk.create('/v', 'kept');
