@@ -78,12 +78,20 @@ async function writeDeclarations(out) {
     ...['--lib', 'es2023', '--rootDir', '.', '--outDir', scratch, ...DECLARED],
   ]);
   for (const source of DECLARED) {
-    const file = path.join(scratch, source.replace(/ts$/, 'd.ts'));
-    const text = fs.readFileSync(file, 'utf8');
-    for (const kind of ['', 'c']) {
-      const flattened = text.replace(/from '[./\w]*\/([\w-]+)\.ts'/g, `from './$1.${kind}js'`);
-      fs.writeFileSync(path.join(out, `${path.basename(source, '.ts')}.d.${kind}ts`), flattened);
-    }
+    const [folder, name] = [path.posix.dirname(source), path.basename(source, '.ts')];
+    const text = fs.readFileSync(path.join(scratch, folder, `${name}.d.ts`), 'utf8');
+    for (const kind of ['', 'c'])
+      fs.writeFileSync(path.join(out, `${name}.d.${kind}ts`), flatten(text, folder, kind));
   }
   fs.rmSync(scratch, { recursive: true });
+}
+
+/** Points the imports of a declaration file from `folder` at its siblings in the package. */
+function flatten(text, folder, kind) {
+  return DECLARED.reduce((result, source) => {
+    const relative = path.posix.relative(folder, source);
+    const specifier = relative.startsWith('.') ? relative : `./${relative}`;
+    const sibling = `./${path.basename(source, '.ts')}.${kind}js`;
+    return result.replaceAll(`from '${specifier}'`, `from '${sibling}'`);
+  }, text);
 }

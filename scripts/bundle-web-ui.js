@@ -47,7 +47,8 @@ export async function bundleWebUi(out) {
   let html = fs.readFileSync(`${SOURCE}/index.html`, 'utf8');
   const files = outputs.map(({ path: file, contents }) => {
     const name = path.basename(file);
-    html = html.replace(`"${name.replace(/-\w+/, '')}"`, `"${name}"`);
+    const unhashed = name.slice(0, name.lastIndexOf('-')) + path.extname(name);
+    html = html.replace(`"${unhashed}"`, `"${name}"`);
     return entryOf(name, path.extname(name), contents);
   });
   const all = JSON.stringify([entryOf('', '.html', html), ...files]);
