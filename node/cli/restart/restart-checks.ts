@@ -8,6 +8,7 @@ import { checkConfig } from '../check/check-command.ts';
 import { REPAIR_NOTE } from '../check/data-findings.ts';
 import { CommandError } from '../common/command-error.ts';
 import { warn } from '../common/report.ts';
+import { explainDenial } from '../common/sudo-advice.ts';
 import { accessFindings } from '../doctor/access-findings.ts';
 import { outputOf } from '../doctor/local-server.ts';
 import { packageVersion } from '../package-files.ts';
@@ -25,6 +26,8 @@ const HARMFUL_CODES: readonly string[] = [
 
 /** Throws CommandError. `acceptsRisk` turns the findings that are not certain into warnings. */
 export async function checkRestart(board: LocalBoard, acceptsRisk: boolean): Promise<void> {
+  const denial = explainDenial(board.file, true);
+  if (denial !== undefined) throw new CommandError(denial);
   checkProgram(board);
   const { config, findings } = await checkConfig(board.file);
   if (findings.problems.length > 0)

@@ -34,6 +34,7 @@ describe('without sudo', { skip, concurrency: 2 }, () => {
   const commands = 'check,doctor,members,recover,set-aside,await-space,log wear,mqtt status,invite';
   const lines = [
     ...commands.split(',').map((command) => `${command} --config FILE`),
+    'restart --config FILE --wait 1s',
     'log verify DATA',
     'export DATA --to DATA2',
   ];
