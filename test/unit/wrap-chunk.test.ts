@@ -18,7 +18,14 @@ test('a wrapped chunk keeps its imports, exports and source positions', async ()
 });
 
 test('an export that changes fails the build', () => {
-  for (const change of ['a=2', 'a+=2', 'a??=2', 'a++', '--a']) {
+  const operators = ['=', '+=', '??=', '^=', '<<=', '/=', '%='].map((it) => `a${it}2`);
+  const patterns = ['[,a]=x', '[...a]=x', '({a}=x)', '({y:[a=1]}=x)', '({...a}=x)'];
+  const others = ['a++', '--a', 'for(a of x);', 'for(a in x);'];
+  for (const change of [...operators, ...patterns, ...others]) {
     assert.throws(() => wrapChunk(chunk(`var a=1;function b(){${change}}`)), /export a must be/);
   }
+});
+
+test('a string or a property with the name of an export is no change', () => {
+  wrapChunk(chunk('var a={};function b(){a.a=1;[a.b]=x;({a:y}=x);return" a=2"}'));
 });
