@@ -79,7 +79,7 @@ function hashOf(roots) {
     const stat = fs.statSync(file, { throwIfNoEntry: false });
     if (stat?.isDirectory()) {
       for (const name of fs.readdirSync(file).sort()) add(path.join(file, name));
-    } else if (stat !== undefined && /\.(tsx?|c?js|json|css|html|svg)$/.test(file)) {
+    } else if (stat !== undefined && /\.(tsx?|c?js|json|css|html|svg|sh)$/.test(file)) {
       hash.update(`${file}\0`).update(fs.readFileSync(file));
     }
   };
