@@ -48,7 +48,8 @@ export async function addProgram(
     ...listMatchingFiles('deploy/lab', /\.yaml$/),
   ];
   // Remove the shebang: the launcher selects the Node.js binary.
-  staging.write(`${INSTALL_DIR}/${MAIN}`, readCheckoutFile(MAIN).replace(/^#!.*/, ''));
+  const main = readCheckoutFile(MAIN);
+  staging.write(`${INSTALL_DIR}/${MAIN}`, main.slice(main.indexOf('\n')));
   for (const name of bundle) staging.copy(`${INSTALL_DIR}/${name}`, name);
 
   let isStripped = true;
