@@ -24,7 +24,8 @@ export function wrapChunk(text) {
   // only the banner.
   const code = imports.reduce(blankOut, text.slice(0, list.start));
   const wrapped = `(function(${imported}){${code}\nreturn{${exported}}})(${imported})`;
-  return `${imports.map(printImport).join('')}var{${exported}}=${wrapped};${text.slice(list.start)}`;
+  const head = imports.map(printImport).join('');
+  return `${head}var{${exported}}=${wrapped};${text.slice(list.start)}`;
 }
 
 function blankOut(text, { start, end }) {

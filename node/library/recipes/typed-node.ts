@@ -37,7 +37,7 @@ import { afterSync, readZnode } from '../reads.ts';
 import { decode, encode, toStat, toWireAcl } from '../records.ts';
 import type { Watches } from '../watches.ts';
 
-/** How long a `change` holds up later updates, logins and `close`. It may be waiting for one of them. */
+/** How long a `change` holds up later updates, logins and `close`. It may be awaiting one. */
 const CHANGE_WAIT_MS = 1_000;
 const BACKOFF_MS_MAX = 250;
 
