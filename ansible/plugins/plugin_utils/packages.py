@@ -44,7 +44,7 @@ def package_for(board: Board, directory: str, version: Optional[str], is_upgrade
 def room_for(path: str) -> int:
     """Bytes, packed and unpacked. An estimate, because the controller may have no dpkg to ask."""
     packed = os.path.getsize(path)
-    return packed + min(6 * packed, 120 << 20)
+    return packed + min(6 * packed, 135 << 20)
 
 
 def order_of(version: str) -> list:
