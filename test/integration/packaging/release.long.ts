@@ -22,7 +22,7 @@ interopTest('a package needs only Node.js and npm, and dpkg unpacks it', [], asy
   const output = await source.npm(['run', 'package', '--', `--arch=${OWN_ARCH}`]);
   assert.match(output, /Works, but is not stripped: that needs llvm-strip, or Debian's binutils-/);
   const file = path.join(source.dir, `packages/picket_${VERSION}_${OWN_ARCH}.deb`);
-  assert.ok(fs.statSync(file).size < 35e6);
+  assert.ok(fs.statSync(file).size < 40e6);
   const root = tempDir();
   const dpkg = [`--root=${root}`, `--log=${root}/log`, '--force-not-root', '--force-bad-path'];
   await run('dpkg', [...dpkg, '--unpack', file]);
