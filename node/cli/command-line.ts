@@ -236,7 +236,17 @@ export function createProgram(name: string, setExitCode: (exitCode: number) => v
 
   addLabCommands(program, setExitCode);
 
-  return program.commandsGroup('Help:').helpCommand(true);
+  program
+    .commandsGroup('Help:')
+    .command('completion')
+    .description('print the bash completion; the Debian package installs it already')
+    .addHelpText('after', '\nExample:\n  source <(picket completion)')
+    .action(async () => {
+      const { runCompletion } = await import('./completion/completion-command.ts');
+      setExitCode(runCompletion(program));
+    });
+
+  return program.helpCommand(true);
 }
 
 /** Adds a command that sends only four-letter words, which need no login. */

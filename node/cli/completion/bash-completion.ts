@@ -3,7 +3,8 @@ import type { Command } from 'commander';
 import { flattenCommands, type NamedCommand } from './command-tree.ts';
 
 export function generateBashCompletion(picket: Command): string {
-  const commands = flattenCommands(picket);
+  // The program's own name may be `npx picket` or a path.
+  const commands = flattenCommands(picket, 'picket');
   return `# Completes the commands and options of picket. If none matches, bash offers file names.
 _picket() {
   local typed=picket word words options current=\${COMP_WORDS[COMP_CWORD]}

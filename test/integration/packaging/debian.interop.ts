@@ -9,6 +9,7 @@ import { describe, test } from 'node:test';
 import { ARCHITECTURES } from '../../../deploy/debian/architectures.ts';
 import { fetchNodeRuntime } from '../../../deploy/debian/node-runtime.ts';
 import { buildPackage } from '../../helpers/commands/debian-package.ts';
+import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { softwareMissing } from '../../helpers/interop/software.ts';
 import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
@@ -33,8 +34,7 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
     test('for arm64 passes lintian and serves under emulation', async () => {
       const out = tempDir();
       const file = await buildPackage({ out, arch: 'arm64' });
-      // The suppressed tag complains about zstd compression, which only quick builds use.
-      await assertLintianIsClean(file, '--suppress-tags=malformed-deb-archive');
+      await assertLintianIsClean(file);
       const root = await unpack(file);
       const node = ['-L', '/usr/aarch64-linux-gnu', `${root}/usr/lib/picket/bin/node`];
       await assertServesEmulated(root, 'qemu-aarch64-static', node);
@@ -46,18 +46,8 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
     const root = await unpack(await buildPackage({ out, arch: 'armhf' }));
     const page = await run('man', ['-l', `${root}/usr/share/man/man1/picket.1.gz`]);
     assert.match(page, /picket log dump .*\n +print every record[\s\S]*--log-dir/);
-    assert.deepEqual(await completions(root, 's'), [
-      'status',
-      'set',
-      'server',
-      'setting',
-      'spare',
-      'set-aside',
-    ]);
-    assert.deepEqual(await completions(root, 'log dump --l'), ['--log-dir']);
-    assert.deepEqual(await completions(root, 'power o'), ['off', 'on']);
-    assert.deepEqual(await completions(root, 'power off o'), []);
-    assert.deepEqual(await completions(root, 'cli -s'), ['-server']);
+    const completion = `${root}/usr/share/bash-completion/completions/picket`;
+    assert.equal(fs.readFileSync(completion, 'utf8'), await picketOutput(['completion']));
   });
 
   test('builds reproducibly, regardless of the umask', async () => {
@@ -79,10 +69,3 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
     await assert.rejects(fetchNodeRuntime(other), /not the nodeIntegrity in/);
   });
 });
-
-/** The completions that bash offers after `picket` followed by `input`. */
-async function completions(root: string, input: string): Promise<string[]> {
-  const script = `. "$0"; COMP_WORDS=(picket "$@") COMP_CWORD=$#; _picket; echo "\${COMPREPLY[@]}"`;
-  const file = `${root}/usr/share/bash-completion/completions/picket`;
-  return (await run('bash', ['-c', script, file, ...input.split(' ')])).match(/\S+/g) ?? [];
-}
