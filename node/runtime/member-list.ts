@@ -190,6 +190,9 @@ export class MemberList {
         const conflict = net.election.idConflicts.find((it) => it.sid === sid);
         const isFound = net.election.isUp(sid) && conflict === undefined;
         if (isFound && this.isApplied(move)) return true;
+        // Another member has been found at the stored address, so any link to it is that one's.
+        if (this.moves.some(({ inFile }) => isSameAddress(inFile, move.stored)))
+          return await hasMovedAway(move, { ...context, isFileNewer: true });
         // A link alone does not prove the stored address: a joining server dials the file's first.
         if (isFound && !isFileNewer && zab.isServing) {
           if (this.testedLines.has(move.stored)) return false;
@@ -252,6 +255,10 @@ export class MemberList {
 /** Whether zoo.cfg gives the stored host to another member. */
 function isTaken({ stored }: Move, moves: readonly Move[]): boolean {
   return moves.some(({ inFile }) => inFile.host === stored.host);
+}
+
+function isSameAddress(a: ServerSpec, b: ServerSpec): boolean {
+  return a.host === b.host && a.electionPort === b.electionPort;
 }
 
 function isSameHost(a: ServerSpec, b: ServerSpec): boolean {

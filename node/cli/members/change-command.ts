@@ -22,7 +22,13 @@ import { resolveTarget } from '../connection/target.ts';
 import { runClientCommand } from '../script/failure.ts';
 import { findRisks, planChange, reportedDomains, withSwappedHosts } from './change-plan.ts';
 import { EnsembleAccess } from './ensemble-access.ts';
-import { awaitCaughtUp, awaitDialable, awaitMovable, awaitServing } from './readiness.ts';
+import {
+  awaitCaughtUp,
+  awaitDialable,
+  awaitMovable,
+  awaitServing,
+  awaitSwapFound,
+} from './readiness.ts';
 
 export interface ChangeRequest {
   readonly leaving?: number;
@@ -58,6 +64,8 @@ export function runChange(request: ChangeRequest, options: ChangeOptions): Promi
     await ensemble.identifyNamedServers();
     const { current, leader } = await ensemble.findLeader();
     await ensemble.withClient(leader, checkPermission);
+    if (joining !== undefined && joining.sid === request.leaving)
+      await awaitSwapFound(ensemble, current, joining, options.wait);
     const online = await ensemble.findOnline(current);
     const { boards: actual = [], automaticVoters } = (await queryEndpoint(leader)).boards ?? {};
     const base = withSwappedHosts(

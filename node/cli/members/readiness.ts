@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatHostPort } from '../../client/connect-string.ts';
 import type { Endpoint } from '../../client/transport.ts';
+import type { Membership } from '../../core/zab/membership/configuration.ts';
 import type { ServerSpec } from '../../core/zab/membership/server-line.ts';
 import { counterOf } from '../../core/zxid.ts';
 import { queryEndpoint, type Report } from '../../ensemble/member-queries.ts';
@@ -17,11 +18,13 @@ const START_REMEDY =
   'reconfigEnabled=true';
 
 const IS_UNTESTED = 'has not been dialed by the leader yet';
+const IS_NOT_FOUND = 'has not been found at its new address';
 const HAS_OTHER_KEY = "does not have the leader's cluster keys";
 const HAS_CLOSED_PORT = 'does not accept connections on its quorum port or election port';
 const REMEDIES = new Map([
   [IS_BEHIND, 'give it more time with --wait'],
   [IS_UNTESTED, 'give it more time with --wait'],
+  [IS_NOT_FOUND, 'start it, and put its new line into zoo.cfg on every board'],
   [
     HAS_OTHER_KEY,
     'give it the same keys as the members, also the second one, and run picket restart',
@@ -83,6 +86,26 @@ export function awaitMovable(
     // A ZooKeeper server reports nothing until it serves.
     return (await probePort({ host, port: electionPort })) === 'open' ? null : absence;
   });
+}
+
+/**
+ * After two boards have swapped addresses, a leader that has not moved needs a few seconds to find
+ * them. Until then, it reports the other member at the new address of `server`.
+ */
+export async function awaitSwapFound(
+  ensemble: EnsembleAccess,
+  current: Membership,
+  server: ServerSpec,
+  waitMs: number,
+): Promise<void> {
+  const { sid, host, electionPort } = server;
+  const other = current.servers.find(
+    (it) => it.sid !== sid && it.host === host && it.electionPort === electionPort,
+  );
+  if (other === undefined || (await ensemble.query(server)).boards?.askedSid !== sid) return;
+  await awaitReady(ensemble, other, waitMs, async ({ boards }) =>
+    boards?.boards.find((it) => it.sid === other.sid)?.host === host ? IS_NOT_FOUND : null,
+  );
 }
 
 export function awaitServing(
