@@ -16,6 +16,3 @@ jobs:
       - uses: ./.github/actions/debian
       - run: .ci/run setup
       - run: npm run suite -- nightly
-      - if: failure()
-        uses: actions/upload-artifact@v7
-        with: {name: test-results, path: test-results}
