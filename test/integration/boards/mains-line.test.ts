@@ -9,6 +9,7 @@ import { BoardPrograms, setPath } from '../../helpers/boards/board-programs.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { eventually, Program, until } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { lacksPrograms } from '../../helpers/system/system-commands.ts';
 
 const SOURCE = new URL('../../../firmware-host/host/sensors/', import.meta.url);
 
@@ -55,7 +56,7 @@ function processName(pid: number): string {
   }
 }
 
-describe('the mains line of a UPS HAT', () => {
+describe('the mains line of a UPS HAT', { skip: lacksPrograms('setpriv') }, () => {
   const fixtures: Fixture[] = [];
   const createFixture = (...args: ConstructorParameters<typeof Fixture>): Fixture => {
     const fixture = new Fixture(...args);
