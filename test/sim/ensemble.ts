@@ -208,6 +208,8 @@ function createConfig(
   const superDigest = `DigestAuthenticationProvider.superDigest=${digestUser(ADMIN_CREDENTIALS)}`;
   const text = [
     `tickTime=${plan.tickTimeMs}`,
+    // The journal times its flushes in real time, so a busy machine would change the trace.
+    'fsync.warningthresholdms=20000',
     'initLimit=10',
     'syncLimit=5',
     'dataDir=/data',
