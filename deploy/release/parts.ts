@@ -35,7 +35,7 @@ const EMULATORS = [
 /** In the order in which they must be built. */
 export async function findParts(): Promise<Part[]> {
   const packages = await Promise.all(ARCH_NAMES.map(debianPackage));
-  return [...packages, { build: packTarball }, await collection(), ...(await images())];
+  return [...packages, ...(await sourceArchives()), ...(await images())];
 }
 
 async function debianPackage(arch: ArchName): Promise<Part> {
@@ -43,6 +43,15 @@ async function debianPackage(arch: ArchName): Promise<Part> {
     makePackage({ out: path.join(scratch, OUTPUT), version, arch, isQuick });
   if (await canStrip(ARCHITECTURES[arch])) return { build };
   return { build, lack: `stripping the ${arch} package: ${stripHint(arch)}` };
+}
+
+/** npm and ansible-galaxy pack the files as they are, with their line ends and modes. */
+async function sourceArchives(): Promise<Part[]> {
+  const hasCrlf = fs.readFileSync(checkoutPath('deploy/systemd/picket.service')).includes('\r');
+  if (!hasCrlf && process.platform !== 'win32') return [{ build: packTarball }, await collection()];
+  return [
+    { lack: 'the npm tarball and the collection: that needs LF line ends on Linux or macOS' },
+  ];
 }
 
 function packTarball({ scratch }: Release): Promise<unknown> {

@@ -47,7 +47,13 @@ interopTest('a package is reproducible without git', [], async () => {
   assert.ok((await build()).equals(await build()));
 });
 
+interopTest('a complete release is refused with CRLF line ends', [], async () => {
+  const release = source.npm(['run', 'release', '--', '--complete']);
+  await assert.rejects(release, /npm tarball and the collection: that needs LF line ends/);
+});
+
 interopTest('a release names what it leaves out, and has checksums', ['ansible'], async () => {
+  await source.copySources('\n');
   const output = await source.npm(['run', 'release', '--', '--quick'], ['ansible-galaxy']);
   assert.match(output, /^Left out stripping the arm64 package: that needs llvm-strip/m);
   assert.match(output, /^Left out the container images: that needs a working podman or docker/m);

@@ -13,19 +13,23 @@ const TIMEOUT_MS = 10 * 60_000;
 export class SourceArchive {
   readonly dir = path.join(tempDir(), 'my picket');
 
-  /** Copies the sources, makes their changelog that of a release, and runs `npm ci`. */
   static async install(): Promise<SourceArchive> {
     const source = new SourceArchive();
+    await source.copySources('\r\n');
+    await source.npm(['ci', '--prefer-offline', '--no-audit']);
+    return source;
+  }
+
+  /** Also makes the changelog that of a release. */
+  async copySources(lineEnd: string): Promise<void> {
     const names = await run('git', ['ls-files', '-co', '--exclude-standard'], { cwd: REPO_DIR });
     for (const name of names.trimEnd().split('\n')) {
       const bytes = fs.readFileSync(path.join(REPO_DIR, name));
-      const file = path.join(source.dir, name);
+      const file = path.join(this.dir, name);
       fs.mkdirSync(path.dirname(file), { recursive: true });
-      fs.writeFileSync(file, isUtf8(bytes) ? `${bytes}`.replace(/\r?\n/g, '\r\n') : bytes);
+      fs.writeFileSync(file, isUtf8(bytes) ? `${bytes}`.replace(/\r?\n/g, lineEnd) : bytes);
     }
-    source.edit('CHANGELOG.md', /^## .*/m, `## ${packageVersion()} - 2026-01-31`);
-    await source.npm(['ci', '--prefer-offline', '--no-audit']);
-    return source;
+    this.edit('CHANGELOG.md', /^## .*/m, `## ${packageVersion()} - 2026-01-31`);
   }
 
   edit(name: string, pattern: RegExp, replacement: string): void {

@@ -62,7 +62,8 @@ test('npm run release saves an image that loads and runs', async () => {
   const image = `${IMAGE}:${version}-amd64`;
   await podman.run('rmi', image);
   await podman.run('load', `--input=${dir}/release/picket-image_${version}_amd64.tar`);
-  assert.equal(await podman.run('run', '--rm', image, 'picket', '--version'), version);
+  const run = ['run', '--rm', '--no-healthcheck', image];
+  assert.equal(await podman.run(...run, 'picket', '--version'), version);
   assert.match(await podman.run('image', 'inspect', image), /"Healthcheck"/);
   await podman.run('rmi', image);
 });
