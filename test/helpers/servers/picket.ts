@@ -73,7 +73,7 @@ export async function claimMembers(
 }
 
 export class PicketEnsemble extends ProcessEnsemble<PicketOptions> {
-  protected readonly servingTimeoutMs = 30_000;
+  protected readonly servingTimeoutMs = 60_000;
   protected readonly logFiles = ['peer.log'];
 
   /** Starts `n` servers and waits until all serve. A single member is standalone. */

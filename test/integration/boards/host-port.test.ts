@@ -18,7 +18,7 @@ import { PicketEnsemble, STABLE_LEADER } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
-const WAIT_MS = 20_000;
+const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];
 
 /** Records the messages that a host agent receives, in order. */

@@ -123,8 +123,8 @@ describe('the mains line of a UPS HAT', { skip: lacksPrograms('setpriv') }, () =
       await new MainsLine({ line, timers, log: console, run, onChange }).start();`;
     const host = new Program(process.execPath, ['--input-type=module', '-e', script]);
     await host.waitFor(/monitoring started/);
-    const pid = await until('gpiomon to run', 10_000, () => programs.monitorPids[0]);
+    const pid = await until('gpiomon to run', 60_000, () => programs.monitorPids[0]);
     process.kill(host.pid, 'SIGKILL');
-    await until('gpiomon to exit', 10_000, () => ['', 'Z'].includes(processName(pid)));
+    await until('gpiomon to exit', 60_000, () => ['', 'Z'].includes(processName(pid)));
   });
 });

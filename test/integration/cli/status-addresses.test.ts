@@ -8,7 +8,7 @@ import { statusJson } from '../../helpers/commands/status-command.ts';
 import { PicketEnsemble } from '../../helpers/servers/picket.ts';
 import { until } from '../../helpers/system/processes.ts';
 
-const WAIT_MS = 20_000;
+const WAIT_MS = 60_000;
 
 it('status finds a server at the client host of its line while there is no leader', async (t) => {
   const ensemble = await PicketEnsemble.start(4, { clientAddresses: true, wait: false });

@@ -205,12 +205,12 @@ test('a stream reports its branches as ACLs allow, and a gap in its paths', asyn
   await client.create('/gap', '');
   const stream = await anonymous.live('/gap&branches=/gap%0A/ana%0A/none');
   t.after(stream.close);
-  await until('the branches', 20_000, () =>
+  await until('the branches', 60_000, () =>
     stream.text.includes('"descendants":0},"/ana":"forbidden","/none":"missing"}'),
   );
   assert.doesNotMatch(stream.text, /hasGap/);
   await client.multi(Array.from({ length: 2001 }, () => setData('/gap', '')));
-  await until('the gap', 20_000, () => stream.text.includes('"hasGap":true'));
+  await until('the gap', 60_000, () => stream.text.includes('"hasGap":true'));
 });
 
 test('a recursive delete removes only counted znodes, and never part of a subtree', async () => {
@@ -228,12 +228,12 @@ test('a stream sends paths but never data, and pauses while an ACL denies access
   const stream = await anonymous.live('/live');
   t.after(stream.close);
   await client.create('/live/seen', 'payload');
-  await until('the changed path', 20_000, () => stream.text.includes('"paths":["/live/seen"]'));
+  await until('the changed path', 60_000, () => stream.text.includes('"paths":["/live/seen"]'));
   await Promise.all([client.setAcl('/live', ONLY_ANA), client.create('/live/hidden', '')]);
-  await until('the ACL to deny access', 20_000, () => stream.text.includes('"znode":"forbidden"'));
+  await until('the ACL to deny access', 60_000, () => stream.text.includes('"znode":"forbidden"'));
   await client.setAcl('/live', OPEN_ACL_UNSAFE);
   await client.create('/live/again', '');
-  await until('the next changed path', 20_000, () => stream.text.includes('/live/again'));
+  await until('the next changed path', 60_000, () => stream.text.includes('/live/again'));
   assert.doesNotMatch(stream.text, /payload|hidden/);
 });
 

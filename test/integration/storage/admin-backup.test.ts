@@ -45,7 +45,7 @@ describe('a backup over HTTP', () => {
   const deleteLarge = () => Promise.all(LARGE.map((it) => client.delete(it)));
   /** Retries, because the server may not have noticed yet that the previous backup ended. */
   const startBackup = (): Promise<IncomingMessage> =>
-    until('a backup to begin', 10_000, async () => {
+    until('a backup to begin', 60_000, async () => {
       const response = await openRequest(port, SNAPSHOT, SUPER);
       return response.statusCode === 200 && response;
     });

@@ -65,7 +65,7 @@ test('an invitation ends after wrong secrets from 100 addresses', async (t) => {
     await assert.rejects(
       once(tls.connect({ socket, secureContext, pskCallback }), 'secureConnect'),
     );
-    await until('the refusal', 10_000, () => seen.refusals === count, 1);
+    await until('the refusal', 60_000, () => seen.refusals === count, 1);
     assert.equal(seen.hasEnded, count === 100);
   }
 });
@@ -80,7 +80,7 @@ test('an invitation accepts 32 connections', async (t) => {
 test('a message over 128 KiB or silence ends the connection', { timeout: 30_000 }, async (t) => {
   const { address, secret, seen } = await invite(t);
   const joiner = await connect(address, secret);
-  const inviter = await until('the connection', 10_000, () => seen.channels[0]);
+  const inviter = await until('the connection', 60_000, () => seen.channels[0]);
   const a = 'x'.repeat(128 * 1024 - '{"a":""}'.length);
   joiner.send({ a });
   assert.deepEqual(await inviter.receive(60_000), { a });

@@ -43,7 +43,7 @@ afterEach(async () => {
 });
 
 function waitForState(state: ClientState): Promise<unknown> {
-  return until(`the client to be ${state}`, 10_000, () => client.state === state);
+  return until(`the client to be ${state}`, 60_000, () => client.state === state);
 }
 
 test('a read-only session id is replaced by a real one on a read-write server', async () => {

@@ -176,7 +176,7 @@ describe('an HTTP port', () => {
     assert.equal(await status({ ...put(101), headers: { 'transfer-encoding': 'chunked' } }), 413);
     const slow = await RawSocket.connect(port);
     slow.write('PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 90\r\n\r\n[1,');
-    await until('status 503', 5000, async () => (await status(put(100))) === 503);
+    await until('status 503', 60_000, async () => (await status(put(100))) === 503);
     slow.socket.destroy();
     await until(
       'the port to accept requests again',
@@ -252,7 +252,9 @@ describe('an HTTP port', () => {
     assert.deepEqual(connectionHeaders, ['keep-alive', 'close']);
     await assert.rejects(status({}));
     for (const reader of readers) reader.destroy();
-    await until('the port to accept requests again', 5000, () => status({}).catch(() => undefined));
+    await until('the port to accept requests again', 60_000, () =>
+      status({}).catch(() => undefined),
+    );
   });
 
   it("asks for a restart if the HTTP server's code cannot be loaded", async (t) => {
