@@ -15,7 +15,7 @@ import { type Cases, eventually, fails, next, runCase } from './library-bench.ts
 import { LOCK_CASES } from './lock-cases.ts';
 import { OPERATION_CASES } from './operation-cases.ts';
 import { PARENT_CASES } from './parent-cases.ts';
-import { UPDATE_CASES } from './update-cases.ts';
+import { BACKOFF_CASES, UPDATE_CASES } from './update-cases.ts';
 import { WATCH_CASES } from './watch-cases.ts';
 
 const CASES = {
@@ -52,8 +52,8 @@ export function describeLibrary(
       runCase(body, ensemble.server(1).clientPort, kind === 'ZooKeeper');
 
     describe('cases', { concurrency: 8 }, () => {
-      // early-failover.slow.ts runs the others against Picket.
-      const cases = kind === 'Picket' ? CASES : { ...CASES, ...FAILOVER_CASES };
+      // timing.slow.ts runs the others against Picket.
+      const cases = kind === 'Picket' ? CASES : { ...CASES, ...FAILOVER_CASES, ...BACKOFF_CASES };
       for (const [name, body] of Object.entries(cases)) test(name, { timeout }, () => run(body));
     });
 

@@ -277,20 +277,6 @@ export const UPDATE_CASES: Cases = {
     await fails(update, 'BadVersion', { outcome: 'unknown', detail: /recreated/ });
   },
 
-  async 'needs about one write for each of many updates'({ zk, openLinked }) {
-    await zk.create('/n', '0');
-    const addMany = async (count: number): Promise<number> => {
-      const [client, link] = await openLinked();
-      const add = () => client.node('/n', json<number>()).update((old = 0) => old + 1);
-      await Promise.all(Array.from({ length: count }, add));
-      return link.count(OpCode.setData);
-    };
-    assert.equal(await addMany(100), 100);
-    const counts = await Promise.all(Array.from({ length: 10 }, () => addMany(10)));
-    assert.ok(counts.reduce((sum, count) => sum + count) < 300, `${counts} writes`);
-    assert.equal((await zk.get('/n'))?.text(), '200');
-  },
-
   async 'lets updates pass one that waits for them, or give up'({ zk }) {
     const node = zk.node('/v');
     const { value } = await node.update(async (old) => {
@@ -313,3 +299,20 @@ function countChecks({ requests }: ClientLink): number {
 function recreate(zk: Client): Promise<unknown> {
   return zk.transaction().delete('/v').create('/v', 'new').commit();
 }
+
+/** The backoff has a limit in real time, so slow round trips cause more conflicts. */
+export const BACKOFF_CASES: Cases = {
+  async 'needs about one write for each of many updates'({ zk, openLinked }) {
+    await zk.create('/n', '0');
+    const addMany = async (count: number): Promise<number> => {
+      const [client, link] = await openLinked();
+      const add = () => client.node('/n', json<number>()).update((old = 0) => old + 1);
+      await Promise.all(Array.from({ length: count }, add));
+      return link.count(OpCode.setData);
+    };
+    assert.equal(await addMany(100), 100);
+    const counts = await Promise.all(Array.from({ length: 10 }, () => addMany(10)));
+    assert.ok(counts.reduce((sum, count) => sum + count) < 300, `${counts} writes`);
+    assert.equal((await zk.get('/n'))?.text(), '200');
+  },
+};
