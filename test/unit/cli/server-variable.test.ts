@@ -22,7 +22,8 @@ async function warningsFor(variable: string, options: ConnectionOptions = {}): P
   return warnings.join('\n');
 }
 
-test('the warning needs other servers, or a chroot', async () => {
+test('the warning needs other servers, or a chroot', async (t) => {
+  t.after(() => Reflect.deleteProperty(process.env, 'PICKET_SERVER'));
   for (const variable of ['a.test,b.test', 'localhost:2182', 'localhost/app', 'a:b:c'])
     assert.match(await warningsFor(variable), WARNING, variable);
   for (const variable of ['', '127.0.0.1', `a.test,${os.hostname()}:2181`])

@@ -9,6 +9,7 @@ import { lockDirectory } from '../../../node/log/lock/lock-file.ts';
 import { ManualTimers } from '../../helpers/sim/manual-clock.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { RecordingLog } from '../../helpers/system/recording-log.ts';
+import { lacksPrograms } from '../../helpers/system/system-commands.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
 
 describe('the server launcher', () => {
@@ -70,7 +71,8 @@ describe('the server launcher', () => {
     });
   }
 
-  it('logs a foreign lock holder once, and starts the server when it exits', async () => {
+  const skip = lacksPrograms('flock');
+  it('logs a foreign lock holder once, and starts the server when it exits', { skip }, async () => {
     const lock = lockDirectory(directory);
     // The lock file names an unknown process, as it would for a server in another container.
     fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), 'somebody\n');
