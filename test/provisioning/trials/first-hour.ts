@@ -84,12 +84,6 @@ describe('the first hour', () => {
       await healthy.awaitSuccess();
       assert.match(await next.awaitSuccess(), /taken/);
     });
-    await t.test('the services restart, and need no resolver process', async () => {
-      await assertNoResolver([second, third]);
-      await third.sh('systemctl restart picket picket-host');
-      await timed(t, 'the restart without DNS', () => site.leader([second, third]));
-      await assertNoResolver([second, third]);
-    });
     await t.test('the host agent resolves a name too', async () => {
       const ups = open(
         second,
@@ -101,7 +95,14 @@ print(server.accept()[0].recv(99))'`,
       await third.sh(`echo picket.ups=ups@board2.local >>${config}; systemctl restart picket-host`);
       await ups.waitFor(/GET VAR ups/);
       await assertNoResolver([third]);
-      await third.sh(`sed -i /^picket.ups=/d ${config}; systemctl restart picket-host`);
+      await third.sh(`sed -i /^picket.ups=/d ${config}`);
+    });
+    // The restart also makes the server forget the signals of the UPS.
+    await t.test('the services restart, and need no resolver process', async () => {
+      await assertNoResolver([second, third]);
+      await third.sh('systemctl restart picket picket-host');
+      await timed(t, 'the restart without DNS', () => site.leader([second, third]));
+      await assertNoResolver([second, third]);
     });
 
     await first.powerOn();
