@@ -3,6 +3,8 @@ import { until } from '../helpers/system/processes.ts';
 import type { Board } from './rig/board.ts';
 
 const TIMEOUT_MS = 40_000;
+/** Each poll is an ssh login. */
+const POLL_MS = 250;
 
 export async function readUnitProperty(
   board: Board,
@@ -25,10 +27,12 @@ export function waitForLog(board: Board, unit: string, pattern: RegExp): Promise
  */
 export async function waitForOutput(board: Board, script: string, pattern: RegExp): Promise<void> {
   let output = '';
-  await until(`${pattern} from "${script}" on ${board.name}`, TIMEOUT_MS, async () => {
+  const isMatch = async (): Promise<boolean> => {
     output = (await board.sh(`${script} || true`)).trim();
     return pattern.test(output);
-  }).catch(async (error: Error) => {
+  };
+  const what = `${pattern} from "${script}" on ${board.name}`;
+  await until(what, TIMEOUT_MS, isMatch, POLL_MS).catch(async (error: Error) => {
     const log = await board.sh('journalctl -o cat -n 20 -u picket -u picket-host');
     throw new Error(`${error.message}; it printed:\n${output.slice(-1000)}\nThe log:\n${log}`);
   });

@@ -9,9 +9,9 @@ import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { fourLetter, parseSrvr, type ServerReport } from '../helpers/admin/four-letter.ts';
 import { buildReleased, type Release } from '../helpers/apache/released.ts';
 import { assertSameTrees, type ClientTree, readTree } from '../helpers/clients/client-tree.ts';
-import { buildPackage } from '../helpers/commands/debian-package.ts';
 import { until } from '../helpers/system/processes.ts';
 import type { Board } from './rig/board.ts';
+import { copyPackage } from './rig/cached-package.ts';
 import type { Play, PlayResult } from './rig/play.ts';
 import { Rig, type RigOptions } from './rig/rig.ts';
 
@@ -43,8 +43,7 @@ export class Site {
   }
 
   async addPackage(version?: string): Promise<void> {
-    const out = path.join(this.rig.dir, 'packages');
-    await buildPackage(version === undefined ? { out } : { out, version });
+    await copyPackage(path.join(this.rig.dir, 'packages'), version);
   }
 
   /** Installs the site's only package, as a user does without the playbooks. */

@@ -94,14 +94,9 @@ export class Board extends BoardShell {
   }
 
   /** Cuts the power, and boots from a freshly flashed card. */
-  async reflash(): Promise<void> {
+  async reflash(imageFile = this.options.image.file): Promise<void> {
     await this.cutPower();
-    await run('cp', [
-      '--sparse=always',
-      '--remove-destination',
-      this.options.image.file,
-      this.card,
-    ]);
+    await run('cp', ['--sparse=always', '--remove-destination', imageFile, this.card]);
     await this.powerOn();
   }
 

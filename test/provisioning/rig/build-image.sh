@@ -1,7 +1,8 @@
 #!/bin/sh
 # Builds what the boards start from; card-image.ts calls it and keeps the results.
 #   build-image.sh OUT base SUITE MMDEBSTRAP-ARGUMENTS…   OUT/card.img and the repository OUT/apt
-#   build-image.sh OUT zookeeper BASE                     OUT/card.img: BASE with Apache ZooKeeper
+#   build-image.sh OUT zookeeper CARD APT                 OUT/card.img: CARD with Apache ZooKeeper
+#   build-image.sh OUT provisioned CARD APT PACKAGE       OUT/card.img: CARD with chrony and Picket
 # It mounts file systems, so it has to run in a mount namespace of its own.
 set -eu
 
@@ -34,7 +35,27 @@ useradd --create-home --shell /bin/bash --groups sudo,adm pi
 echo pi:raspberry | chpasswd --crypt-method SHA512
 printf '#!/bin/sh\necho raspberry\n' >/usr/local/bin/askpass
 chmod +x /usr/local/bin/askpass
-python3 -m compileall -q /usr/lib/python3*
+# Ansible sends the same sources with each task, and compiling them costs more than most tasks do.
+# The cache is in memory, so a power cut cannot damage it.
+tee /etc/python3.*/sitecustomize.py >/dev/null <<'PYTHON'
+import importlib.util, marshal, os, zipimport
+
+def compile_once(path, source, compile_source=zipimport._compile_source):
+    file = f'/run/byte-code/{os.path.basename(path)}.{importlib.util.source_hash(source).hex()}'
+    if os.path.exists(file):
+        with open(file, 'rb') as cached:
+            return marshal.loads(cached.read())
+    code = compile_source(path, source)
+    os.makedirs(os.path.dirname(file), exist_ok=True)
+    with open(f'{file}.{os.getpid()}', 'wb') as cached:
+        cached.write(marshal.dumps(code))
+    os.rename(cached.name, file)
+    return code
+
+if os.geteuid() == 0:
+    zipimport._compile_source = compile_once
+PYTHON
+python3 -m compileall -q -j 0 /usr/lib/python3*
 # These would take the lock of apt, or processor time, in the middle of a trial.
 systemctl mask apt-daily.timer apt-daily-upgrade.timer console-getty.service user@.service
 # A board may not set the clock. With -x, chronyd measures and serves the time all the same.
@@ -48,18 +69,25 @@ SCRIPT
 }
 
 zookeeper() {
-  cp --sparse=always "$1/card.img" "$next/card.img"
+  extend "$1" "$2" "$ZOOKEEPER" 'systemctl disable zookeeper'
+}
+
+provisioned() {
+  extend "$1" "$2" chrony 'cat >/tmp/picket.deb; dpkg -i /tmp/picket.deb; rm /tmp/picket.deb' <"$3"
+}
+
+# extend CARD APT PACKAGES COMMANDS
+extend() {
+  cp --sparse=always "$1" "$next/card.img"
   mount -o loop "$next/card.img" "$tree"
-  mount --bind "$1/apt" "$tree/srv/apt"
+  mount --bind "$2" "$tree/srv/apt"
   mount -t proc -o ro proc "$tree/proc"
-  chroot "$tree" sh -eu <<SCRIPT
-printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
-chmod +x /usr/sbin/policy-rc.d
-DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends \
-  -o Dpkg::Options::=--force-unsafe-io $ZOOKEEPER </dev/null
-systemctl disable zookeeper
-rm /usr/sbin/policy-rc.d
-SCRIPT
+  chroot "$tree" sh -euc "printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d
+    chmod +x /usr/sbin/policy-rc.d
+    DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends \
+      -o Dpkg::Options::=--force-unsafe-io $3 </dev/null
+    $4
+    rm /usr/sbin/policy-rc.d"
   umount --recursive "$tree"
 }
 

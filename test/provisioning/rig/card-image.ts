@@ -1,18 +1,16 @@
 /**
  * The SD card image for the boards, and the apt repository that they install from. Building takes a
- * minute or two, so the results are cached in the temporary directory under a hash of the build
- * script. PICKET_BOARDS_DEBIAN=13 selects Debian 13 instead of 12.
+ * minute or two, so the results are cached. PICKET_BOARDS_DEBIAN=13 selects Debian 13, not 12.
  */
-import { createHash } from 'node:crypto';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run } from '../../helpers/system/processes.ts';
+import { cacheEntry } from './cache.ts';
+import { cachedPackage } from './cached-package.ts';
 
 const BUILD_SCRIPT = path.join(REPO_DIR, 'test/provisioning/rig/build-image.sh');
 const ARM_BUILD_SCRIPT = path.join(REPO_DIR, 'test/provisioning/arm/build-image.sh');
-const CACHE_DIR = path.join(os.tmpdir(), 'picket-board-images');
 const BUILD_TIMEOUT_MS = 20 * 60_000;
 const SUITES: Readonly<Record<string, string>> = { 12: 'bookworm', 13: 'trixie' };
 
@@ -24,8 +22,16 @@ export interface CardImage {
 export async function buildCardImage(hasZooKeeper: boolean): Promise<CardImage> {
   const suite = selectSuite();
   const base = await buildLayer(BUILD_SCRIPT, 'base', suite, ...(await aptArguments(suite)));
-  const top = hasZooKeeper ? await buildLayer(BUILD_SCRIPT, 'zookeeper', base) : base;
-  return { file: path.join(top, 'card.img'), repositoryDir: path.join(base, 'apt') };
+  const [file, repositoryDir] = [path.join(base, 'card.img'), path.join(base, 'apt')];
+  if (!hasZooKeeper) return { file, repositoryDir };
+  const top = await buildLayer(BUILD_SCRIPT, 'zookeeper', file, repositoryDir);
+  return { file: path.join(top, 'card.img'), repositoryDir };
+}
+
+/** Resolves to a copy of the card with what site.yml installs first: chrony and this checkout. */
+export async function buildProvisionedCard({ file, repositoryDir }: CardImage): Promise<string> {
+  const args = [file, repositoryDir, await cachedPackage()];
+  return path.join(await buildLayer(BUILD_SCRIPT, 'provisioned', ...args), 'card.img');
 }
 
 /** Resolves to the folder with the ARM board's card and kernels. Debian 12 has no 16 KB kernel. */
@@ -59,14 +65,9 @@ async function buildLayer(
   layer: string,
   ...args: readonly string[]
 ): Promise<string> {
-  const hash = createHash('sha256').update(fs.readFileSync(script)).update(args.join('\n'));
-  const dir = path.join(CACHE_DIR, `${layer}-${hash.digest('hex').slice(0, 16)}`);
-  fs.mkdirSync(CACHE_DIR, { recursive: true, mode: 0o755 });
-  // Check the owner: root boots these images, and any user could have created the folder.
-  if (fs.lstatSync(CACHE_DIR).uid !== 0)
-    throw new Error(`${CACHE_DIR} is not owned by root: remove it`);
+  const dir = cacheEntry(layer, [fs.readFileSync(script), ...args]);
   if (fs.existsSync(dir)) return dir;
-  process.stderr.write(`building the boards' image ${dir}, which takes a minute or two\n`);
+  process.stderr.write(`building the boards' image ${dir}\n`);
   const build = ['unshare', '--mount', 'sh', script, dir, layer, ...args];
   await run('flock', [`${dir}.lock`, ...build], { timeoutMs: BUILD_TIMEOUT_MS });
   return dir;

@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { linkCollection } from '../../helpers/commands/ansible.ts';
+import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program } from '../../helpers/system/processes.ts';
 import { type SshAccess, SUDO_PASSWORD } from './ssh.ts';
 
@@ -33,6 +34,7 @@ export interface Play {
 export function ansibleEnvironment(dir: string, ssh: SshAccess): Readonly<Record<string, string>> {
   return {
     ...linkCollection(path.join(dir, 'ansible-home')),
+    ANSIBLE_CONFIG: path.join(REPO_DIR, 'test/provisioning/rig/ansible.cfg'),
     ANSIBLE_REMOTE_TEMP: '~/.ansible/tmp',
     ANSIBLE_REMOTE_USER: 'pi',
     ANSIBLE_BECOME_PASS: SUDO_PASSWORD,

@@ -7,7 +7,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { Board } from './board.ts';
-import { buildCardImage } from './card-image.ts';
+import { buildCardImage, buildProvisionedCard } from './card-image.ts';
 import { ansibleEnvironment, type Play, type PlayOptions, startPlay } from './play.ts';
 import { makeSshAccess, type SshAccess } from './ssh.ts';
 
@@ -17,6 +17,11 @@ export interface RigOptions {
   readonly boards: number;
   /** Installs Debian's ZooKeeper, with its service disabled. */
   readonly zookeeper?: boolean;
+  /**
+   * For trials whose subject is not the installation: the first cards already have chrony and the
+   * package, but no configuration. `reflash` still gives a blank card.
+   */
+  readonly provisioned?: boolean;
   /** Read-only bind mounts for every board: `PATH` or `LOCAL_PATH:BOARD_PATH`. */
   readonly binds?: readonly string[];
 }
@@ -37,7 +42,8 @@ export class Rig {
   }
 
   /** Resolves when ssh responds on every board. */
-  static async start({ boards, zookeeper = false, binds = [] }: RigOptions): Promise<Rig> {
+  static async start(rigOptions: RigOptions): Promise<Rig> {
+    const { boards, zookeeper = false, provisioned = false, binds = [] } = rigOptions;
     if (!Number.isInteger(boards) || boards < 1 || boards > BOARDS_MAX) {
       throw new Error(`boards is ${boards}: choose a number from 1 to ${BOARDS_MAX}`);
     }
@@ -49,20 +55,16 @@ export class Rig {
     const dir = fs.mkdtempSync(path.join(labDir, 'rig-'));
     const numbers = Array.from({ length: boards }, (_, index) => index + 1);
     const ssh = await makeSshAccess(dir, numbers);
-    const options = {
-      labPid: Number(pid),
-      dir,
-      image: await buildCardImage(zookeeper),
-      ssh,
-      binds,
-    };
+    const image = await buildCardImage(zookeeper);
+    const firstCard = provisioned ? await buildProvisionedCard(image) : image.file;
+    const options = { labPid: Number(pid), dir, image, ssh, binds };
     const rig = new Rig(
       dir,
       numbers.map((number) => new Board(number, options)),
       ssh,
     );
     running = rig;
-    const boots = await Promise.allSettled(rig.boards.map((board) => board.reflash()));
+    const boots = await Promise.allSettled(rig.boards.map((board) => board.reflash(firstCard)));
     const failed = boots.find((boot) => boot.status === 'rejected');
     if (failed === undefined) return rig;
     await rig.stop();

@@ -79,8 +79,9 @@ export async function makeSshAccess(
     'StrictHostKeyChecking no',
     'UserKnownHostsFile /dev/null',
     'LogLevel ERROR',
-    // The default key exchange takes several times as long.
+    // The default key exchange and cipher cost more processor time.
     'KexAlgorithms curve25519-sha256',
+    'Ciphers aes128-gcm@openssh.com',
     // A board without power sends nothing, so only these timeouts close a connection to it.
     `ConnectTimeout ${timeoutSeconds}`,
     'ServerAliveInterval 1',

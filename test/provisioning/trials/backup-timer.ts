@@ -24,7 +24,11 @@ const TIMER = [
 ].join('\n');
 const MOUNT = `mkdir -p /mnt/backup; mount ${PARTITION} /mnt/backup`;
 
-const site = await Site.start({ boards: 3, binds: [await createUsbPartition()] });
+const site = await Site.start({
+  boards: 3,
+  provisioned: true,
+  binds: [await createUsbPartition()],
+});
 after(() => site.rig.stop());
 const [first, second, third] = [site.rig.board(1), site.rig.board(2), site.rig.board(3)];
 site.writeInventory([1, 2, 3], {}, TIMER);

@@ -8,7 +8,7 @@ import { run } from '../../helpers/system/processes.ts';
 import { Load } from '../load.ts';
 import { Site } from '../site.ts';
 
-const site = await Site.start({ boards: 3 });
+const site = await Site.start({ boards: 3, provisioned: true });
 after(() => site.rig.stop());
 const BACKUPS = path.join(site.rig.dir, 'backups');
 const SERVER_PID = 'systemctl show -p MainPID picket';

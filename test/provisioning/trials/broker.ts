@@ -7,7 +7,7 @@ import { MOSQUITTO_SUB } from '../../helpers/interop/software.ts';
 import { run, until } from '../../helpers/system/processes.ts';
 import { Site, WAIT_MS } from '../site.ts';
 
-const site = await Site.start({ boards: 2 });
+const site = await Site.start({ boards: 2, provisioned: true });
 after(() => site.rig.stop());
 
 const { name, address } = site.rig.board(2);

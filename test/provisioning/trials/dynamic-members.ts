@@ -8,7 +8,7 @@ import { until } from '../../helpers/system/processes.ts';
 import { Load } from '../load.ts';
 import { Site, WAIT_MS } from '../site.ts';
 
-const site = await Site.start({ boards: 5 });
+const site = await Site.start({ boards: 5, provisioned: true });
 after(() => site.rig.stop());
 const boards = (...numbers: number[]) => numbers.map((number) => site.rig.board(number));
 const LOGIN_FILE = '/etc/picket/super-login';

@@ -8,12 +8,12 @@ import os from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { findOverlaps, type Heartbeat } from '../../../node/lab/course/elected-command.ts';
-import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';
 import { runBlocks } from '../manual-installs.ts';
 import type { Board } from '../rig/board.ts';
+import { copyPackage } from '../rig/cached-package.ts';
 import { Rig } from '../rig/rig.ts';
 import { quoteForShell } from '../rig/ssh.ts';
 import { readUnitProperty, waitForOutput, waitForStatus } from '../service.ts';
@@ -42,7 +42,7 @@ after(async () => {
 });
 
 test('the service is set up by the commands in the manual', async () => {
-  const file = await buildPackage({ out: rig.dir });
+  const file = await copyPackage(rig.dir);
   for (const board of rig.boards) {
     await board.put(file, `/home/pi/${path.basename(file)}`);
     await board.sh(`cd /usr/local/bin; echo ${quoteForShell(PROGRAM)} >scheduler; chmod +x *`);

@@ -6,7 +6,7 @@ import { Load } from '../load.ts';
 import { playThroughPowerCut } from '../power-cut.ts';
 import { Site } from '../site.ts';
 
-const site = await Site.start({ boards: 6 });
+const site = await Site.start({ boards: 6, provisioned: true });
 after(() => site.rig.stop());
 const boards = (...numbers: number[]) => numbers.map((number) => site.rig.board(number));
 

@@ -1,7 +1,7 @@
 /** The Debian package and board power: power cuts during dpkg runs, and the polkit rule. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { buildPackage } from '../../helpers/commands/debian-package.ts';
+import { copyPackage } from '../rig/cached-package.ts';
 import { Rig } from '../rig/rig.ts';
 
 const INSTALL = 'dpkg -i /srv/current.deb';
@@ -18,8 +18,8 @@ const INSTALL_PHASES = {
 
 const rig = await Rig.start({ boards: 1 });
 const board = rig.board(1);
-const current = await buildPackage({ out: rig.dir });
-const older = await buildPackage({ out: rig.dir, version: '0.0.1' });
+const current = await copyPackage(rig.dir);
+const older = await copyPackage(rig.dir, '0.0.1');
 after(() => rig.stop());
 
 for (const [phase, condition] of Object.entries(INSTALL_PHASES)) {

@@ -7,12 +7,12 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, describe, it } from 'node:test';
 import { packageVersion } from '../../../node/cli/package-files.ts';
-import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { blocksOf, readPage } from '../../helpers/repository/pages.ts';
 import { readFile } from '../../helpers/repository/source-files.ts';
 import { until } from '../../helpers/system/processes.ts';
 import { runBlocks } from '../manual-installs.ts';
 import type { Board } from '../rig/board.ts';
+import { copyPackage } from '../rig/cached-package.ts';
 import { Rig } from '../rig/rig.ts';
 import { quoteForShell } from '../rig/ssh.ts';
 import { readUnitProperty, waitForLog, waitForOutput, waitForStatus } from '../service.ts';
@@ -29,8 +29,8 @@ os.symlink(name, "/dev/serial0")
 signal.pause()`;
 
 const rig = await Rig.start({ boards: 4, zookeeper: true });
-const current = await buildPackage({ out: rig.dir });
-const older = await buildPackage({ out: rig.dir, version: '0.0.1' });
+const current = await copyPackage(rig.dir);
+const older = await copyPackage(rig.dir, '0.0.1');
 
 describe('the package', { concurrency: 2 }, () => {
   after(() => rig.stop());

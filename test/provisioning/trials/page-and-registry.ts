@@ -10,7 +10,7 @@ import { run, until } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';
 import { Site, WAIT_MS } from '../site.ts';
 
-const site = await Site.start({ boards: 3 });
+const site = await Site.start({ boards: 3, provisioned: true });
 after(() => site.rig.stop());
 
 const [first, second, third] = [site.rig.board(1), site.rig.board(2), site.rig.board(3)];

@@ -8,8 +8,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { connectAsync } from 'mqtt';
-import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { until } from '../../helpers/system/processes.ts';
+import { copyPackage } from '../rig/cached-package.ts';
 import type { Play, PlayResult } from '../rig/play.ts';
 import { Rig } from '../rig/rig.ts';
 import { createUsbPartition, PARTITION, USB_LINKS_SCRIPT } from '../rig/stick.ts';
@@ -167,7 +167,7 @@ test('the broker lets servers publish, lets other users connect, and rejects eve
 });
 
 test('the host role starts the agent with polkit, GPIO and a free serial port', async () => {
-  await pi.put(await buildPackage({ out: rig.dir }), '/srv/picket.deb');
+  await pi.put(await copyPackage(rig.dir), '/srv/picket.deb');
   await pi.sh('apt-get install -y /srv/picket.deb; systemctl enable --now picket');
   await assertSucceeds('-t host');
   assert.equal(await pi.sh('stat -c %a /var/lib/picket'), '750\n');

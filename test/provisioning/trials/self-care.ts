@@ -8,7 +8,7 @@ import { until } from '../../helpers/system/processes.ts';
 import { Load } from '../load.ts';
 import { Site, WAIT_MS } from '../site.ts';
 
-const site = await Site.start({ boards: 4 });
+const site = await Site.start({ boards: 4, provisioned: true });
 after(() => site.rig.stop());
 const boards = (...numbers: number[]) => numbers.map((number) => site.rig.board(number));
 const SHORT_DELAY = 'picket_settings={"picket.voters.delayMs": 2000}';
