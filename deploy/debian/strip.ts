@@ -33,5 +33,6 @@ export async function canStrip(architecture: Architecture): Promise<boolean> {
 }
 
 export function stripHint(arch: ArchName): string {
-  return `that needs llvm-strip, or Debian's binutils-${ARCHITECTURES[arch].binutils.replace('_', '-')}`;
+  const binutils = `binutils-${ARCHITECTURES[arch].binutils.replace('_', '-')}`;
+  return `that needs llvm-strip, or Debian's ${binutils}`;
 }

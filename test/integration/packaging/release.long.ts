@@ -26,7 +26,9 @@ interopTest('a package needs only Node.js and npm, and dpkg unpacks it', [], asy
   const root = tempDir();
   const dpkg = [`--root=${root}`, `--log=${root}/log`, '--force-not-root', '--force-bad-path'];
   await run('dpkg', [...dpkg, '--unpack', file]);
-  assert.equal(await run('dpkg', [...dpkg, '--verify', 'picket']), '');
+  // dpkg puts a conffile in place only when it configures, as in the `package` trial.
+  const changed = await run('dpkg', [...dpkg, '--verify', 'picket']);
+  assert.match(changed, /^missing +c \/etc\/picket\/zoo\.cfg\n$/);
   assert.equal(await run(`${root}/usr/bin/picket`, ['--version']), `${VERSION}\n`);
   assert.equal(fs.statSync(`${root}/var/lib/dpkg/info/picket.postinst`).mode & 0o777, 0o755);
   const withCrlf = fs.readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((name) => {
