@@ -162,7 +162,7 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
     file: FOLLOWER.file,
     from: 'request.from !== this.reached',
     to: 'false',
-    test: 'unit/mqtt/subscriber.test',
+    test: 'unit/mqtt/subscriber.slow',
     seedsMax: 0,
   },
   {

@@ -39,7 +39,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     file: 'core/zab/leader/id-agreement',
     from: 'b.epoch - a.epoch',
     to: 'a.epoch - b.epoch',
-    test: 'unit/core/zab/identity.test',
+    test: 'unit/core/zab/identity.slow',
     seedsMax: 0,
   },
   {
@@ -48,7 +48,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     file: 'core/zab/leader/id-agreement',
     from: 'isVoter && handler.ensemble !== undefined',
     to: 'isVoter',
-    test: 'unit/core/zab/identity.test',
+    test: 'unit/core/zab/identity.slow',
     seedsMax: 0,
   },
   {
