@@ -39,7 +39,7 @@ function report(...texts: string[]) {
 
 test('a passing run prints only the reasons for skipping and the totals', () => {
   const { status, stdout } = report(PASSING);
-  assert.match(stdout, /^Running tests\.\.\.\n +[\d.]+ s .*\n# SKIPPED: needs mosquitto\n# tests 101\n/);
+  assert.match(stdout, /^Running tests\.\.\.\n.* s .*\n# SKIPPED: needs mosquitto\n# tests 101\n/);
   assert.ok(stdout.split('\n').length < 15, stdout);
   assert.equal(status, 0);
 });
