@@ -32,7 +32,7 @@ async function runProgramInLab(program: readonly string[], ...args: string[]): P
 }
 
 async function runTrials(names: readonly string[], only: string | undefined): Promise<void> {
-  const known = listTrials().map(({ name }) => name);
+  const known = listTrials();
   const unknown = names.find((name) => !known.includes(name));
   if (unknown !== undefined) {
     throw new Error(`there is no trial "${unknown}": choose from ${known.join(', ')}`);

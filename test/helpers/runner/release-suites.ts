@@ -29,7 +29,7 @@ export function stepsOf({ steps, env }: Suite, lastArgs: readonly string[]): Ste
 
 export function listReleaseSuites(): ReleaseSuite[] {
   const { provisioning, ...others } = SUITES;
-  const trials = listTrials().map(({ name }): [string, Suite] => [
+  const trials = listTrials().map((name): [string, Suite] => [
     `provisioning/${name}`,
     { ...provisioning, releaseArgs: name, reads: [`test/provisioning/trials/${name}.ts`] },
   ]);

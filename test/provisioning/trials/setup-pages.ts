@@ -3,6 +3,7 @@
  * boards' network and the server ids differ. The `package` trial follows docs/start/install.md.
  */
 import assert from 'node:assert/strict';
+import { execSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, test } from 'node:test';
@@ -18,7 +19,9 @@ import { Site } from '../site.ts';
 const TIMEOUT_MS = 20 * 60_000;
 /** These need the Internet. `Site` builds the package instead. */
 const DOWNLOADS = /^(?:sudo apt install|npm) .*\n/gm;
-const NPM_DIR = path.join(process.execPath, '../../lib/node_modules/npm');
+/** Not beside this Node.js, which may be the package's. */
+const NPM = execSync('command -v npm', { encoding: 'utf8' }).trim();
+const NPM_DIR = path.join(fs.realpathSync(NPM), '../..');
 const LINK_NPM = 'ln -s /opt/npm/bin/npm-cli.js /usr/local/bin/npm';
 const MANUAL_SETUP = blocksOf(readPage('docs/setups/reconfiguration.md#setup'));
 
