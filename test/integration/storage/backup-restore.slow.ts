@@ -192,12 +192,9 @@ describe('picket backup and restore', () => {
 
   it('does not restore one member of a serving ensemble', async () => {
     await assertFails(ExitCode.dataDirInUse, /Stop the server/, restoreArgs(1, '--yes'));
-    // Without --yes, an attempt on which the others answer too late changes nothing.
-    const refusal = await until('the refusal', WAIT_MS, async () => {
-      const result = await runPicket(restoreArgs(3));
-      return /the ensemble is serving/.test(result.output) && result;
-    });
-    assert.equal(refusal.code, ExitCode.rejected);
+    // Servers that answer too late are recognized by their open ports.
+    const refusal = /the ensemble is serving|a quorum of the voters is running/;
+    await assertFails(ExitCode.rejected, refusal, restoreArgs(3));
   });
 
   it('recognizes running servers whose lines name no client port', async () => {
