@@ -8,7 +8,7 @@ import { displayPath } from '../../node/cli/invocation.ts';
 import { checkoutPath } from '../debian/checkout.ts';
 import { createScratchDirectory } from '../debian/make-package.ts';
 import { PackagingError } from '../debian/tools.ts';
-import { findParts, OUTPUT } from './parts.ts';
+import { findParts, OUTPUT, UnavailablePart } from './parts.ts';
 import { releaseVersion } from './version.ts';
 
 interface Options {
@@ -46,13 +46,26 @@ async function makeRelease(options: Options): Promise<void> {
   }
   const out = path.resolve(invokedFrom, options.out);
   const scratch = createScratchDirectory(out);
+  const removeScratch = (): void => fs.rmSync(scratch, { recursive: true, force: true });
+  for (const signal of ['SIGINT', 'SIGTERM']) {
+    process.once(signal, () => {
+      removeScratch();
+      process.kill(process.pid, signal);
+    });
+  }
   try {
-    if (fs.readdirSync(out).length > 1) {
-      throw new PackagingError(`${out} is not empty: delete it, or name another with --out`);
+    const other = fs.readdirSync(out).find((it) => it !== path.basename(scratch));
+    if (other !== undefined) {
+      throw new PackagingError(`${out} contains ${other}: empty it, or name another with --out`);
     }
     process.stdout.write(`Building Picket ${version}...\n`);
     const { quick: isQuick, baseImage } = options;
-    for (const { build } of parts) await build?.({ version, isQuick, baseImage, scratch });
+    for (const { build } of parts) {
+      await build?.({ version, isQuick, baseImage, scratch }).catch((error: unknown) => {
+        if (options.complete || !(error instanceof UnavailablePart)) throw error;
+        lacks.push(error.message);
+      });
+    }
     const built = path.join(scratch, OUTPUT);
     writeChecksums(built);
     for (const name of fs.readdirSync(built).sort()) {
@@ -60,7 +73,7 @@ async function makeRelease(options: Options): Promise<void> {
       process.stdout.write(`${displayPath(path.join(out, name), invokedFrom)}\n`);
     }
   } finally {
-    fs.rmSync(scratch, { recursive: true, force: true });
+    removeScratch();
   }
   for (const lack of lacks) process.stdout.write(`Left out ${lack}.\n`);
 }

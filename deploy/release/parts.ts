@@ -6,7 +6,7 @@ import { ARCH_NAMES, ARCHITECTURES, type ArchName } from '../debian/architecture
 import { checkoutPath, readCheckoutBytes } from '../debian/checkout.ts';
 import { makePackage } from '../debian/make-package.ts';
 import { canStrip, stripHint } from '../debian/strip.ts';
-import { runNpm, runTool, succeeds } from '../debian/tools.ts';
+import { PackagingError, runNpm, runTool, succeeds } from '../debian/tools.ts';
 
 export interface Release {
   readonly version: string;
@@ -22,6 +22,9 @@ export interface Part {
   readonly lack?: string;
   readonly build?: (release: Release) => Promise<unknown>;
 }
+
+/** A part that turns out to need something while it is built. The message is its `lack`. */
+export class UnavailablePart extends PackagingError {}
 
 /** The name under which the Containerfile looks for the Debian packages. */
 export const OUTPUT = 'packages';
@@ -97,7 +100,10 @@ async function buildImage(engine: string, arch: ArchName, release: Release): Pro
     ...(baseImage === undefined ? [] : [`--build-arg=BASE=${baseImage}`]),
     ...[`--build-arg=TARGETARCH=${arch}`, '--network=host'],
   ];
-  await runTool(engine, ['build', ...options, '.'], scratch);
+  await runTool(engine, ['build', ...options, '.'], scratch).catch(({ message }: Error) => {
+    const needs = 'that needs its base image, from a registry or named with --base-image';
+    throw new UnavailablePart(`the ${arch} container image: ${needs}.\n${message}`);
+  });
   const file = `${OUTPUT}/picket-image_${version}_${arch}.tar`;
   await runTool(engine, ['save', `--output=${file}`, tag], scratch);
 }

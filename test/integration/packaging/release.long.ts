@@ -68,7 +68,7 @@ interopTest('a release names what it leaves out, and has checksums', ['ansible']
   assert.deepEqual(fs.readdirSync(cwd).sort(), ['SHA256SUMS', ...names]);
   const checked = await run('sha256sum', ['--strict', '-c', 'SHA256SUMS'], { cwd });
   assert.equal(checked, names.map((name) => `${name}: OK\n`).join(''));
-  await assert.rejects(source.npm(['run', 'release']), /release is not empty: delete it/);
+  await assert.rejects(source.npm(['run', 'release']), /release contains \S+: empty it/);
 });
 
 interopTest('--complete fails before it builds anything if a tool is missing', [], async () => {

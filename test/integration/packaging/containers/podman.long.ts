@@ -66,6 +66,11 @@ test('npm run release saves an image that loads and runs', async () => {
   assert.equal(await podman.run(...run, 'picket', '--version'), version);
   assert.match(await podman.run('image', 'inspect', image), /"Healthcheck"/);
   await podman.run('rmi', image);
+
+  const withoutBase = [...release, '--base-image=localhost/missing', '--out=partial'];
+  const partial = await podman.start(withoutBase, dir).awaitSuccess(LONG_MS);
+  assert.match(partial, /^Left out the amd64 container image: .*--base-image/m);
+  assert.ok(fs.existsSync(`${dir}/partial/SHA256SUMS`));
 });
 
 test("a Compose file for ZooKeeper's image works with only the image name changed", async () => {
