@@ -8,11 +8,11 @@ permissions:
 jobs:
   nightly:
     runs-on: ubuntu-24.04
-    container: {image: "node:24-bookworm", options: --privileged --init}
+    container: { image: "node:24-bookworm", options: --privileged --init }
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
-        with: {persist-credentials: false, fetch-depth: 0}
+        with: { persist-credentials: false, fetch-depth: 0 }
       - uses: ./.github/actions/debian
       - run: .ci/run setup
       - run: npm run suite -- nightly

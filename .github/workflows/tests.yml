@@ -13,12 +13,12 @@ jobs:
         os: [ubuntu-24.04]
         node: [20, 22, 24]
         include:
-          - {os: ubuntu-24.04-arm, node: 24}
+          - { os: ubuntu-24.04-arm, node: 24 }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v7
-        with: {persist-credentials: false}
+        with: { persist-credentials: false }
       - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
@@ -34,23 +34,23 @@ jobs:
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v7
-        with: {persist-credentials: false}
+        with: { persist-credentials: false }
       - uses: actions/setup-node@v7
-        with: {node-version: 24}
+        with: { node-version: 24 }
       - run: npm ci
       - run: npm run package
       # The runner ends the ensemble with the job.
       - run: npm start & node deploy/bin/picket.js cli -timeout 60000 ls /
         shell: bash
-        env: {MSYS_NO_PATHCONV: 1}
+        env: { MSYS_NO_PATHCONV: 1 }
 
   ci:
     runs-on: ubuntu-24.04
-    container: {image: "node:24-bookworm", options: --privileged --init}
+    container: { image: "node:24-bookworm", options: --privileged --init }
     timeout-minutes: 90
     steps:
       # The tests build earlier releases from the history.
       - uses: actions/checkout@v7
-        with: {persist-credentials: false, fetch-depth: 0}
+        with: { persist-credentials: false, fetch-depth: 0 }
       - uses: ./.github/actions/debian
       - run: .ci/run

@@ -96,6 +96,7 @@ test('shards share the suites by their duration, and a group can be named', asyn
   assert.deepEqual([first.code, first.ran], [0, ['long']]);
   assert.deepEqual((await release('--shard=2/2')).ran, ['b/1', 'b/2', 'bc']);
   assert.deepEqual((await release('b')).ran, ['b/1', 'b/2']);
+  assert.equal((await release('--shard', '5/5')).code, 2);
   assert.match((await release('--shard', '3/2')).text, /--shard "3\/2" is not I\/N/);
 });
 

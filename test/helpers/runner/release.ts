@@ -56,6 +56,7 @@ export async function runRelease(
   }
   const requested = names.length > 0 ? [...new Set(names.flatMap(withName))] : suites;
   const selected = selectShard(requested, shard, ({ minutes }) => minutes);
+  if (selected.length === 0) return refuse(`--shard: only ${requested.length} suites to divide`);
   const resultOf = ({ name, key }: ReleaseSuite): string | undefined => {
     const outcome = readOutcome(name);
     const isClean = ![commit, outcome?.commit].some((it) => it?.endsWith(DIRTY));
@@ -76,7 +77,7 @@ export async function runRelease(
     if (currentCommit() !== commit) refuse('the checkout has changed during the run; start again');
   }
 
-  const rows = suites.map((suite) => {
+  const rows = (shard.count > 1 ? selected : suites).map((suite) => {
     const { name } = suite;
     const outcome = readOutcome(name);
     if (outcome === undefined) return [name, 'not run'];

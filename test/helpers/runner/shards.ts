@@ -13,8 +13,9 @@ export function takeShard(args: string[]): Shard | string {
   const words = args.splice(at, args[at] === '--shard' ? 2 : 1);
   const value = words.join('=').slice('--shard='.length);
   const [, index = 0, count = 0] = (/^(\d{1,3})\/(\d{1,3})$/.exec(value) ?? []).map(Number);
+  if (args.some((it) => it.startsWith('--shard'))) return '--shard can be given only once';
   if (index >= 1 && index <= count) return { index, count };
-  return `--shard ${JSON.stringify(value)} is not I/N with I from 1 to N; for example, --shard 1/4`;
+  return `--shard ${JSON.stringify(value)} is not I/N with 1 ≤ I ≤ N ≤ 999, as in --shard 1/4`;
 }
 
 /** Gives each item, the costliest first, to the shard with the least work. Keeps the order. */

@@ -16,8 +16,8 @@ const STATELESS = new Set(
   `core jute config metrics proposals replica signals admin apache bench client differential host
   mqtt net runtime serial sim cli formats http lab log names server sessions tls`.split(/\s+/),
 );
-/** In a group, such a hook would also run for the tests of the other files. */
-const TOP_LEVEL_HOOK = /^(before|after)(Each)?\(/m;
+/** In a group, a top-level hook or a V8 flag would also affect the tests of the other files. */
+const AFFECTS_PROCESS = /^(before|after)(Each)?\(|node:v8/m;
 const GROUPS_DIR = path.join(TESTS_DIR, 'groups');
 
 /** The files that these arguments of `npm test` select. */
@@ -51,7 +51,7 @@ export function groupFiles(files: readonly string[]): string[] {
     const folder = path.relative(TESTS_DIR, path.dirname(file));
     const [kind, module = ''] = folder.split(path.sep);
     const isSmall = kind === 'unit' && STATELESS.has(module) && file.endsWith('.test.js');
-    const group = isSmall && !TOP_LEVEL_HOOK.test(fs.readFileSync(file, 'utf8')) ? folder : file;
+    const group = isSmall && !AFFECTS_PROCESS.test(fs.readFileSync(file, 'utf8')) ? folder : file;
     groups.set(group, [...(groups.get(group) ?? []), file]);
   }
   return Array.from(groups, ([folder, [first = '', ...others]]) => {

@@ -1,6 +1,4 @@
-/**
- * `keepHeapSmall` sets process-wide V8 flags, which is safe: each test file has its own process.
- */
+/** `keepHeapSmall` sets process-wide V8 flags, so the runner gives this file its own process. */
 import { equal, ok } from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
