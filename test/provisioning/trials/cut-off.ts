@@ -6,14 +6,16 @@ import { Site } from '../site.ts';
 const site = await Site.start({ boards: 3 });
 after(() => site.rig.stop());
 
+/** The validation reports no change, but it unpacks the package. */
+const CHANGES_BOARD = /^changed:| : Validate /m;
 const STATE = `grep -hv superDigest /etc/picket/zoo.cfg /etc/hosts; dpkg --audit
   systemctl is-enabled picket picket-host; systemctl is-active picket picket-host`;
 
 test('the next run completes the installation', async (t) => {
   const [, ...tasks] = (await site.play('site')).output.split(/^TASK /m);
-  const changingTasks = [...tasks.entries()].filter(([, output]) => /^changed:/m.test(output));
+  const changingTasks = [...tasks.entries()].filter(([, output]) => CHANGES_BOARD.test(output));
   const expectedState = await site.runOnAll(STATE);
-  assert.ok(changingTasks.length >= 5, tasks.join(''));
+  assert.ok(changingTasks.length >= 6, tasks.join(''));
   for (const [taskIndex, output] of changingTasks) {
     await t.test(output.slice(1, output.indexOf(']')), async () => {
       await Promise.all(site.rig.boards.map((board) => board.reflash()));
