@@ -7,7 +7,7 @@ import { OMITTED_FILES } from './helpers/runner/short-run.ts';
 import { groupFiles, nameOf, selectFiles, TIERS } from './helpers/runner/test-files.ts';
 
 /** The longest files start first, so that none of them runs alone at the end. */
-const START_ORDER = [/^sim\/|\/(mixed|playbooks)\./, /operator\/|manual\//, /^inte/, /./];
+const START_ORDER = [/^sim\/|\/mixed\./, /operator\/|manual\//, /^inte/, /./];
 const FLAGS = [...Object.keys(TIERS), '--all', '--list', '--short', '--shard'];
 
 const args = process.argv.slice(2);

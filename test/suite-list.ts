@@ -33,8 +33,7 @@ export const SUITES = {
     minutes: 35,
   },
   interop: {
-    about:
-      'ZooKeeper, its clients, browsers, packages, playbooks; uses apt-get [--short, as in CI]',
+    about: 'ZooKeeper, its clients, browsers and packages; uses apt-get [--short, as in CI]',
     steps: [INSTALL, '--interop'],
     minutes: 30,
   },

@@ -11,7 +11,7 @@ import { fetchNodeForPackage } from '../helpers/commands/debian-package.ts';
 import { buildCardImage } from './rig/card-image.ts';
 import { BOARDS_MAX } from './rig/rig.ts';
 import { runInLab } from './rig/run-in-lab.ts';
-import { rigSkipReason } from './rig/run-trial.ts';
+import { rigSkipReason } from './rig/requirements.ts';
 import { listTrials } from './trial-list.ts';
 
 const TRIALS_DIR = path.join(import.meta.dirname, 'trials');
@@ -37,8 +37,6 @@ async function runTrials(names: readonly string[], only: string | undefined): Pr
   if (unknown !== undefined) {
     throw new Error(`there is no trial "${unknown}": choose from ${known.join(', ')}`);
   }
-  // Under `node --test`, this variable would make a trial report in the runner's binary format.
-  Reflect.deleteProperty(process.env, 'NODE_TEST_CONTEXT');
   const options = ['--test-reporter=spec'];
   if (only !== undefined) options.push(`--test-name-pattern=${only}`);
   const failed: string[] = [];

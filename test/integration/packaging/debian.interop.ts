@@ -15,7 +15,6 @@ import { isShortRun } from '../../helpers/runner/short-run.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
-import { rigSkipReason, runTrial } from '../../provisioning/rig/run-trial.ts';
 import { assertLintianIsClean, assertServesEmulated, unpack } from './debian-checks.ts';
 
 const BUILDER = path.join(REPO_DIR, 'dist/deploy/debian/main.js');
@@ -27,10 +26,6 @@ const skip = PICKET_REQUIRE_INTEROP !== '1' && (softwareMissing(['packaging']) ?
 // programs after each test.
 describe('the Debian package', { skip, concurrency: 2 }, () => {
   if (!isShortRun) {
-    test('works on boards with systemd', { skip: rigSkipReason() ?? false }, async () => {
-      await runTrial('package');
-    });
-
     test('for arm64 passes lintian and serves under emulation', async () => {
       const out = tempDir();
       const file = await buildPackage({ out, arch: 'arm64' });
