@@ -95,6 +95,7 @@ export const SUITES = {
   elections: {
     about: 'counts needless elections with the default timeouts on a busy machine; run it alone',
     steps: ['--long needless-elections'],
+    env: { PICKET_TEST_VERBOSE: '1' },
   },
   'all-damage': {
     about: 'starts a simulated server after each damage to each region of each file',

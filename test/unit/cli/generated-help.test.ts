@@ -6,6 +6,7 @@ import { createProgram } from '../../../node/cli/command-line.ts';
 import { flattenCommands } from '../../../node/cli/completion/command-tree.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { run } from '../../helpers/system/processes.ts';
+import { lacksPrograms } from '../../helpers/system/system-commands.ts';
 
 test('the man page has every command, with its arguments and options', () => {
   const picket = createProgram('picket', () => undefined);
@@ -18,7 +19,9 @@ test('the man page has every command, with its arguments and options', () => {
   }
 });
 
-test('picket completion completes commands, actions and options in bash', async () => {
+const skip = lacksPrograms('bash');
+
+test('picket completion completes commands, actions and options in bash', { skip }, async () => {
   const script = `${await picketOutput(['completion'])}
     COMP_WORDS=(picket "$@") COMP_CWORD=$#; _picket; echo "\${COMPREPLY[@]}"`;
   for (const [input, expected] of [
