@@ -9,9 +9,9 @@ import { parseArgs } from 'node:util';
 import { errorMessage } from '../../node/core/system-error.ts';
 import { fetchNodeForPackage } from '../helpers/commands/debian-package.ts';
 import { buildCardImage } from './rig/card-image.ts';
+import { rigSkipReason } from './rig/requirements.ts';
 import { BOARDS_MAX } from './rig/rig.ts';
 import { runInLab } from './rig/run-in-lab.ts';
-import { rigSkipReason } from './rig/requirements.ts';
 import { listTrials } from './trial-list.ts';
 
 const TRIALS_DIR = path.join(import.meta.dirname, 'trials');

@@ -6,8 +6,8 @@ import path from 'node:path';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import { fetchNodeForPackage } from '../../helpers/commands/debian-package.ts';
 import { buildArmImage, buildCardImage } from '../rig/card-image.ts';
-import { runInLab } from '../rig/run-in-lab.ts';
 import { rigSkipReason } from '../rig/requirements.ts';
+import { runInLab } from '../rig/run-in-lab.ts';
 import { CPU_BY_PAGE_KIB } from './arm-board.ts';
 
 const TRIAL = ['--test-reporter=spec', path.join(import.meta.dirname, 'trial.js')];
