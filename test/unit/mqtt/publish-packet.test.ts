@@ -13,6 +13,9 @@ import { RefusedPackets } from '../../../node/mqtt/refused-packets.ts';
 import { MemoryBroker } from '../../helpers/mqtt/memory-broker.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 
+// V8 sometimes decides to allocate a kind of object in the old generation, whatever refers to it.
+v8.setFlagsFromString('--no-allocation-site-pretenuring');
+
 const CONNACKS = [
   { protocolVersion: 4, qos: 1, connack: [0x20, 2, 0, 0] },
   { protocolVersion: 5, qos: 1, connack: [0x20, 3, 0, 0, 0] },
