@@ -58,7 +58,7 @@ export function boardsMissing({ cores, flushMs, machineMips }: BoardModel): stri
   if (neededCores > os.availableParallelism()) {
     return (
       `with --mips ${machineMips}, the servers and the load generator need ` +
-      `${neededCores.toFixed(1)} cores, not ${os.availableParallelism()}; use a larger machine`
+      `${neededCores.toFixed(2)} cores, not ${os.availableParallelism()}; use a larger machine`
     );
   }
   return cgroupsMissing() ?? disksMissing(flushMs);
