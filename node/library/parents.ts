@@ -1,5 +1,4 @@
 /** Chooses the kind and the ACL of the missing parents of a new znode. */
-import process from 'node:process';
 import { CreateMode } from '../core/request/requests.ts';
 import { type AclList, Perms } from '../core/tree/acl/acl.ts';
 import { isInSubtree, parentOf } from '../core/tree/path.ts';

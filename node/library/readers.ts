@@ -1,5 +1,4 @@
 /** Checks that an existing znode is as private as the caller of a write expects. */
-import { isDeepStrictEqual } from 'node:util';
 import { hasCode, ZooKeeperError } from '../client/client-error.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
@@ -34,7 +33,8 @@ export class ReaderCheck {
   /** Records a change that is sent after this check's reads, but before the writes added later. */
   expect({ path, acl }: AclChange): void {
     const acls = this.expected.get(path) ?? [];
-    if (!acls.some((it) => isDeepStrictEqual(it, acl))) this.expected.set(path, [...acls, acl]);
+    const json = JSON.stringify(acl);
+    if (!acls.some((it) => JSON.stringify(it) === json)) this.expected.set(path, [...acls, acl]);
   }
 
   expectsChange(path: string): boolean {

@@ -1,5 +1,4 @@
 /** Reads /etc/hosts, and the resolver's other files, which have the same comments. */
-import fs from 'node:fs';
 import net from 'node:net';
 
 export async function findInHostsFile(name: string): Promise<string[]> {
@@ -15,6 +14,8 @@ export async function findInHostsFile(name: string): Promise<string[]> {
 
 /** The text without comments; empty if the file is unreadable. */
 export function readSystemFile(file: string): Promise<string> {
+  // An import would load all of the module's optional parts whenever the library is imported.
+  const fs = process.getBuiltinModule('node:fs');
   return new Promise<string>((resolve) => {
     fs.readFile(file, 'latin1', (error, text) => resolve(error ? '' : text.replace(/#.*/g, '')));
     // Node's permission model throws instead of calling back.

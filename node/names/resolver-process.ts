@@ -3,7 +3,6 @@
  * process, so it exits when it is idle.
  */
 import type { ChildProcess } from 'node:child_process';
-import process from 'node:process';
 
 /** The child ignores signals sent to the whole service: a stopping server still needs DNS. */
 const PROGRAM = `process.title = 'picket-resolver';

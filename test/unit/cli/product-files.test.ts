@@ -63,3 +63,12 @@ for (const [name, unwanted] of [
     ok(files.size <= FILES_MAX, `${files.size} files: was the bundling step skipped?`);
   });
 }
+
+test('the library imports no built-in module whose optional parts an import would load', () => {
+  const { bareImports } = collectStaticImports(new URL('../exports/index.js', COMMANDS));
+  ok(bareImports.includes('node:net'));
+  deepEqual(
+    bareImports.filter((it) => /^node:(?:fs|process|util)$/.test(it)),
+    [],
+  );
+});
