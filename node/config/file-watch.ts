@@ -25,22 +25,26 @@ export function watchConfigFile(
   );
 }
 
-/** Calls `onChange` once the files have changed, and have then stayed the same for a moment. */
+/**
+ * Calls `onChange` once the files have changed, and have then stayed the same for a moment. Until a
+ * change, it looks every `intervalMs`.
+ */
 export function watchFiles(
   files: () => readonly string[],
   timers: Timers,
   onChange: () => void,
+  intervalMs = POLL_MS,
 ): Cancel {
   let lastStamp = stampOf(files());
   // If the file has changed since this process started, the loaded version may already be stale.
   let isLoaded = lastStamp.changedAtMs < performance.timeOrigin;
   const poll = (): void => {
-    cancel = timers.after(POLL_MS, poll, 'coarse');
     const stamp = stampOf(files());
     // Wait until the file stops changing. A partly written `picket.power.N` could have a truncated
     // relay number, and so name the wrong relay.
     const isSettled = stamp.text === lastStamp.text;
     lastStamp = stamp;
+    cancel = timers.after(isSettled ? intervalMs : POLL_MS, poll, 'coarse');
     if (isSettled && !isLoaded) onChange();
     isLoaded = isSettled;
   };

@@ -16,6 +16,9 @@ import { systemClock } from '../net/system-clock.ts';
 import type { ClientService } from '../sessions/client-service.ts';
 import type { SaslUserTable } from '../sessions/sasl-users.ts';
 
+/** Every idle server pays for this poll, and `picket user` does not wait for it. */
+const POLL_MS = 3000;
+
 /** Throws JaasError. */
 export async function readSaslUsers(config: PeerConfig): Promise<SaslUserTable | null> {
   if (config.sasl.jaasFile === undefined) return null;
@@ -46,7 +49,7 @@ export class UserReload {
 
   watch(): Cancel {
     const files = (): string[] => [this.config.file, this.config.sasl.jaasFile ?? []].flat();
-    return watchFiles(files, systemClock, () => void this.reload());
+    return watchFiles(files, systemClock, () => void this.reload(), POLL_MS);
   }
 
   /** Serves `picket user`. The immediate first reply shows that the server is new enough. */
