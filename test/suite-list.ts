@@ -251,7 +251,7 @@ export const SUITES = {
   'bench-regression': {
     about: 'CPU and memory beside the last release',
     steps: ['bench/regression'],
-    minutes: 5,
+    minutes: 7,
   },
 } satisfies Suites;
 

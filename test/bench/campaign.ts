@@ -8,7 +8,7 @@ import { type BoardModel, ModelBoards } from './board-model.ts';
 import { cgroupsMissing } from './cgroup.ts';
 import { DataDisks, disksMissing } from './data-disks.ts';
 import { FIGURES, type FigureId } from './figures.ts';
-import { measureIdle, SETTLE_SECONDS } from './idle.ts';
+import { measureIdle } from './idle.ts';
 import { residentMb } from './process-usage.ts';
 import { fillTree, measureRestart, RESTART_TESTS, type RestartTest } from './restart.ts';
 import { BASELINE, describeMachine, PICKET_KIND, type Results } from './results.ts';
@@ -48,7 +48,7 @@ export const TEST_NAMES: readonly string[] = [
 ];
 export const BOARD_TEST_NAMES: readonly string[] = Object.keys(BOARD_TESTS);
 
-const IDLE_TIMES = { settleSeconds: SETTLE_SECONDS, seconds: 20 };
+const IDLE_TIMES = { settleSeconds: 15, seconds: 20 };
 
 /** Latencies are compared at this fraction of the baseline's maximum write throughput. */
 const LATENCY_SHARE = 0.3;

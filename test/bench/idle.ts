@@ -4,9 +4,6 @@ import type { FigureId } from './figures.ts';
 import { proportionalMb, residentMb, startCpuMeter } from './process-usage.ts';
 import { type RunningServers, SERVERS } from './server-kind.ts';
 
-/** Time for compilers and garbage collectors to finish the work of the startup. */
-export const SETTLE_SECONDS = 15;
-
 export interface IdleTimes {
   readonly settleSeconds: number;
   readonly seconds: number;

@@ -9,7 +9,7 @@ import { RELEASES } from '../helpers/apache/released.ts';
 import { log, parsePositive, parseRounds, print, runMain } from './command-line.ts';
 import { compareCosts, TOLERANCE } from './comparison.ts';
 import { FIGURES, type FigureId } from './figures.ts';
-import { type IdleTimes, measureIdle, SETTLE_SECONDS } from './idle.ts';
+import { type IdleTimes, measureIdle } from './idle.ts';
 import { PicketBuild } from './picket-build.ts';
 import { describeMachine, medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
@@ -17,6 +17,9 @@ import { type RunningServers, type ServerKind, withServers } from './server-kind
 import { alignColumns, withUnit } from './table.ts';
 import { type BenchContext, TESTS, warmUp } from './tests.ts';
 import { picketKind } from './zookeeper-kinds.ts';
+
+/** Until then, V8 compiles in bursts, whose timing differs between builds. */
+const SETTLE_SECONDS = 45;
 
 const HELP = `usage: npm run suite -- bench-regression [idle] [load] [options]
   idle              CPU time and PSS of an idle server with its host agent
