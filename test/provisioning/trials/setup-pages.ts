@@ -38,7 +38,9 @@ test('the Ansible guide sets up an ensemble', async () => {
   for (const { language, note, text } of blocks) {
     const typed = text.replaceAll('192.168.1.', '10.77.0.').replace(DOWNLOADS, '');
     if (language === 'ini') fs.writeFileSync(path.join(rig.dir, 'inventory.ini'), typed);
-    else if (note.startsWith('not run')) await runOnComputer(typed);
+    if (!note.startsWith('not run')) continue;
+    // Each command asks for the password.
+    for (const command of typed.trim().split('\n')) await runOnComputer(command);
   }
   await runBlocks(rig, blocks);
   assert.equal(await rig.board(1).sh('find /var/lib/picket -type f,d -perm /027'), '');
