@@ -157,18 +157,20 @@ export class ManagedRestore {
   /** The board with the backup has stopped its server before it prints the id. */
   private async refuseUnlessBegun(id: string): Promise<void> {
     const { servers, onlyInFile } = this.known;
-    const { survivors, outsiders, refusingSids } = await queryServers(
-      this.target,
-      servers,
-      onlyInFile,
-    );
+    const responses = await queryServers(this.target, servers, onlyInFile);
+    const { survivors, outsiders, refusingSids } = responses;
+    const finished = findRivals(responses, this.ownIds).find((it) => it.hasLeader);
     const isServing = survivors.some((it) => it.sid === this.config.sid && it.hasLeader);
     const hasId = [...survivors, ...outsiders].some((it) => it.ensembleId === id);
-    if (!isServing || hasId || refusingSids.length > 0) return;
+    if (!(isServing || finished) || hasId || refusingSids.length > 0) return;
+    const remedy = finished
+      ? `To take the data of server ${finished.sid}, run: ` +
+        this.joinCommand(finished.ensembleId, finished.sid)
+      : 'Begin on the board with the backup, and paste what it prints';
     throw new CommandError(
       `no board has begun a restore with the id ${id}`,
       ExitCode.conflict,
-      'Nothing was changed. Begin on the board with the backup, and paste what it prints',
+      `Nothing was changed. ${remedy}`,
     );
   }
 

@@ -70,6 +70,10 @@ describe('--manage-services on boards that have joined', () => {
 
     const other = await a.run(restoreOn(a));
     assertExit(other, 40, /has been given other data than this backup/);
+    const mistyped = await a.run(mistaken);
+    assertExit(mistyped, 40, /no board has begun/);
+    assert.notEqual(pidOf(a), undefined);
+    assert.equal(PRINTED.exec(mistyped.output)?.[1], PRINTED.exec(other.output)?.[1]);
     await a.succeeds(PRINTED.exec(other.output)?.[1] ?? '', /set aside.*Serving the restored/s);
     await a.assertHas('/kept');
     const client = await connect(`127.0.0.1:${a.clientPort}`);
