@@ -211,6 +211,8 @@ export const SUITES = {
   provisioning: {
     about: 'package and playbooks on boards with systemd; root [TRIAL --only PATTERN]',
     steps: [INSTALL, 'provisioning/main'],
+    // For each trial.
+    minutes: 5,
   },
   arm: {
     about: 'the arm64 package on an emulated board with 1 GB; root, QEMU [PAGE-KIB...]',
@@ -237,6 +239,7 @@ export const SUITES = {
       '--long packaging/git-install packaging/debian-release packaging/release',
     ],
     reads: ['docs/', 'README.md', 'CHANGELOG.md', 'ansible/', '.github/'],
+    minutes: 10,
   },
   versions: {
     about: 'the quick tests and those of real servers on the other Node.js releases [PART...]',
