@@ -284,7 +284,7 @@ describe('picket doctor on three boards', () => {
   it('a wrong key, with and without TLS', async () => {
     three.write('key', 'the key of some other cluster\n');
     await three.restart();
-    for (const board of [three, one]) await board.expect('handshake', /3 .* cluster key differs/);
+    for (const board of [three, one]) await board.expect('handshake', /3\b.* cluster key differs/);
     await restartAll(() => ['picket.cluster.tls=off']);
     for (const board of [three, one]) await board.expect('key-differs', /key of server 3 /);
   });
@@ -374,7 +374,8 @@ describe('picket doctor on three boards', () => {
     remount(three.dataDir, 'ro');
     await three.expect('disk-read-only', /read-only/);
     remount(three.dataDir, 'rw');
-    three.sh('for f in data/journal/0*; do echo noise | dd of=$f conv=notrunc status=none; done');
+    // The end mark too, or the server could start without these segments.
+    three.sh('for f in data/*/0*; do echo noise | dd of=$f conv=notrunc status=none; done');
     await three.expect('data', /damaged/);
   });
 
