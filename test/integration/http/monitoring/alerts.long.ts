@@ -161,7 +161,7 @@ test('a frozen broker', async () => {
 test('damaged data, and then its repair at startup', async () => {
   const restart = () => ensemble.kill(2, 'SIGTERM').then(() => ensemble.restart(2));
   damageJournal(fileOf(2, 'data'));
-  await expectAlerts('PicketDataDamaged 2');
+  await expectAlerts('PicketDataDamaged 2', 'PicketNoFailureTolerance');
   fs.appendFileSync(path.join(ensemble.server(2).dir, 'zoo.cfg'), '\npicket.repair=true\n');
   await restart();
   await expectAlerts('PicketDataRepaired 2');
