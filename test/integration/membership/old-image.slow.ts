@@ -26,11 +26,12 @@ afterEach(killAll);
 test('an image of the first board stops serving, keeps its data, and rejoins', async (t) => {
   const [a, b, c] = await threeBoards();
   const image = await growAfterImage(a, b, c);
-  await whileFrozen([b, c], async () => {
+  // Once the others run again, the image may stop serving at any moment.
+  const client = await whileFrozen([b, c], async () => {
     await boot(a, image);
     await a.write('/forked');
+    return await connect(`127.0.0.1:${a.clientPort}`, { onError: () => undefined });
   });
-  const client = await connect(`127.0.0.1:${a.clientPort}`, { onError: () => undefined });
   t.after(() => client.close().catch(() => undefined));
   await a.server?.waitFor(STOPPED, 20_000);
   await assert.rejects(client.create('/late', '', { timeoutMs: 500 }));
@@ -234,10 +235,10 @@ async function boot(board: SetupBoard, image: SetupBoard): Promise<void> {
   await board.restart();
 }
 
-async function whileFrozen(boards: SetupBoard[], work: () => Promise<unknown>): Promise<void> {
+async function whileFrozen<T>(boards: SetupBoard[], work: () => Promise<T>): Promise<T> {
   const signal = (name: string): void => {
     for (const { server } of boards) if (server) process.kill(server.pid, name);
   };
   signal('SIGSTOP');
-  await work().finally(() => signal('SIGCONT'));
+  return await work().finally(() => signal('SIGCONT'));
 }
