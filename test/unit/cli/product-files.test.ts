@@ -64,7 +64,7 @@ for (const [name, unwanted] of [
   });
 }
 
-test('the library imports no built-in module whose optional parts an import would load', () => {
+test('the library avoids the built-in modules that are slow to import', () => {
   const { bareImports } = collectStaticImports(new URL('../exports/index.js', COMMANDS));
   ok(bareImports.includes('node:net'));
   deepEqual(
