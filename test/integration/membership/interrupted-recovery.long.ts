@@ -80,7 +80,7 @@ function findLostFiles(oldDataDir: string, dataDir: string): string[] {
   });
 }
 
-/** All that a starting server goes by, except the random ids. */
+/** All that a starting server goes by, except the random ids and the checksum over them. */
 function readState(dir: string): string {
   const dataDir = path.join(dir, 'data');
   const { tree, history } = readPicketData({ dataDir, dataLogDir: dataDir });
@@ -91,6 +91,6 @@ function readState(dir: string): string {
   const journalId = readJournalId(new OsDisk(), { dataDir, dataLogDir: dataDir });
   const isIdValid = files[1]?.includes(`journal=${journalId}`);
   const { promisedEpoch, hasVote } = history;
-  const texts = files.map((text) => text.replace(/^(id|journal)=.*$/gm, ''));
+  const texts = files.map((text) => text.replace(/^(id=|journal=|# checksum ).*$/gm, ''));
   return JSON.stringify([texts, isIdValid, promisedEpoch, hasVote, tree.lastZxid]);
 }
