@@ -215,7 +215,7 @@ test('the commands work without root', {
   await b.assertHas('/kept');
 });
 
-test('a board takes over TLS-only clients and MQTT, once it has their files', async () => {
+test('a board takes over TLS-only clients and MQTT, once it has a certificate', async () => {
   const [a, b] = await threeBoards();
   const [port, otherPort, brokerPort] = await claimPorts(3);
   const { boardCa, bundleFile, board } = await createCertificates();
@@ -233,23 +233,25 @@ test('a board takes over TLS-only clients and MQTT, once it has their files', as
     'picket.mqtt.username=picket',
     'picket.mqtt.passwordFile=mqtt',
   );
-  const provide = (it: SetupBoard, certificate: string): void => {
+  const provide = (it: SetupBoard, certificate: string): void =>
     fs.copyFileSync(certificate, it.path('board.pem'));
-    fs.writeFileSync(it.path('mqtt'), 'password', { mode: 0o600 });
-  };
+  fs.writeFileSync(a.path('mqtt'), 'password', { mode: 0o600 });
   provide(a, board.file);
   const { join } = await a.invite('init');
   b.address = b.address.replace('127.0.0.1', '127.0.0.2');
   b.set(`secureClientPort=${otherPort}`);
   await b.refuses(join, invalid, new RegExp(`all members need secureClientPort=${port}`));
   b.set(`secureClientPort=${port}`, 'secureClientPortAddress=127.0.0.2');
-  await b.refuses(join, invalid, /^(?=.*board\.pem)(?=.*picket\.mqtt\.passwordFile)/s);
+  await b.refuses(join, invalid, /board\.pem does not exist/);
   provide(b, board.file);
   await b.refuses(join, invalid, /keyStore.*127\.0\.0\.2/);
   provide(b, (await boardCa.board('b', { hosts: ['127.0.0.2'] })).file);
   await b.succeeds(join, new RegExp(`Both voters.*\n.* 127.0.0.1:${port},127.0.0.2:${port}\n`));
   assert.doesNotMatch(b.read(), new RegExp(`^[^#\n]*${b.clientPort}`, 'm'));
   assert.match(b.read(), /^picket\.mqtt\.url=/m);
+  const [, passwordFile = ''] = /^picket\.mqtt\.passwordFile=(.*)/m.exec(b.read()) ?? [];
+  assert.ok(passwordFile.startsWith(b.dir), passwordFile);
+  assert.equal(fs.readFileSync(passwordFile, 'utf8'), 'password\n');
   await a.succeeds('leave', /Voters: server 2\./);
 });
 
