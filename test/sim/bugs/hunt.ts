@@ -15,6 +15,8 @@ const DURATION_MS = 20_000;
 
 /** Whether each test passes without any bug. Many bugs name the same test. */
 const controls = new Map<string, Promise<boolean>>();
+/** As JSON. Many bugs are found by the same plan. */
+const passedPlans = new Set<string>();
 
 export interface BugDetection {
   /** 0 if a test found it. */
@@ -81,8 +83,12 @@ function planFor(bug: Bug, seed: number): Plan {
 
 /** The same plan must pass without the bug. */
 async function expectPassWithoutBug(bug: Bug, seed: number): Promise<void> {
-  const { violation } = await runToVerdict(planFor(bug, seed), 0);
+  const plan = planFor(bug, seed);
+  const key = JSON.stringify(plan);
+  if (passedPlans.has(key)) return;
+  const { violation } = await runToVerdict(plan, 0);
   if (violation !== null) {
     throw new Error(`seed ${seed} fails without the bug "${bug.name}", too: ${violation.text}`);
   }
+  passedPlans.add(key);
 }
