@@ -167,7 +167,9 @@ describe("the broker's reason codes", { skip }, () => {
     await (await server.start(url)).create('/a', 'x');
     await awaitStatus(`127.0.0.1:${server.port}`, /lag 0.*refused a message: 0x87 Not authorized/);
     assert.equal(server.process?.output.match(/0x87/g)?.length, 1);
-    assert.equal(clientIds().length, 1);
+    // The check of retained messages opens its own connection after a few seconds.
+    const ids = clientIds().filter((it) => it !== 'picket-1-check');
+    assert.deepEqual(ids, ['picket-1']);
   });
 
   test('after 0x97, quota exceeded, the message is sent again', async () => {
