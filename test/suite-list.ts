@@ -49,7 +49,7 @@ export const SUITES = {
   },
   ecosystem: {
     about: 'interop, interop-3.8, and applications such as Kafka, also on ZooKeeper as the control',
-    steps: ['suites interop', 'suites interop-3.8', `${INSTALL} kafka`, '--long interop/'],
+    steps: ['suites interop', 'suites interop-3.8', INSTALL, `${INSTALL} kafka`, '--long interop/'],
     minutes: 10,
   },
   'interop-kills': {
