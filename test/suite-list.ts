@@ -199,7 +199,6 @@ export const SUITES = {
       'integration/mqtt/brokers',
       '--long mqtt/failover.long',
       '--long mqtt/large-mirror',
-      '--long mqtt/nanomq',
     ],
     reads: ['test/integration/mqtt/'],
     minutes: 10,
@@ -274,6 +273,14 @@ export const NIGHTLY: Suites = {
     about: 'random maintenance and mistakes on real servers; root [--minutes N --first S --seed S]',
     steps: ['integration/operator/main'],
     minutes: 30,
+  },
+};
+
+/** No package registry has their software, so they would keep `release` from passing. */
+export const OPTIONAL: Suites = {
+  nanomq: {
+    about: 'retained messages in NanoMQ, from the PATH or PICKET_NANOMQ',
+    steps: ['--long mqtt/nanomq'],
   },
 };
 

@@ -3,7 +3,7 @@ import process from 'node:process';
 import { runRelease } from './helpers/runner/release.ts';
 import { ALL_SUITES, listReleaseSuites, stepsOf } from './helpers/runner/release-suites.ts';
 import { runSteps, stopSignal } from './helpers/runner/suite-process.ts';
-import { BENCHMARKS, NIGHTLY, SUITES, TOOLS } from './suite-list.ts';
+import { BENCHMARKS, NIGHTLY, OPTIONAL, SUITES, TOOLS } from './suite-list.ts';
 
 const [name = '--help', ...userArgs] = process.argv.slice(2);
 const suite = ALL_SUITES.get(name);
@@ -37,6 +37,7 @@ function usage(): string {
   const groups = {
     'Release suites': { release, ...SUITES },
     'Nightly suites': { nightly, ...NIGHTLY },
+    'Optional suites': OPTIONAL,
     Benchmarks: BENCHMARKS,
     Tools: TOOLS,
   };

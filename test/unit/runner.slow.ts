@@ -4,14 +4,12 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
+import { ALL_SUITES } from '../helpers/runner/release-suites.ts';
 import { OMITTED_FILES } from '../helpers/runner/short-run.ts';
 import { selectFiles, TESTS_DIR } from '../helpers/runner/test-files.ts';
 import { tempDir } from '../helpers/system/temp-dir.ts';
-import { BENCHMARKS, SUITES, TOOLS } from '../suite-list.ts';
 
-const STEPS = Object.values({ ...SUITES, ...BENCHMARKS, ...TOOLS }).flatMap(({ steps }) =>
-  steps.map((it) => it.split(/\s+/)),
-);
+const STEPS = [...ALL_SUITES.values()].flatMap(({ steps }) => steps.map((it) => it.split(/\s+/)));
 const TESTS = `
 import { describe, it } from 'node:test';
 describe('a suite', () => {

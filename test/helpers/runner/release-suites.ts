@@ -2,7 +2,7 @@
 import path from 'node:path';
 import process from 'node:process';
 import { listTrials } from '../../provisioning/trial-list.ts';
-import { BENCHMARKS, NIGHTLY, SUITES, type Suite, TOOLS } from '../../suite-list.ts';
+import { BENCHMARKS, NIGHTLY, OPTIONAL, SUITES, type Suite, TOOLS } from '../../suite-list.ts';
 import type { ReleaseSuite } from './release.ts';
 import { SuiteInputs } from './suite-inputs.ts';
 import type { Step } from './suite-process.ts';
@@ -13,7 +13,7 @@ const USES_SOURCE_MAPS = /^(sim|integration\/lab|differential|provisioning)\//;
 const MINUTES_DEFAULT = 3;
 
 export const ALL_SUITES = new Map(
-  Object.entries({ ...SUITES, ...NIGHTLY, ...BENCHMARKS, ...TOOLS }),
+  Object.entries({ ...SUITES, ...NIGHTLY, ...OPTIONAL, ...BENCHMARKS, ...TOOLS }),
 );
 
 export function stepsOf({ steps, env }: Suite, lastArgs: readonly string[]): Step[] {
