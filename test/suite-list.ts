@@ -70,6 +70,7 @@ export const SUITES = {
   joining: {
     about: '`picket init`, `invite`, `join` and `leave` with mistakes and interruptions; root',
     steps: ['--long membership/joining'],
+    minutes: 10,
   },
   restart: {
     about: '`picket restart` from 0.4.0, with a paused command, and without a quorum',
@@ -150,6 +151,7 @@ export const SUITES = {
   'lab-bugs': {
     about: 'injects seeded bugs into real servers and checks that `picket lab` reports them',
     steps: ['sim/bugs/in-the-lab'],
+    minutes: 10,
   },
   'lab-self-care': {
     about: 'the lab scenarios for repair and automatic voters, also with their keys off',
@@ -162,6 +164,7 @@ export const SUITES = {
   'lab-kills': {
     about: 'kills `picket lab` at every step and checks that it leaves nothing behind; root',
     steps: ['--long lab/killed/kills', 'integration/boards/supervised/lab --all'],
+    minutes: 10,
   },
   'operator-bugs': {
     about: 'removes safeguards and checks that the random operator notices; root [BUG...]',
