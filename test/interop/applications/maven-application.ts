@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
+import { inspect } from 'node:util';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { RegistryCaller } from '../../helpers/admin/registry.ts';
 import { ApacheEnsemble } from '../../helpers/apache/apache.ts';
@@ -79,8 +80,9 @@ export function applicationTest(
         await client.connect();
         await body({ t, target, ensemble, registry, proxy, client, start });
       } catch (error) {
-        for (const { name, output } of programs) t.diagnostic(`${name}:\n${output.slice(-8000)}`);
-        throw error;
+        // The short report omits diagnostics.
+        const outputs = programs.map(({ name, output }) => `--- ${name}:\n${output.slice(-8000)}`);
+        throw new Error([inspect(error), ...outputs].join('\n'));
       } finally {
         await Promise.all(programs.map((program) => program.stop()));
         proxy.close();
