@@ -106,4 +106,6 @@ interopTest('the example page shows a live subtree', ['chromium'], async (t) => 
     assert.equal((await page.goto(`http://rebound.test:${port}/`))?.status(), 421);
     assert.equal((await page.goto(`http://localhost:${port}/package.json`))?.status(), 404);
   });
+  // `interopTest` kills `up` before the hooks run, which would leave its server behind.
+  await up.stop('SIGINT');
 });
