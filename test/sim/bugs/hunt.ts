@@ -15,7 +15,7 @@ const DURATION_MS = 20_000;
 
 /** Whether each test passes without any bug. Many bugs name the same test. */
 const controls = new Map<string, Promise<boolean>>();
-/** As JSON. Many bugs are found by the same plan. */
+/** The plans that pass without any bug, as JSON. One plan often finds many bugs. */
 const passedPlans = new Set<string>();
 
 export interface BugDetection {
