@@ -31,6 +31,8 @@ export interface ForkWatchOptions extends Pick<PeerRuntimeOptions, 'disk' | 'clo
   readonly config: { readonly sid: number; readonly dataDir: string };
   /** Only servers of this ensemble can send a report. */
   readonly isAuthenticated: boolean;
+  /** The election port does not authenticate servers, so it trusts the members' addresses. */
+  readonly trustsByAddress: boolean;
   readonly probe: Pick<EnsembleProbe, 'askWith' | 'askStranger'> | undefined;
   readonly boards: Pick<BoardReports, 'view'>;
   /** Receives the responses to this class's own probes. */
@@ -39,6 +41,13 @@ export interface ForkWatchOptions extends Pick<PeerRuntimeOptions, 'disk' | 'clo
 }
 
 type Vote = Extract<Input, { type: 'notification' }>;
+
+interface ScreenedVote {
+  vote: Vote;
+  isHeld: boolean;
+  /** Whether the sender was listed when the vote arrived. */
+  wasListed: boolean;
+}
 
 interface Sighting {
   readonly report: EnsembleReport;
@@ -67,7 +76,7 @@ export class ForkWatch {
   /** By sid: the incarnation that has a fork of this server's configuration. */
   private readonly forks = new Map<number, string>();
   /** By sid: the last vote with a newer configuration, while `isHeld` or after its check. */
-  private readonly screened = new Map<number, { vote: Vote; isHeld: boolean }>();
+  private readonly screened = new Map<number, ScreenedVote>();
   private lastIgnored = { sid: -1, atMs: Number.NEGATIVE_INFINITY };
   private unconfirmed: { succession: Succession; isOwnIdTaken: boolean } | null = null;
   /** Apart from the sync tokens of clients and of repair-grants.ts. */
@@ -105,7 +114,7 @@ export class ForkWatch {
 
   /** Passes a vote to the core, which adopts any newer configuration, unless that is a fork. */
   screen(vote: Vote): void {
-    const { zab, probe, clock, step, onReport } = this.options;
+    const { zab, probe, clock, step, onReport, trustsByAddress } = this.options;
     const { from, notification } = vote;
     const { boot, config } = notification;
     if (boot !== undefined && this.forks.get(from) === boot) {
@@ -115,20 +124,23 @@ export class ForkWatch {
     const earlier = this.screened.get(from);
     if (earlier?.isHeld) {
       earlier.vote = vote;
+      earlier.wasListed = this.isListed(from);
       return;
     }
     const { notification: checked } = earlier?.vote ?? {};
     const isChecked = checked?.boot === boot && checked?.config === config;
     if (probe === undefined || zab.isServing || isChecked || !this.mayBeFork(vote))
       return step(vote);
-    const entry = { vote, isHeld: true };
+    const entry = { vote, isHeld: true, wasListed: this.isListed(from) };
     this.screened.set(from, entry);
     probe.askWith(from, {}, (report) => {
       if (report !== null) onReport(report);
       if (this.screened.get(from) !== entry) return;
       const latest = entry.vote;
       Object.assign(entry, { vote, isHeld: false });
-      this.screen(latest);
+      // Another vote may have brought a configuration without this sender in the meantime.
+      const hasLostTrust = trustsByAddress && entry.wasListed && !this.isListed(from);
+      this.screen(hasLostTrust ? { ...latest, isTrusted: false } : latest);
     });
   }
 
@@ -193,6 +205,11 @@ export class ForkWatch {
     onOldCopy(succession);
     // They hold the same writes, and must not carry them into the successor.
     for (const { sid } of learners) this.tell(sid, { ...succession, isConfirmed: true });
+  }
+
+  private isListed(sid: number): boolean {
+    const known = this.options.zab.configurations?.knownServers(false) ?? [];
+    return known.some((it) => it.sid === sid);
   }
 
   private mayBeFork({ notification: { boot, config, ensemble } }: Vote): boolean {

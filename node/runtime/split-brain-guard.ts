@@ -69,6 +69,7 @@ export class SplitBrainGuard {
     this.forks = new ForkWatch({
       ...options,
       isAuthenticated: options.clusterKey !== undefined || authenticatesServers(options.config),
+      trustsByAddress: !authenticatesServers(options.config),
       probe: options.net?.ensembleProbe,
       onReport: (report) => this.record(report),
       onOldCopy: (succession) => this.stopOldCopy(succession),

@@ -18,7 +18,7 @@ import { Lineage } from '../../../node/runtime/lineage.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { eventually } from '../../helpers/system/processes.ts';
 import { tempDir } from '../../helpers/system/temp-dir.ts';
-import { PeerDriver } from '../../helpers/zab/zab-driver.ts';
+import { PeerDriver, vote } from '../../helpers/zab/zab-driver.ts';
 
 const OTHER = '3aaaaaaaaaaa';
 
@@ -43,6 +43,34 @@ test('a leader stops only without a quorum of an authenticated descendant', () =
     report(voters, isDescendant);
     answerPing();
     assert.equal(stops.length, count, `${voters} ${isDescendant} ${isAuthenticated}`);
+  }
+});
+
+test('a held vote is not trusted for its address once its sender has been removed', () => {
+  for (const [members, trustsByAddress, isTrusted] of [
+    [[1, 2, 3], true, false],
+    [[1, 2, 4], true, true],
+    [[1, 2, 3], false, true],
+  ] as const) {
+    const { peer } = new PeerDriver({ config: { reconfigurable: configuration([1, 2, 3], 0) } });
+    peer.configurations?.adopt(configuration([1, 2, 3, 4], 1).text);
+    const inputs: unknown[] = [];
+    const probes: ((report: null) => void)[] = [];
+    const watch = new ForkWatch({
+      ...optionsFor(peer),
+      trustsByAddress,
+      probe: { askWith: (_sid, _fields, done) => probes.push(done), askStranger: () => undefined },
+      step: (input) => inputs.push(input),
+    });
+    const own = watch.configuration;
+    watch.record(reportOf({ ...own, fingerprints: [OTHER, ...own.fingerprints] }));
+    const notification = vote({ boot: 'b'.repeat(32), config: configuration([4], 3).text });
+    const input = { type: 'notification', from: 4, notification, isTrusted: true } as const;
+    watch.screen(input);
+    assert.equal(inputs.length, 0);
+    peer.configurations?.adopt(configuration(members, 2).text);
+    probes[0]?.(null);
+    assert.deepEqual(inputs, [{ ...input, isTrusted }]);
   }
 });
 
@@ -101,16 +129,10 @@ function leadThree(isAuthenticated = true) {
   driver.establish();
   const stops: unknown[] = [];
   let ping: ZabMessage | undefined;
-  const dataDir = tempDir();
-  const options = { disk: new OsDisk(), dataDir, zab: driver.peer, onStorageFailed: assert.fail };
+  const options = optionsFor(driver.peer);
   const watch: ForkWatch = new ForkWatch({
     ...options,
-    config: { sid: 1, dataDir },
-    clock: systemClock,
     isAuthenticated,
-    probe: undefined,
-    boards: { view: () => ({ askedSid: 1, leaderSid: 1, boards: [], mayFail: 0 }) },
-    onReport: () => undefined,
     onOldCopy: (succession) => stops.push(succession),
     step: (input) => {
       driver.step(input);
@@ -133,6 +155,24 @@ function leadThree(isAuthenticated = true) {
     execute();
   };
   return { driver, options, report, answerPing, stops };
+}
+
+function optionsFor(zab: PeerDriver['peer']) {
+  const dataDir = tempDir();
+  return {
+    zab,
+    disk: new OsDisk(),
+    dataDir,
+    config: { sid: 1, dataDir },
+    clock: systemClock,
+    isAuthenticated: true,
+    trustsByAddress: true,
+    probe: undefined,
+    boards: { view: () => ({ askedSid: 1, leaderSid: 1, boards: [], mayFail: 0 }) },
+    onReport: () => undefined,
+    onOldCopy: () => undefined,
+    onStorageFailed: assert.fail,
+  };
 }
 
 function reportOf(configuration: NonNullable<EnsembleReport['configuration']>): EnsembleReport {
