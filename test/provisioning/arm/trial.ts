@@ -204,6 +204,9 @@ async function withClient<T>(
   try {
     await client.connect();
     return await use(client);
+  } catch (cause) {
+    const log = await board.sh('journalctl -n 40 -o cat -u picket').catch(String);
+    throw new Error(`a request to ${board.name} failed:\n${log}`, { cause });
   } finally {
     await client.close();
   }
