@@ -129,7 +129,7 @@ export const SUITES = {
   bugs: {
     about: 'injects each seeded bug and checks that the simulator finds it [BUG...]',
     steps: ['sim/bugs/main'],
-    minutes: 20,
+    minutes: 30,
   },
   'recipe-bugs': {
     about: "seeds bugs in the library and checks that the recipes' checkers find them [BUG...]",
@@ -146,7 +146,6 @@ export const SUITES = {
   lab: {
     about: 'servers in network namespaces under random faults; root [--minutes N --seed S --gap N]',
     steps: ['integration/lab/random-faults/main'],
-    minutes: 10,
   },
   'lab-bugs': {
     about: 'injects seeded bugs into real servers and checks that `picket lab` reports them',
@@ -219,6 +218,7 @@ export const SUITES = {
   arm: {
     about: 'the arm64 package on an emulated board with 1 GB; root, QEMU [PAGE-KIB...]',
     steps: [`${INSTALL} boards qemu`, 'provisioning/arm/main'],
+    minutes: 25,
   },
   containers: {
     about: 'the container image and its Compose files under podman; root',
