@@ -1,6 +1,7 @@
 /** Failure detection between servers and duplicate ids, in virtual time with default timeouts. */
 import assert from 'node:assert/strict';
 import { it, mock } from 'node:test';
+import { parseServerStats } from '../../node/core/boards/server-stats.ts';
 import { Boards } from './boards.ts';
 import { type LinkFault, PHASES } from './link-faults.ts';
 import { generateLinkPlan } from './link-plans.ts';
@@ -152,4 +153,24 @@ it('a copy that finds the quorum port does not displace the follower', async () 
   await boards.runFor(1000);
   assert.ok(!copy.isServing);
   assert.ok((one.peer?.roleMs ?? 0) > 1500);
+});
+
+it('a leader that pauses within a fixed heartbeat timeout passes the port test', async () => {
+  const boards = new Boards(3, ['picket.heartbeat.limitMs=60000', 'syncLimit=30']);
+  const { ensemble } = boards;
+  for (const board of ensemble.boards) {
+    board.stats = parseServerStats({ version: '1' });
+    board.start();
+  }
+  await boards.runFor(1000);
+  const leader = ensemble.leader ?? assert.fail();
+  // A leader that fails the test is replaced only while a member is absent.
+  ensemble.board(1).kill();
+  for (let pause = 0; pause < 10; pause += 1) {
+    leader.freeze();
+    await boards.runFor(8000);
+    leader.thaw();
+    await boards.runFor(600);
+  }
+  assert.equal(leader.peer?.peer.epoch, 1);
 });

@@ -41,7 +41,8 @@ export class Lockout {
       .filter(({ sid, stats }) => sid !== config.sid && stats !== undefined)
       .map(({ sid, boot }) => ({ sid, boot, isVoter: zab.verifier.isParticipant(sid) }))
       .filter(({ isVoter }) => !config.isObserver && (isVoter || this.testsKeys));
-    dialCheck?.()?.poll(servers, config.heartbeats.isAdaptive ? zab.heartbeatTimeout.timeoutMs : 0);
+    const hasHeartbeats = config.heartbeats.intervalMs > 0;
+    dialCheck?.()?.poll(servers, hasHeartbeats ? zab.heartbeatTimeout.timeoutMs : 0);
   }
 
   /** The leader also tests whether servers that may become voters accept its key. */

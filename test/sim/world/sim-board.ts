@@ -4,6 +4,7 @@
  */
 
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
+import type { ServerStats } from '../../../node/core/boards/server-stats.ts';
 import { InvariantError } from '../../../node/core/invariant.ts';
 import type { Prng } from '../../../node/core/prng.ts';
 import type { RejoinTimeouts } from '../../../node/runtime/board/rejoin-backoff.ts';
@@ -71,6 +72,8 @@ export class SimBoard {
   config: PeerConfig;
   /** The voters in its zoo.cfg; null means those of the plan. */
   voters: readonly number[] | null = null;
+  /** Set it before `start`. Servers test the ports only of those that report statistics. */
+  stats: ServerStats | null = null;
   drive: SimDrive;
   /** The current SD card is a replacement that was empty when inserted. */
   isCardEmpty = false;
@@ -130,7 +133,7 @@ export class SimBoard {
     // A process that is stopping is restarted once it has exited.
     this.restartsAfterStop = this.isStopping;
     if (this.peer !== null) return;
-    const { config } = this;
+    const { config, stats } = this;
     const { network, prng, limits, log } = this.options;
     const hooks = this.options.hooks(this);
     const hadPower = this.host.isOn;
@@ -154,6 +157,7 @@ export class SimBoard {
         network: network.of(this.host),
         newSeed: () => prng.next(),
         ...(this.options.isWithoutKey === true ? {} : { clusterKey: CLUSTER_KEY }),
+        ...(stats && { stats: () => stats }),
         board: this.sensors,
         volatileStorage: this.options.isVolatile === true ? 'tmpfs' : undefined,
         ...(this.options.remembersFaults === true
