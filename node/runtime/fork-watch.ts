@@ -33,6 +33,8 @@ export interface ForkWatchOptions extends Pick<PeerRuntimeOptions, 'disk' | 'clo
   readonly isAuthenticated: boolean;
   /** The election port does not authenticate servers, so it trusts the members' addresses. */
   readonly trustsByAddress: boolean;
+  /** Nothing may be written to a damaged disk until a leader has granted the repair. */
+  readonly isWaitingForRepair: () => boolean;
   readonly probe: Pick<EnsembleProbe, 'askWith' | 'askStranger'> | undefined;
   readonly boards: Pick<BoardReports, 'view'>;
   /** Receives the responses to this class's own probes. */
@@ -171,11 +173,11 @@ export class ForkWatch {
 
   /** `report` has this server's ensemble id. */
   record(report: EnsembleReport): void {
-    const { zab, isAuthenticated, onOldCopy } = this.options;
+    const { zab, isAuthenticated, isWaitingForRepair, onOldCopy } = this.options;
     const { from, configuration, succession } = report;
     this.recordSighting(report);
     if (!isAuthenticated || zab.configurations === null) return;
-    if (configuration !== undefined) this.lineage.merge(configuration);
+    if (configuration !== undefined && !isWaitingForRepair()) this.lineage.merge(configuration);
     if (configuration && this.lineage.isForkOf(configuration)) this.forks.set(from, report.boot);
     else if (this.forks.get(from) === report.boot) this.forks.delete(from);
     if (succession?.isConfirmed) {

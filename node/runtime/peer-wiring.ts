@@ -198,6 +198,7 @@ export class PeerWiring {
       ...options,
       boot: this.incarnation,
       obstacle: decision.kind === 'wait' ? decision : null,
+      isWaitingForRepair: () => runtime.dataStatus.state === 'waiting',
       zab: runtime.peer,
       net: internals.net(),
       boards: runtime.boards,

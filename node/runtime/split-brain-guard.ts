@@ -37,6 +37,7 @@ export interface SplitBrainGuardOptions
   readonly boot: string;
   /** Why the server must wait, according to the startup decision. */
   readonly obstacle: Obstacle | null;
+  readonly isWaitingForRepair: () => boolean;
   readonly zab: ZabPeer;
   readonly net: EnsembleNet | null;
   readonly boards: BoardReports;

@@ -74,6 +74,20 @@ test('a held vote is not trusted for its address once its sender has been remove
   }
 });
 
+test("a server stores another one's lineage only after its repair is granted", (t) => {
+  const { options } = leadThree();
+  const open = t.mock.method(options.disk, 'open');
+  let isWaiting = true;
+  const watch = new ForkWatch({ ...options, isWaitingForRepair: () => isWaiting, step: () => {} });
+  const own = watch.configuration;
+  const report = reportOf({ ...own, fingerprints: [OTHER, ...own.fingerprints] });
+  watch.record(report);
+  assert.equal(open.mock.callCount(), 0);
+  isWaiting = false;
+  watch.record(report);
+  assert.equal(open.mock.callCount(), 1);
+});
+
 test('the lineage keeps the smallest configurations across a restart', async () => {
   const { driver, options } = leadThree();
   const { configurations } = driver.peer;
@@ -167,6 +181,7 @@ function optionsFor(zab: PeerDriver['peer']) {
     clock: systemClock,
     isAuthenticated: true,
     trustsByAddress: true,
+    isWaitingForRepair: () => false,
     probe: undefined,
     boards: { view: () => ({ askedSid: 1, leaderSid: 1, boards: [], mayFail: 0 }) },
     onReport: () => undefined,
