@@ -30,6 +30,8 @@ export class ScrubbedStore {
   readonly scrubber: Scrubber;
   /** The `event` fields of the log. */
   readonly events: unknown[] = [];
+  /** The messages of the log's errors, of which only some have an event. */
+  readonly errors: string[] = [];
   readonly failures: Error[] = [];
   readonly pending: HistoryEntry[] = [];
   isServing = true;
@@ -42,7 +44,11 @@ export class ScrubbedStore {
     const record = (_text: string, { event }: Record<string, unknown> = {}): void => {
       if (event !== undefined) this.events.push(event);
     };
-    const log = { debug: record, info: record, warn: record, error: record };
+    const recordError: typeof record = (text, fields) => {
+      this.errors.push(text);
+      record(text, fields);
+    };
+    const log = { debug: record, info: record, warn: record, error: recordError };
     const dirs = { file: '/zoo.cfg', dataDir: '/data', dataLogDir: '/data' };
     const members = { mode: 'standalone', servers: [], isObserver: false } as const;
     const config = { ...settings, ...dirs, ...members, repair: settings };

@@ -19,7 +19,7 @@ export const SCRUB_BUGS: readonly Bug[] = [
     file: 'replica/scrub/stored-files',
     from: '(yield* this.read(file)) === null',
     to: 'false',
-    ...inScenario('single reads go wrong'),
+    ...IN_TEST,
   },
   {
     name: 'scrub-reads-the-tail',

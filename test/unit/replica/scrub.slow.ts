@@ -337,7 +337,7 @@ for (const isPacked of [false, true]) {
         isSynchronizing = false;
       });
     }
-    assert.deepEqual([server.events, server.failures], [[], []]);
+    assert.deepEqual([server.events, server.errors, server.failures], [[], [], []]);
     assert.ok(store.journal.end.seq > store.journal.segmentCount + 20, 'segments were purged');
   });
 }
