@@ -139,7 +139,7 @@ export const RECONFIG_BUGS: readonly Bug[] = [
     description: 'a leader that has lost its vote does not step down',
     file: 'core/zab/leader/reconfiguration',
     from: 'if (!isReconfigured)',
-    to: 'if (true)',
+    to: 'return false; if (true)',
     narrow,
     seedsMax: 40,
   },

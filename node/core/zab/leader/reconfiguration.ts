@@ -54,7 +54,8 @@ export class Reconfiguration implements ReconfigState {
    */
   mustStepDown(previous: Configuration): boolean {
     const { committed, isReconfigured } = this.configurations;
-    if (!isReconfigured) return false;
+    // An observer can be elected as a voter of a first reconfiguration that is never committed.
+    if (!isReconfigured) return !committed.verifier.isParticipant(this.sid);
     if (committed.verifier.weightOf(this.sid) === 0) return true;
     const [before, after] = [previous, committed].map((it) => findServer(it, this.sid));
     const hasMoved = before?.host !== after?.host || before?.quorumPort !== after?.quorumPort;

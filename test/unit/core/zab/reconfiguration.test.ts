@@ -326,4 +326,21 @@ describe('a peer without a leader', () => {
     assert.match(trustedVote(driver, 2, { ...forFour, pendingConfig }).join(), /votes for 4/);
     assert.deepEqual(versions(driver), [0, undefined]);
   });
+
+  it('an observer that was elected for a lost first reconfiguration steps down', () => {
+    const driver = newPeer(4, '1 2 3 4o');
+    const lastZxid = parseZxid('1.1');
+    const forFour = { leader: 4, zxid: lastZxid, peerEpoch: 1, electionEpoch: 5 };
+    const pendingConfig = text('1 2 4', '1.2');
+    driver.start();
+    for (const sid of [1, 2, 3]) trustedVote(driver, sid, { ...forFour, pendingConfig });
+    for (const sid of [1, 2]) driver.connectLearner(10 * sid, sid, 1);
+    driver.durable();
+    for (const link of [10, 20])
+      driver.message(link, { type: 'ackEpoch', currentEpoch: 1, lastZxid });
+    driver.durable();
+    for (const link of [10, 20]) driver.message(link, { type: 'ack', zxid: parseZxid('2.0') });
+    assert.ok(driver.outputs.some((it) => it.type === 'role' && it.role === 'leading'));
+    assert.notEqual(driver.peer.state, PeerState.leading);
+  });
 });
