@@ -111,6 +111,11 @@ export function proxyTo(port: number, prefix: string): http.RequestListener {
     const headers = { ...request.headers, ...added, host: `127.0.0.1:${port}` };
     const options = { host: '127.0.0.1', port, method, headers, path: url.slice(prefix.length) };
     const upstreamRequest = http.request({ ...options, agent: false }, (upstreamResponse) => {
+      // pipeline() throws if the browser has already cancelled the request.
+      if (response.destroyed) {
+        upstreamResponse.destroy();
+        return;
+      }
       pipeline(
         upstreamResponse,
         response.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers),
