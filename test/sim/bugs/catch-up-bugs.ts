@@ -1,6 +1,6 @@
 /** Bugs in catch-up requests and in the subscriber: see node/mqtt/catch-up and subscriber. */
 import type { Bug } from './bug.ts';
-import { brokerFailoverPlan, deposedPublisherPlan } from './narrow.ts';
+import { brokerFailoverPlan } from './narrow.ts';
 
 const PAGES = { file: 'mqtt/catch-up/pages', narrow: brokerFailoverPlan };
 const FOLLOWER = { file: 'mqtt/subscriber/tree-follower', narrow: brokerFailoverPlan };
@@ -168,10 +168,10 @@ export const CATCH_UP_BUGS: readonly Bug[] = [
   {
     name: 'deposed-leader-causes-a-reload',
     description: 'the first ahead error is taken for a rollback',
-    ...FOLLOWER,
+    file: FOLLOWER.file,
     from: '>= AHEAD_TICKS_MAX',
     to: '>= 0',
-    narrow: deposedPublisherPlan,
-    seedsMax: 55,
+    test: 'unit/mqtt/subscriber.slow',
+    seedsMax: 0,
   },
 ];

@@ -2,7 +2,6 @@
 
 import { generatePlan, type Plan, type Target, type TimedFault } from '../plan.ts';
 import { generateScenarioPlan, SCENARIOS } from '../self-care/scenarios.ts';
-import { generateSyncPlan } from '../sync-plans.ts';
 import type { Bug } from './bug.ts';
 
 /** Resizes the ensemble and drops faults for boards that no longer exist. */
@@ -75,12 +74,6 @@ export function brokerFailoverPlan(plan: Plan): Plan {
   const faults = base.faults.slice(0, 4).map((fault) => ({ ...fault, atMs: 2 * fault.atMs }));
   const timing = { durationMs: 1.5 * SHORT_MS, thinkMaxMs: 200 };
   return { ...base, ...timing, faults, broker: 'floating', subscribers: 8 };
-}
-
-/** Deposed leaders keep serving catch-up requests. */
-export function deposedPublisherPlan(plan: Plan): Plan {
-  const { faults, durationMs } = generateSyncPlan(plan.seed, 2 * SHORT_MS);
-  return { ...brokerFailoverPlan(plan), faults, durationMs };
 }
 
 export function reconfiguredBridgePlan(plan: Plan): Plan {

@@ -148,13 +148,14 @@ describe('the MQTT subscriber', () => {
   });
 
   test('does not reload for a late tooOld, or a late event of another stream', () => {
-    const { bench, subscriber, assertAfter } = start({ limits: { ringCountMax: 8 } });
+    const { bench, subscriber, assertAfter } = start({ limits: { ringBytesMax: 4000 } });
     subscriber.lose(/reply/);
     subscriber.follower.onConnect();
-    for (let i = 0; i < 10; i += 1) assertAfter(10, [bench.create(`/a/${i}`)]);
+    for (let i = 0; i < 100; i += 1) assertAfter(10, [bench.create(`/a/${i}`)]);
     subscriber.lose();
     const event = { ...bench.broker.events.at(-1), stream: '00000000', zxid: '0xff' };
     bench.broker.publish('picket/event/a', JSON.stringify(event), false);
+    assert.equal(bench.replies(5000)[0]?.error, 'tooOld');
     assertAfter(30_000, []);
   });
 
