@@ -1,5 +1,6 @@
 /** Lab tests that need root or the supervisor firmware. */
 import assert from 'node:assert/strict';
+import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { PICKET_MAIN } from '../../../node/lab/boards/commands.ts';
@@ -18,9 +19,9 @@ function skipReason(missing: string | undefined): string | false {
   return PICKET_REQUIRE_INTEROP !== '1' && (missing ?? false);
 }
 
-// These tests mostly wait, so they run concurrently.
+// These tests mostly wait, but too many servers that start at once starve each other.
 describe('boards that need root', {
-  concurrency: true,
+  concurrency: os.availableParallelism(),
   skip: skipReason(virtualUnavailableReason()),
 }, () => {
   it('real servers keep their guarantees under each fault', { timeout: 300_000 }, async () => {

@@ -4,7 +4,7 @@ import type { Boards } from '../../../../node/lab/boards/boards.ts';
 import type { Fault } from '../../../../node/lab/boards/faults.ts';
 import type { SimClient } from '../../../sim/world/sim-client.ts';
 import type { LabBoard } from './lab-board.ts';
-import type { LabFault, LabPlan, TimedLabFault } from './lab-plan.ts';
+import type { LabFault, TimedLabFault } from './lab-plan.ts';
 import type { RealTime } from './real-time.ts';
 
 const LEADER_RETRY_MS = 1000;
@@ -23,7 +23,6 @@ const LAB_KINDS = {
 } as const;
 
 export interface NemesisContext {
-  readonly plan: LabPlan;
   readonly lab: Boards;
   readonly boards: readonly LabBoard[];
   readonly clients: readonly SimClient[];
@@ -43,11 +42,19 @@ export class LabNemesis {
 
   constructor(context: NemesisContext) {
     this.context = context;
-    const { plan, time } = context;
-    const startMs = time.nowMs;
-    for (const fault of plan.faults) {
-      time.at(startMs + fault.atMs, () => this.enqueue(() => this.startFault(fault)));
-    }
+  }
+
+  schedule(fault: TimedLabFault): void {
+    const { time } = this.context;
+    time.at(time.nowMs + fault.atMs, () => this.enqueue(() => this.startFault(fault)));
+  }
+
+  /** Whether a fault of this kind was injected, and no fault is active. */
+  async hasRepaired(kind: LabFault['kind']): Promise<boolean> {
+    const isRepairing = this.counts.has(kind) && this.undos.size === 0;
+    await this.queue;
+    if (this.failure !== undefined) throw this.failure;
+    return isRepairing;
   }
 
   /** Repairs all faults and injects no more. */
@@ -82,7 +89,7 @@ export class LabNemesis {
 
   /** Returns the undo function, or null if the fault was skipped or postponed. */
   private async injectFault(fault: TimedLabFault): Promise<Undo | null> {
-    const { clients, note, time } = this.context;
+    const { clients, note } = this.context;
     if (fault.kind === 'moveClients') {
       note('clients move');
       for (const client of clients) client.forceReconnect();
@@ -91,7 +98,7 @@ export class LabNemesis {
     const board = await this.find(fault.target);
     if (board === undefined) {
       // Postpone a fault that targets the leader until there is one.
-      time.at(time.nowMs + LEADER_RETRY_MS, () => this.enqueue(() => this.startFault(fault)));
+      this.schedule({ ...fault, atMs: LEADER_RETRY_MS });
       return null;
     }
     if (DISK_KINDS.has(fault.kind) && board.has('fullDisk', 'readOnlyDisk')) return null;

@@ -31,6 +31,8 @@ export interface LabPlan {
   readonly thinkMaxMs: number;
   readonly window: number;
   readonly faults: readonly TimedLabFault[];
+  /** Each fault waits for a healthy ensemble, and not for its `atMs`. */
+  readonly isSequential?: boolean;
 }
 
 export const LAB_FAULT_KINDS: ReadonlyArray<LabFault['kind']> = [
@@ -53,7 +55,6 @@ export const LAB_FAULT_KINDS: ReadonlyArray<LabFault['kind']> = [
  * MiB of journal, a server takes its first snapshot and discards the older segments.
  */
 const DURATION_MS = 30_000;
-const FAULT_INTERVAL_MS = 3500;
 const FAULT_DURATION_MS = 2500;
 
 export function generateLabPlan(seed: number): LabPlan {
@@ -82,13 +83,11 @@ export function generateLabPlan(seed: number): LabPlan {
 /** Injects each fault once, without overlap, so that each one hits a healthy ensemble. */
 export function generateEachFaultPlan(seed: number): LabPlan {
   const prng = new Prng(seed);
-  const faults = LAB_FAULT_KINDS.map((kind, index) => {
-    const fault = generateFault(kind, prng, 3);
-    return { ...fault, atMs: 1000 + index * FAULT_INTERVAL_MS, forMs: FAULT_DURATION_MS };
+  const faults = LAB_FAULT_KINDS.map((kind) => {
+    return { ...generateFault(kind, prng, 3), atMs: 0, forMs: FAULT_DURATION_MS };
   });
-  const durationMs = 1000 + LAB_FAULT_KINDS.length * FAULT_INTERVAL_MS;
   const common = { seed, boards: 3, clients: 4, tickTimeMs: 500, thinkMaxMs: 100, window: 4 };
-  return { ...common, durationMs, faults };
+  return { ...common, durationMs: 0, faults, isSequential: true };
 }
 
 function generateFault(kind: LabFault['kind'], prng: Prng, boards: number): LabFault {

@@ -16,7 +16,7 @@ import { Workload } from '../../../sim/workload.ts';
 import { SimClient } from '../../../sim/world/sim-client.ts';
 import { LabBoard } from './lab-board.ts';
 import { findLeader, LabNemesis, type NemesisContext } from './lab-nemesis.ts';
-import type { LabPlan } from './lab-plan.ts';
+import type { LabPlan, TimedLabFault } from './lab-plan.ts';
 import { RealTime, realNetwork } from './real-time.ts';
 import { verifyRun } from './verdict.ts';
 
@@ -80,6 +80,10 @@ export class LabRun implements NemesisContext {
   async execute(): Promise<string> {
     await this.begin();
     const nemesis = new LabNemesis(this);
+    for (const fault of this.plan.faults) {
+      if (this.plan.isSequential) await this.injectAlone(nemesis, fault);
+      else nemesis.schedule(fault);
+    }
     await until('the fault phase to finish', this.plan.durationMs + START_TIMEOUT_MS, () => {
       return this.hasPassed(this.startedMs + this.plan.durationMs);
     });
@@ -110,6 +114,16 @@ export class LabRun implements NemesisContext {
     }
     await until('the first writes', START_TIMEOUT_MS, () => this.haveAllClientsWritten(0));
     this.startedMs = this.time.nowMs;
+  }
+
+  private async injectAlone(nemesis: LabNemesis, fault: TimedLabFault): Promise<void> {
+    const sinceMs = this.time.nowMs;
+    await this.waitOrFail(`a healthy ensemble before ${fault.kind}`, async () => {
+      const reports = await Promise.all(this.boards.map((board) => board.report()));
+      return !reports.includes(undefined) && this.haveAllClientsWritten(sinceMs);
+    });
+    nemesis.schedule(fault);
+    await until(`the repair of ${fault.kind}`, SETTLE_MS, () => nemesis.hasRepaired(fault.kind));
   }
 
   private hasPassed(atMs: number): boolean {
