@@ -141,12 +141,16 @@ export class Site {
     condition: () => Promise<boolean> | boolean,
   ): Promise<void> {
     const deadlineMs = performance.now() + WAIT_MS;
+    // A condition may run the commands of a remedy, whose time is not the servers' fault.
+    let longestCheckMs = 0;
     for (;;) {
+      const startMs = performance.now();
       const isMet = await condition();
+      longestCheckMs = Math.max(longestCheckMs, performance.now() - startMs);
       if (this.clients.violation !== undefined) throw this.clients.violation;
       for (const { crash } of this.boards) if (crash) throw new Violation('no crash', crash);
       if (isMet) return;
-      if (performance.now() > deadlineMs)
+      if (performance.now() > deadlineMs + longestCheckMs)
         throw new Violation(rule, `waited ${WAIT_MS / 1000} s for ${what()}`);
       await delay(POLL_MS);
     }
