@@ -113,7 +113,8 @@ async function install(board: BoardShell, file: string): Promise<void> {
   const servers = boards.map(({ number, address }) => `server.${number}=${address}:2888:3888`);
   await board.put(file, '/srv/picket.deb');
   await board.sh(`cd /etc/systemd/system; mkdir picket{,-host}.service.d
-    printf '[Service]\\nWatchdogSec=10min\\n' | tee picket{,-host}.service.d/long.conf
+    printf '%s\\n' '[Service]' {Watchdog,TimeoutStop}Sec=10min |
+      tee picket{,-host}.service.d/long.conf
     dpkg -i /srv/picket.deb
     printf '%s\\n' ${[...servers, ...LONG_TIMEOUTS].join(' ')} >>/etc/picket/zoo.cfg
     echo ${board.number} >/var/lib/picket/myid
