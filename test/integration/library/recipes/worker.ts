@@ -45,6 +45,7 @@ let working = new AbortController();
 let loops: Promise<unknown> = Promise.resolve();
 let isKeeping = false;
 let wasVictim = false;
+let hasDelayedUpdate = false;
 let revision = 1;
 let serial = 0;
 
@@ -175,7 +176,14 @@ async function hold(name: LockName, lock: Lock, isShared: boolean): Promise<void
 async function append(): Promise<void> {
   const entry = uniqueName();
   try {
-    await list.update((old = []) => [...old, entry]);
+    await list.update(async (old = []) => {
+      // Conflicts are rare by chance, so one update outlasts the other workers' pauses.
+      if (old.length > 0 && !hasDelayedUpdate) {
+        hasDelayedUpdate = true;
+        await delay(10 * STEP_MS);
+      }
+      return [...old, entry];
+    });
     send({ type: 'update', update: { id: entry, outcome: 'done' } });
   } catch (error) {
     if (isError(error)) send({ type: 'update', update: { id: entry, outcome: error.outcome } });
