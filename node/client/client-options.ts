@@ -1,6 +1,7 @@
 /** Options for the `ZooKeeperClient` constructor and for its `create` method. */
 import type { AclList } from '../core/tree/acl/acl.ts';
 import type { EarlyFailoverOptions } from './early-failover.ts';
+import type { Environment } from './environment.ts';
 import type { UserPassword } from './login.ts';
 import type { ServerList } from './server-list.ts';
 import type { TlsSource } from './tls-socket.ts';
@@ -42,6 +43,8 @@ export interface ZooKeeperClientOptions {
   readonly sasl?: UserPassword | undefined;
   /** Opens a connection to a server. If set, `tls` and `sasl` are ignored: see `createDial`. */
   readonly dial?: Dial | undefined;
+  /** Default: the system's clock and randomness. */
+  readonly env?: Environment;
   /** If set, the client records a reconfigured ensemble's members here and also tries them. */
   readonly serverList?: ServerList | undefined;
   /** The order in which servers are tried. Default: random. */

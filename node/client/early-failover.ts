@@ -4,10 +4,11 @@
  * connections. The client moves only if the server also ignores those, while another one serves.
  */
 import { setMaxListeners } from 'node:events';
-import { setTimeout as delay } from 'node:timers/promises';
 import { isServingRole } from '../core/boards/board-report.ts';
+import type { Cancel } from '../core/clock.ts';
 import { errorCode } from '../core/system-error.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
+import { delay, type Environment } from './environment.ts';
 import { sendFourLetterWord } from './four-letter-word.ts';
 import { parseSrvr } from './srvr-response.ts';
 import type { Dial } from './transport.ts';
@@ -30,8 +31,15 @@ export interface MonitoredConnection {
 
 export interface SilenceMonitorOptions extends EarlyFailoverOptions {
   readonly dial: Dial;
+  readonly env: Environment;
   readonly hosts: () => readonly HostPort[];
   readonly onDead: (replacement: HostPort) => void;
+}
+
+interface ProbeContext {
+  readonly dial: Dial;
+  readonly env: Environment;
+  readonly signal: AbortSignal;
 }
 
 /** The shortest silence after which the client moves. Wi-Fi beside Bluetooth pauses for 1.4 s. */
@@ -61,7 +69,7 @@ const UNREACHABLE = /^(E(HOST|NET)(UNREACH|DOWN)|ETIMEDOUT|ENOTFOUND|EAI_AGAIN)$
 export class SilenceMonitor {
   private readonly options: SilenceMonitorOptions;
   private connection: MonitoredConnection | undefined;
-  private timer: NodeJS.Timeout | undefined;
+  private cancelCheck: Cancel | undefined;
   private probes: { readonly done: AbortController; readonly onData: () => void } | undefined;
   private nextProbeAtMs = 0;
   /** The longest recent time without any sign of life from a server that was alive. */
@@ -76,7 +84,7 @@ export class SilenceMonitor {
   /** Call when a response becomes due. */
   watch(connection: MonitoredConnection): void {
     this.connection = connection;
-    if (this.timer === undefined) this.checkIn(this.limitMs(connection) / STEPS_PER_LIMIT);
+    if (this.cancelCheck === undefined) this.checkIn(this.limitMs(connection) / STEPS_PER_LIMIT);
   }
 
   /** `roundTripMs` is given for the first data after a request on an idle connection. */
@@ -90,8 +98,8 @@ export class SilenceMonitor {
 
   /** Call when the connection has ended. */
   stop(): void {
-    clearTimeout(this.timer);
-    this.timer = undefined;
+    this.cancelCheck?.();
+    this.cancelCheck = undefined;
     this.connection = undefined;
     this.nextProbeAtMs = 0;
     this.probes?.done.abort();
@@ -99,22 +107,22 @@ export class SilenceMonitor {
   }
 
   private checkIn(delayMs: number): void {
-    const timer = setTimeout(() => {
-      // After a pause of this process, first read the data that has arrived meanwhile.
-      setImmediate(() => timer === this.timer && this.check());
-    }, delayMs).unref();
-    this.timer = timer;
+    const { env } = this.options;
+    // After a pause of this process, first read the data that has arrived meanwhile.
+    const onDue = (): void => env.afterIteration(() => cancel === this.cancelCheck && this.check());
+    const cancel = env.after(delayMs, onDue, 'background');
+    this.cancelCheck = cancel;
   }
 
   private check(): void {
-    this.timer = undefined;
+    this.cancelCheck = undefined;
     const { connection } = this;
     const sinceMs = connection?.silentSinceMs;
     if (connection === undefined || sinceMs === undefined || this.probes !== undefined) return;
     const server = formatHostPort(connection.host);
     const others = this.options.hosts().filter((it) => formatHostPort(it) !== server);
     const stepMs = this.limitMs(connection) / STEPS_PER_LIMIT;
-    const waitMs = Math.max(sinceMs + stepMs, this.nextProbeAtMs) - performance.now();
+    const waitMs = Math.max(sinceMs + stepMs, this.nextProbeAtMs) - this.options.env.nowMs();
     if (waitMs > 0) this.checkIn(waitMs);
     else if (others.length === 0 || !this.mayLeave(connection)) this.checkIn(stepMs);
     else void this.investigate(connection, others, sinceMs, stepMs);
@@ -126,41 +134,42 @@ export class SilenceMonitor {
     sinceMs: number,
     stepMs: number,
   ): Promise<void> {
-    const { dial, onDead } = this.options;
+    const { dial, env, onDead } = this.options;
     const done = new AbortController();
     const { signal } = done;
     setMaxListeners(0, signal);
-    const startMs = performance.now();
+    const context = { dial, env, signal };
+    const startMs = env.nowMs();
     const stay = (delayMs: number): void => {
       if (signal.aborted) return;
       if (connection.phase === 'open' && delayMs > this.recentDelayMs())
-        this.longestDelay = { ms: delayMs, atMs: performance.now() };
+        this.longestDelay = { ms: delayMs, atMs: env.nowMs() };
       done.abort();
     };
     const probeOwn = async (): Promise<void> => {
-      if (!(await responds(connection.host, dial, signal)) || signal.aborted) return;
-      const nowMs = performance.now();
+      if (!(await responds(connection.host, context)) || signal.aborted) return;
+      const nowMs = env.nowMs();
       // The interval doubles during a long stall, when many clients probe the same server.
       this.nextProbeAtMs = nowMs + Math.max(PROBE_INTERVAL_MS_MIN, nowMs - sinceMs);
       stay(nowMs - startMs);
     };
-    this.probes = { done, onData: () => stay(stepMs + performance.now() - startMs) };
+    this.probes = { done, onData: () => stay(stepMs + env.nowMs() - startMs) };
     let replacement: HostPort | undefined;
     try {
       void probeOwn();
-      await pause(stepMs, signal);
+      await pause(env, stepMs, signal);
       const serving = new Set<HostPort>();
       const roundTripMs = await Promise.any(
         others.map(async (host) => {
-          const ms = await awaitServing(host, dial, signal);
+          const ms = await awaitServing(host, context);
           serving.add(host);
           return ms;
         }),
       );
       // This client's own link may have been down until now. Only a new probe shows that it was not.
       void probeOwn();
-      const remainingMs = sinceMs + stepMs * STEPS_PER_LIMIT - performance.now();
-      await pause(Math.max(remainingMs, stepMs, roundTripMs * ROUND_TRIPS_PER_PROBE), signal);
+      const remainingMs = sinceMs + stepMs * STEPS_PER_LIMIT - env.nowMs();
+      await pause(env, Math.max(remainingMs, stepMs, roundTripMs * ROUND_TRIPS_PER_PROBE), signal);
       // Each client has its own order, so they do not all move to the server that responded first.
       replacement = others.find((host) => serving.has(host));
     } catch (error) {
@@ -193,38 +202,39 @@ export class SilenceMonitor {
 
   private recentDelayMs(): number {
     const { ms, atMs } = this.longestDelay;
-    return ms / 2 ** ((performance.now() - atMs) / DELAY_HALF_LIFE_MS);
+    return ms / 2 ** ((this.options.env.nowMs() - atMs) / DELAY_HALF_LIFE_MS);
   }
 }
 
 /** A refusal or a close counts too: a server at its connection limit is alive. */
-async function responds(host: HostPort, dial: Dial, signal: AbortSignal): Promise<boolean> {
+async function responds(host: HostPort, context: ProbeContext): Promise<boolean> {
   let isUnreachable = false;
   const onError = (error: Error): void => {
     isUnreachable = UNREACHABLE.test(errorCode(error));
   };
-  await sendFourLetterWord('srvr', { ...host, dial, signal, onError, timeoutMs: PROBE_TIMEOUT_MS });
+  await sendFourLetterWord('srvr', { ...host, ...context, onError, timeoutMs: PROBE_TIMEOUT_MS });
   return !isUnreachable;
 }
 
 /** Resolves to the round-trip time. Rejects once `signal` aborts. */
-async function awaitServing(host: HostPort, dial: Dial, signal: AbortSignal): Promise<number> {
+async function awaitServing(host: HostPort, context: ProbeContext): Promise<number> {
+  const { env, signal } = context;
   let sentAtMs = 0;
   const onConnect = (): void => {
-    sentAtMs = performance.now();
+    sentAtMs = env.nowMs();
   };
-  const request = { ...host, dial, signal, onConnect, timeoutMs: PROBE_TIMEOUT_MS };
+  const request = { ...host, ...context, onConnect, timeoutMs: PROBE_TIMEOUT_MS };
   for (let retryMs = FIRST_RETRY_MS; ; retryMs *= 1.5) {
     const { role } = parseSrvr(await sendFourLetterWord('srvr', request));
-    if (isServingRole(role)) return performance.now() - sentAtMs;
-    await delay(retryMs, undefined, { signal });
+    if (isServingRole(role)) return env.nowMs() - sentAtMs;
+    await delay(env, retryMs, signal);
   }
 }
 
 /** Starts over if this process was paused meanwhile, because its probes then made no progress. */
-async function pause(durationMs: number, signal: AbortSignal): Promise<void> {
-  const startMs = performance.now();
-  await delay(durationMs, undefined, { signal });
-  const lateMs = performance.now() - startMs - durationMs;
-  if (lateMs > SILENCE_LIMIT_MS / 8) await pause(durationMs, signal);
+async function pause(env: Environment, durationMs: number, signal: AbortSignal): Promise<void> {
+  const startMs = env.nowMs();
+  await delay(env, durationMs, signal);
+  const lateMs = env.nowMs() - startMs - durationMs;
+  if (lateMs > SILENCE_LIMIT_MS / 8) await pause(env, durationMs, signal);
 }

@@ -1,10 +1,13 @@
 /** Sends a four-letter word to a server over a new connection. */
+
+import { type Environment, SYSTEM_ENVIRONMENT } from './environment.ts';
 import { dialTcp, type Endpoint } from './transport.ts';
 
 const RESPONSE_BYTES_MAX = 64 * 1024;
 
 export interface FourLetterWordOptions extends Endpoint {
   readonly timeoutMs: number;
+  readonly env?: Environment;
   /** Reading stops after this many bytes. Default: 64 KiB. */
   readonly bytesMax?: number;
   /** Aborting has the same effect as a timeout. */
@@ -29,7 +32,7 @@ export function sendFourLetterWord(
       socket.write(Buffer.from(word, 'latin1'));
     });
     const abort = (): unknown => socket.destroy();
-    const timer = setTimeout(abort, timeoutMs);
+    const cancelTimeout = (options.env ?? SYSTEM_ENVIRONMENT).after(timeoutMs, abort);
     signal?.addEventListener('abort', abort);
     socket.on('data', (chunk) => {
       response += chunk.toString('latin1');
@@ -38,7 +41,7 @@ export function sendFourLetterWord(
     // A `close` event follows each error and settles the promise.
     socket.on('error', (error) => onError?.(error));
     socket.on('close', () => {
-      clearTimeout(timer);
+      cancelTimeout();
       signal?.removeEventListener('abort', abort);
       resolve(response);
     });

@@ -62,10 +62,10 @@ export class HostRotation {
 }
 
 /** The default order of servers (Fisher-Yates). */
-export function shuffleItems<T>(items: readonly T[]): T[] {
+export function shuffleItems<T>(items: readonly T[], random = Math.random): T[] {
   const result = [...items];
   for (let i = result.length - 1; i > 0; i -= 1) {
-    const j = Math.floor(Math.random() * (i + 1));
+    const j = Math.floor(random() * (i + 1));
     const [a, b] = [result[i], result[j]];
     if (a !== undefined && b !== undefined) [result[i], result[j]] = [b, a];
   }

@@ -7,6 +7,7 @@ import type { Request } from '../core/request/requests.ts';
 import type { JuteReader } from '../jute/reader.ts';
 import { decodeGetDataReply } from '../jute/reply-decoder.ts';
 import type { HostPort } from './connect-string.ts';
+import type { Environment } from './environment.ts';
 import { sendFourLetterWord } from './four-letter-word.ts';
 import type { ServerList } from './server-list.ts';
 import type { Dial } from './transport.ts';
@@ -17,6 +18,7 @@ export const CONFIG_PATH = '/zookeeper/config';
 export interface MemberWatchOptions {
   readonly servers: ServerList;
   readonly dial: Dial;
+  readonly env: Environment;
   /** Sends a request on the current connection. */
   readonly send: (request: Request, onReply: (err: number, body: JuteReader) => void) => void;
   /** Receives the servers in the order in which to try them. */
@@ -62,7 +64,7 @@ export class MemberWatch {
   }
 
   private updateMembers(data: Buffer, server: HostPort): void {
-    const { servers, dial, onChange } = this.options;
+    const { servers, dial, env, onChange } = this.options;
     const hadMembers = servers.hasMembers;
     servers.updateMembers(data.toString(), server);
     if (!hadMembers && !servers.hasMembers) return;
@@ -72,7 +74,7 @@ export class MemberWatch {
     for (const member of servers.unconfirmed) {
       // Use a separate signal for each probe, because Node.js warns about more than ten listeners.
       const signal = AbortSignal.any([this.probes.signal]);
-      const request = { ...member, dial, signal, timeoutMs: PROBE_TIMEOUT_MS };
+      const request = { ...member, dial, env, signal, timeoutMs: PROBE_TIMEOUT_MS };
       void sendFourLetterWord('srvr', request).then((response) => {
         if (response === '' || signal.aborted) return;
         this.probes?.abort();

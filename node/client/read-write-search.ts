@@ -4,8 +4,9 @@
  * one minute.
  */
 import type { HostPort } from './connect-string.ts';
+import { SYSTEM_ENVIRONMENT } from './environment.ts';
 import { sendFourLetterWord } from './four-letter-word.ts';
-import { type Dial, dialTcp } from './transport.ts';
+import { dialTcp } from './transport.ts';
 
 const BACKOFF_MS_MIN = 100;
 const BACKOFF_MS_MAX = 60_000;
@@ -22,16 +23,12 @@ export interface ReadWriteSearchOptions {
   readonly hosts: readonly HostPort[];
   /** Called at most once for each `start`, and never after `stop`. */
   readonly onFound: (host: HostPort) => void;
-  /** Default: TCP. */
-  readonly dial?: Dial;
-  readonly after?: ScheduleTimer;
-  readonly probe?: IsReadWrite;
+  readonly after: ScheduleTimer;
+  readonly probe: IsReadWrite;
 }
 
 export class ReadWriteSearch {
   private readonly options: ReadWriteSearchOptions;
-  private readonly after: ScheduleTimer;
-  private readonly probe: IsReadWrite;
   private index = 0;
   private backoffMs = BACKOFF_MS_MIN;
   /** Generation of the current search. Responses to earlier searches are ignored. */
@@ -40,8 +37,6 @@ export class ReadWriteSearch {
 
   constructor(options: ReadWriteSearchOptions) {
     this.options = options;
-    this.after = options.after ?? scheduleTimer;
-    this.probe = options.probe ?? ((host) => isReadWrite(host, options.dial));
   }
 
   start(): void {
@@ -58,7 +53,7 @@ export class ReadWriteSearch {
 
   private schedule(): void {
     const { generation } = this;
-    this.cancel = this.after(this.backoffMs, () => this.probeNext(generation));
+    this.cancel = this.options.after(this.backoffMs, () => this.probeNext(generation));
     this.backoffMs = Math.min(this.backoffMs * 2, BACKOFF_MS_MAX);
   }
 
@@ -73,22 +68,22 @@ export class ReadWriteSearch {
       this.stop();
       onFound(host);
     };
-    this.probe(host).then(onResult, () => onResult(false));
+    this.options.probe(host).then(onResult, () => onResult(false));
   }
 }
 
-const scheduleTimer: ScheduleTimer = (delayMs, action) => {
-  const timer = setTimeout(action, delayMs);
-  return () => clearTimeout(timer);
-};
-
 /** Sends `isro` to the server. Resolves to false if it does not respond. */
-export async function isReadWrite({ host, port }: HostPort, dial = dialTcp): Promise<boolean> {
+export async function isReadWrite(
+  { host, port }: HostPort,
+  dial = dialTcp,
+  env = SYSTEM_ENVIRONMENT,
+): Promise<boolean> {
   const response = await sendFourLetterWord('isro', {
     host,
     port,
     timeoutMs: RESPONSE_TIMEOUT_MS,
     dial,
+    env,
   });
   return response.trimEnd() === 'rw';
 }

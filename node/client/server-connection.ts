@@ -3,6 +3,8 @@
  * to the session. A connection closes exactly once, with a reason. It times out after two thirds of
  * the session timeout without data, which leaves one third to find another server.
  */
+
+import type { Cancel } from '../core/clock.ts';
 import { LIMITS } from '../core/limits.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import {
@@ -18,6 +20,7 @@ import { Xid } from '../jute/xids.ts';
 import { explainPendingLookup } from '../names/resolver.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
 import type { MonitoredConnection, SilenceMonitor } from './early-failover.ts';
+import type { Environment } from './environment.ts';
 import type { Dial, Transport } from './transport.ts';
 
 /** The largest reply that a server sends at its default settings. */
@@ -37,6 +40,7 @@ export interface ConnectionEvents {
 }
 
 export interface ConnectionTiming {
+  readonly env: Environment;
   /** Covers connecting and the handshake. */
   readonly connectTimeoutMs: number;
   readonly pingsPerTimeout: number;
@@ -47,7 +51,7 @@ export class ServerConnection implements MonitoredConnection {
   readonly host: HostPort;
   readonly server: string;
   phase: MonitoredConnection['phase'] = 'connecting';
-  /** When data last arrived, by `performance.now()`. */
+  /** When data last arrived. */
   receivedAtMs = 0;
   /** When this process last resumed sending after a pause of more than two ping intervals. */
   resumedAtMs = Number.NEGATIVE_INFINITY;
@@ -56,7 +60,8 @@ export class ServerConnection implements MonitoredConnection {
   private readonly events: ConnectionEvents;
   private readonly pingsPerTimeout: number;
   private readonly monitor: SilenceMonitor | undefined;
-  private timer: NodeJS.Timeout | undefined;
+  private readonly env: Environment;
+  private cancelTimer: Cancel;
   private isEnded = false;
   private readTimeoutMs = 0;
   private pingIntervalMs = 0;
@@ -64,16 +69,18 @@ export class ServerConnection implements MonitoredConnection {
   /** The frames that have no reply yet, including the handshake. */
   private unanswered = 1;
   private unansweredPings = 0;
-  private awaitingSinceMs = performance.now();
+  private awaitingSinceMs: number;
 
   /** Connects immediately. */
   constructor(
     dial: Dial,
     host: HostPort,
-    { connectTimeoutMs, pingsPerTimeout, monitor }: ConnectionTiming,
+    { env, connectTimeoutMs, pingsPerTimeout, monitor }: ConnectionTiming,
     handshake: ConnectRequest,
     events: ConnectionEvents,
   ) {
+    this.env = env;
+    this.awaitingSinceMs = env.nowMs();
     this.host = host;
     this.server = formatHostPort(host);
     this.monitor = monitor;
@@ -84,10 +91,10 @@ export class ServerConnection implements MonitoredConnection {
     this.socket.on('data', (chunk) => this.onData(chunk));
     this.socket.on('error', (error) => this.end(error));
     this.socket.on('close', () => this.end(new Error(`${this.server} closed the connection`)));
-    this.timer = setTimeout(() => {
+    this.cancelTimer = env.after(connectTimeoutMs, () => {
       const silence = new Error(`${this.server} did not answer within ${connectTimeoutMs} ms`);
       this.end(explainPendingLookup(host.host) ?? silence);
-    }, connectTimeoutMs);
+    });
     monitor?.watch(this);
   }
 
@@ -97,7 +104,7 @@ export class ServerConnection implements MonitoredConnection {
 
   send(frame: Uint8Array): void {
     if (this.isEnded) return;
-    const nowMs = performance.now();
+    const nowMs = this.env.nowMs();
     const hasMissedPing = nowMs - this.sentAtMs > 2 * this.pingIntervalMs;
     if (hasMissedPing) this.resumedAtMs = nowMs;
     this.sentAtMs = nowMs;
@@ -112,7 +119,7 @@ export class ServerConnection implements MonitoredConnection {
   end(reason: Error): void {
     if (this.isEnded) return;
     this.isEnded = true;
-    clearTimeout(this.timer);
+    this.cancelTimer();
     this.monitor?.stop();
     this.socket.destroy();
     this.events.onEnd(reason);
@@ -121,14 +128,14 @@ export class ServerConnection implements MonitoredConnection {
   private sendHandshake(handshake: ConnectRequest): void {
     if (this.isEnded) return;
     if (!handshake.session.isNone) this.phase = 'resuming';
-    this.sentAtMs = performance.now();
+    this.sentAtMs = this.env.nowMs();
     this.awaitingSinceMs = this.sentAtMs;
     this.socket.write(encodeConnectRequest(handshake));
   }
 
   private onData(chunk: Buffer): void {
     const isRoundTrip = this.phase === 'open' && this.awaitingSinceMs > this.receivedAtMs;
-    this.receivedAtMs = performance.now();
+    this.receivedAtMs = this.env.nowMs();
     this.monitor?.onData(isRoundTrip ? this.receivedAtMs - this.awaitingSinceMs : undefined);
     if (this.phase !== 'open' && chunk.toString('latin1', 0, 5) === 'HTTP/') {
       return this.end(new Error(`${this.server} is an HTTP port, not a client port such as 2181`));
@@ -159,7 +166,7 @@ export class ServerConnection implements MonitoredConnection {
     const response = decodeConnectResponse(frame);
     this.phase = 'open';
     this.unanswered -= 1;
-    clearTimeout(this.timer);
+    this.cancelTimer();
     this.readTimeoutMs = Math.floor((response.timeoutMs * 2) / 3);
     this.pingIntervalMs = response.timeoutMs / this.pingsPerTimeout;
     if (response.timeoutMs > 0) this.checkLiveness();
@@ -168,7 +175,7 @@ export class ServerConnection implements MonitoredConnection {
 
   /** Pings when idle, closes the connection on a read timeout, and schedules the next check. */
   private checkLiveness(): void {
-    const nowMs = performance.now();
+    const nowMs = this.env.nowMs();
     const sinceReceivedMs = nowMs - this.receivedAtMs;
     if (sinceReceivedMs >= this.readTimeoutMs) {
       this.end(new Error(`no data from ${this.server} for ${Math.round(sinceReceivedMs)} ms`));
@@ -179,9 +186,9 @@ export class ServerConnection implements MonitoredConnection {
       this.send(PING);
     }
     const nextMs = Math.min(this.readTimeoutMs - sinceReceivedMs, this.pingInMs(nowMs));
-    this.timer = setTimeout(() => this.checkLiveness(), Math.max(1, Math.ceil(nextMs)));
+    const delayMs = Math.max(1, Math.ceil(nextMs));
     // The socket keeps the process alive, not this timer.
-    this.timer.unref();
+    this.cancelTimer = this.env.after(delayMs, () => this.checkLiveness(), 'background');
   }
 
   private pingInMs(nowMs: number): number {

@@ -19,6 +19,7 @@ import { shuffleItems } from './host-rotation.ts';
 
 export class ServerList {
   private readonly configured: readonly HostPort[];
+  private readonly random: () => number;
   private members: readonly HostPort[] = [];
   private areMembersReachable = false;
   /**
@@ -27,7 +28,8 @@ export class ServerList {
    */
   private usesPlainPorts: boolean;
 
-  constructor(configured: readonly HostPort[], isSecure: boolean) {
+  constructor(configured: readonly HostPort[], isSecure: boolean, random = Math.random) {
+    this.random = random;
     this.configured = configured;
     this.usesPlainPorts = !isSecure;
   }
@@ -57,7 +59,7 @@ export class ServerList {
 
   /** All servers, in the order in which to try them after the connection to `current` is lost. */
   ordered(current?: HostPort): HostPort[] {
-    const groups = [shuffleItems(this.configured), shuffleItems(this.members)];
+    const groups = [this.configured, this.members].map((it) => shuffleItems(it, this.random));
     if (this.areMembersReachable) groups.reverse();
     const [preferred = [], others = []] = groups;
     const isCurrent = (host: HostPort): boolean => current !== undefined && isSame(host, current);

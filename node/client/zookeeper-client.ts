@@ -49,6 +49,7 @@ import {
 import { parseConnectString } from './connect-string.ts';
 import { createRequest, toData } from './create-request.ts';
 import { createDial } from './dial.ts';
+import { type Environment, SYSTEM_ENVIRONMENT } from './environment.ts';
 import { shuffleItems } from './host-rotation.ts';
 import { CONFIG_PATH } from './member-watch.ts';
 import type { Watcher, WatchGroup } from './watch-registry.ts';
@@ -79,6 +80,7 @@ export interface Reconfiguration {
 }
 
 export class ZooKeeperClient {
+  readonly env: Environment;
   private readonly session: ZooKeeperSession;
   private readonly calls: ClientCalls;
   private readonly onState: (event: SessionEvent) => void;
@@ -89,7 +91,8 @@ export class ZooKeeperClient {
     const { hosts, chroot } = parseConnectString(options.connectString);
     const defer = deferWith(options.onCallbackError);
     this.onState = (event) => defer(() => options.onState?.(event));
-    const { onWatch } = options;
+    const { onWatch, env = SYSTEM_ENVIRONMENT } = options;
+    this.env = env;
     this.calls = new ClientCalls(
       () => this.session,
       chroot,
@@ -99,7 +102,7 @@ export class ZooKeeperClient {
     this.session = new ZooKeeperSession({
       dial:
         options.dial ?? createDial({ tls: options.tls, sasl: options.sasl, callerRetries: true }),
-      hosts: (options.shuffle ?? shuffleItems)(hosts),
+      hosts: options.shuffle?.(hosts) ?? shuffleItems(hosts, env.random),
       serverList: options.serverList,
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
       canBeReadOnly: options.canBeReadOnly ?? false,
@@ -107,7 +110,7 @@ export class ZooKeeperClient {
       requestBytesMax: options.requestBytesMax ?? Number.POSITIVE_INFINITY,
       pingsPerTimeout: options.pingsPerTimeout ?? 3,
       earlyFailover: options.earlyFailover,
-      random: Math.random,
+      env,
       onEvent: (event) => this.onSessionEvent(event),
       onConnectFailure: (server, reason) => {
         defer(() => options.onConnectFailure?.(server, reason));
@@ -160,17 +163,17 @@ export class ZooKeeperClient {
       const settle = () => {
         const isWaiting = this.state === 'CONNECTING' || this.state === 'NOT_CONNECTED';
         if (isWaiting && this.failure === undefined) return;
-        clearTimeout(timer);
+        cancelTimeout();
         this.connectWaiters.delete(settle);
         if (this.state === 'CLOSED') reject(new ZooKeeperError(ErrorCode.sessionExpired));
         else if (this.failure !== undefined) reject(this.failure);
         else if (this.state === 'AUTH_FAILED') reject(new ZooKeeperError(ErrorCode.authFailed));
         else resolve();
       };
-      const timer = setTimeout(() => {
+      const cancelTimeout = this.env.after(this.session.timeoutMs, () => {
         this.connectWaiters.delete(settle);
         reject(new ZooKeeperError(ErrorCode.connectionLoss));
-      }, this.session.timeoutMs);
+      });
       this.connectWaiters.add(settle);
       this.session.open();
       // After a TLS failure, wait for the next attempt, so that a loop of calls does not spin.

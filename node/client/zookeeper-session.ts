@@ -7,6 +7,8 @@
  * Requests made while disconnected wait for up to one session timeout. After the session has
  * expired, and after `close`, every request is rejected with SessionExpired.
  */
+
+import type { Cancel } from '../core/clock.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import type { Request } from '../core/request/requests.ts';
@@ -22,9 +24,10 @@ import { Xid } from '../jute/xids.ts';
 import { LoginError, TlsError, ZooKeeperError } from './client-error.ts';
 import { formatHostPort, type HostPort } from './connect-string.ts';
 import { type EarlyFailoverOptions, SilenceMonitor } from './early-failover.ts';
+import type { Environment } from './environment.ts';
 import { HostRotation } from './host-rotation.ts';
 import { MemberWatch } from './member-watch.ts';
-import { ReadWriteSearch } from './read-write-search.ts';
+import { isReadWrite, ReadWriteSearch } from './read-write-search.ts';
 import { ServerConnection } from './server-connection.ts';
 import type { ServerList } from './server-list.ts';
 import type { Dial } from './transport.ts';
@@ -57,7 +60,7 @@ export interface SessionOptions {
   readonly requestBytesMax: number;
   readonly pingsPerTimeout: number;
   readonly earlyFailover: EarlyFailoverOptions | undefined;
-  readonly random: () => number;
+  readonly env: Environment;
   readonly onEvent: (event: SessionEvent) => void;
   readonly onConnectFailure: (server: string, reason: Error) => void;
   /** Returns the path of a watch event. `body` is positioned after the reply header. */
@@ -75,8 +78,8 @@ interface Call {
   readonly onReply: OnReply;
   readonly onFailure: (error: ZooKeeperError) => void;
   xid: number;
-  /** Times out the call while it is waiting for a connection. */
-  timer: NodeJS.Timeout | undefined;
+  /** Set if the call has had to wait for a connection. */
+  cancelTimeout?: Cancel;
 }
 
 interface Authentication {
@@ -111,14 +114,15 @@ export class ZooKeeperSession {
   /** Why the client cannot connect: a LoginError, or a TlsError if no server was ever reached. */
   failure: ZooKeeperError | undefined;
   private readonly options: SessionOptions;
+  private readonly env: Environment;
   private readonly rotation: HostRotation;
   private readonly readWriteSearch: ReadWriteSearch;
   private readonly memberWatch: MemberWatch | undefined;
   private readonly monitor: SilenceMonitor | undefined;
   private readonly writer = new JuteWriter(1024);
   private connection: ServerConnection | undefined;
-  private dialTimer: NodeJS.Timeout | undefined;
-  private expiryTimer: NodeJS.Timeout | undefined;
+  private cancelDial: Cancel | undefined;
+  private cancelExpiry: Cancel | undefined;
   private connectedAtMs = 0;
   private id: SessionId = NO_SESSION;
   /** False for a session id from a read-only server, which no other server accepts. */
@@ -149,14 +153,16 @@ export class ZooKeeperSession {
 
   constructor(options: SessionOptions) {
     this.options = options;
-    const { serverList: servers, dial, earlyFailover } = options;
-    const rotation = new HostRotation(servers?.ordered() ?? options.hosts, options.random);
+    const { serverList: servers, dial, env, earlyFailover } = options;
+    this.env = env;
+    const rotation = new HostRotation(servers?.ordered() ?? options.hosts, env.random);
     this.rotation = rotation;
     this.readWriteSearch = new ReadWriteSearch({
       get hosts() {
         return rotation.hosts;
       },
-      dial,
+      after: (delayMs, action) => env.after(delayMs, action),
+      probe: (host) => isReadWrite(host, dial, env),
       onFound: (host) => this.switchServer(host),
     });
     this.memberWatch =
@@ -164,6 +170,7 @@ export class ZooKeeperSession {
       new MemberWatch({
         servers,
         dial,
+        env,
         send: (request, onReply) => this.sendInternalRequest(request, onReply),
         onChange: (hosts) => rotation.replace(hosts),
       });
@@ -174,6 +181,7 @@ export class ZooKeeperSession {
         // A paused server may still close the session, which no other would do afterward.
         mayDropRequests: () => this.closing === undefined && earlyFailover.mayDropRequests(),
         dial,
+        env,
         hosts: () => rotation.hosts,
         onDead: (host) => this.switchServer(host),
       });
@@ -223,7 +231,7 @@ export class ZooKeeperSession {
   ): void {
     const rejectionCode = this.rejectionCode();
     if (rejectionCode !== undefined) return onFailure(new ZooKeeperError(rejectionCode, path));
-    const call: Call = { request, path, onReply, onFailure, xid: 0, timer: undefined };
+    const call: Call = { request, path, onReply, onFailure, xid: 0 };
     if (!this.isConnected) return this.enqueueCall(call);
     this.sendCall(call);
     this.memberWatch?.ensureWatching();
@@ -265,12 +273,12 @@ export class ZooKeeperSession {
   private async closeOnce(reconnectMs: number): Promise<void> {
     if (this.isDone) return;
     if (!this.isConnected && this.hasRealSession && reconnectMs > 0) {
-      let timer: NodeJS.Timeout | undefined;
+      let cancelTimeout: Cancel | undefined;
       await new Promise<void>((resolve) => {
         this.onConnectedForClose = resolve;
-        timer = setTimeout(resolve, reconnectMs);
+        cancelTimeout = this.env.after(reconnectMs, resolve);
       });
-      clearTimeout(timer);
+      cancelTimeout?.();
       this.onConnectedForClose = undefined;
     }
     if (this.isConnected) await this.sendCloseSession();
@@ -279,9 +287,10 @@ export class ZooKeeperSession {
 
   private sendCloseSession(): Promise<void> {
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, Math.min(this.grantedTimeoutMs, CLOSE_TIMEOUT_MS_MAX));
+      const timeoutMs = Math.min(this.grantedTimeoutMs, CLOSE_TIMEOUT_MS_MAX);
+      const cancelTimeout = this.env.after(timeoutMs, resolve);
       const done = () => {
-        clearTimeout(timer);
+        cancelTimeout();
         resolve();
       };
       this.sendCall({
@@ -290,7 +299,6 @@ export class ZooKeeperSession {
         onReply: done,
         onFailure: done,
         xid: 0,
-        timer: undefined,
       });
     });
   }
@@ -320,11 +328,12 @@ export class ZooKeeperSession {
     const { hosts, pingsPerTimeout } = this.options;
     const knownServerCount = Math.min(this.rotation.hosts.length, LEARNED_ATTEMPTS_MAX);
     const attempts = Math.max(ATTEMPTS_MIN, hosts.length, knownServerCount);
-    this.dialTimer = setTimeout(() => {
+    this.cancelDial = this.env.after(delayMs, () => {
       const connection = new ServerConnection(
         this.options.dial,
         host,
         {
+          env: this.env,
           connectTimeoutMs: Math.ceil(this.grantedTimeoutMs / attempts),
           pingsPerTimeout,
           monitor: this.monitor,
@@ -345,7 +354,7 @@ export class ZooKeeperSession {
         },
       );
       this.connection = connection;
-    }, delayMs);
+    });
   }
 
   private onHandshake(host: HostPort, response: ConnectResponse): void {
@@ -353,7 +362,7 @@ export class ZooKeeperSession {
       this.finish('CLOSED', 'Expired', ErrorCode.sessionExpired);
       return;
     }
-    clearTimeout(this.expiryTimer);
+    this.cancelExpiry?.();
     this.failure = undefined;
     this.id = response.session;
     if (response.readOnly) this.readWriteSearch.start();
@@ -361,7 +370,7 @@ export class ZooKeeperSession {
     // Copied, because the response is a view that would keep a whole chunk in memory.
     this.password = Uint8Array.from(response.password ?? []);
     this.grantedTimeoutMs = response.timeoutMs;
-    this.connectedAtMs = performance.now();
+    this.connectedAtMs = this.env.nowMs();
     this.currentState = response.readOnly ? 'CONNECTEDREADONLY' : 'CONNECTED';
     for (const authentication of this.auths) this.sendAuthentication(authentication);
     for (const request of this.options.buildSetWatches(this.lastReplyZxid)) {
@@ -425,15 +434,14 @@ export class ZooKeeperSession {
     this.connection = undefined;
     const wasConnected = this.isConnected;
     this.currentState = 'CONNECTING';
-    if (wasConnected && performance.now() - this.connectedAtMs >= STABLE_MS) this.rotation.reset();
+    if (wasConnected && this.env.nowMs() - this.connectedAtMs >= STABLE_MS) this.rotation.reset();
     this.authsInFlight = [];
     this.failInFlight(ErrorCode.connectionLoss);
     if (this.closing === undefined || this.onConnectedForClose !== undefined) this.dial();
     if (wasConnected && this.options.expiresWithoutContact) {
       const expiresAtMs = connection.receivedAtMs + (this.grantedTimeoutMs * 4) / 3;
-      this.expiryTimer = setTimeout(
-        () => this.finish('CLOSED', 'Expired', ErrorCode.sessionExpired),
-        Math.max(0, expiresAtMs - performance.now()),
+      this.cancelExpiry = this.env.after(Math.max(0, expiresAtMs - this.env.nowMs()), () =>
+        this.finish('CLOSED', 'Expired', ErrorCode.sessionExpired),
       );
     }
     if (wasConnected) return this.options.onEvent('Disconnected');
@@ -463,8 +471,8 @@ export class ZooKeeperSession {
     this.currentState = state;
     this.readWriteSearch.stop();
     this.memberWatch?.setServer(undefined);
-    clearTimeout(this.dialTimer);
-    clearTimeout(this.expiryTimer);
+    this.cancelDial?.();
+    this.cancelExpiry?.();
     this.onConnectedForClose?.();
     const { connection } = this;
     this.connection = undefined;
@@ -485,21 +493,21 @@ export class ZooKeeperSession {
 
   private failQueued(code: ErrorCode, error?: ZooKeeperError): void {
     for (const call of this.queuedCalls.splice(0)) {
-      clearTimeout(call.timer);
+      call.cancelTimeout?.();
       call.onFailure(error ?? new ZooKeeperError(code, call.path));
     }
   }
 
   private enqueueCall(call: Call): void {
-    call.timer = setTimeout(() => {
+    call.cancelTimeout = this.env.after(this.grantedTimeoutMs, () => {
       this.queuedCalls = this.queuedCalls.filter((other) => other !== call);
       call.onFailure(new ZooKeeperError(ErrorCode.connectionLoss, call.path));
-    }, this.grantedTimeoutMs);
+    });
     this.queuedCalls.push(call);
   }
 
   private sendCall(call: Call): void {
-    clearTimeout(call.timer);
+    call.cancelTimeout?.();
     if (call.request === RENEWAL && this.renewal === undefined) {
       call.xid = Xid.renewal;
       this.renewal = call;
@@ -523,7 +531,7 @@ export class ZooKeeperSession {
   private sendInternalRequest(request: Request, onReply: OnReply): void {
     if (this.closing !== undefined) return;
     const onFailure = (): void => undefined;
-    this.sendCall({ request, path: undefined, onReply, onFailure, xid: 0, timer: undefined });
+    this.sendCall({ request, path: undefined, onReply, onFailure, xid: 0 });
   }
 
   private sendAuthentication(authentication: Authentication): void {

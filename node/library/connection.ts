@@ -6,6 +6,7 @@
 import { TlsError } from '../client/client-error.ts';
 import { parseConnectString } from '../client/connect-string.ts';
 import { createDial } from '../client/dial.ts';
+import { type Environment, SYSTEM_ENVIRONMENT } from '../client/environment.ts';
 import { ServerList } from '../client/server-list.ts';
 import { secureContextOf } from '../client/tls-socket.ts';
 import type { Dial } from '../client/transport.ts';
@@ -49,6 +50,7 @@ export class Connection {
   readonly chroot: string;
   readonly options: ConnectOptions;
   readonly dial: Dial;
+  readonly env: Environment;
   readonly serverList: ServerList;
   /** All logins, including those that were added after connecting. */
   readonly logins: Login[] = [];
@@ -67,7 +69,12 @@ export class Connection {
   private closing: Promise<void> | undefined;
 
   /** A given `dial` overrides `tls` and `sasl`; `tls` then only indicates that `dial` uses TLS. */
-  static async open(servers: string, options: ConnectOptions, dial?: Dial): Promise<Connection> {
+  static async open(
+    servers: string,
+    options: ConnectOptions,
+    dial?: Dial,
+    env = SYSTEM_ENVIRONMENT,
+  ): Promise<Connection> {
     check('servers', servers, ['a string such as "pi1,pi2,pi3:2181"', STRING[1]]);
     checkOptions(options, CONNECT_RULES);
     if (options.acl !== undefined) toWireAcl(options.acl);
@@ -78,7 +85,7 @@ export class Connection {
     } catch (error) {
       throw badArguments(errorMessage(error));
     }
-    const connection = new Connection(servers, options, dial ?? dialOf(options));
+    const connection = new Connection(servers, options, dial ?? dialOf(options), env);
     const deadline = connection.deadline(options);
     try {
       // This no-op request sends nothing and resolves as soon as there is a session.
@@ -93,19 +100,22 @@ export class Connection {
     return connection;
   }
 
-  private constructor(servers: string, options: ConnectOptions, dial: Dial) {
+  private constructor(servers: string, options: ConnectOptions, dial: Dial, env: Environment) {
     this.servers = servers;
     const { hosts, chroot } = parseConnectString(servers);
     this.chroot = chroot;
-    this.serverList = new ServerList(hosts, Boolean(options.tls));
+    this.serverList = new ServerList(hosts, Boolean(options.tls), env.random);
     this.options = options;
     this.dial = dial;
+    this.env = env;
     this.queue = new RequestQueue(
       () => this.session,
       () => this.describeOutage(),
       this.chroot,
     );
     this.session = this.openSession();
+    // The resolver belongs to the process, and runs on the system's clock.
+    if (env !== SYSTEM_ENVIRONMENT) return;
     void keepResolved(() => this.serverList.ordered().map(({ host }) => host), this.closed.signal);
   }
 
@@ -117,7 +127,7 @@ export class Connection {
 
   deadline(options: CallOptions | undefined): Deadline {
     const timeoutMs = options?.timeoutMs ?? this.options.timeoutMs ?? TIMEOUT_MS_DEFAULT;
-    return { atMs: performance.now() + timeoutMs, signal: options?.signal };
+    return { env: this.env, atMs: this.env.nowMs() + timeoutMs, signal: options?.signal };
   }
 
   /** The given ACL, or the client's default, if there is one. */
@@ -194,7 +204,7 @@ export class Connection {
     const { client } = this.session;
     if (this.callbacks.size > 0) {
       const graceMs = client.sessionTimeoutMs * CALLBACK_GRACE_PER_TIMEOUT;
-      await awaitBriefly(Promise.allSettled(this.callbacks), graceMs);
+      await awaitBriefly(this.env, Promise.allSettled(this.callbacks), graceMs);
     }
     await client.close(CLOSE_RECONNECT_MS);
   }
@@ -204,6 +214,7 @@ export class Connection {
     const session = new Session({
       connectString: this.servers,
       dial: this.dial,
+      env: this.env,
       serverList: options.learnServers === false ? undefined : this.serverList,
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
       canBeReadOnly: options.allowReadOnly ?? false,
@@ -240,7 +251,7 @@ export class Connection {
     if (this.session.isConnected) {
       this.hasConnected = true;
       this.connectFailures.clear();
-      this.session.lease.repliedAtMs = performance.now();
+      this.session.lease.repliedAtMs = this.env.nowMs();
     }
     this.queue.update();
     this.notify();

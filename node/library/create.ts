@@ -1,6 +1,7 @@
 /** Creates znodes and their ancestors, and finds the outcome of a create whose reply was lost. */
 
 import { formatHostPort } from '../client/connect-string.ts';
+import { delay } from '../client/environment.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { CreateMode, isEphemeralMode, isSequentialMode } from '../core/request/requests.ts';
 import { type AclList, Perms } from '../core/tree/acl/acl.ts';
@@ -47,7 +48,7 @@ export async function createZnode(
   const isProtected = znode.isProtected === true && isSequentialMode(znode.flags);
   const parent = parentOf(znode.path);
   const path = isProtected
-    ? childPath(parent, `_c_${crypto.randomUUID()}-${nameOf(znode.path)}`)
+    ? childPath(parent, `_c_${connection.env.uuid()}-${nameOf(znode.path)}`)
     : znode.path;
   checkInsideChroot(connection, path, znode.flags);
   const acl = znode.acl ?? (await inheritedAcl(connection, parent, deadline));
@@ -73,21 +74,23 @@ export async function deleteOwn(
   { path, session }: Pick<CreatedInSession, 'path' | 'session'>,
 ): Promise<void> {
   try {
-    await retryCleanup(() => connection.read(path, NO_DEADLINE, (it) => it.delete(path), session));
+    await retryCleanup(connection, () =>
+      connection.read(path, NO_DEADLINE, (it) => it.delete(path), session),
+    );
   } catch (error) {
     if (session.endReason === undefined && !isError(error, 'NoNode')) throw error;
   }
 }
 
 /** Retries a cleanup step while the server is overloaded or read-only. */
-export async function retryCleanup<T>(step: () => Promise<T>): Promise<T> {
+export async function retryCleanup<T>({ env }: Connection, step: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await step();
     } catch (error) {
       if (!isError(error, 'NotReadOnly', 'ThrottledOp')) throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, CLEANUP_RETRY_MS));
+    await delay(env, CLEANUP_RETRY_MS);
   }
 }
 
@@ -167,7 +170,7 @@ async function createOnce(
   let isInDoubt = false;
   const send = async (client: ZooKeeperClient, session: Session): Promise<CreatedInSession> => {
     sendingSession = session;
-    const sentAtMs = performance.now();
+    const sentAtMs = client.env.nowMs();
     const created = await client.create2(path, data, { flags, acl, ttlMs });
     session.lease.confirmWrite(sentAtMs);
     return { path: created.path, stat: toStat(created.stat), session };
@@ -197,7 +200,7 @@ async function createOnce(
     // contender would block all others.
     const session = sendingSession;
     if (isProtected && isEphemeral && session !== undefined) {
-      retryCleanup(() => findOwn(connection, znode, session, NO_DEADLINE))
+      retryCleanup(connection, () => findOwn(connection, znode, session, NO_DEADLINE))
         .then((found) => (found === null ? undefined : deleteOwn(connection, found)))
         .catch((failure) => isError(failure, 'SessionExpired') || connection.report(failure));
     }
@@ -261,10 +264,10 @@ async function createChroot(
   deadline: Deadline,
   fallback?: AclList,
 ): Promise<void> {
-  const { serverList, chroot, options, logins, listeners, dial } = connection;
+  const { serverList, chroot, options, logins, listeners, dial, env } = connection;
   if (chroot === '') return;
   const hosts = serverList.ordered().map(formatHostPort).join();
-  const timeoutMs = Math.max(1, deadline.atMs - performance.now());
+  const timeoutMs = Math.max(1, deadline.atMs - env.nowMs());
   const closed = new AbortController();
   const abortIfClosed = (): void => {
     if (connection.state === 'closed') closed.abort();
@@ -275,7 +278,12 @@ async function createChroot(
   const outerDeadline = { ...deadline, signal };
   let outer: Connection | undefined;
   try {
-    outer = await Connection.open(hosts, { ...options, login: logins, signal, timeoutMs }, dial);
+    outer = await Connection.open(
+      hosts,
+      { ...options, login: logins, signal, timeoutMs },
+      dial,
+      env,
+    );
     const chrootAcl = acl ?? (await inheritedAcl(outer, chroot, outerDeadline, fallback));
     await ensurePath(outer, chroot, plainParents, chrootAcl, outerDeadline);
   } catch (error) {

@@ -1,13 +1,17 @@
 /** Limits the waits of one call by time and by an AbortSignal. */
+
+import { type Environment, SYSTEM_ENVIRONMENT } from '../client/environment.ts';
+import type { Cancel } from '../core/clock.ts';
 import { PicketError } from './errors.ts';
 
 export interface Deadline {
-  /** The expiry time on the `performance.now()` clock; may be infinite. */
+  readonly env: Environment;
+  /** The expiry time on the clock of `env`; may be infinite. */
   readonly atMs: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-export const NO_DEADLINE: Deadline = { atMs: Number.POSITIVE_INFINITY };
+export const NO_DEADLINE: Deadline = { env: SYSTEM_ENVIRONMENT, atMs: Number.POSITIVE_INFINITY };
 
 export type Interruption = 'Aborted' | 'Timeout';
 
@@ -31,9 +35,9 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
   return () => void callbacks.delete(callback);
 }
 
-export function interruptionOf({ atMs, signal }: Deadline): Interruption | undefined {
+export function interruptionOf({ env, atMs, signal }: Deadline): Interruption | undefined {
   if (signal?.aborted) return 'Aborted';
-  return performance.now() >= atMs ? 'Timeout' : undefined;
+  return env.nowMs() >= atMs ? 'Timeout' : undefined;
 }
 
 /**
@@ -41,14 +45,16 @@ export function interruptionOf({ atMs, signal }: Deadline): Interruption | undef
  * first. Returns a function that cancels the callback.
  */
 export function onDeadline(
-  { atMs, signal }: Deadline,
+  { env, atMs, signal }: Deadline,
   callback: (code: Interruption) => void,
 ): () => void {
-  const delayMs = Math.max(1, Math.ceil(atMs - performance.now()));
-  const timer = Number.isFinite(atMs) ? setTimeout(callback, delayMs, 'Timeout') : undefined;
+  const delayMs = Math.max(1, Math.ceil(atMs - env.nowMs()));
+  const cancelTimer = Number.isFinite(atMs)
+    ? env.after(delayMs, () => callback('Timeout'))
+    : undefined;
   const cancelAbort = onAbort(signal, () => callback('Aborted'));
   return () => {
-    clearTimeout(timer);
+    cancelTimer?.();
     cancelAbort();
   };
 }
@@ -71,10 +77,14 @@ export async function until<T>(deadline: Deadline, promise: Promise<T>, path?: s
 }
 
 /** Waits for cleanup, which continues in the background if it takes longer than `waitMs`. */
-export async function awaitBriefly(cleanup: Promise<unknown>, waitMs: number): Promise<void> {
-  let timer: NodeJS.Timeout | undefined;
-  const waited = new Promise((resolve) => {
-    timer = setTimeout(resolve, waitMs);
+export async function awaitBriefly(
+  env: Environment,
+  cleanup: Promise<unknown>,
+  waitMs: number,
+): Promise<void> {
+  let cancelTimer: Cancel | undefined;
+  const waited = new Promise<void>((resolve) => {
+    cancelTimer = env.after(waitMs, resolve);
   });
-  await Promise.race([cleanup, waited]).finally(() => clearTimeout(timer));
+  await Promise.race([cleanup, waited]).finally(() => cancelTimer?.());
 }

@@ -6,7 +6,9 @@
  * that request was sent, and is renewed every T/6, or every T/12 on a slow link.
  */
 import { hasCode, MultiError } from '../client/client-error.ts';
+import type { Environment } from '../client/environment.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
+import type { Cancel } from '../core/clock.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
 
@@ -19,20 +21,22 @@ export class Lease {
   /** When any request of the session was last answered. */
   repliedAtMs = 0;
   private readonly client: ZooKeeperClient;
+  private readonly env: Environment;
   private readonly holders = new Set<() => void>();
   private confirmedAtMs = Number.NEGATIVE_INFINITY;
   private probing: Promise<void> | undefined;
   private isRenewing = false;
   /** The durations of the last two renewals that needed no write. */
   private renewalsMs: number[] = [];
-  private timer: NodeJS.Timeout | undefined;
+  private cancelTimer: Cancel | undefined;
 
   constructor(client: ZooKeeperClient) {
     this.client = client;
+    this.env = client.env;
   }
 
   get remainingMs(): number {
-    return this.confirmedAtMs + this.client.sessionTimeoutMs / 2 - performance.now();
+    return this.confirmedAtMs + this.client.sessionTimeoutMs / 2 - this.env.nowMs();
   }
 
   /** Whether enough of the lease is left to start work. */
@@ -46,7 +50,7 @@ export class Lease {
     this.maintain();
     return () => {
       this.holders.delete(onExpired);
-      if (this.holders.size === 0) clearTimeout(this.timer);
+      if (this.holders.size === 0) this.cancelTimer?.();
     };
   }
 
@@ -95,7 +99,7 @@ export class Lease {
     this.isRenewing = true;
     try {
       await this.sendProbe(true);
-      this.repliedAtMs = performance.now();
+      this.repliedAtMs = this.env.nowMs();
     } catch (error) {
       // Retry at once only after a connection loss. Other errors would recur: wait for the timer.
       if (!hasCode(error, ErrorCode.connectionLoss)) return;
@@ -106,17 +110,17 @@ export class Lease {
   }
 
   private async sendProbe(isRenewal: boolean): Promise<void> {
-    const syncedAtMs = performance.now();
+    const syncedAtMs = this.env.nowMs();
     if (await this.client.syncWithQuorum(isRenewal)) {
       if (isRenewal)
-        this.renewalsMs = [...this.renewalsMs.slice(-1), performance.now() - syncedAtMs];
+        this.renewalsMs = [...this.renewalsMs.slice(-1), this.env.nowMs() - syncedAtMs];
       return this.confirm(syncedAtMs);
     }
     this.renewalsMs = [];
     // After a pause, a write does not prove that the session is renewed, but a reconnect renews it.
-    if (this.followsPause(performance.now())) this.client.reconnect();
+    if (this.followsPause(this.env.nowMs())) this.client.reconnect();
     // Fall back to a multi, which needs a quorum even if it changes nothing or its check fails.
-    const writtenAtMs = performance.now();
+    const writtenAtMs = this.env.nowMs();
     try {
       await this.client.multi([{ type: OpCode.check, path: '/', version: -1 }]);
     } catch (error) {
@@ -127,12 +131,12 @@ export class Lease {
   }
 
   private maintain(): void {
-    clearTimeout(this.timer);
+    this.cancelTimer?.();
     this.expireIfDue();
     if (this.holders.size === 0) return;
     const { isLinkSlow } = this;
     const intervalMs = this.client.sessionTimeoutMs / PROBES_PER_TIMEOUT / (isLinkSlow ? 2 : 1);
-    const nowMs = performance.now();
+    const nowMs = this.env.nowMs();
     const ageMs = nowMs - this.confirmedAtMs;
     // Early failover stays with a server that is alive but cut off from the leader, or that has an
     // unanswered write. The connection would then time out only after the lease has run out.
@@ -144,6 +148,7 @@ export class Lease {
       this.client.reconnect();
     }
     if (ageMs >= intervalMs && !this.isRenewing) void this.renew();
-    this.timer = setTimeout(() => this.maintain(), Math.ceil(intervalMs - (ageMs % intervalMs)));
+    const delayMs = Math.ceil(intervalMs - (ageMs % intervalMs));
+    this.cancelTimer = this.env.after(delayMs, () => this.maintain());
   }
 }

@@ -169,7 +169,7 @@ export class RequestQueue {
     // Without a check or a series ahead of them, the waiting requests would be in flight already.
     while (this.blocker !== undefined) {
       const { blocker, inFlight, nextOrder } = this;
-      await awaitBriefly(blocker, CLOSE_WAIT_MS);
+      await awaitBriefly(this.currentSession().client.env, blocker, CLOSE_WAIT_MS);
       const isSilent = this.inFlight === inFlight && this.nextOrder === nextOrder;
       if (this.blocker === blocker && isSilent) break;
     }
@@ -271,7 +271,7 @@ export class RequestQueue {
     if (needsReply(call.request)) this.unansweredWrites += 1;
     const onSettled = (): void => {
       this.inFlight -= 1;
-      session.lease.repliedAtMs = performance.now();
+      session.lease.repliedAtMs = session.client.env.nowMs();
       if (this.waiting.size > 0) this.sendWaiting();
     };
     call.request.send(session.client, session).then(

@@ -6,7 +6,9 @@
  * before any reply that shows its effects, so the copy is then one state of the subtree.
  */
 import { hasCode } from '../../client/client-error.ts';
+import type { Environment } from '../../client/environment.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
+import type { Cancel } from '../../core/clock.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { childPath, nameOf, parentOf } from '../../core/tree/path.ts';
 import type { Cache, CacheChange, Stream, StreamOptions, WatchEvent, Znode } from '../api.ts';
@@ -40,7 +42,7 @@ export class SubtreeCache implements Cache {
   /** Settles `loaded`; undefined afterwards. */
   private loading: { resolve(): void; reject(error: unknown): void } | undefined;
   private unsubscribe: () => void;
-  private retryTimer: NodeJS.Timeout | undefined;
+  private cancelRetry: Cancel | undefined;
   /** The number of paths in `outdated` or being read that belong to a walk. */
   private pendingWalks = 0;
   private isWatching = false;
@@ -66,6 +68,10 @@ export class SubtreeCache implements Cache {
     });
     watches.connection.listeners.add(this.onConnectionChange);
     this.unsubscribe = this.subscribe();
+  }
+
+  get env(): Environment {
+    return this.#watches.connection.env;
   }
 
   get isStale(): boolean {
@@ -123,7 +129,7 @@ export class SubtreeCache implements Cache {
     this.isClosed = true;
     this.isWatching = false;
     this.#watches.connection.listeners.delete(this.onConnectionChange);
-    clearTimeout(this.retryTimer);
+    this.cancelRetry?.();
     this.unsubscribe();
     for (const stream of this.streams) stream.end();
   }
@@ -165,12 +171,13 @@ export class SubtreeCache implements Cache {
     if (this.loading !== undefined) return this.loading.reject(error);
     if (this.isClosed || connection.state === 'closed') return;
     connection.report(error);
-    clearTimeout(this.retryTimer);
-    this.retryTimer = setTimeout(() => {
+    this.cancelRetry?.();
+    const retry = (): void => {
       const unsubscribe = this.unsubscribe;
       this.unsubscribe = this.subscribe();
       unsubscribe();
-    }, RETRY_MS).unref();
+    };
+    this.cancelRetry = connection.env.after(RETRY_MS, retry, 'background');
   }
 
   private markOutdated(path: string, isWalk: boolean): void {
@@ -309,7 +316,7 @@ export function watchChildZnodes<T>(
   const stream = cache.stream<T>(options, (change) => {
     if (isScheduled || parentOf(change.path) !== path) return;
     isScheduled = true;
-    setImmediate(publish);
+    cache.env.afterIteration(publish);
   });
   publish();
   return stream;

@@ -67,9 +67,10 @@ export async function register(
   options: RegisterOptions,
 ): Promise<Registration<InstanceDetails>> {
   checkOptions(options, { ...RECIPE_RULES, id: NAME, basePath: STRING, basePathAcl: ARRAY });
-  const { id = crypto.randomUUID() } = options;
+  const { env } = watches.connection;
+  const { id = env.uuid() } = options;
   const path = childPath(servicePath(name, options), id);
-  const registrationTimeUTC = Date.now();
+  const registrationTimeUTC = env.wallMs();
   const encode = (value: InstanceDetails): Uint8Array =>
     toBytes(JSON.stringify({ name, id, ...encodeDetails(name, id, value), registrationTimeUTC }));
   const parents = serviceParents(watches.connection, servicePath(name, options), options);
@@ -108,7 +109,7 @@ export class ServiceProvider implements Service {
 
   pick(): Instance {
     const all = this.instances();
-    const nowMs = performance.now();
+    const nowMs = this.cache.env.nowMs();
     for (const [id, { untilMs }] of this.failures) if (nowMs >= untilMs) this.failures.delete(id);
     const healthy = all.filter(({ id }) => (this.failures.get(id)?.count ?? 0) < FAILURES_MAX);
     const instance = this.select(healthy.length > 0 ? healthy : all);
@@ -132,7 +133,7 @@ export class ServiceProvider implements Service {
     check('instance', instance?.id, ['an instance of the service, as from pick()', STRING[1]]);
     const { id } = instance;
     const count = (this.failures.get(id)?.count ?? 0) + 1;
-    this.failures.set(id, { count, untilMs: performance.now() + AVOID_MS });
+    this.failures.set(id, { count, untilMs: this.cache.env.nowMs() + AVOID_MS });
   }
 
   watch(options?: StreamOptions): Stream<Instance[]> {
@@ -150,7 +151,7 @@ export class ServiceProvider implements Service {
   /** `instances` is sorted by id. A random first pick spreads the load of short-lived clients. */
   private select(instances: readonly Instance[]): Instance | undefined {
     const { choose, lastId } = this;
-    const random = instances[Math.floor(Math.random() * instances.length)];
+    const random = instances[Math.floor(this.cache.env.random() * instances.length)];
     if (choose === 'random' || lastId === undefined) return random;
     if (choose === 'sticky') return instances.find(({ id }) => id === lastId) ?? random;
     return instances.find(({ id }) => id > lastId) ?? instances[0];

@@ -140,7 +140,7 @@ export class HeldLock implements Lock {
     const onLoss = (): void => {
       if (this.loss?.reason !== 'in-doubt') return;
       const { session } = this;
-      this.inDoubtAtMs = performance.now();
+      this.inDoubtAtMs = this.#connection.env.nowMs();
       if (this.isObserved) this.releaseAfterGrace();
       else lingering.set(session, (lingering.get(session) ?? new Map()).set(this, root));
     };
@@ -157,7 +157,11 @@ export class HeldLock implements Lock {
       const waitMs = this.isHeld ? session.client.sessionTimeoutMs / 2 : 0;
       this.lose('released');
       lingering.get(session)?.delete(this);
-      this.releasing = awaitBriefly(deleteOwn(this.#connection, this.#znode), waitMs);
+      this.releasing = awaitBriefly(
+        this.#connection.env,
+        deleteOwn(this.#connection, this.#znode),
+        waitMs,
+      );
     }
     return this.releasing;
   }
@@ -177,12 +181,12 @@ export class HeldLock implements Lock {
     if (this.inDoubtAtMs !== undefined) this.releaseAfterGrace();
   }
 
-  private releaseAfterGrace(startMs = performance.now()): void {
+  private releaseAfterGrace(startMs = this.#connection.env.nowMs()): void {
     const graceMs = this.session.client.sessionTimeoutMs * GRACE_PER_TIMEOUT;
-    const waitMs = startMs + graceMs - performance.now();
+    const waitMs = startMs + graceMs - this.#connection.env.nowMs();
     const release = () => void this.release().catch((error) => this.#connection.report(error));
     // A timer can fire up to a millisecond early.
-    if (waitMs > 0) setTimeout(release, Math.ceil(waitMs) + 1).unref();
+    if (waitMs > 0) this.#connection.env.after(Math.ceil(waitMs) + 1, release, 'background');
     else release();
   }
 

@@ -7,6 +7,7 @@
 
 import { createRequest } from '../../client/create-request.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
+import type { Cancel } from '../../core/clock.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { CreateMode } from '../../core/request/requests.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
@@ -53,7 +54,7 @@ export class EphemeralRegistration<T> implements Registration<T> {
   /** The tail of the queue in which claims, updates and the removal run one at a time. */
   private lastStep: Promise<unknown> = Promise.resolve();
   private unsubscribe: (() => void) | undefined;
-  private retryTimer: NodeJS.Timeout | undefined;
+  private cancelRetry: Cancel | undefined;
   private closing: Promise<void> | undefined;
 
   static async open<T>(
@@ -142,9 +143,10 @@ export class EphemeralRegistration<T> implements Registration<T> {
     if (this.closing === undefined) {
       this.closed.abort();
       this.unsubscribe?.();
-      clearTimeout(this.retryTimer);
+      this.cancelRetry?.();
       const removed = this.enqueue(() => this.remove());
-      this.closing = awaitBriefly(removed, this.#connection.session.client.sessionTimeoutMs / 2);
+      const { env, session } = this.#connection;
+      this.closing = awaitBriefly(env, removed, session.client.sessionTimeoutMs / 2);
     }
     return this.closing;
   }
@@ -160,12 +162,12 @@ export class EphemeralRegistration<T> implements Registration<T> {
   }
 
   private restore(): void {
-    clearTimeout(this.retryTimer);
+    this.cancelRetry?.();
     const { signal } = this.closed;
     this.enqueue(() => this.claim({ ...NO_DEADLINE, signal }, false)).catch((error) => {
       if (signal.aborted || this.#connection.state === 'closed') return;
       this.#connection.report(error);
-      this.retryTimer = setTimeout(() => this.restore(), RETRY_MS).unref();
+      this.cancelRetry = this.#connection.env.after(RETRY_MS, () => this.restore(), 'background');
     });
   }
 
@@ -242,7 +244,7 @@ export class EphemeralRegistration<T> implements Registration<T> {
     };
     try {
       if (this.owners.size > 0)
-        await retryCleanup(() => connection.read(path, NO_DEADLINE, removeOwn));
+        await retryCleanup(connection, () => connection.read(path, NO_DEADLINE, removeOwn));
     } catch (error) {
       if (connection.state !== 'closed') throw error;
     } finally {

@@ -1,6 +1,6 @@
 /** A znode with a codec: upsert, atomic update and a stream of its values. */
 
-import { setTimeout as delay } from 'node:timers/promises';
+import { delay } from '../../client/environment.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { CreateMode } from '../../core/request/requests.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
@@ -95,22 +95,23 @@ export class CodecNode<T> implements TypedNode<T> {
     check('change', change, FUNCTION);
     checkOptions(options, ACL_RULES);
     const deadline = this.#connection.deadline(options);
+    const { env } = this.#connection;
     const apply = async (leave: () => void): Promise<Entry<T>> => {
       for (let attempt = 1; ; attempt += 1) {
         const old = await this.read(deadline);
-        const timer = setTimeout(leave, CHANGE_WAIT_MS);
+        const cancelLeave = env.after(CHANGE_WAIT_MS, leave);
         let value: T;
         try {
           value = await change(this.oldValue(old));
         } finally {
-          clearTimeout(timer);
+          cancelLeave();
         }
         const data = encode(this.path, value, this.codec);
-        const startMs = performance.now();
+        const startMs = env.nowMs();
         const stat = await this.replace(old, data, options, deadline);
         if (stat !== null) return { value, stat };
-        const backoffMs = Math.min((performance.now() - startMs) * 2 ** attempt, BACKOFF_MS_MAX);
-        await until(deadline, delay(Math.random() * backoffMs), this.path);
+        const backoffMs = Math.min((env.nowMs() - startMs) * 2 ** attempt, BACKOFF_MS_MAX);
+        await until(deadline, delay(env, env.random() * backoffMs), this.path);
       }
     };
     // Concurrent updates would read the same version, and all writes but one would fail.
