@@ -216,9 +216,7 @@ function findOwn(
   deadline: Deadline,
 ): Promise<CreatedInSession | null> {
   const find = async (client: ZooKeeperClient): Promise<CreatedInSession | null> => {
-    // Wait until the create is applied or can no longer be. A `sync` is not enough: a ZooKeeper
-    // leader answers it while the create is still a proposal.
-    await session.lease.probe();
+    await session.lease.fence();
     if (!isProtected) {
       const stat = await client.exists(path);
       const isOwn = stat !== null && stat.ephemeralOwner.toString() === session.id;

@@ -64,15 +64,29 @@ export class Lease {
     for (const onExpired of this.holders) onExpired();
   }
 
-  /**
-   * Sends one request that confirms the session with a quorum. Afterwards the server has applied
-   * every write of the session that will ever take effect. Concurrent callers share the request.
-   */
+  /** Confirms the session with a quorum. Concurrent callers share the request. */
   probe(): Promise<void> {
     this.probing ??= this.sendProbe(false).finally(() => {
       this.probing = undefined;
     });
     return this.probing;
+  }
+
+  /**
+   * Commits a write that changes nothing. Afterwards, the server has applied every earlier write of
+   * the session that will ever take effect. A `sync` is not enough: it leaves nothing in the log, so
+   * the next leader would accept a request that is still on its way on an abandoned connection.
+   */
+  async fence(): Promise<void> {
+    const writtenAtMs = this.env.nowMs();
+    try {
+      await this.client.multi([{ type: OpCode.check, path: '/', version: -1 }]);
+    } catch (error) {
+      // A failed check is committed too.
+      const isCheckFailure = hasCode(error, ErrorCode.noAuth) || hasCode(error, ErrorCode.noNode);
+      if (!(isCheckFailure && error instanceof MultiError)) throw error;
+    }
+    this.confirmWrite(writtenAtMs);
   }
 
   private confirm(sentAtMs: number): void {
@@ -119,15 +133,7 @@ export class Lease {
     this.renewalsMs = [];
     // After a pause, a write does not prove that the session is renewed, but a reconnect renews it.
     if (this.followsPause(this.env.nowMs())) this.client.reconnect();
-    // Fall back to a multi, which needs a quorum even if it changes nothing or its check fails.
-    const writtenAtMs = this.env.nowMs();
-    try {
-      await this.client.multi([{ type: OpCode.check, path: '/', version: -1 }]);
-    } catch (error) {
-      const isCheckFailure = hasCode(error, ErrorCode.noAuth) || hasCode(error, ErrorCode.noNode);
-      if (!(isCheckFailure && error instanceof MultiError)) throw error;
-    }
-    this.confirmWrite(writtenAtMs);
+    await this.fence();
   }
 
   private maintain(): void {

@@ -109,6 +109,8 @@ export class LeaderService implements Upstream {
   /** What to do when a quorum has confirmed the sync with this token. */
   private readonly syncs = new Map<number, () => void>();
   private lastSyncToken = 0;
+  /** Numbers the writes as they arrive, because a handshake overtakes those that are queued. */
+  private lastRequestNumber = 0;
   /** The sessions whose closeSession is in flight, with the revalidations that wait for it. */
   private readonly awaitingClose = new SessionMap<((isValid: boolean) => void)[]>();
   private cancelExpiry: Cancel | null = null;
@@ -217,8 +219,14 @@ export class LeaderService implements Upstream {
   // Upstream: local clients
 
   request(session: SessionId, cxid: number, opCode: number, body: Uint8Array, ids: Ids): void {
-    const { sid } = this.options;
-    this.enqueue(null, body.length, () => this.propose(session, cxid, opCode, body, ids, sid));
+    this.enqueueWrite(null, this.options.sid, {
+      type: 'request',
+      session,
+      cxid,
+      opCode,
+      body,
+      ids,
+    });
   }
 
   sync(session: SessionId): void {
@@ -273,14 +281,12 @@ export class LeaderService implements Upstream {
   }
 
   private forwarded(link: number, sid: number, request: RequestMessage): void {
-    const { session, cxid, opCode, body, ids } = request;
+    const { session, opCode, body } = request;
     if (opCode === OpCode.sync) {
       const respond = (): void => this.options.proposer.send(link, { type: 'sync' });
       return this.enqueueSync(link, body.length, session, respond);
     }
-    const verdict = request.isUntrusted === true ? UNTRUSTED : null;
-    const action = (): void => this.propose(session, cxid, opCode, body, ids, sid, verdict);
-    this.enqueue(link, body.length, action);
+    this.enqueueWrite(link, sid, request);
   }
 
   /**
@@ -354,19 +360,15 @@ export class LeaderService implements Upstream {
     });
   }
 
-  private propose(
-    session: SessionId,
-    cxid: number,
-    opCode: number,
-    body: Uint8Array,
-    ids: Ids,
-    owner: number,
-    verdictOverride: SessionVerdict | null = null,
-  ): void {
-    const request = decodeWrite(opCode, body);
-    const isMalformed = typeof request === 'number';
-    const verdict = isMalformed ? UNCHECKED : this.checkSession(session, request, owner);
-    this.proposeRequest(session, cxid, request, ids, verdictOverride ?? verdict);
+  private enqueueWrite(origin: RequestOrigin, owner: number, message: RequestMessage): void {
+    const { session, cxid, opCode, body, ids, isUntrusted } = message;
+    const number = ++this.lastRequestNumber;
+    this.enqueue(origin, body.length, () => {
+      const request = decodeWrite(opCode, body);
+      const isMalformed = typeof request === 'number';
+      const verdict = isMalformed ? UNCHECKED : this.checkSession(session, request, owner, number);
+      this.proposeRequest(session, cxid, request, ids, isUntrusted === true ? UNTRUSTED : verdict);
+    });
   }
 
   /**
@@ -409,7 +411,12 @@ export class LeaderService implements Upstream {
   }
 
   /** Whether the session may make this write. */
-  private checkSession(session: SessionId, request: WriteRequest, owner: number): SessionVerdict {
+  private checkSession(
+    session: SessionId,
+    request: WriteRequest,
+    owner: number,
+    requestNumber: number,
+  ): SessionVerdict {
     switch (request.type) {
       case OpCode.createSession:
         this.tracker.track(session, request.timeoutMs, this.nowMs());
@@ -419,7 +426,7 @@ export class LeaderService implements Upstream {
         // No check: this is the session's last request, and on expiry the leader itself issues it.
         return UNCHECKED;
       default:
-        return this.gate.check(session, owner);
+        return this.gate.check(session, owner, requestNumber);
     }
   }
 
@@ -439,7 +446,7 @@ export class LeaderService implements Upstream {
     respond: (isValid: boolean) => void,
   ): void {
     if (this.tracker.touch(session, timeoutMs, this.nowMs())) {
-      respond(this.tracker.setOwner(session, sid));
+      respond(this.tracker.setOwner(session, sid, this.lastRequestNumber));
       return;
     }
     if (!this.tracker.has(session))

@@ -37,9 +37,9 @@ export class SessionGate {
   }
 
   /** `owner` is the sid of the server that received the write. */
-  check(session: SessionId, owner: number): SessionVerdict {
+  check(session: SessionId, owner: number, requestNumber?: number): SessionVerdict {
     if (this.tracker.has(session)) {
-      const code = this.tracker.check(session, owner);
+      const code = this.tracker.check(session, owner, requestNumber);
       return createVerdict(code, code);
     }
     if (this.local === null || this.closedSessions.has(session)) return EXPIRED;

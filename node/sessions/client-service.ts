@@ -15,7 +15,7 @@ import { countRefusal, type Log } from '../core/log-sink.ts';
 import { PendingQueue } from '../core/pending-queue.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import { NO_SESSION, type SessionId, SessionMap } from '../core/session-id.ts';
-import type { TxnResult } from '../core/tree/txn-result.ts';
+import { isSessionMoved, type TxnResult } from '../core/tree/txn-result.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { decodeTxnHeader } from '../jute/txns.ts';
 import { LatencyStats } from '../metrics/latency-stats.ts';
@@ -374,11 +374,13 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
       return true;
     }
     const { session } = client;
-    const isFromThisConnection = !isOrphan && header.zxid > client.sinceZxid;
-    const isAwaited = isFromThisConnection && session.awaits(header.cxid);
+    const isSinceHandshake = !isOrphan && header.zxid > client.sinceZxid;
+    const isAwaited = isSinceHandshake && session.awaits(header.cxid);
     if (isAwaited) session.complete(header.cxid, header.zxid, result);
     else if (txn.type === OpCode.closeSession) session.connection.close('its session has expired');
-    else if (this.pause.isActive && !isOrphan && session.hasWrites) {
+    else if (isSinceHandshake && client.connect === null && !isSessionMoved(result)) {
+      // The fence: the client has abandoned this connection, and requests may still arrive on it.
+      // This leader would reject them, but the next one does not know where the session is.
       session.connection.close('its session was used through another server');
     }
     return isAwaited || isOrphan;

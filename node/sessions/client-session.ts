@@ -20,7 +20,7 @@ import { SYNC_CONFIRMED_PATH, SYNC_PROBE_PATH } from '../core/request/sync-probe
 import { NO_SESSION, type SessionId } from '../core/session-id.ts';
 import { checkAcl } from '../core/tree/acl/access.ts';
 import { type AclList, Perms } from '../core/tree/acl/acl.ts';
-import type { TxnResult } from '../core/tree/txn-result.ts';
+import { isSessionMoved, type TxnResult } from '../core/tree/txn-result.ts';
 import type { WatchEventType } from '../core/tree/watches/watches.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from '../jute/errors.ts';
@@ -111,10 +111,6 @@ export class ClientSession implements HostedSession {
   /** The time of the last request or of the last reply, whichever is earlier. */
   get lastContactMs(): number {
     return Math.min(this.lastRequestAtMs, this.replies.lastAtMs);
-  }
-
-  get hasWrites(): boolean {
-    return this.pendingWrites().next().done !== true;
   }
 
   awaits(cxid: number): boolean {
@@ -258,7 +254,7 @@ export class ClientSession implements HostedSession {
     this.pending.recordCommit();
     this.pending.shift();
     this.host.admission.writeDone(head.body.length);
-    if (result.err === ErrorCode.sessionMoved) {
+    if (isSessionMoved(result)) {
       this.connection.close('its session has moved to another server');
       return;
     }

@@ -29,3 +29,8 @@ export function successResult(type: number, path: string | null, stat: Stat | nu
 export function errorResult(err: number): TxnResult {
   return { type: OpCode.error, err, path: null, stat: null, results: null };
 }
+
+/** Whether the write was rejected because its session has another connection now. */
+export function isSessionMoved({ err, results }: TxnResult): boolean {
+  return (results?.[0]?.err ?? err) === ErrorCode.sessionMoved;
+}

@@ -236,8 +236,8 @@ export class EphemeralRegistration<T> implements Registration<T> {
     const { path } = this;
     const connection = this.#connection;
     const removeOwn = async (client: ZooKeeperClient, session: Session): Promise<void> => {
-      // An unanswered create may still take effect. After the probe, its outcome is final.
-      if (this.storedData === undefined) await session.lease.probe();
+      // An unanswered create may still take effect. After the fence, its outcome is final.
+      if (this.storedData === undefined) await session.lease.fence();
       const stat = await client.exists(path);
       if (stat === null || !this.owners.has(stat.ephemeralOwner.toString())) return;
       await client.delete(path).catch(nullIfMissing);

@@ -16,6 +16,8 @@ interface TrackedSession {
   isExpired: boolean;
   isClosing: boolean;
   owner: number | null;
+  /** The leader's requests up to this number arrived before the session's last handshake. */
+  resumedAfter: number;
 }
 
 /** Whether a session may write through a given server. */
@@ -55,6 +57,7 @@ export class SessionTracker {
       isExpired: false,
       isClosing: false,
       owner: null,
+      resumedAfter: 0,
     };
     this.tracked.set(id, session);
     this.schedule(session, this.deadlineOf(nowMs + timeoutMs));
@@ -150,9 +153,10 @@ export class SessionTracker {
   }
 
   /** Whether the session may write through server `owner`. Assigns `owner` if it has none. */
-  check(id: SessionId, owner: number): SessionCheck {
+  check(id: SessionId, owner: number, requestNumber = Number.POSITIVE_INFINITY): SessionCheck {
     const session = this.tracked.get(id);
     if (session === undefined || session.isClosing) return ErrorCode.sessionExpired;
+    if (requestNumber <= session.resumedAfter) return ErrorCode.sessionMoved;
     session.owner ??= owner;
     return session.owner === owner ? ErrorCode.ok : ErrorCode.sessionMoved;
   }
@@ -163,10 +167,11 @@ export class SessionTracker {
   }
 
   /** Moves the session to server `owner`. False if it is unknown, expired or closing. */
-  setOwner(id: SessionId, owner: number): boolean {
+  setOwner(id: SessionId, owner: number, lastRequestNumber = 0): boolean {
     const session = this.tracked.get(id);
     if (session === undefined || session.isExpired || session.isClosing) return false;
     session.owner = owner;
+    session.resumedAfter = lastRequestNumber;
     return true;
   }
 
