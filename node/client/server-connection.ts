@@ -43,6 +43,8 @@ export interface ConnectionTiming {
   readonly env: Environment;
   /** Covers connecting and the handshake. */
   readonly connectTimeoutMs: number;
+  /** Replaces a longer session timeout in the server's response. */
+  readonly sessionTimeoutMsMax: number;
   readonly pingsPerTimeout: number;
   readonly monitor: SilenceMonitor | undefined;
 }
@@ -58,6 +60,7 @@ export class ServerConnection implements MonitoredConnection {
   private readonly socket: Transport;
   private readonly parser = new FrameParser(REPLY_BYTES_MAX);
   private readonly events: ConnectionEvents;
+  private readonly sessionTimeoutMsMax: number;
   private readonly pingsPerTimeout: number;
   private readonly monitor: SilenceMonitor | undefined;
   private readonly env: Environment;
@@ -75,7 +78,7 @@ export class ServerConnection implements MonitoredConnection {
   constructor(
     dial: Dial,
     host: HostPort,
-    { env, connectTimeoutMs, pingsPerTimeout, monitor }: ConnectionTiming,
+    { env, connectTimeoutMs, sessionTimeoutMsMax, pingsPerTimeout, monitor }: ConnectionTiming,
     handshake: ConnectRequest,
     events: ConnectionEvents,
   ) {
@@ -85,6 +88,7 @@ export class ServerConnection implements MonitoredConnection {
     this.server = formatHostPort(host);
     this.monitor = monitor;
     this.events = events;
+    this.sessionTimeoutMsMax = sessionTimeoutMsMax;
     this.pingsPerTimeout = pingsPerTimeout;
     this.socket = dial(host);
     this.socket.once('connect', () => this.sendHandshake(handshake));
@@ -164,13 +168,14 @@ export class ServerConnection implements MonitoredConnection {
 
   private handleHandshake(frame: Buffer): void {
     const response = decodeConnectResponse(frame);
+    const timeoutMs = Math.min(response.timeoutMs, this.sessionTimeoutMsMax);
     this.phase = 'open';
     this.unanswered -= 1;
     this.cancelTimer();
-    this.readTimeoutMs = Math.floor((response.timeoutMs * 2) / 3);
-    this.pingIntervalMs = response.timeoutMs / this.pingsPerTimeout;
-    if (response.timeoutMs > 0) this.checkLiveness();
-    this.events.onHandshake(response);
+    this.readTimeoutMs = Math.floor((timeoutMs * 2) / 3);
+    this.pingIntervalMs = timeoutMs / this.pingsPerTimeout;
+    if (timeoutMs > 0) this.checkLiveness();
+    this.events.onHandshake({ ...response, timeoutMs });
   }
 
   /** Pings when idle, closes the connection on a read timeout, and schedules the next check. */

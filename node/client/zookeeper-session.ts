@@ -196,7 +196,7 @@ export class ZooKeeperSession {
     return this.id;
   }
 
-  /** The negotiated timeout, or the requested one before the first handshake. */
+  /** The shortest timeout granted so far, or the requested one before the first handshake. */
   get timeoutMs(): number {
     return this.grantedTimeoutMs;
   }
@@ -335,6 +335,8 @@ export class ZooKeeperSession {
         {
           env: this.env,
           connectTimeoutMs: Math.ceil(this.grantedTimeoutMs / attempts),
+          // Servers may have different limits, and the leader may apply any earlier grant.
+          sessionTimeoutMsMax: this.hasRealSession ? this.grantedTimeoutMs : Infinity,
           pingsPerTimeout,
           monitor: this.monitor,
         },

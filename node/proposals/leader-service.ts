@@ -467,7 +467,7 @@ export class LeaderService implements Upstream {
     const isEnding = this.tracker.awaitsClose(session) || this.awaitingClose.has(session);
     const isFull = this.syncs.size >= LIMITS.pendingSyncsMax;
     if (isEnding || isFull || !replica.tree.sessions.has(session)) return respond(false);
-    this.tracker.renew(session, this.nowMs());
+    this.tracker.touch(session, null, this.nowMs());
     this.lastSyncToken += 1;
     this.syncs.set(this.lastSyncToken, () => respond(true));
     proposer.confirm(this.lastSyncToken);
@@ -488,7 +488,7 @@ export class LeaderService implements Upstream {
     if (origin !== null && this.syncs.size >= LIMITS.pendingSyncsMax) {
       return this.disconnect(origin, `${this.syncs.size} syncs are waiting for a quorum`);
     }
-    this.tracker.renew(session, this.nowMs());
+    this.tracker.touch(session, null, this.nowMs());
     this.enqueue(origin, bytes, () => {
       this.closeIfExpired(session);
       this.lastSyncToken += 1;

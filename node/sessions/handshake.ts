@@ -148,6 +148,8 @@ export class Handshake {
     const request = client.connect;
     client.connect = null;
     if (!connection.isUsable) return;
+    // The session may have reached this server's tree only during the handshake.
+    this.limitTimeout(client);
     connection.send(
       encodeConnectResponse({
         timeoutMs: client.timeoutMs,
@@ -242,9 +244,16 @@ export class Handshake {
     }
     client.requestedSession = session;
     this.bySession.set(session, client);
+    this.limitTimeout(client);
     const isLocal = localSessions?.touch(session, client.timeoutMs) === true;
     if (isLocal) this.accept(client, session);
     else upstream?.revalidate(session, client.timeoutMs);
+  }
+
+  /** A new leader knows only the stored timeout, so the client must not rely on a longer one. */
+  private limitTimeout(client: Client): void {
+    const storedMs = this.host.replica.tree.sessions.get(client.requestedSession);
+    if (storedMs !== undefined) client.timeoutMs = Math.min(client.timeoutMs, storedMs);
   }
 
   /** As in ZooKeeper, the statistics count a new session as a reply, but not a resumed session. */

@@ -65,26 +65,17 @@ export class SessionTracker {
 
   /**
    * Restarts the session's timeout, using its negotiated timeout if `timeoutMs` is null. Returns
-   * false if the session is unknown, expired or closing.
+   * false if the session is unknown, expired or closing. The deadline never moves earlier: the
+   * client may not know yet that another server has granted it a shorter timeout.
    */
   touch(id: SessionId, timeoutMs: number | null, nowMs: number): boolean {
     const session = this.tracked.get(id);
     if (session === undefined || session.isExpired || session.isClosing) return false;
     const deadlineMs = this.deadlineOf(nowMs + (timeoutMs ?? session.timeoutMs));
-    if (deadlineMs === session.deadlineMs) return true;
+    if (deadlineMs <= session.deadlineMs) return true;
     this.unschedule(session);
     this.schedule(session, deadlineMs);
     return true;
-  }
-
-  /**
-   * Restarts the timeout with which the session was first tracked. Never moves the deadline
-   * earlier: the client may have negotiated a longer timeout when it reconnected.
-   */
-  renew(id: SessionId, nowMs: number): void {
-    const session = this.tracked.get(id);
-    if (session === undefined || session.deadlineMs > nowMs + session.timeoutMs) return;
-    this.touch(id, null, nowMs);
   }
 
   /** Whether the session has expired, but its closeSession is not in flight yet. */
