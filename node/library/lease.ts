@@ -24,6 +24,9 @@ export class Lease {
   private readonly env: Environment;
   private readonly holders = new Set<() => void>();
   private confirmedAtMs = Number.NEGATIVE_INFINITY;
+  private suspendedMs: number;
+  /** When a suspension of the machine was last noticed. Earlier send times are unreliable. */
+  private wokeAtMs = Number.NEGATIVE_INFINITY;
   private probing: Promise<void> | undefined;
   private isRenewing = false;
   /** The durations of the last two renewals that needed no write. */
@@ -33,9 +36,11 @@ export class Lease {
   constructor(client: ZooKeeperClient) {
     this.client = client;
     this.env = client.env;
+    this.suspendedMs = this.env.suspendedMs();
   }
 
   get remainingMs(): number {
+    this.deductSuspension();
     return this.confirmedAtMs + this.client.sessionTimeoutMs / 2 - this.env.nowMs();
   }
 
@@ -90,8 +95,17 @@ export class Lease {
   }
 
   private confirm(sentAtMs: number): void {
-    this.expireIfDue();
-    this.confirmedAtMs = Math.max(this.confirmedAtMs, sentAtMs);
+    if (this.holders.size > 0) this.expireIfDue();
+    if (sentAtMs >= this.wokeAtMs) this.confirmedAtMs = Math.max(this.confirmedAtMs, sentAtMs);
+  }
+
+  /** The monotonic clock stops while the machine is suspended, but the session's timeout runs on. */
+  private deductSuspension(): void {
+    const suspendedMs = this.env.suspendedMs();
+    if (suspendedMs === this.suspendedMs) return;
+    this.confirmedAtMs -= suspendedMs - this.suspendedMs;
+    this.suspendedMs = suspendedMs;
+    this.wokeAtMs = this.env.nowMs();
   }
 
   /**
@@ -100,7 +114,8 @@ export class Lease {
    * succeeded.
    */
   private followsPause(sentAtMs: number): boolean {
-    return sentAtMs - this.client.resumedAtMs < this.client.sessionTimeoutMs / 4;
+    const resumedAtMs = Math.max(this.client.resumedAtMs, this.wokeAtMs);
+    return sentAtMs - resumedAtMs < this.client.sessionTimeoutMs / 4;
   }
 
   private get isLinkSlow(): boolean {
@@ -132,7 +147,10 @@ export class Lease {
     }
     this.renewalsMs = [];
     // After a pause, a write does not prove that the session is renewed, but a reconnect renews it.
-    if (this.followsPause(this.env.nowMs())) this.client.reconnect();
+    if (this.followsPause(this.env.nowMs())) {
+      this.client.reconnect();
+      this.wokeAtMs = Number.NEGATIVE_INFINITY;
+    }
     await this.fence();
   }
 
