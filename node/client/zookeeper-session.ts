@@ -26,6 +26,7 @@ import { formatHostPort, type HostPort } from './connect-string.ts';
 import { type EarlyFailoverOptions, SilenceMonitor } from './early-failover.ts';
 import type { Environment } from './environment.ts';
 import { HostRotation } from './host-rotation.ts';
+import { LoginRefusals } from './login-refusals.ts';
 import { MemberWatch } from './member-watch.ts';
 import { isReadWrite, ReadWriteSearch } from './read-write-search.ts';
 import { ServerConnection } from './server-connection.ts';
@@ -147,6 +148,7 @@ export class ZooKeeperSession {
   private authsInFlight: Authentication[] = [];
   /** The servers whose last attempt failed because of TLS. */
   private readonly tlsFailures = new Map<string, TlsError>();
+  private refusals: LoginRefusals | undefined;
   private closing: Promise<void> | undefined;
   /** Set while `close` waits for a connection. */
   private onConnectedForClose: (() => void) | undefined;
@@ -366,6 +368,7 @@ export class ZooKeeperSession {
     }
     this.cancelExpiry?.();
     this.failure = undefined;
+    this.refusals = undefined;
     this.id = response.session;
     if (response.readOnly) this.readWriteSearch.start();
     else this.hasRealSession = true;
@@ -430,7 +433,8 @@ export class ZooKeeperSession {
 
   private onEnd(connection: ServerConnection, reason: Error): void {
     if (this.isDone || connection !== this.connection) return;
-    if (reason instanceof LoginError) return this.failLogin(reason);
+    const refusal = this.noteRefusal(connection.server, reason);
+    if (refusal !== undefined) return this.failLogin(refusal);
     this.readWriteSearch.stop();
     this.memberWatch?.setServer(undefined);
     this.connection = undefined;
@@ -450,6 +454,21 @@ export class ZooKeeperSession {
     if (reason === FOUND_BETTER_SERVER) return;
     if (this.connectedAtMs === 0) this.noteTlsFailure(connection.server, reason);
     this.options.onConnectFailure(connection.server, reason);
+  }
+
+  /** After a refused login, tries each other server next. Returns the refusal once it is final. */
+  private noteRefusal(server: string, reason: Error): LoginError | undefined {
+    const nowMs = this.env.nowMs();
+    if (reason instanceof LoginError) {
+      // The servers that have admitted this session may be restarting.
+      const retryMs = this.hasRealSession ? this.grantedTimeoutMs / 2 : 0;
+      this.refusals ??= new LoginRefusals(reason, nowMs + retryMs);
+    }
+    const { refusals, rotation } = this;
+    refusals?.record(server, reason);
+    const untried = refusals?.findUntried(rotation.hosts);
+    if (untried !== undefined) rotation.prefer(untried);
+    return refusals?.isFinal(rotation.hosts, nowMs) ? refusals.error : undefined;
   }
 
   /** Fails queued requests if TLS has failed with every server, which indicates wrong settings. */

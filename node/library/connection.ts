@@ -3,7 +3,7 @@
  * the current one expires. Objects that applications see keep the connection in a `#` field, so
  * logging them prints no password.
  */
-import { TlsError } from '../client/client-error.ts';
+import { LoginError, TlsError } from '../client/client-error.ts';
 import { parseConnectString } from '../client/connect-string.ts';
 import { createDial } from '../client/dial.ts';
 import { type Environment, SYSTEM_ENVIRONMENT } from '../client/environment.ts';
@@ -66,6 +66,7 @@ export class Connection {
   private readonly queue: RequestQueue;
   private readonly closed = new AbortController();
   private hasConnected = false;
+  private hasDisconnected = false;
   private closing: Promise<void> | undefined;
 
   /** A given `dial` overrides `tls` and `sasl`; `tls` then only indicates that `dial` uses TLS. */
@@ -93,8 +94,11 @@ export class Connection {
       await Promise.all([connected, ...logins.map((login) => connection.login(login, deadline))]);
     } catch (error) {
       await connection.close();
+      if (!isError(error, 'Timeout')) throw error;
       const reasons = [...connection.connectFailures.values()];
-      const isTls = isError(error, 'Timeout') && reasons.some((it) => it instanceof TlsError);
+      const refusal = reasons.find((it) => it instanceof LoginError);
+      if (refusal !== undefined) throw new PicketError('AuthFailed', { detail: refusal.message });
+      const isTls = reasons.some((it) => it instanceof TlsError);
       throw isTls ? new PicketError('TlsFailed', { detail: error.detail }) : error;
     }
     return connection;
@@ -241,8 +245,11 @@ export class Connection {
       this.failure = new PicketError('AuthFailed', {
         detail: this.session.client.failure?.message,
       });
+      // A reconnect has no caller who would get the error.
+      if (this.hasDisconnected) this.report(this.failure);
       return void this.close();
     }
+    if (event === 'Disconnected') this.hasDisconnected = true;
     if (event === 'Expired') {
       const expired = this.session;
       this.session = this.openSession();

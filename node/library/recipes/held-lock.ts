@@ -198,7 +198,8 @@ export class HeldLock implements Lock {
 
   private lose(reason: LossReason): void {
     if (this.loss !== undefined) return;
-    const detail = LOSS_DETAILS[reason];
+    const cause = reason === 'closed' ? this.#connection.failure?.detail : undefined;
+    const detail = LOSS_DETAILS[reason] + (cause === undefined ? '' : `: ${cause}`);
     this.loss = new PicketError('LockLost', { path: this.path, reason, detail });
     for (const cleanup of this.cleanups.splice(0)) cleanup();
     this.controller.abort(this.loss);
