@@ -125,3 +125,13 @@ export function toCreateMode({ ephemeral, sequential, container, ttlMs }: ZnodeK
   if (!hasTtl) return sequential ? CreateMode.persistentSequential : CreateMode.persistent;
   return sequential ? CreateMode.persistentSequentialWithTtl : CreateMode.persistentWithTtl;
 }
+
+/**
+ * Whether two reads show the same write. A recreated znode can have the old version, and after an
+ * ensemble was wiped or restored, also the old zxid.
+ */
+export function isSameWrite(a: Znode | null, b: Znode | null): boolean {
+  if (a === null || b === null) return a === b;
+  const isSameStat = a.stat.mzxid === b.stat.mzxid && a.stat.mtime === b.stat.mtime;
+  return isSameStat && Buffer.compare(a.data, b.data) === 0;
+}

@@ -16,6 +16,7 @@ import { checkOptions, checkPath, STREAM_RULES } from '../arguments.ts';
 import { type Deadline, NO_DEADLINE, until } from '../deadline.ts';
 import { PicketError, withCallerStack } from '../errors.ts';
 import { readChildren, readZnode } from '../reads.ts';
+import { isSameWrite } from '../records.ts';
 import { LatestStream } from '../stream.ts';
 import type { Watches } from '../watches.ts';
 
@@ -253,7 +254,7 @@ export class SubtreeCache implements Cache {
       if (!this.walked.has(child)) this.markOutdated(child, true);
     }
     // An unchanged znode is stored at once, so that a walk does not hold the subtree twice.
-    if (znode?.stat.mzxid === this.znodes.get(path)?.stat.mzxid) {
+    if (isSameWrite(znode, this.znodes.get(path) ?? null)) {
       this.staged.delete(path);
       this.store(path, znode);
     } else {
@@ -275,8 +276,7 @@ export class SubtreeCache implements Cache {
     }
     if (siblings.size === 0) this.byParent.delete(parent);
     else this.byParent.set(parent, siblings);
-    // Compare zxids, not versions: a recreated znode can have the same version as the old one.
-    if (previous?.stat.mzxid === current?.stat.mzxid) return;
+    if (isSameWrite(previous, current)) return;
     for (const listener of this.listeners) listener({ path, previous, current });
   }
 }

@@ -149,12 +149,13 @@ export function watchLeader(
     if (first === undefined) return null;
     return (await readContender(client, childPath(path, first))) ?? (await readLeader(client));
   };
-  let lastToken: number | null | undefined;
+  let lastKey: string | null | undefined;
   return watches.follow(path, 'changed', signal, async (stream) => {
     const leader = await watches.connection.read(path, NO_DEADLINE, readLeader);
-    const token = leader?.token ?? null;
-    if (token !== lastToken) stream.put(leader);
-    lastToken = token;
+    // The token alone can recur after the ensemble was wiped.
+    const key = leader && `${leader.token} ${leader.path}`;
+    if (key !== lastKey) stream.put(leader);
+    lastKey = key;
   });
 }
 

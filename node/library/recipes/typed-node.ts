@@ -34,7 +34,7 @@ import { plainParents } from '../parents.ts';
 import type { PathQueue } from '../path-queue.ts';
 import { needsReaderCheck, ReaderCheck } from '../readers.ts';
 import { afterSync, readZnode } from '../reads.ts';
-import { decode, encode, toStat, toWireAcl } from '../records.ts';
+import { decode, encode, isSameWrite, toStat, toWireAcl } from '../records.ts';
 import type { Watches } from '../watches.ts';
 
 /** How long a `change` holds up later updates, logins and `close`. It may be awaiting one. */
@@ -128,13 +128,11 @@ export class CodecNode<T> implements TypedNode<T> {
   watch(options: ValueWatchOptions = {}): Stream<Entry<T> | null> {
     checkOptions(options, { ...STREAM_RULES, onError: FUNCTION });
     const { signal, onError } = options;
-    // Detect changes by zxid, not by version, because a recreated znode can have the old version.
-    let lastZxid: number | null | undefined;
+    let last: Znode | null | undefined;
     return this.#watches.follow(this.path, 'children', signal, async (stream) => {
       const znode = await this.read(NO_DEADLINE);
-      const zxid = znode?.stat.mzxid ?? null;
-      if (zxid === lastZxid) return;
-      lastZxid = zxid;
+      if (last !== undefined && isSameWrite(last, znode)) return;
+      last = znode;
       try {
         stream.put(this.toEntry(znode));
       } catch (error) {
@@ -166,7 +164,7 @@ export class CodecNode<T> implements TypedNode<T> {
           readers && new ReaderCheck(client).check(path, readers),
         ]);
       const [latest] = await connection.read(path, deadline, read, session);
-      if (latest?.mzxid !== old.stat.mzxid) return null;
+      if (latest?.mzxid !== old.stat.mzxid || latest.mtime !== old.stat.mtime) return null;
       stat = await this.write(data, old.stat.version, deadline);
     } catch (error) {
       // Do not retry after a lost reply. If the write succeeded, it would look like another

@@ -44,7 +44,7 @@ export const RUNS: readonly Run[] = [
         ['recipes/typed-node', 'old.stat.version', '-1'],
         [
           'recipes/typed-node',
-          'latest?.mzxid !== old.stat.mzxid',
+          'latest?.mzxid !== old.stat.mzxid || latest.mtime !== old.stat.mtime',
           'latest?.czxid !== old.stat.czxid',
         ],
       ),
@@ -74,7 +74,11 @@ export const RUNS: readonly Run[] = [
       bug(
         'update-trusts-the-version',
         ['recreation'],
-        ['recipes/typed-node', 'latest?.mzxid !== old.stat.mzxid', 'false'],
+        [
+          'recipes/typed-node',
+          'latest?.mzxid !== old.stat.mzxid || latest.mtime !== old.stat.mtime',
+          'false',
+        ],
         ['recipes/typed-node', 'stat.czxid === old.stat.czxid', 'true'],
       ),
       bug(
