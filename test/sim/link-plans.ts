@@ -1,6 +1,7 @@
 /** Plans with the faults of link-faults.ts and slow-faults.ts. */
 
 import { Prng } from '../../node/core/prng.ts';
+import { generateApplicationPlan } from './applications/plans.ts';
 import { addForeignDataFaults } from './foreign-data.ts';
 import { BLOCKED_PORT_LIMIT_MS, type LinkFault, PHASES } from './link-faults.ts';
 import { generateLeaderPlan, generatePlan, type Plan, type TimedFault } from './plan.ts';
@@ -65,13 +66,16 @@ export function generateSlowPlan(
 }
 
 /**
- * The plans of a default soak. One in eight is a `generateLinkPlan`, and two in eight add outages,
+ * The plans of a default soak. One in seven is a `generateApplicationPlan`.
+ *
+ * Of the others, one in eight is a `generateLinkPlan`, and two in eight add outages,
  * blocked ports and frozen leaders to the other faults. Those never include a duplicate server,
  * which could form a second quorum across a partition. Two in eight have foreign data, and a few
  * long ones have faults that hit all boards at once. One in sixteen is a `generateSyncPlan`, one
  * a `generateSlowPlan`, and three a `generateSelfCarePlan`. One in eight adds slow links and cards.
  */
 export function generateSoakPlan(seed: number, durationMs: number): Plan {
+  if (seed % 7 === 0) return generateApplicationPlan(seed, durationMs);
   if (seed % 8 === 0) return generateLinkPlan(seed, durationMs);
   if (seed % 64 === 1) return generateSharedFaultPlan(seed);
   if (seed % 16 === 9) return generateSlowPlan(seed, durationMs);

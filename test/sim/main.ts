@@ -9,6 +9,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { seedOfCommit } from '../helpers/runner/seeds.ts';
+import { generateApplicationPlan } from './applications/plans.ts';
 import { coverageGaps } from './campaign/coverage-gaps.ts';
 import { WorkerPool } from './campaign/pool.ts';
 import { CampaignReport } from './campaign/report.ts';
@@ -47,6 +48,7 @@ const HELP = `usage: npm run soak -- [options]
   --shrink N      seconds to spend on shrinking a failing plan (default 60)
   --out DIR       where to save failing plans (default: the temporary directory)
   --json FILE     also save the report as JSON
+  --applications  the client library with locks, updates and watches, under faults of its own
   --leaders       only leaders fail, and clients must stay connected
   --boards        recurring heat and low voltage
   --shared        critical heat or a nearly empty UPS on all boards, with reboots
@@ -80,6 +82,7 @@ const { values } = parseArgs({
     json: { type: 'string' },
     seed: { type: 'string' },
     plan: { type: 'string' },
+    applications: { type: 'boolean', default: false },
     leaders: { type: 'boolean', default: false },
     boards: { type: 'boolean', default: false },
     shared: { type: 'boolean', default: false },
@@ -103,6 +106,7 @@ const { values } = parseArgs({
 
 /** Focused campaigns, by command-line option. */
 const CAMPAIGNS = [
+  ['applications', generateApplicationPlan],
   ['leaders', generateLeaderPlan],
   ['boards', (seed: number) => generateBoardFaultPlan(seed)],
   ['shared', (seed: number) => generateSharedFaultPlan(seed)],

@@ -3,6 +3,7 @@
 import type { Input } from '../../node/core/zab/inputs.ts';
 import type { Output } from '../../node/core/zab/outputs.ts';
 import type { SimDisk } from '../helpers/storage/sim-disk.ts';
+import type { ApplicationFaults } from './applications/faults.ts';
 import type { Checker } from './checkers/checker.ts';
 import type { SimEnsemble } from './ensemble.ts';
 import { faultName, type Plan, type Target, type TimedFault } from './plan.ts';
@@ -23,6 +24,8 @@ export class Nemesis implements Checker {
   readonly counts = new Map<string, number>();
   /** The foreign SD cards, indexed by sid - 1. The list is empty unless the plan needs them. */
   foreignCards: readonly SimDisk[] = [];
+  /** Null unless the plan has applications. */
+  applicationFaults: ApplicationFaults | null = null;
   /** Null unless the plan reconfigures. */
   readonly reconfigurer: Reconfigurer | null;
   private readonly selfCare: SelfCareFaults;
@@ -61,6 +64,7 @@ export class Nemesis implements Checker {
   end(): void {
     this.isStopped = true;
     this.reconfigurer?.end();
+    this.applicationFaults?.end();
     const { network, boards, broker, falseGasps, hosts, operator } = this.ensemble;
     if (broker !== null) broker.breaksConnections = false;
     network.settings = this.plan;
@@ -104,6 +108,8 @@ export class Nemesis implements Checker {
   private inject(fault: TimedFault): (() => void) | null {
     const { network, boards, log, hosts } = this.ensemble;
     switch (fault.kind) {
+      case 'application':
+        return this.applicationFaults?.inject(fault, fault.forMs) ?? null;
       case 'powerCutAll':
         for (const board of boards) board.cutPower();
         return () => {

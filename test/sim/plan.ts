@@ -5,6 +5,8 @@
  */
 
 import { Prng } from '../../node/core/prng.ts';
+import type { ApplicationSetup } from './applications/applications.ts';
+import type { ApplicationFault } from './applications/faults.ts';
 import type { LinkFault } from './link-faults.ts';
 import type { ReconfigFault, ReconfigSetup } from './reconfig-faults.ts';
 import type { SelfCareFault, SelfCareSetup } from './self-care/setup.ts';
@@ -18,6 +20,7 @@ import type { SupervisorFault } from './world/sim-supervisor.ts';
 export type Target = number | 'leader';
 
 export type Fault =
+  | ApplicationFault
   | LinkFault
   | ReconfigFault
   | SelfCareFault
@@ -179,6 +182,8 @@ export interface Plan extends SelfCareSetup {
   readonly hasHosts: boolean;
   /** If present, the servers have `reconfigEnabled=true`. */
   readonly reconfig?: ReconfigSetup;
+  /** If present, these run instead of the recording clients. */
+  readonly applications?: ApplicationSetup;
   /** Coverage events that fail a directed plan. */
   readonly forbids?: readonly string[];
   readonly faults: readonly TimedFault[];
@@ -435,6 +440,7 @@ export function faultName(fault: Fault): string {
   switch (fault.kind) {
     case 'lastWords':
       return `${fault.how} dying gasp`;
+    case 'application':
     case 'host':
     case 'cable':
     case 'supervisor':
@@ -452,7 +458,10 @@ function brokerOf(seed: number): Plan['broker'] {
 
 /** The fault kinds that `generateFault` can produce. The others occur only in dedicated plans. */
 type CommonKind = Exclude<
-  Exclude<Exclude<Fault, LinkFault | ReconfigFault | SelfCareFault | SlowFault>['kind'], 'upsAll'>,
+  Exclude<
+    Exclude<Fault, LinkFault | ReconfigFault | SelfCareFault | SlowFault>['kind'],
+    'upsAll' | 'application'
+  >,
   'heat' | 'heatAll' | 'lastWords' | 'busy' | 'host' | 'cable' | 'supervisor' | 'relist' | 'oldFile'
 >;
 

@@ -9,6 +9,8 @@ import { checkAppliedOnce, checkNothingLost } from '../../node/lab/checkers/dura
 import { Violation } from '../../node/lab/checkers/violation.ts';
 import { checkWatches } from '../../node/lab/checkers/watches.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';
+import { Applications } from './applications/applications.ts';
+import { ApplicationFaults } from './applications/faults.ts';
 import { AckedDurable } from './checkers/acked-durable.ts';
 import { Agreement } from './checkers/agreement.ts';
 import { Amnesia } from './checkers/amnesia.ts';
@@ -93,6 +95,7 @@ class Run {
   private readonly voterChanges: VoterChanges | null;
   private readonly subscribers: MqttSubscribers | null;
   private readonly clients: readonly SimClient[];
+  private readonly applications: Applications | undefined;
   private readonly workload: Workload;
   private readonly nemesis: Nemesis;
 
@@ -120,6 +123,11 @@ class Run {
     this.agreement = new Agreement(scene);
     this.identity = new Identity(scene);
     this.nemesis = new Nemesis(this.ensemble, plan, this.clients);
+    const applications =
+      plan.applications && new Applications(scene, this.agreement, plan.applications);
+    this.applications = applications;
+    if (applications)
+      this.nemesis.applicationFaults = new ApplicationFaults(ensemble, applications);
     const { reconfigurer } = this.nemesis;
     const reconfigurations =
       reconfigurer && new Reconfigurations(scene, this.agreement, reconfigurer.history);
@@ -173,7 +181,7 @@ class Run {
       ...(this.repairs ? [this.repairs] : []),
       this.identity,
       new Sessions(scene),
-      results,
+      applications ?? results,
       { finish: () => checkWatches(history, results) },
       published,
       ...(subscribers ? [subscribers] : []),
@@ -213,10 +221,12 @@ class Run {
         client.start();
         this.workload.startClient(client);
       }
+      for (const application of this.applications?.all ?? []) application.start();
       await this.runUntil(this.plan.durationMs, () => false);
       this.nemesis.end();
       this.workload.stop();
       if (this.plan.vanishes) this.clients.at(-1)?.stop();
+      await this.awaitApplications();
       await this.awaitRepairs();
       await this.settle();
       await this.awaitStableVoters();
@@ -233,7 +243,7 @@ class Run {
       violation,
       hash: this.ensemble.log.hash,
       simulatedMs: this.ensemble.time.nowMs,
-      operations: this.history.operations.length,
+      operations: this.applications?.writeCount ?? this.history.operations.length,
       committed: this.agreement.committed.length,
       faults: this.nemesis.counts,
       sightings: this.coverage.counts,
@@ -265,10 +275,16 @@ class Run {
   private async runUntil(endMs: number, isDone: () => boolean): Promise<void> {
     const { time } = this.ensemble;
     while (!isDone() && time.runNext(endMs)) {
-      // The product's start and stop use promises; let them settle.
-      await null;
+      // The product's start and stop use promises; let them settle. The library has long chains of
+      // them, and a tick runs only after all of those.
+      await (this.applications && new Promise((resolve) => process.nextTick(resolve)));
       for (const checker of this.stepCheckers) checker.afterEvent?.();
     }
+  }
+
+  /** Ends, because the checker limits every wait. */
+  private async awaitApplications(): Promise<void> {
+    await this.runUntil(Number.POSITIVE_INFINITY, () => this.applications?.isSettled ?? true);
   }
 
   /** Servers that must not repair themselves get their data back, to show that none was lost. */

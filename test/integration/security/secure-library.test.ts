@@ -22,6 +22,7 @@ import {
 } from '../../helpers/tls/secure-clients.ts';
 
 const WAIT_MS = 60_000;
+const dropToken: Tamper = (frame) => [Buffer.concat([frame.subarray(0, 16), Buffer.alloc(4, 255)])];
 
 describe('a client with TLS and SASL', () => {
   let setup: SecureSetup;
@@ -107,9 +108,6 @@ describe('a client with TLS and SASL', () => {
     const forgeProof: Tamper = (frame) => [
       Buffer.from(frame.toString('latin1').replace(/(?<=rspauth=)\w+/, '0'.repeat(32)), 'latin1'),
     ];
-    const dropToken: Tamper = (frame) => [
-      Buffer.concat([frame.subarray(0, 16), Buffer.alloc(4, 255)]),
-    ];
     for (const [tamper, expected] of [
       [forgeProof, /^AuthFailed: .*did not prove that it knows the password/],
       [dropToken, /^AuthFailed: .*does not offer SASL/],
@@ -118,6 +116,30 @@ describe('a client with TLS and SASL', () => {
       t.after(() => proxy.close());
       assert.match(await describeFailure(`127.0.0.1:${proxy.port}`, { sasl: BOB }), expected);
     }
+  });
+
+  it('uses the one server that admits its login, and reports when none does', async (t) => {
+    let admitting = 0;
+    const listen = (index: number) =>
+      TamperingProxy.listen(ensemble.server(1).clientPort, () =>
+        index === admitting ? (frame) => [frame] : dropToken,
+      );
+    const proxies = await Promise.all([0, 1, 2].map(listen));
+    t.after(() => proxies.map((it) => it.close()));
+    const servers = proxies.map(({ port }) => `127.0.0.1:${port}`);
+    const errors: Error[] = [];
+    const onError = (error: Error): void => void errors.push(error);
+    const zk = await connect(servers.join(), { sasl: BOB, sessionTimeoutMs: WAIT_MS, onError });
+    t.after(() => zk.close());
+    const lock = await zk.lock('/admitted');
+    for (admitting of [1, 0, -1]) {
+      for (const link of proxies.flatMap((it) => it.links)) link.destroy();
+      if (admitting === -1) await assert.rejects(zk.sync(), { code: 'AuthFailed' });
+      else assert.equal(await zk.sync().then(() => zk.server), servers[admitting]);
+    }
+    assert.match(errors.join(), /AuthFailed: .*does not offer SASL/);
+    assert.match(`${lock.signal.reason}`, /the client is closed: .*does not offer SASL/);
+    assert.match(await describeFailure(`${servers},${unused}`, { sasl: BOB }), /^AuthFailed/);
   });
 
   it('uses a server that works, although TLS fails with another', async () => {

@@ -2,6 +2,7 @@
 
 import { ACCESS_BUGS } from './access-bugs.ts';
 import { AMNESIA_BUGS } from './amnesia-bugs.ts';
+import { APPLICATION_BUGS } from './application-bugs.ts';
 import { BRIDGE_BUGS } from './bridge-bugs.ts';
 import { BROADCAST_BUGS } from './broadcast-bugs.ts';
 import type { Bug } from './bug.ts';
@@ -51,6 +52,7 @@ export const BUGS: readonly Bug[] = [
   ...TRANSIENT_BUGS,
   ...ACCESS_BUGS,
   ...RECONNECT_BUGS,
+  ...APPLICATION_BUGS,
   ...BRIDGE_BUGS,
   ...CATCH_UP_BUGS,
 ];

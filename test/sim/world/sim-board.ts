@@ -164,14 +164,14 @@ export class SimBoard {
           ? { faults: this.faults, rejoinTimeouts: REJOIN_BACKOFF }
           : {}),
         log: log.of(this.sid),
-        fourLetterWords: new Set<string>(),
+        fourLetterWords: new Set(['srvr']),
         hooks: {
           ...hooks,
           onTreeReplaced: () => {
             this.isTreeCorrupted = false;
             hooks.onTreeReplaced?.();
           },
-          onFourLetterWord: () => undefined,
+          onFourLetterWord: (connection) => connection.respond(this.srvrText),
           onHalt: (exitCode, reason) => {
             this.halt(process, { exitCode, reason });
             this.options.onHalted(this);
@@ -373,6 +373,12 @@ export class SimBoard {
     // Register the copy's disk here, so that checkers/acked-durable.ts counts it for this sid.
     this.removedDrives.push(copy.drive);
     return copy;
+  }
+
+  /** As much of the response as the library's probes read. */
+  private get srvrText(): string {
+    if (this.peer?.peer.isServing !== true) return 'not currently serving requests';
+    return `Zookeeper version: 3.9\nMode: ${this.peer.role === 'leading' ? 'leader' : 'follower'}`;
   }
 
   private halt(process: number, lastHalt: HaltRecord): void {

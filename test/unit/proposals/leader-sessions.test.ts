@@ -46,6 +46,29 @@ test("the first server to forward a session's write owns it, until the client mo
   assert.equal(harness.forward(2, SHORT, WRITE), 'error -118');
 });
 
+test('a queued write from an earlier connection fails, even if the session has returned', () => {
+  const harness = new LeaderHarness();
+  harness.restoreSession(LONG, 5000);
+  const service = harness.lead();
+  assert.equal(harness.forward(3, LONG, WRITE), 'type 1');
+  harness.journalBacklogBytes = Number.POSITIVE_INFINITY;
+  harness.forward(2, LONG, WRITE);
+  harness.revalidate(2, LONG, 5000);
+  harness.journalBacklogBytes = 0;
+  service.journalFlushed();
+  harness.clock.time.runFor(0);
+  assert.deepEqual(harness.proposed[1]?.txn, { type: OpCode.error, err: -118 });
+});
+
+test('a handshake with a shorter timeout does not bring the expiry forward', () => {
+  const harness = new LeaderHarness();
+  harness.restoreSession(LONG, 5000);
+  harness.lead();
+  harness.revalidate(2, LONG, 2000);
+  harness.clock.time.runFor(4900);
+  assert.deepEqual(harness.closedSessions(), []);
+});
+
 test('an unknown session can write only if local sessions are enabled', () => {
   const globalOnly = new LeaderHarness();
   globalOnly.lead();

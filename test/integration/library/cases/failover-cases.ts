@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import type { ConnectOptions } from '../../../../node/library/index.ts';
-import { withTimeout } from '../../../helpers/system/processes.ts';
 import { type Bench, type Cases, eventually, fails, next } from './library-bench.ts';
 
 const OPTIONS = { sessionTimeoutMs: 60_000, timeoutMs: 30_000 };
@@ -24,29 +23,12 @@ export const FAILOVER_CASES: Cases = {
     assert.equal(lock.isHeld, true);
   },
 
-  async 'leaves a dead server while idle'(bench) {
-    const { zk, own } = await openOnThree(bench, { sessionTimeoutMs: 36_000 });
-    const values = zk.node('/watched').watch();
-    await next(values);
-    own.silence();
-    await bench.zk.create('/watched');
-    // The connection times out 24 s after its last data.
-    await withTimeout(22_000, 'the change', next(values));
-  },
-
   async 'takes a lock although its server dies before it answers'(bench) {
     const { zk, own } = await openOnThree(bench);
     await bench.zk.create('/lock');
     own.interfere = ({ type }) => void (type === OpCode.create2 && own.silence());
     await zk.lock('/lock', { timeoutMs: OPTIONS.timeoutMs });
     assert.equal((await zk.children('/lock')).length, 1);
-  },
-
-  async 'connects past dead servers within a short timeout'({ openLinks, openAt }) {
-    const links = await openLinks(12);
-    for (const link of links.slice(1)) link.silence();
-    const zk = await openAt(links, { sessionTimeoutMs: 600_000, timeoutMs: 20_000 });
-    assert.equal(zk.server, links[0]?.connectString);
   },
 
   async 'stays with a server that is slow but answers probes'(bench) {

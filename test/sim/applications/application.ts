@@ -1,0 +1,224 @@
+/** A program that uses the library's recipes at random, and records what it sees. */
+import { delay } from '../../../node/client/environment.ts';
+import type { Cache, Client, Lock, Service, Stream } from '../../../node/library/api.ts';
+import { isError, type Outcome } from '../../../node/library/errors.ts';
+import type { SimEnsemble } from '../ensemble.ts';
+import { ClientMachine } from '../world/client-machine.ts';
+
+export const CHROOT = '/app';
+export const LOCK = '/lock';
+export const ELECTION = '/election';
+export const GROUP = '/group';
+export const DATA = '/data';
+export const COUNTER = `${DATA}/counter`;
+export const SERVICE = 'api';
+
+/** Longer than any run, so that the checker sees how long a call really takes. */
+const NO_TIMEOUT_MS = 3_600_000;
+const INTERRUPTIONS = ['ConnectionLoss', 'SessionExpired', 'Timeout', 'LockLost'] as const;
+
+export interface Write {
+  /** Unique. It is the write's data, the id in its ACL, or the path that it deletes. */
+  readonly id: string;
+  outcome?: Outcome | 'done';
+  /** The zxid in its result, if that has one. */
+  zxid?: number | undefined;
+}
+
+export interface Hold {
+  readonly application: Application;
+  readonly path: string;
+  readonly lock: Lock;
+}
+
+export interface ApplicationEvents {
+  onAcquired(hold: Hold): void;
+  onFailure(application: Application, error: unknown): void;
+}
+
+export class Application {
+  readonly name: string;
+  readonly machine: ClientMachine;
+  client: Client | undefined;
+  /** In the order of the calls. */
+  readonly writes: Write[] = [];
+  readonly calls = new Set<{ readonly name: string; readonly startMs: number }>();
+  /** Since when it has waited for the lock, by path. */
+  readonly waits = new Map<string, number>();
+  /** The last value of each stream. */
+  readonly seen = new Map<string, string>();
+  cache: Cache | undefined;
+  service: Service | undefined;
+  /** The end of the latest fault that has frozen it or cut it off. It keeps its locks until then. */
+  impairedUntilMs = 0;
+  isStopping = false;
+  isFinished = false;
+  private readonly ensemble: SimEnsemble;
+  private readonly events: ApplicationEvents;
+  /** The sequential znodes that it has yet to delete. */
+  private readonly items: string[] = [];
+
+  constructor(ensemble: SimEnsemble, index: number, events: ApplicationEvents) {
+    this.name = `a${index + 1}`;
+    this.machine = new ClientMachine(ensemble, index);
+    this.ensemble = ensemble;
+    this.events = events;
+  }
+
+  start(): void {
+    this.run().catch(this.onError);
+  }
+
+  private readonly onError = (error: unknown): void => this.events.onFailure(this, error);
+
+  private async run(): Promise<void> {
+    const { name, machine, onError } = this;
+    const options = {
+      onError,
+      timeoutMs: NO_TIMEOUT_MS,
+      sessionTimeoutMs: machine.prng.pick([4000, 10_000, 10_000]),
+      failoverDuringWrites: machine.prng.oneIn(3),
+    };
+    const zk = await this.call('connect', machine.connect(options, undefined, CHROOT));
+    this.client = zk;
+    this.follow('status', zk.watchStatus(), (it) => this.note(Object.values(it).join(' ')));
+    const setUp = () => this.call('set', zk.node(`${DATA}/${name}`).set(''));
+    while (!(await setUp().catch(ignoreInterruption)));
+    this.follow(COUNTER, zk.node(COUNTER).watch(), (entry) => entry?.value ?? '');
+    this.follow(DATA, zk.watchChildren(DATA), (names) => names.join());
+    this.follow(ELECTION, zk.watchLeader(ELECTION), (leader) => leader?.id ?? '');
+    this.follow(GROUP, zk.watchMembers(GROUP), (members) => [...members.keys()].join());
+    this.cache = await this.call('cache', zk.cache(DATA));
+    this.service = await this.call('service', zk.service(SERVICE));
+    await this.call('join', zk.join(GROUP, name));
+    await this.call('register', zk.register(SERVICE, { address: name, port: 80 }, { id: name }));
+    this.contend(zk, ELECTION).catch(onError);
+    await Promise.all([this.contend(zk, LOCK), this.keepWriting(zk)]);
+    this.isFinished = true;
+  }
+
+  private follow<T>(name: string, stream: Stream<T>, describe: (value: T) => string): void {
+    const read = async (): Promise<void> => {
+      for await (const value of stream) this.seen.set(name, describe(value));
+      throw new Error(`the stream ${name} has ended`);
+    };
+    read().catch(this.onError);
+  }
+
+  /** The last leader stays in office, so that there is one to watch at the end. */
+  private async contend(zk: Client, path: string): Promise<void> {
+    const { prng } = this.machine;
+    const { time } = this.ensemble;
+    const work = async (lock: Lock): Promise<void> => {
+      this.waits.delete(path);
+      this.note(`holds ${path} with token ${lock.token.toString(16)}`);
+      this.events.onAcquired({ application: this, path, lock });
+      const isKept = () =>
+        this.isStopping ? path === ELECTION : time.nowMs < this.impairedUntilMs;
+      do await this.think(3000);
+      while (!lock.signal.aborted && isKept());
+    };
+    while (path === ELECTION || !this.isStopping) {
+      const isImpatient = prng.oneIn(4);
+      const options = { id: this.name, timeoutMs: isImpatient ? 1 + prng.below(3000) : undefined };
+      this.waits.set(path, time.nowMs);
+      await (path === LOCK ? zk.lock : zk.lead)(path, options, work).catch(ignoreInterruption);
+      this.waits.delete(path);
+      await this.think(2000);
+    }
+  }
+
+  private async keepWriting(zk: Client): Promise<void> {
+    const { prng } = this.machine;
+    const thinkMaxMs = prng.pick([500, 1500]);
+    while (!this.isStopping) {
+      const options = prng.oneIn(4) ? { timeoutMs: 1 + prng.below(1000) } : {};
+      const burst = Array.from({ length: prng.below(4) }, () => this.writeOne(zk, options));
+      // These may take several requests, so a call that does not await them can overtake them.
+      burst.push(prng.oneIn(3) ? this.createItem(zk, options) : this.increment(zk, options));
+      await Promise.all(burst);
+      await this.think(thinkMaxMs);
+    }
+  }
+
+  private writeOne(zk: Client, options: object): Promise<void> {
+    const path = `${DATA}/${this.name}`;
+    const item = this.items.shift();
+    if (item !== undefined) {
+      const remove = async (): Promise<undefined> => {
+        if (!(await zk.delete(item, options))) throw new Error(`${item} was missing`);
+      };
+      return this.write('delete', remove, CHROOT + item);
+    }
+    switch (this.machine.prng.below(4)) {
+      case 0:
+        return this.write('setAcl', async (id): Promise<undefined> => {
+          const marker = { scheme: 'digest', id: `${id}:${'A'.repeat(27)}=`, perms: 'r' };
+          await zk.setAcl(
+            path,
+            [marker, { scheme: 'world', id: 'anyone', perms: 'cdrwa' }],
+            options,
+          );
+        });
+      case 1:
+        return this.write('transaction', async (id) => {
+          const [, result] = await zk.transaction().check(DATA).set(path, id).commit(options);
+          return result?.stat?.mzxid;
+        });
+      default:
+        return this.write('set', async (id) => (await zk.set(path, id, options)).mzxid);
+    }
+  }
+
+  private createItem(zk: Client, options: object): Promise<void> {
+    return this.write('create', async (id) => {
+      const { path, stat } = await zk.create(`${DATA}/item-`, id, { ...options, sequential: true });
+      this.items.push(path);
+      return stat.czxid;
+    });
+  }
+
+  /** The counter's value is the id of the last write, and the number of writes before it. */
+  private increment(zk: Client, options: object): Promise<void> {
+    return this.write('update', async (id) => {
+      const change = (old = '') => `${id} ${Number(old.split(' ')[1] ?? -1) + 1}`;
+      return (await zk.node(COUNTER).update(change, options)).stat.mzxid;
+    });
+  }
+
+  private async write(
+    kind: string,
+    send: (id: string) => Promise<number | undefined>,
+    id = `${this.name}-${kind}-${this.writes.length}`,
+  ): Promise<void> {
+    const write: Write = { id };
+    this.writes.push(write);
+    try {
+      write.zxid = await this.call(id, send(id));
+      write.outcome = 'done';
+    } catch (error) {
+      if (!isError(error, ...INTERRUPTIONS)) throw error;
+      write.outcome = error.outcome;
+      this.note(`${id}: ${error.code}, ${error.outcome}`);
+    }
+  }
+
+  private call<T>(name: string, result: Promise<T>): Promise<T> {
+    const call = { name, startMs: this.ensemble.time.nowMs };
+    this.calls.add(call);
+    return result.finally(() => this.calls.delete(call));
+  }
+
+  private think(maxMs: number): Promise<void> {
+    return delay(this.machine, this.machine.prng.below(maxMs));
+  }
+
+  private note(text: string): string {
+    this.ensemble.log.note(0, `${this.name} ${text}`);
+    return text;
+  }
+}
+
+function ignoreInterruption(error: unknown): undefined {
+  if (!isError(error, ...INTERRUPTIONS)) throw error;
+}

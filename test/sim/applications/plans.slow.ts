@@ -1,0 +1,19 @@
+/** A few plans with applications. The soak runs more. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { run } from '../run.ts';
+import { generateApplicationPlan } from './plans.ts';
+
+for (const episode of ['absence', 'lateRequests', 'deadServer', 'slowLink', 'settings'] as const) {
+  test(`applications keep their guarantees through the episode ${episode}`, async () => {
+    const plan = generateApplicationPlan(2, 11_000, episode);
+    const { violation, trace, operations } = await run(plan, { linesMax: 60 });
+    assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
+    assert.ok(operations > 50, `only ${operations} writes`);
+  });
+}
+
+test('a plan with applications is deterministic', async () => {
+  const plan = generateApplicationPlan(3, 4000, 'deadServer');
+  assert.equal((await run(plan)).hash, (await run(plan)).hash);
+});

@@ -1,0 +1,81 @@
+/** Bugs that an application sees through the library. */
+import { type Episode, generateApplicationPlan } from '../applications/plans.ts';
+import type { Bug } from './bug.ts';
+
+const SCRIPTED = { test: 'sim/applications/sessions.slow', seedsMax: 0 };
+
+export function inEpisode(episode: Episode, seedsMax: number): Pick<Bug, 'narrow' | 'seedsMax'> {
+  return { narrow: ({ seed }) => generateApplicationPlan(seed, 15_000, episode), seedsMax };
+}
+
+export const APPLICATION_BUGS: readonly Bug[] = [
+  {
+    name: 'abandoned-connection-stays-open',
+    description: 'a request that arrives late takes effect after newer ones, under the next leader',
+    file: 'sessions/client-service',
+    from: 'isSinceHandshake && client.connect === null',
+    to: 'false',
+    ...inEpisode('lateRequests', 30),
+  },
+  {
+    name: 'sync-taken-for-a-fence',
+    description: 'the library concludes without a write that a create never happened',
+    file: 'library/create',
+    from: 'session.lease.fence()',
+    to: 'session.lease.probe()',
+    ...SCRIPTED,
+  },
+  {
+    name: 'resumed-session-outlasts-its-timeout',
+    description: 'a holder relies on a longer timeout than the next leader grants',
+    file: 'sessions/handshake',
+    from: 'storedMs !== undefined',
+    to: 'false',
+    extraPatch: {
+      file: 'client/server-connection',
+      from: 'Math.min(response.timeoutMs, this.sessionTimeoutMsMax)',
+      to: 'response.timeoutMs',
+    },
+    ...inEpisode('settings', 20),
+  },
+  {
+    name: 'suspension-extends-a-lease',
+    description: 'a holder still trusts its lock after its machine was suspended',
+    file: 'library/lease',
+    from: 'this.deductSuspension();',
+    to: '',
+    ...inEpisode('absence', 20),
+  },
+  {
+    name: 'zxid-identifies-a-value',
+    description: 'a watch misses the new value of a wiped server',
+    file: 'library/records',
+    from: 'isSameStat && Buffer.compare(a.data, b.data) === 0',
+    to: 'a.stat.mzxid === b.stat.mzxid',
+    ...SCRIPTED,
+  },
+  {
+    name: 'sent-write-reported-not-done',
+    description: 'a write that times out is reported as not done',
+    file: 'library/request-queue',
+    from: "isSent && !isRepeatable ? 'unknown' : 'not-done'",
+    to: "'not-done'",
+    ...inEpisode('deadServer', 10),
+  },
+  {
+    name: 'watches-end-with-their-session',
+    description: 'watches, caches and registrations are not restored in a new session',
+    file: 'library/watches',
+    from: 'void this.resync()',
+    to: 'undefined',
+    ...inEpisode('absence', 10),
+  },
+  {
+    name: 'impatient-contender-stays',
+    description: 'a contender that has given up blocks the lock',
+    file: 'library/recipes/locks',
+    from: 'candidate = lock;',
+    to: '',
+    ...inEpisode('deadServer', 10),
+  },
+];
