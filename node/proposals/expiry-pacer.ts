@@ -1,7 +1,8 @@
 /**
  * Paces the leader's proposals for expired sessions, containers and TTL znodes: one batch at a
  * time, the next after the previous one is applied. After a network failure, thousands of sessions
- * can expire together, and client requests would otherwise queue behind all of them.
+ * can expire together, and client requests would otherwise queue behind all of them. Sessions go
+ * first, because others may be waiting for their locks.
  */
 
 import { PendingQueue } from '../core/pending-queue.ts';
@@ -16,10 +17,11 @@ export interface ExpiryPacerOptions {
   readonly deleteNode: (path: string) => Zxid | null;
 }
 
-type ExpiredItem =
-  | { readonly session: SessionId }
-  /** A znode and its mzxid at the time it expired. */
-  | { readonly path: string; readonly mzxid: Zxid };
+/** A znode and its mzxid at the time it expired. */
+interface ExpiredNode {
+  readonly path: string;
+  readonly mzxid: Zxid;
+}
 
 /** The maximum work per batch, measured in deleted znodes. */
 const BATCH_WEIGHT = 1024;
@@ -28,11 +30,11 @@ const TXN_WEIGHT = 4;
 
 export class ExpiryPacer {
   private readonly options: ExpiryPacerOptions;
-  private readonly queue = new PendingQueue<ExpiredItem>();
+  private readonly sessions = new PendingQueue<SessionId>();
+  private readonly nodes = new PendingQueue<ExpiredNode>();
   /** The last transaction of the batch in flight. */
   private lastZxid: Zxid = 0;
   private appliedZxid: Zxid = 0;
-  private queuedNodes = 0;
   private lastDeleteZxid: Zxid = 0;
 
   constructor(options: ExpiryPacerOptions) {
@@ -41,11 +43,11 @@ export class ExpiryPacer {
 
   /** Whether the deletion of a znode is queued or in flight. */
   get isDeletingNodes(): boolean {
-    return this.queuedNodes > 0 || this.lastDeleteZxid > this.appliedZxid;
+    return this.nodes.length > 0 || this.lastDeleteZxid > this.appliedZxid;
   }
 
   addSessions(sessions: readonly SessionId[]): void {
-    for (const session of sessions) this.queue.push({ session });
+    for (const session of sessions) this.sessions.push(session);
   }
 
   addNodes(paths: readonly string[]): void {
@@ -53,8 +55,7 @@ export class ExpiryPacer {
     for (const path of paths) {
       const node = tree.get(path);
       if (node === undefined) continue;
-      this.queue.push({ path, mzxid: node.mzxid });
-      this.queuedNodes += 1;
+      this.nodes.push({ path, mzxid: node.mzxid });
     }
   }
 
@@ -64,24 +65,24 @@ export class ExpiryPacer {
    */
   onApplied(zxid: Zxid): boolean {
     this.appliedZxid = zxid;
-    return this.queue.length > 0 && zxid >= this.lastZxid;
+    return this.sessions.length + this.nodes.length > 0 && zxid >= this.lastZxid;
   }
 
   /** Proposes a batch, unless one is in flight. */
   propose(): void {
     if (this.lastZxid > this.appliedZxid) return;
     for (let weight = 0; weight < BATCH_WEIGHT; weight += TXN_WEIGHT) {
-      const next = this.queue.shift();
+      const next = this.sessions.shift() ?? this.nodes.shift();
       if (next === undefined) return;
-      if ('session' in next) weight += this.options.tree().ephemeralsCountOf(next.session);
-      const zxid = 'session' in next ? this.options.closeSession(next.session) : this.delete(next);
+      const isNode = 'path' in next;
+      if (!isNode) weight += this.options.tree().ephemeralsCountOf(next);
+      const zxid = isNode ? this.delete(next) : this.options.closeSession(next);
       this.lastZxid = zxid ?? this.lastZxid;
     }
   }
 
   /** A znode that was modified while queued here gets its full TTL again. */
-  private delete({ path, mzxid }: { readonly path: string; readonly mzxid: Zxid }): Zxid | null {
-    this.queuedNodes -= 1;
+  private delete({ path, mzxid }: ExpiredNode): Zxid | null {
     if (this.options.tree().get(path)?.mzxid !== mzxid) return null;
     const zxid = this.options.deleteNode(path);
     this.lastDeleteZxid = zxid ?? this.lastDeleteZxid;
