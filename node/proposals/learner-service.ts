@@ -1,22 +1,28 @@
 /**
  * The learner's side of a write: forwards client writes to the leader, and records which sessions
  * have been active since the leader's last ping.
+ *
+ * The leader does not acknowledge touches. Each report is therefore followed by a request about no
+ * session, which every leader refuses. The link keeps the order, so the refusal confirms the report.
  */
+import { PendingQueue } from '../core/pending-queue.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import type { Ids } from '../core/request/requests.ts';
 import { NO_SESSION, type SessionId, SessionMap } from '../core/session-id.ts';
 import type { SessionTouch, ZabMessage } from '../core/zab/messages.ts';
 import { encodeRequest } from '../jute/requests.ts';
 import { JuteWriter } from '../jute/writer.ts';
-import type { Downstream, Upstream } from '../sessions/upstream.ts';
+import type { Downstream, TouchListener, Upstream } from '../sessions/upstream.ts';
 
 export class LearnerService implements Upstream {
-  leaderPings = 0;
   private readonly toLeader: (message: ZabMessage) => void;
   private readonly clients: Downstream;
   private readonly leaderConfirmsSyncs: boolean;
   private readonly leaderRenewsSessions: boolean;
   private readonly touched = new SessionMap<number>();
+  private readonly listeners = new Set<TouchListener>();
+  /** The callbacks of each report that the leader has not confirmed, oldest first. */
+  private readonly reports = new PendingQueue<readonly (() => void)[]>();
 
   constructor(
     toLeader: (message: ZabMessage) => void,
@@ -51,13 +57,17 @@ export class LearnerService implements Upstream {
     this.touched.set(session, timeoutMs);
   }
 
+  confirmTouch(listener: TouchListener): void {
+    this.listeners.add(listener);
+  }
+
   fromLeader(message: ZabMessage): void {
-    if (message.type === 'sync') this.clients.syncDone(this.leaderConfirmsSyncs);
-    else if (message.type === 'revalidated') {
-      this.clients.revalidated(message.session, message.isValid, message.lastZxid);
-    } else if (message.type === 'renewed') {
-      this.clients.renewed(message.session, message.id, message.isValid);
-    }
+    if (message.type === 'sync') return this.clients.syncDone(this.leaderConfirmsSyncs);
+    if (message.type !== 'revalidated' && message.type !== 'renewed') return;
+    const { session, isValid } = message;
+    if (session.isNone) for (const confirm of this.reports.shift() ?? []) confirm();
+    else if (message.type === 'renewed') this.clients.renewed(session, message.id, isValid);
+    else this.clients.revalidated(session, isValid, message.lastZxid);
   }
 
   /**
@@ -71,14 +81,24 @@ export class LearnerService implements Upstream {
     this.request(NO_SESSION, 0, OpCode.delete, body.take(), []);
   }
 
-  /** Returns and clears the active sessions, for the response to the leader's ping. */
+  /**
+   * Returns and clears the active sessions, for the response to the leader's ping. Call it within
+   * `PeerRuntime.step`, which sends the request for a confirmation after that response.
+   */
   takeTouched(): SessionTouch[] {
-    this.leaderPings += 1;
+    if (this.listeners.size > 0) this.requestConfirmation();
     const touches = Array.from(this.touched.entries(), ([session, timeoutMs]) => ({
       session,
       timeoutMs,
     }));
     this.touched.clear();
     return touches;
+  }
+
+  private requestConfirmation(): void {
+    this.reports.push(Array.from(this.listeners, (it) => it.onTouchSent()));
+    this.listeners.clear();
+    // A Picket leader refuses a revalidation only after a sync, which waits for the disks.
+    if (!this.renew(NO_SESSION, 0)) this.revalidate(NO_SESSION, 0);
   }
 }

@@ -36,8 +36,10 @@ import type { JuteWriter } from '../jute/writer.ts';
 import { Xid } from '../jute/xids.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
 import { ClientLogin } from './client-login.ts';
+import { ExpiryGuard } from './expiry-guard.ts';
 import type { WriteInFlight } from './in-flight.ts';
 import { KeepAlive } from './keep-alive.ts';
+import type { Usage } from './limits/request-gate.ts';
 import type { Pending } from './pending-request.ts';
 import { isRefusedReadOnly } from './reads/read-only-service.ts';
 import { READS } from './reads/read-request.ts';
@@ -48,7 +50,10 @@ import { NO_ZXID, SessionReplies } from './session-replies.ts';
 
 export class ClientSession implements HostedSession {
   readonly connection: ClientConnection;
+  readonly expiryGuard: ExpiryGuard;
   lastRequestAtMs = 0;
+  /** The client has sent a renewal, so it does not fall silent while its requests wait. */
+  renewsItself = false;
   private readonly host: SessionHost;
   private sessionId: SessionId = NO_SESSION;
   private sessionTimeoutMs = 0;
@@ -70,6 +75,7 @@ export class ClientSession implements HostedSession {
     const { pending, replies } = this;
     const onSlicedDone = (): void => this.drain(true);
     this.reads = new SessionReads({ session: this, host, pending, replies, onSlicedDone });
+    this.expiryGuard = new ExpiryGuard(this, host, replies);
     this.keepAlive = new KeepAlive({ session: this, host, pending, replies });
   }
 
@@ -90,6 +96,10 @@ export class ClientSession implements HostedSession {
     return this.reads.isBusy ? Number.POSITIVE_INFINITY : this.pending.weight;
   }
 
+  get usage(): Readonly<Usage> {
+    return this.pending.usage;
+  }
+
   get isDisconnected(): boolean {
     return !this.connection.isUsable;
   }
@@ -101,6 +111,7 @@ export class ClientSession implements HostedSession {
   onDisconnected(): void {
     this.pending.onDisconnected();
     this.keepAlive.stop();
+    this.expiryGuard.stop();
   }
 
   /** All requests without a reply, oldest first. */
@@ -123,6 +134,7 @@ export class ClientSession implements HostedSession {
     this.sessionTimeoutMs = timeoutMs;
     this.lastRequestAtMs = this.host.nowMs();
     this.replies.lastAtMs = this.lastRequestAtMs;
+    this.expiryGuard.start();
     this.connection.completeHandshake();
     this.connection.resume();
   }
@@ -143,6 +155,7 @@ export class ClientSession implements HostedSession {
 
   /** Passes a frame to admission control, unless it would overtake a read that waits for memory. */
   receive(frame: Buffer): void {
+    if (this.mayRenew) this.host.touch(this);
     if (this.connection.awaitsTurn && !isReadOrPing(frame)) this.connection.holdBack(frame);
     else this.host.admission.submit(this, frame);
     this.keepAlive.watch();
@@ -155,10 +168,8 @@ export class ClientSession implements HostedSession {
     const reader = new JuteReader(frame);
     try {
       const { xid, type } = decodeRequestHeader(reader);
-      const { isAdmitted } = this.login;
-      if (isAdmitted) this.host.touch(this);
       if (type === OpCode.auth || type === OpCode.sasl) this.logIn(xid, type, reader);
-      else if (!isAdmitted) this.login.refuse(xid);
+      else if (!this.login.isAdmitted) this.login.refuse(xid);
       else if (isThrottled) this.refuse(xid, ErrorCode.throttledOp);
       else this.accept(xid, type, reader);
     } catch (error) {
@@ -349,7 +360,7 @@ export class ClientSession implements HostedSession {
     }
     this.pending.recordDrain(reads, isAfterWrite);
     this.connection.stats.outstanding = this.pending.length;
-    if (this.isPausedForLimit) this.host.admission.onCapacityFreed();
+    if (this.isPausedForLimit) this.host.admission.dequeued(this);
   }
 
   private reply(
@@ -361,6 +372,7 @@ export class ClientSession implements HostedSession {
     switch (item.kind) {
       case 'ping':
         if (item.isAnswered === true) return;
+        if (this.expiryGuard.isInDoubt) return this.expiryGuard.holdPing();
         this.replies.send(OpCode.ping, item.xid, zxid, item.startMs, (writer) =>
           writeHeaderReply(writer, Xid.ping, zxid, ErrorCode.ok),
         );

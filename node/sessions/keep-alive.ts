@@ -5,7 +5,8 @@
  * replies, and needs no request: the C client does not ping while a request is outstanding, nor
  * does any client that keeps sending requests.
  *
- * A learner that no longer hears from its leader stays silent, so that the client can move.
+ * A dead client is kept alive too, but only until its own requests have had their turn. A learner
+ * that cannot renew the session stays silent, so that the client moves (expiry-guard.ts).
  */
 import type { Cancel } from '../core/clock.ts';
 import type { HostedSession, SessionHost } from './session-host.ts';
@@ -18,7 +19,7 @@ const CHECKS_PER_TIMEOUT = 10;
 const SILENCE_FRACTION = 1 / 3;
 
 export interface KeepAliveOptions {
-  readonly session: HostedSession & { lastRequestAtMs: number };
+  readonly session: HostedSession & { lastRequestAtMs: number; readonly renewsItself: boolean };
   readonly host: SessionHost;
   readonly pending: SessionQueue;
   readonly replies: SessionReplies;
@@ -39,16 +40,14 @@ export class KeepAlive {
     if (pending.length === 0 && !this.isUnheard) return;
     const { connection } = session;
     const { progress } = connection;
-    const pings = host.upstream?.leaderPings;
     const sinceMs = host.nowMs();
     this.cancel = host.timers.after(Math.ceil(session.timeoutMs / CHECKS_PER_TIMEOUT), () => {
       this.cancel = null;
-      const { upstream } = host;
       const isDraining = connection.outboundBytes === 0 || connection.progress !== progress;
-      if (upstream !== null && isDraining && this.isDelayedSince(sinceMs)) {
+      if (host.upstream !== null && isDraining && this.isDelayedSince(sinceMs)) {
         session.lastRequestAtMs = host.nowMs();
-        host.touch(session);
-        if (pings === undefined || pings !== upstream.leaderPings) this.breakSilence(sinceMs);
+        if (!session.renewsItself || !connection.isReading) host.touch(session);
+        if (!session.expiryGuard.isInDoubt) this.breakSilence(sinceMs);
       }
       this.watch();
     });

@@ -29,6 +29,7 @@ export class Renewals {
     if (frame.length !== FRAME.length || int32At(frame, 0) !== Xid.renewal) return false;
     if (!frame.equals(FRAME) || !session.mayRenew || this.pending.has(session)) return false;
     this.lastId = (this.lastId + 1) | 0;
+    session.renewsItself = true;
     session.lastRequestAtMs = this.host.nowMs();
     this.pending.set(session, { id: this.lastId, startMs: session.lastRequestAtMs });
     this.host.touch(session);

@@ -19,6 +19,7 @@ import type { Upstream } from './upstream.ts';
 
 export interface HostedSession extends AdmittedSession, Watcher {
   readonly ids: Ids;
+  readonly expiryGuard: { readonly isInDoubt: boolean; onTouch(upstream: Upstream | null): void };
   syncDone(isConfirmed: boolean): void;
 }
 

@@ -8,13 +8,15 @@ import type { MetricsRegistry } from '../metrics/metrics.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { WriteInFlight } from './in-flight.ts';
 import { readWeight } from './limits/read-weight.ts';
+import type { Usage } from './limits/request-gate.ts';
 import type { Pending } from './pending-request.ts';
 
 export class SessionQueue {
   private readonly pending = new PendingQueue<Pending>();
   private readonly replica: Pick<Replica, 'tree' | 'metrics'>;
   private readonly metrics: MetricsRegistry;
-  private writeCount = 0;
+  /** The writes and syncs. */
+  readonly usage: Usage = { count: 0, bytes: 0 };
   /** The size of the largest write so far. Reset when the last pending write completes. */
   private largestWriteBytes = 0;
   /** The sum of `weight - 1` over the queued reads (see limits/read-weight.ts). */
@@ -51,7 +53,7 @@ export class SessionQueue {
 
   /** True while a write or a sync is in the queue. */
   get hasWrites(): boolean {
-    return this.writeCount > 0;
+    return this.usage.count > 0;
   }
 
   hasWrite(cxid: number): boolean {
@@ -73,7 +75,7 @@ export class SessionQueue {
     }
     this.pending.push(item);
     this.count(item, 1);
-    if (this.writeCount > 0) this.metrics.summaries.requests_in_session_queue.record(this.length);
+    if (this.usage.count > 0) this.metrics.summaries.requests_in_session_queue.record(this.length);
   }
 
   shift(): Pending | undefined {
@@ -116,8 +118,8 @@ export class SessionQueue {
   onDisconnected(): void {
     if (this.isDisconnected) return;
     const { queues } = this.metrics;
-    queues.writes -= this.writeCount;
-    queues.reads -= this.length - this.writeCount;
+    queues.writes -= this.usage.count;
+    queues.reads -= this.length - this.usage.count;
     if (this.length > 0) queues.sessions -= 1;
     this.isDisconnected = true;
   }
@@ -134,8 +136,9 @@ export class SessionQueue {
     if (this.length === (change === 1 ? 1 : 0)) queues.sessions += change;
   }
   private countWrite(bytes: number, change: 1 | -1): void {
-    this.writeCount += change;
-    if (this.writeCount === 0) this.largestWriteBytes = 0;
+    this.usage.count += change;
+    this.usage.bytes += change * bytes;
+    if (this.usage.count === 0) this.largestWriteBytes = 0;
     else this.largestWriteBytes = Math.max(this.largestWriteBytes, bytes);
   }
 }

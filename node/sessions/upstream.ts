@@ -8,8 +8,6 @@ import type { SessionId } from '../core/session-id.ts';
 import type { Zxid } from '../core/zxid.ts';
 
 export interface Upstream {
-  /** Learner only: the number of pings from the leader so far. */
-  readonly leaderPings?: number;
   /**
    * Sends a write; `body` is its request record. It completes when the transaction with this
    * session and cxid is applied locally.
@@ -22,6 +20,13 @@ export interface Upstream {
   /** Completed by `renewed`. False if the leader does not support it. See renewals.ts. */
   renew?(session: SessionId, id: number): boolean;
   touch(session: SessionId, timeoutMs: number): void;
+  /** Follows the last touch to the leader. Absent where a touch takes effect immediately. */
+  confirmTouch?(listener: TouchListener): void;
+}
+
+export interface TouchListener {
+  /** Returns the function to call once the leader has received the touch. */
+  onTouchSent(): () => void;
 }
 
 export interface Downstream {

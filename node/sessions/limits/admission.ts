@@ -1,7 +1,7 @@
 /**
  * Entry point of `sessions/limits`: admission control for client requests. Each frame starts
  * immediately, is queued, or closes its connection. Reading from a client pauses while it has too
- * many or too large requests in flight.
+ * many or too large requests in flight, and resumes at the latest when those have completed.
  *
  * A request must never overtake an earlier one from the same client. An overloaded server applies
  * backpressure; it drops or rejects requests only as ZooKeeper's configuration keys specify.
@@ -18,13 +18,27 @@ import type { MetricsRegistry } from '../../metrics/metrics.ts';
 import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { LogLimiter } from '../../net/log-limiter.ts';
 import { InFlight, type WriteInFlight } from '../in-flight.ts';
-import { type Decision, type Requester, RequestGate } from './request-gate.ts';
+import {
+  type Decision,
+  type Load,
+  type Requester,
+  RequestGate,
+  type Usage,
+} from './request-gate.ts';
+import { WriteWindow } from './write-window.ts';
+
+/**
+ * The server's limits do not pause a client with at most this much pending, so that its pings and
+ * renewals are read whatever its neighbors do.
+ */
+const ALLOWANCE: Readonly<Usage> = { count: 4, bytes: 16 * 1024 };
 
 /** The part of `ClientSession` that admission control uses. */
 export interface AdmittedSession extends Requester {
   readonly id: SessionId;
   readonly connection: ClientConnection;
-  readonly pendingWeight: number;
+  /** Its writes and syncs in flight. */
+  readonly usage: Readonly<Usage>;
   pendingWrites(): IterableIterator<WriteInFlight>;
   handleFrame(frame: Buffer, isThrottled?: boolean, nowMs?: number): void;
   throttle(isOverloaded: boolean): void;
@@ -51,6 +65,7 @@ export class Admission {
   private readonly logLimiter: LogLimiter;
   private readonly inFlight: InFlight;
   private readonly gate: RequestGate<AdmittedSession>;
+  private readonly window = new WriteWindow();
   private readonly throttledSessions = new Set<AdmittedSession>();
   private isDrainScheduled = false;
   private isPaused = false;
@@ -61,7 +76,7 @@ export class Admission {
     this.outstandingMax = options.outstandingMax;
     this.logLimiter = new LogLimiter(options.clock);
     this.inFlight = new InFlight((bytes) => this.isLarge(bytes));
-    this.gate = new RequestGate(options.throttle, options.limits.clientRequestBytesMax);
+    this.gate = new RequestGate(options.throttle, options.limits);
   }
 
   /** Writes in flight. */
@@ -71,7 +86,7 @@ export class Admission {
 
   /** Whether a request of the session has not started yet. */
   hasQueued(session: AdmittedSession): boolean {
-    return this.gate.length > 0 && this.gate.has(session);
+    return this.gate.usageOf(session) !== undefined;
   }
 
   /** Starts or queues a session's request, or closes its connection. */
@@ -79,12 +94,13 @@ export class Admission {
     if (!this.admitLarge(session, frame)) return;
     const sinceMs = this.options.clock.monotonicMs();
     const opCode = frame.length < 8 ? 0 : int32At(frame, 4);
-    if (this.gate.admit({ client: session, opCode, frame, sinceMs }, this.load)) {
+    if (this.gate.admit({ client: session, opCode, frame, sinceMs }, this.loadAt(sinceMs))) {
       session.handleFrame(frame, false, sinceMs);
       return;
     }
     this.options.metrics.counters.request_throttle_wait_count += 1;
     this.enqueued(session);
+    if (!this.isPaused) this.scheduleDrain();
     this.scheduleStallCheck();
   }
 
@@ -95,6 +111,7 @@ export class Admission {
 
   writeDone(bytes: number): void {
     this.inFlight.recordEnd(bytes);
+    this.window.recordCommit(bytes, this.options.clock.monotonicMs());
     this.onCapacityFreed();
   }
 
@@ -138,12 +155,17 @@ export class Admission {
   enqueued(session: AdmittedSession): void {
     const { limits } = this.options;
     const isOverloaded =
-      this.requests > this.outstandingMax ||
-      this.bytes > limits.clientRequestBytesMax ||
-      session.pendingWeight > limits.connectionPendingMax;
-    if (!isOverloaded) return;
+      this.requests > this.outstandingMax || this.bytes > limits.clientRequestBytesMax;
+    const isFull = session.pendingWeight > limits.connectionPendingMax;
+    if (!isFull && (!isOverloaded || this.isWithinAllowance(session))) return;
     this.throttledSessions.add(session);
     session.throttle(true);
+  }
+
+  /** Call when requests of a paused session have completed. */
+  dequeued(session: AdmittedSession): void {
+    if (this.isWithinAllowance(session)) this.unthrottle(session);
+    this.onCapacityFreed();
   }
 
   onCapacityFreed(): void {
@@ -153,6 +175,7 @@ export class Admission {
 
   closed(session: AdmittedSession): void {
     this.throttledSessions.delete(session);
+    this.gate.closed(session);
     const writes = [...session.pendingWrites()];
     this.inFlight.orphan(session.id, writes);
     this.options.metrics.counters.stale_replies += writes.length;
@@ -177,9 +200,19 @@ export class Admission {
     return this.inFlight.bytes + this.options.syncBytes() + this.gate.queuedBytes;
   }
 
-  private get load() {
-    const requests = this.inFlight.count + this.options.syncs();
-    return { requests, bytes: this.inFlight.bytes, isPaused: this.isPaused };
+  private loadAt(nowMs: number): Load {
+    const { count, bytes } = this.inFlight;
+    const freeBytes = this.window.freeBytes(bytes, nowMs);
+    return { requests: count + this.options.syncs(), bytes, freeBytes, isPaused: this.isPaused };
+  }
+
+  private isWithinAllowance(session: AdmittedSession): boolean {
+    const { count, bytes } = session.usage;
+    const queued = this.gate.usageOf(session);
+    return (
+      count + (queued?.count ?? 0) <= ALLOWANCE.count &&
+      bytes + (queued?.bytes ?? 0) <= ALLOWANCE.bytes
+    );
   }
 
   private resumeReading(): void {
@@ -187,11 +220,13 @@ export class Admission {
     const { limits } = this.options;
     if (this.requests > this.outstandingMax / 2) return;
     if (this.bytes > limits.clientRequestBytesMax / 2) return;
-    for (const session of this.throttledSessions) {
-      if (session.pendingWeight > limits.connectionPendingMax / 2) continue;
-      this.throttledSessions.delete(session);
-      session.throttle(false);
-    }
+    for (const session of this.throttledSessions) this.unthrottle(session);
+  }
+
+  private unthrottle(session: AdmittedSession): void {
+    if (session.pendingWeight > this.options.limits.connectionPendingMax / 2) return;
+    this.throttledSessions.delete(session);
+    session.throttle(false);
   }
 
   /** Deferred, because the next request may depend on the outcome of the current `ZabPeer.step`. */
@@ -206,9 +241,11 @@ export class Admission {
 
   private drainQueue(): void {
     for (;;) {
-      const decision = this.gate.next(this.load, this.options.clock.monotonicMs());
+      const nowMs = this.options.clock.monotonicMs();
+      const decision = this.gate.next(this.loadAt(nowMs), nowMs);
       if (decision === null) break;
       this.execute(decision);
+      if (this.isWithinAllowance(decision.client)) this.unthrottle(decision.client);
     }
     this.resumeReading();
     this.scheduleStallCheck();

@@ -5,7 +5,6 @@ import { RENEWAL } from '../../../node/client/zookeeper-session.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
 import { Xid } from '../../../node/jute/xids.ts';
-import { LearnerService } from '../../../node/proposals/learner-service.ts';
 import {
   ClientServiceHarness,
   OPEN,
@@ -156,20 +155,6 @@ test('a client that writes instead of pinging is kept alive, also once reading h
     assert.deepEqual([xidsOf(client)[0], bench.touchedAtMs.size], [Xid.ping, 1]);
   }
   assert.equal(client.connection.isReading, false);
-});
-
-test('a learner answers pings early only while it hears from its leader', () => {
-  const bench = new ClientServiceHarness();
-  const client = bench.client();
-  const learner = new LearnerService(() => undefined, bench.clients, true);
-  bench.clients.begin(learner, bench.epoch);
-  client.send(1, SET);
-  client.send(Xid.ping, PING);
-  bench.clock.time.runFor(TIMEOUT_MS);
-  assert.deepEqual(xidsOf(client), []);
-  learner.takeTouched();
-  bench.clock.time.runFor(TIMEOUT_MS / 5);
-  assert.deepEqual(xidsOf(client), [Xid.ping]);
 });
 
 test('a renewal overtakes a stalled write, and is repeated with the next leader', () => {

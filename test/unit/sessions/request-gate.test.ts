@@ -11,20 +11,24 @@ interface Client {
   readonly name: string;
   isDisconnected: boolean;
   readonly timeoutMs: number;
+  pendingWeight: number;
 }
 
 const BYTES_MAX = 1000;
-const IDLE = { requests: 0, bytes: 0 };
-const FULL = { requests: 0, bytes: BYTES_MAX };
+const IDLE = { requests: 0, bytes: 0, freeBytes: Number.POSITIVE_INFINITY };
+const FULL = { ...IDLE, bytes: BYTES_MAX };
 const THROTTLED: ThrottleRules = { ...NO_THROTTLE, maxRequests: 2 };
-const BUSY = { requests: 2, bytes: 0 };
+const BUSY = { ...IDLE, requests: 2 };
 
 function client(name = 'a'): Client {
-  return { name, isDisconnected: false, timeoutMs: 5000 };
+  return { name, isDisconnected: false, timeoutMs: 5000, pendingWeight: 0 };
 }
 
 function createGate(rules: ThrottleRules = NO_THROTTLE): RequestGate<Client> {
-  return new RequestGate<Client>(rules, BYTES_MAX);
+  return new RequestGate<Client>(rules, {
+    clientRequestBytesMax: BYTES_MAX,
+    connectionPendingMax: 10,
+  });
 }
 
 function request(owner: Client, opCode: number = OpCode.setData, sinceMs = 0, bytes = 10) {
@@ -33,7 +37,10 @@ function request(owner: Client, opCode: number = OpCode.setData, sinceMs = 0, by
 
 test('below the limits, a request starts immediately', () => {
   const gate = createGate();
-  assert.equal(gate.admit(request(client()), { requests: 10_000, bytes: BYTES_MAX - 1 }), true);
+  assert.equal(
+    gate.admit(request(client()), { ...IDLE, requests: 10_000, bytes: BYTES_MAX - 1 }),
+    true,
+  );
   assert.equal(gate.length, 0);
   assert.equal(gate.next(IDLE, 0), null);
 });
@@ -54,7 +61,7 @@ test("a write waits while too many bytes are in flight; another client's read do
   assert.equal(gate.length, 0);
 });
 
-test("a client's requests keep their order, and the queue is FIFO", () => {
+test("a client's requests keep their order", () => {
   const gate = createGate();
   const [a, b] = [client('a'), client('b')];
   gate.admit(request(a), FULL);
@@ -65,19 +72,45 @@ test("a client's requests keep their order, and the queue is FIFO", () => {
   const order = [1, 2, 3].map(() => gate.next(IDLE, 0)).map((it) => [it?.client.name, it?.opCode]);
   assert.deepEqual(order, [
     ['a', OpCode.setData],
-    ['b', OpCode.create],
     ['a', OpCode.getData],
+    ['b', OpCode.create],
   ]);
   assert.equal(gate.admit(request(a, OpCode.getData), FULL), true);
   assert.equal(gate.queuedBytes, 0);
 });
 
+test('clients take turns by size, after those whose connection has closed', () => {
+  const gate = createGate();
+  const [a, b, c] = [client('a'), client('b'), client('c')];
+  for (const it of [a, a, b, b, b, c, c])
+    gate.admit(request(it, OpCode.setData, 0, it === b ? 40_000 : 80_000), FULL);
+  gate.closed(c);
+  const order = Array.from({ length: 7 }, () => gate.next(IDLE, 0)?.client.name);
+  assert.equal(order.join(''), 'ccabbab');
+});
+
+test('small writes do not take the space that a large one waits for', () => {
+  const gate = createGate();
+  const load = { ...IDLE, freeBytes: 100 };
+  gate.admit(request(client('a'), OpCode.setData, 0, 200), load);
+  assert.equal(gate.admit(request(client('b')), load), false);
+  assert.equal(gate.next(load, 0), null);
+});
+
+test("a client's queue waits while it has too much pending, and delays nobody", () => {
+  const gate = createGate();
+  const [a, b] = [client('a'), client('b')];
+  for (const it of [a, b]) gate.admit(request(it), FULL);
+  a.pendingWeight = 11;
+  assert.deepEqual([gate.next(IDLE, 0)?.client, gate.next(IDLE, 0)], [b, null]);
+});
+
 test('request_throttle_max_requests blocks everything, including reads and pings', () => {
   const gate = createGate(THROTTLED);
-  assert.equal(gate.admit(request(client(), OpCode.ping), { requests: 1, bytes: 0 }), true);
+  assert.equal(gate.admit(request(client(), OpCode.ping), { ...IDLE, requests: 1 }), true);
   assert.equal(gate.admit(request(client(), OpCode.ping), BUSY), false);
   assert.equal(gate.next(BUSY, 0), null);
-  assert.equal(gate.next({ requests: 1, bytes: 0 }, 0)?.verdict, 'begin');
+  assert.equal(gate.next({ ...IDLE, requests: 1 }, 0)?.verdict, 'begin');
 });
 
 test('a request from a closed connection is dropped, regardless of load', () => {
@@ -131,7 +164,7 @@ test('dropping a client removes all its queued requests', () => {
   for (const it of [a, b, a]) gate.admit(request(it, OpCode.setData, 0, 100), FULL);
   gate.drop(a);
   assert.deepEqual([gate.length, gate.queuedBytes], [1, 100]);
-  assert.equal(gate.admit(request(a), IDLE), true);
+  assert.equal(gate.admit(request(a, OpCode.getData), IDLE), true);
   assert.equal(gate.next(IDLE, 0)?.client, b);
   gate.admit(request(b), FULL);
   gate.clear();

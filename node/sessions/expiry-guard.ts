@@ -1,0 +1,99 @@
+/**
+ * Makes a client lose its connection before its session can expire. Most clients trust their locks
+ * while their server responds, but only a touch that reaches the leader renews a session. While the
+ * leader does not confirm the touches, ping replies are therefore held back. In the end the
+ * connection is closed, because replies to reads and watch events reassure a client too.
+ */
+import type { Cancel } from '../core/clock.ts';
+import type { HostedSession, SessionHost } from './session-host.ts';
+import type { SessionReplies } from './session-replies.ts';
+import type { TouchListener, Upstream } from './upstream.ts';
+
+/** A client trusts a reply for the other two thirds of its timeout. */
+const REPLY_FRACTION = 1 / 3;
+const CLOSE_FRACTION = 9 / 10;
+/** A confirmation is not late before this fraction of the timeout. */
+const GRACE_FRACTION = 1 / 10;
+
+export class ExpiryGuard implements TouchListener {
+  private readonly session: HostedSession;
+  private readonly host: SessionHost;
+  private readonly replies: SessionReplies;
+  /** The leader restarted the session's timeout at or after this time. */
+  private renewedAtMs: number;
+  /** Infinity while all touches are confirmed. */
+  private unconfirmedSinceMs = Number.POSITIVE_INFINITY;
+  private touches = 0;
+  private heldPings = 0;
+  private cancelClose: Cancel | null = null;
+
+  constructor(session: HostedSession, host: SessionHost, replies: SessionReplies) {
+    this.session = session;
+    this.host = host;
+    this.replies = replies;
+    this.renewedAtMs = host.nowMs();
+  }
+
+  /** Whether the client could trust a ping reply beyond the end of its session. */
+  get isInDoubt(): boolean {
+    const { timeoutMs } = this.session;
+    const nowMs = this.host.nowMs();
+    const isLate = nowMs - this.unconfirmedSinceMs > timeoutMs * GRACE_FRACTION;
+    return isLate && nowMs - this.renewedAtMs > timeoutMs * REPLY_FRACTION;
+  }
+
+  /** Answers a ping once the doubt has ended. */
+  holdPing(): void {
+    this.heldPings += 1;
+  }
+
+  /** The client counts its timeout from the end of a slow handshake, the leader from its start. */
+  start(): void {
+    const { session, host } = this;
+    if (host.nowMs() - this.renewedAtMs > session.timeoutMs * GRACE_FRACTION) host.touch(session);
+  }
+
+  stop(): void {
+    this.cancelClose?.();
+    this.cancelClose = null;
+  }
+
+  /** `upstream` has received the touch; null for a local session. */
+  onTouch(upstream: Upstream | null): void {
+    if (upstream?.confirmTouch === undefined) return this.confirm(this.host.nowMs(), this.touches);
+    upstream.confirmTouch(this);
+    this.touches += 1;
+    if (this.cancelClose === null) this.awaitConfirmation(this.host.nowMs());
+  }
+
+  onTouchSent(): () => void {
+    const { touches } = this;
+    const sentAtMs = this.host.nowMs();
+    return () => this.confirm(sentAtMs, touches);
+  }
+
+  private confirm(sentAtMs: number, touches: number): void {
+    this.stop();
+    this.renewedAtMs = sentAtMs;
+    this.unconfirmedSinceMs = Number.POSITIVE_INFINITY;
+    if (touches < this.touches) this.awaitConfirmation(sentAtMs);
+    if (this.heldPings === 0 || this.isInDoubt || this.session.isDisconnected) return;
+    for (; this.heldPings > 0; this.heldPings -= 1) this.replies.sendEarlyPing();
+    // kazoo counts the time to its next ping from the reply.
+    this.host.touch(this.session);
+  }
+
+  private awaitConfirmation(sinceMs: number): void {
+    const { connection, timeoutMs, isDisconnected } = this.session;
+    if (isDisconnected) return;
+    this.unconfirmedSinceMs = sinceMs;
+    const closeAtMs = Math.max(
+      this.renewedAtMs + timeoutMs * CLOSE_FRACTION,
+      sinceMs + timeoutMs * GRACE_FRACTION,
+    );
+    const delayMs = Math.max(0, Math.ceil(closeAtMs - this.host.nowMs()));
+    this.cancelClose = this.host.timers.after(delayMs, () =>
+      connection.close('its session could not be renewed at the leader'),
+    );
+  }
+}
