@@ -419,8 +419,11 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     return this.wallTime.at(nowMs);
   }
 
-  touch({ id, timeoutMs }: HostedSession): void {
-    if (this.localSessions?.touch(id, timeoutMs) !== true) this.upstream?.touch(id, timeoutMs);
+  touch({ id, timeoutMs, expiryGuard }: HostedSession): void {
+    if (this.localSessions?.touch(id, timeoutMs) === true) return expiryGuard.onTouch(null);
+    if (this.upstream === null) return;
+    this.upstream.touch(id, timeoutMs);
+    expiryGuard.onTouch(this.upstream);
   }
 
   admitWrite({ id, connection }: HostedSession, opCode: number, body: Buffer): TxnResult | null {

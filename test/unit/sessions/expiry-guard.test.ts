@@ -1,0 +1,79 @@
+/** A learner's clients, while their touches do not reach the leader. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import type { ZabMessage } from '../../../node/core/zab/messages.ts';
+import { Xid } from '../../../node/jute/xids.ts';
+import { LearnerService } from '../../../node/proposals/learner-service.ts';
+import { ClientServiceHarness, TIMEOUT_MS } from '../../helpers/clients/client-bench.ts';
+
+const STEP_MS = TIMEOUT_MS / 60;
+
+/** The leader's pings always arrive, but it reads the link only while `isUp`. */
+function startLearner(isPicket = true) {
+  const bench = new ClientServiceHarness();
+  const client = bench.client();
+  const sent: ZabMessage[] = [];
+  const learner = new LearnerService((it) => sent.push(it), bench.clients, isPicket, isPicket);
+  bench.clients.begin(learner, bench.epoch);
+  const run = (ms: number, isUp: boolean): void => {
+    for (let leftMs = ms; leftMs > 0; leftMs -= STEP_MS) {
+      learner.takeTouched();
+      for (const it of isUp ? sent.splice(0) : []) {
+        if (it.type === 'renew') learner.fromLeader({ ...it, type: 'renewed', isValid: false });
+        if (it.type === 'revalidate')
+          learner.fromLeader({ ...it, type: 'revalidated', isValid: false });
+      }
+      bench.clock.time.runFor(STEP_MS);
+    }
+  };
+  /** Returns the number of replies until the next ping is due. */
+  const ping = (isUp: boolean): number => {
+    client.send(Xid.ping, { type: OpCode.ping });
+    run(TIMEOUT_MS / 4, isUp);
+    return client.replies().length;
+  };
+  return { bench, client, run, ping };
+}
+
+for (const leader of ['Picket', 'ZooKeeper']) {
+  test(`pings are answered only while a ${leader} leader confirms the touches`, () => {
+    const { client, ping } = startLearner(leader === 'Picket');
+    const replies = [true, true, false, false, true, true, true].map(ping);
+    assert.deepEqual([replies, client.isOpen], [[1, 1, 1, 0, 2, 1, 1], true]);
+  });
+}
+
+test('so are the pings behind a stalled write', () => {
+  const { client, ping } = startLearner();
+  client.send(1, { type: OpCode.setData, path: '/a', data: null, version: -1 });
+  assert.deepEqual([true, true, true, true, false, false].map(ping), [1, 1, 1, 1, 1, 0]);
+});
+
+test('a client that keeps reading is disconnected before its session can expire', () => {
+  const { client, run } = startLearner();
+  for (const isUp of [true, true, false]) {
+    for (let xid = 1; xid <= 56; xid += 1) {
+      client.send(xid, { type: OpCode.exists, path: '/a', watch: false });
+      run(STEP_MS, isUp);
+    }
+    assert.equal(client.isOpen, isUp);
+  }
+});
+
+test('a learner that becomes the leader needs no confirmation', () => {
+  const { bench, client, ping } = startLearner();
+  ping(false);
+  bench.loseLeader();
+  bench.connectLeader();
+  assert.deepEqual([false, false, false, false].map(ping), [1, 1, 1, 1]);
+  assert.ok(client.isOpen);
+});
+
+test('a session is renewed after a slow handshake', () => {
+  const bench = new ClientServiceHarness();
+  bench.connect().sendConnectRequest();
+  bench.clock.time.runFor(TIMEOUT_MS / 2);
+  bench.commitSession();
+  assert.equal(bench.touchedAtMs.size, 1);
+});
