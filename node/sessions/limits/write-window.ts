@@ -7,6 +7,8 @@
 const DELAY_MS = 500;
 /** `DELAY_MS` at 4 Mbit/s. On a faster link, the window doubles with each round trip. */
 const BYTES_MIN = 256 * 1024;
+/** Only this share of a write must fit, so that one large write travels while another is stored. */
+const FIT_FRACTION = 1 / 4;
 
 export class WriteWindow {
   /** A decaying sum of the committed bytes, as of `recentAtMs`. */
@@ -21,7 +23,7 @@ export class WriteWindow {
   /** The size of the largest write that may start. */
   freeBytes(inFlightBytes: number, nowMs: number): number {
     if (inFlightBytes < BYTES_MIN) return Number.POSITIVE_INFINITY;
-    return this.bytesAt(nowMs) - inFlightBytes;
+    return (this.bytesAt(nowMs) - inFlightBytes) / FIT_FRACTION;
   }
 
   private bytesAt(nowMs: number): number {
