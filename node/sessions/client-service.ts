@@ -89,6 +89,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   /** Null if local sessions are disabled and there has been no in-process connection. */
   private ownSessions: LocalSessions | null;
   private readOnly: ReadOnlyService | null = null;
+  private isLagging = false;
 
   constructor(options: ClientServiceOptions) {
     const { clock, limits } = options;
@@ -230,6 +231,15 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     if (this.pause.isActive) this.end('the tree was replaced by a snapshot from the leader');
   }
 
+  /** Unlike `end`, this keeps track of the requests in flight, whose responses still arrive. */
+  setLagging(isLagging: boolean): void {
+    if (isLagging === this.isLagging) return;
+    this.isLagging = isLagging;
+    if (!isLagging) return;
+    for (const { session } of [...this.clients.values()])
+      session.connection.close('this server is too far behind the leader');
+  }
+
   /** Stops serving and disconnects all clients, which must find another server. */
   end(reason = 'this server has no leader'): void {
     this.pause.end();
@@ -310,7 +320,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   onFrame(connection: ClientConnection, frame: Buffer): void {
     const client = this.clients.get(connection.id);
     if (client === undefined) return;
-    if (this.upstream === null && !this.pause.isActive) {
+    if (this.isLagging || (this.upstream === null && !this.pause.isActive)) {
       this.metrics.counters.cnxn_closed_without_zk_server_running += 1;
       connection.close('this server is not serving');
       return;
