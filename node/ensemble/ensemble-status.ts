@@ -88,7 +88,9 @@ export async function queryEnsembleStatus(
 ): Promise<EnsembleStatus> {
   const { responses, outsiders } = separateOutsiders(first, await queryIndividually(first, server));
   const views = [...responses.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
-  const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
+  const led = views.filter(({ leaderSid }) => leaderSid !== null);
+  // A server that is catching up has no current view of the others.
+  const view = led.find((it) => !isCatchingUp(it)) ?? led[0] ?? first;
   const { askedSid, waitsFor, otherKeySids, idConflicts, reconfigured } = first;
   // Servers of another ensemble are normally detected by their votes. An observer that has a leader
   // receives no votes, so fall back to comparing the ensemble ids in `views`.
@@ -163,8 +165,8 @@ export function endpointOf(
 }
 
 /** Whether a voter counts toward the tolerated failures. A leader needs no new connections. */
-export function isDependable({ role, failoverRisk, onRestart }: BoardStatus): boolean {
-  if (onRestart !== undefined) return false;
+export function isDependable({ role, failoverRisk, onRestart, catchUp }: BoardStatus): boolean {
+  if (onRestart !== undefined || catchUp !== undefined) return false;
   return role === 'leading' || (isServingRole(role) && failoverRisk === undefined);
 }
 
@@ -305,6 +307,10 @@ export function findCatchUp(sid: number, views: readonly BrdsResponse[]): string
   return reports.find((it) => it.sid === sid && it.catchUp)?.catchUp;
 }
 
+function isCatchingUp({ askedSid, boards }: BrdsResponse): boolean {
+  return boards.some(({ sid, catchUp }) => sid === askedSid && catchUp !== undefined);
+}
+
 function withCatchUp(status: BoardStatus, views: readonly BrdsResponse[]): BoardStatus {
   const catchUp = findCatchUp(status.sid, views);
   return catchUp === undefined || isServingRole(status.role) ? status : { ...status, catchUp };
@@ -317,8 +323,8 @@ function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: num
   return { ...status, rejoinsInMs };
 }
 
-function isHealthy({ role, health, failoverRisk, dataProblem }: BoardStatus): boolean {
-  if (failoverRisk || dataProblem) return false;
+function isHealthy({ role, health, failoverRisk, dataProblem, catchUp }: BoardStatus): boolean {
+  if (failoverRisk || dataProblem || catchUp) return false;
   return isServingRole(role) && (health === 'sound' || health === null);
 }
 

@@ -5,6 +5,7 @@
  * Concurrent requests share one `sync`.
  */
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
+import { LAGGING_REFUSAL } from '../core/zab/leader/catch-up.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { InProcessClients } from '../sessions/in-process-clients.ts';
@@ -35,12 +36,15 @@ export class LeaderContact {
     return this.runtime.role !== 'looking' && performance.now() - this.confirmedAtMs < RECENT_MS;
   }
 
-  /** Runs `work`. Rejects with 503 as soon as this server loses its quorum. */
+  /** Runs `work`. Rejects with 503 as soon as this server loses its quorum or lags. */
   whileServing<T>(work: () => Promise<T>): Promise<T> {
-    if (this.hasLostQuorum) return Promise.reject(noQuorum());
+    if (this.isUnavailable) return Promise.reject(this.refusal());
     return new Promise((resolve, reject) => {
       const result = work();
-      const timer = setInterval(() => this.hasLostQuorum && reject(noQuorum()), POLL_MS).unref();
+      const timer = setInterval(
+        () => this.isUnavailable && reject(this.refusal()),
+        POLL_MS,
+      ).unref();
       result.finally(() => clearInterval(timer)).then(resolve, reject);
     });
   }
@@ -69,8 +73,9 @@ export class LeaderContact {
     });
   }
 
-  private get hasLostQuorum(): boolean {
-    const { role, roleMs, clients } = this.runtime;
+  private get isUnavailable(): boolean {
+    const { role, roleMs, clients, peer } = this.runtime;
+    if (peer.isLagging) return true;
     return role === 'looking' && (roleMs > ELECTION_MS || clients.isReadOnly);
   }
 
@@ -82,8 +87,9 @@ export class LeaderContact {
     await this.client.sync('/');
     this.confirmedAtMs = startedAtMs;
   }
-}
 
-function noQuorum(): HttpError {
-  return new HttpError(503, 'This server has no quorum; try another server.');
+  private refusal(): HttpError {
+    if (this.runtime.peer.isLagging) return new HttpError(503, LAGGING_REFUSAL);
+    return new HttpError(503, 'This server has no quorum; try another server.');
+  }
 }

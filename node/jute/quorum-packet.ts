@@ -81,6 +81,8 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
     case 'progress':
       writeHeader(writer, PacketType.progress, NO_ZXID).int(4);
       return writeNullIds(writer.int(message.storedPercent));
+    case 'lag':
+      return writePacket(writer, PacketType.lag, message.zxid, null);
     case 'upToDate':
       return writePacket(writer, PacketType.upToDate, NO_ZXID, null);
     case 'ping':
@@ -212,6 +214,8 @@ export function decodeFromLearner(bytes: Buffer, start = 0, end = bytes.length):
       return { type: 'board', report: decodeBoardBody(requireData(data, 'board report')) };
     case PacketType.ensemble:
       return decodeEnsemble(data);
+    case PacketType.lag:
+      return { type: 'lag', zxid };
     case PacketType.timeout:
       return decodeTimeout(data);
     default:
@@ -292,6 +296,8 @@ export function decodeFromLeader(bytes: Buffer, start = 0, end = bytes.length): 
       return { type: 'boards', ...decodeBoardsBody(requireData(data, 'board summary')) };
     case PacketType.ensemble:
       return decodeEnsemble(data);
+    case PacketType.lag:
+      return { type: 'lag', zxid };
     case PacketType.timeout:
       return decodeTimeout(data);
     default:

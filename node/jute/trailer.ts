@@ -37,6 +37,7 @@ export function encodeTrailer(trailer: Trailer): Uint8Array {
     reconfig: trailer.supportsReconfig,
     committedConfig: trailer.committedConfig,
     pendingConfig: trailer.pendingConfig,
+    lagsBehind: trailer.lagsBehind,
   };
   const present = Object.entries(fields).filter(([, value]) => value !== undefined);
   return present.length === 0 ? EMPTY_BYTES : encodeCbor(Object.fromEntries(present));
@@ -64,6 +65,7 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
   const supportsReconfig = fields.get('reconfig');
   const committedConfig = fields.get('committedConfig');
   const pendingConfig = fields.get('pendingConfig');
+  const lagsBehind = fields.get('lagsBehind');
   return {
     ...(isInteger(heartbeatMs, 1, HEARTBEAT_MS_MAX) ? { heartbeatMs } : {}),
     ...(typeof earlyHeartbeats === 'boolean' ? { earlyHeartbeats } : {}),
@@ -89,6 +91,7 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
     ...(typeof supportsReconfig === 'boolean' ? { supportsReconfig } : {}),
     ...(typeof committedConfig === 'string' ? { committedConfig } : {}),
     ...(typeof pendingConfig === 'string' ? { pendingConfig } : {}),
+    ...(isInteger(lagsBehind) ? { lagsBehind } : {}),
   };
 }
 

@@ -17,6 +17,7 @@ import { checkLimits, type Limits, limitsFor } from '../core/limits.ts';
 import { PeerState } from '../core/zab/election/vote.ts';
 import { DEFAULT_WINDOW_LIMITS, extendedWindow } from '../core/zab/history.ts';
 import type { Input } from '../core/zab/inputs.ts';
+import { LAGGING } from '../core/zab/leader/catch-up.ts';
 import type { Output, Role } from '../core/zab/outputs.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import { watchDiskStalls } from '../log/disk-stalls.ts';
@@ -180,7 +181,7 @@ export class PeerRuntime {
   }
 
   get waitReason(): string | null {
-    return this.waitMonitor.reason;
+    return this.zab.isLagging ? LAGGING : this.waitMonitor.reason;
   }
 
   /** Why a peer or client port is not open yet; null if no bind is pending. */
@@ -365,6 +366,7 @@ export class PeerRuntime {
       }
       if (this.leaderSnapshot.heldBytes > 0) this.limitBacklog();
       this.peerMetrics.afterStep(this.zab.state, nowMs);
+      this.clients.setLagging(this.zab.isLagging);
       if (!this.isHalted) this.readOnlyMode?.onStep(this.mayServeReads);
     }
     this.isStepping = false;

@@ -47,6 +47,7 @@ export class LocalBackups {
   private findRefusalReason(): string | null {
     // Require a quorum, because in read-only mode the tree may be arbitrarily old.
     if (!this.runtime.peer.isServing) return 'This server is not in a quorum; see picket status';
+    if (this.runtime.peer.isLagging) return 'This server is catching up; see picket status';
     return this.isSending ? BACKUP_IN_PROGRESS : boardRefusalReason(this.runtime);
   }
 

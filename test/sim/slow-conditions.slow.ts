@@ -57,8 +57,8 @@ class Trial extends Boards {
     return assert.fail(`not within ${limitMs} ms: ${condition}`);
   }
 
-  async connect(): Promise<SimClient> {
-    const client = this.client(this.leader.sid);
+  async connect({ sid } = this.leader): Promise<SimClient> {
+    const client = this.client(sid);
     await this.until(() => client.isConnected, 1000);
     return client;
   }
@@ -194,12 +194,83 @@ it('a follower stays if its card stalls one write before all the others', async 
   const trial = await Trial.start();
   const client = await trial.connect();
   for (const boards of [[trial.one], [trial.two, trial.three]]) {
-    for (const { drive } of boards) drive.stall(25_000);
+    for (const { drive } of boards) drive.stall(boards.length === 1 ? 27_000 : 25_000);
     trial.write(client, 1, 10);
     await trial.runFor(500);
   }
   await trial.until(() => client.pending === 0, 26_000);
+  await trial.runFor(3000);
   assert.ok((trial.one.peer?.roleMs ?? 0) > 25_000);
+});
+
+describe('a learner that is syncLimit behind', () => {
+  /** The learner needs 30 s for what the others commit at once. */
+  async function fallBehind(trial: Trial, board: SimBoard, device: 'link' | 'card') {
+    const [writer, client] = [await trial.connect(), await trial.connect(board)];
+    (device === 'link' ? trial.link(board) : board.drive).bytesPerMs = 100;
+    trial.write(writer, 30, MB / 10);
+    await trial.runFor(9000);
+    assert.ok(client.isConnected);
+    return { writer, client };
+  }
+
+  for (const [role, sid, device] of [
+    ['follower', 1, 'link'],
+    ['follower', 1, 'card'],
+    ['observer', 4, 'link'],
+  ] as const) {
+    it(`keeps its link, but no clients until it has caught up: ${role}, ${device}`, async () => {
+      const trial = await Trial.start([], 1);
+      const board = trial.ensemble.board(sid);
+      const { client } = await fallBehind(trial, board, device);
+      await trial.until(() => !client.isConnected, 3000);
+      await trial.runFor(1000);
+      const views = () => [trial.three, trial.two, board].map((it) => it.peer?.boards.view());
+      for (const view of views()) assert.match(view?.boards[sid - 1]?.catchUp ?? '', /far behind/);
+      const isSpare = role === 'observer';
+      assert.deepEqual(
+        views().map((it) => it?.boards[1]?.isSpare),
+        [isSpare, isSpare, null],
+      );
+      assert.equal(views()[0]?.boards[sid - 1]?.isSpare, true);
+      assert.ok((await trial.until(() => client.isConnected, 60_000)) > 15_000);
+      assert.ok(board.peer?.replica.tree.get('/30'));
+      assert.ok((board.peer?.roleMs ?? 0) > 30_000, 'it was dropped');
+      await trial.runFor(2000);
+      for (const view of views())
+        assert.deepEqual([view?.mayFail, view?.boards[sid - 1]?.catchUp], [1, undefined]);
+    });
+  }
+
+  for (const isNeeded of [false, true]) {
+    it(`is ${isNeeded ? 'kept if needed, although' : 'dropped if'} it ignores the notice`, async () => {
+      const trial = await Trial.start();
+      const zab = trial.one.peer?.peer ?? assert.fail();
+      const step = zab.step.bind(zab);
+      zab.step = (nowMs, input) =>
+        input.type === 'notification' && input.notification.lagsBehind ? [] : step(nowMs, input);
+      await fallBehind(trial, trial.one, 'link');
+      if (isNeeded) trial.two.cutPower();
+      await trial.runFor(8000);
+      assert.deepEqual([trial.one.isServing, trial.elections], [isNeeded, 0]);
+    });
+  }
+
+  it('takes no clients between a copy and the writes that followed it', async () => {
+    const trial = await Trial.start();
+    await trial.leaveBehind(5);
+    trial.link(trial.one).bytesPerMs = 200;
+    trial.one.start();
+    await trial.runFor(2000);
+    const writer = await trial.connect();
+    trial.write(writer, 30, MB / 10);
+    await trial.runFor(20_000);
+    trial.write(writer, 30, MB / 10);
+    await trial.until(() => trial.one.isServing, 15_000);
+    assert.ok(trial.one.peer?.peer.isLagging);
+    await trial.until(() => trial.one.peer?.peer.isLagging === false, 17_000);
+    assert.ok(trial.one.peer.replica.tree.get('/65'));
+  });
 });
 
 it('large writes on slow links cause no election', async () => {

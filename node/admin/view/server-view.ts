@@ -57,7 +57,7 @@ export function createServerView(runtime: PeerRuntime, context: ViewContext): Se
   const { failedHandshakes, plainRemote, plainLocal } = clientPort.stats;
   return {
     version: `${ZOOKEEPER_VERSION}-picket-${context.version}, built on ${BUILT_ON}`,
-    isServing: runtime.peer.isServing || clients.isReadOnly,
+    isServing: (runtime.peer.isServing && !runtime.peer.isLagging) || clients.isReadOnly,
     mode: modeOf(runtime),
     latencyMs: { min: latency.minMs, avg: latency.averageMs, max: latency.maxMs },
     packetsReceived: clientPort.stats.received,

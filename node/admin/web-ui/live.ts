@@ -113,7 +113,8 @@ function fingerprintBoards(view: BoardsResponse, sampleSerial: number): string {
   const { leaderSid, mayFail, tree, boards } = view;
   const states = boards.map((board) => {
     const { sid, role, health, reason, isSpare, failoverRisk, dataProblem, stats } = board;
-    return [sid, role, health, reason, isSpare, failoverRisk, dataProblem, stats?.mqtt?.state];
+    const problems = [failoverRisk, dataProblem, board.catchUp];
+    return [sid, role, health, reason, isSpare, ...problems, stats?.mqtt?.state];
   });
   return JSON.stringify([sampleSerial, leaderSid, mayFail, tree, states]);
 }

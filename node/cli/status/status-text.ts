@@ -194,7 +194,9 @@ function hardwareLines({ facts, role }: BoardStatus): string[] {
 function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<string> {
   const { toldBySid, boards, domains, waitsFor, otherKeySids } = status;
   if (toldBySid !== askedSid) {
-    yield `The queried server ${askedSid} has no leader; this view is from server ${toldBySid}.`;
+    const asked = boards.find(({ sid }) => sid === askedSid);
+    const state = asked?.catchUp && isServingRole(asked.role) ? 'is catching up' : 'has no leader';
+    yield `The queried server ${askedSid} ${state}; this view is from server ${toldBySid}.`;
   }
   const { outsiders = [] } = status;
   for (const { reason, remedy } of outsiders) yield endSentence(`Warning: ${reason}; ${remedy}`);

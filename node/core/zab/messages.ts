@@ -52,6 +52,8 @@ export const PacketType = {
   progress: 0x5012,
   /** Picket only: sent to peers that sent `Trailer.sharesTimeout`. */
   timeout: 0x5013,
+  /** Picket only: exchanged with leaders that sent `Notification.lagsBehind`. */
+  lag: 0x5014,
 } as const;
 
 export interface SessionTouch {
@@ -112,6 +114,8 @@ export interface Trailer {
   readonly committedConfig?: string;
   /** Only in election notifications: see `Notification.pendingConfig`. */
   readonly pendingConfig?: string;
+  /** Only in election notifications: see `Notification.lagsBehind`. */
+  readonly lagsBehind?: Zxid;
 }
 
 /** FOLLOWERINFO, or OBSERVERINFO when `isObserver`: the first packet of a learner. */
@@ -199,6 +203,11 @@ export interface PingMessage {
 export interface TimeoutMessage {
   readonly type: 'timeout';
   readonly timeout: RaisedTimeout;
+}
+/** A learner has stopped serving clients on the notice with this zxid. The echo ends that. */
+export interface LagMessage {
+  readonly type: 'lag';
+  readonly zxid: Zxid;
 }
 /** A learner's request to validate a session and become its owner. */
 export interface RevalidateMessage {
@@ -321,6 +330,7 @@ export type ZabMessage =
   | UpToDateMessage
   | PingMessage
   | TimeoutMessage
+  | LagMessage
   | RevalidateMessage
   | RevalidatedMessage
   | RenewMessage

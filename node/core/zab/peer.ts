@@ -180,6 +180,11 @@ export class ZabPeer {
     return this.leader?.isServing ?? this.learner?.isServing ?? false;
   }
 
+  /** True for a learner that must serve no clients until it has caught up. */
+  get isLagging(): boolean {
+    return this.learner?.isLagging ?? false;
+  }
+
   get leading(): Leader | null {
     return this.leader;
   }
@@ -442,6 +447,8 @@ export class ZabPeer {
       if (this.election?.hasNoCandidate === true) this.candidacy.becomeFallbackCandidate();
       return this.restartElectionIfEligible();
     }
+    if (notification.lagsBehind !== undefined && this.learner?.leader === from)
+      this.learner.lagsBehind(notification.lagsBehind);
     // A leader or follower responds to a LOOKING peer with the current leader. An observer does
     // not: its response is never counted, and voters would respond to it in turn, causing an
     // endless message loop (see election.ts).
@@ -665,7 +672,9 @@ export class ZabPeer {
   /** `epoch` is given only after a leadership transfer, where a quorum has already promised it. */
   private lead(epoch: number | null = null): void {
     this.undialable.beginAttempt(this.ctx.config.sid);
-    this.leader = new Leader(this.ctx);
+    this.leader = new Leader(this.ctx, (sid, lagsBehind) =>
+      this.notify(sid, { ...this.leaderNotification(), lagsBehind }),
+    );
     if (epoch !== null) this.leader.takeOver(epoch);
     for (const { link, messages } of this.earlyLinks.take()) {
       this.leader.accept(link);

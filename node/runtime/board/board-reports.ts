@@ -278,7 +278,10 @@ export class BoardReports {
         sid === self.sid ? { link, report: this.local.report() } : this.known.received.get(sid);
       const report = latest?.link === link ? latest.report : undefined;
       const isHealthy =
-        (report?.health ?? 'sound') === 'sound' && !report?.dataProblem && !risks.has(sid);
+        (report?.health ?? 'sound') === 'sound' &&
+        !report?.dataProblem &&
+        !report?.catchUp &&
+        !risks.has(sid);
       servers.set(sid, { link, isCounted, voters, report, isHealthy });
     }
     return servers;

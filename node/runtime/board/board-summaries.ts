@@ -7,6 +7,7 @@ import {
 } from '../../core/boards/board-report.ts';
 import { pickLinkProtection } from '../../core/boards/cluster-tls.ts';
 import type { ServerStats } from '../../core/boards/server-stats.ts';
+import { LAGGING } from '../../core/zab/leader/catch-up.ts';
 import type { LearnerHandler } from '../../core/zab/leader/learner-handler.ts';
 import { counterOf, epochOf, type Zxid } from '../../core/zxid.ts';
 import type { KnownBoards } from './known-boards.ts';
@@ -34,6 +35,8 @@ export class BoardSummaries {
 
   /** Returns the leader's view, or a learner's copy of it; empty without a leader. */
   currentSummaries(): readonly BoardSummary[] {
+    // Its copy is as old as its tree.
+    if (this.options.zab.isLagging) return [];
     if (this.options.zab.leading === null) {
       const summaries = this.known.leaderView?.message.news ?? [];
       return summaries.map((board) =>
@@ -96,7 +99,8 @@ export class BoardSummaries {
   private summarize(sid: number, learner: LearnerHandler | undefined): ReportedSummary {
     if (sid === this.options.config.sid) return { ...this.local.ownSummary(), role: 'leading' };
     const isOnline = learner !== undefined && !this.known.haltNotices.has(sid);
-    return isOnline ? this.summarizeLearner(learner) : this.summarizeMissing(sid);
+    if (!isOnline) return this.summarizeMissing(sid);
+    return { ...this.summarizeLearner(learner), ...(learner.lagNotice && { catchUp: LAGGING }) };
   }
 
   private summarizeLearner({
@@ -127,7 +131,7 @@ export class BoardSummaries {
     const lags = [received.behind, isObserver ? null : acked].filter((count) => count !== null);
     const behind = lags.length === 0 ? null : Math.min(...lags);
     const state = { health, reason, forMs: forMs + this.known.nowMs - received.atMs };
-    const protection = pickLinkProtection(received.report);
+    const protection = pickLinkProtection({ ...received.report, catchUp: undefined });
     return { sid, role, ...state, celsius, card, facts, ...protection, behind };
   }
 }

@@ -32,6 +32,7 @@ export interface BoardReportsOptions {
     | 'leading'
     | 'leaderSid'
     | 'isServing'
+    | 'isLagging'
     | 'heartbeatTimeout'
     | 'describeCatchUp'
     | 'flushPendingSinceMs'

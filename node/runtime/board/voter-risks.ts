@@ -17,6 +17,7 @@ import type { VoterReports } from './voter-reports.ts';
 
 /** A voter is reported once a write has waited this long for it. */
 const STALL_MS = 5000;
+const LAG_RISK = 'its disk or link does not keep up with the others';
 /** Outlasts this board's own finding of slow flushes, if the disks were busy together. */
 const SLOW_DISK_MEMORY_MS = 180_000;
 /** Exceeds any count of shared failure domains, so that degraded boards rank last. */
@@ -93,7 +94,7 @@ export class VoterRisks {
 
   failureTolerance(): number | null {
     const { zab } = this.options;
-    if (!zab.isServing) return null;
+    if (!zab.isServing || zab.isLagging) return null;
     if (zab.leading === null) return this.known.leaderView?.message.mayFail ?? null;
     const tolerated = toleratedFailures(zab.verifier, this.dependableVoters());
     if (tolerated >= 0) return tolerated;
@@ -122,6 +123,8 @@ export class VoterRisks {
     });
     dials.push([config.sid, this.known.failedDials]);
     const risks = explainFailedDials(new Map(dials.sort(([a], [b]) => a - b)));
+    for (const { sid, lagNotice, lagMs } of voters)
+      if (lagNotice !== null || lagMs >= STALL_MS) risks.set(sid, LAG_RISK);
     for (const { sid, hasVote } of voters) if (!hasVote) risks.set(sid, NO_VOTE_RISK);
     return risks;
   }

@@ -172,6 +172,7 @@ export function messageText(message: ZabMessage): string {
       return `ACTIVATE ${zxidText(message.zxid)}, leader ${message.designatedLeader}`;
     case 'timeout':
       return `TIMEOUT ${message.timeout.timeoutMs}`;
+    case 'lag':
     case 'progress':
     case 'renew':
     case 'renewed':

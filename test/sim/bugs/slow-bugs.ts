@@ -1,4 +1,4 @@
-/** Bugs that take a slow link or card for a dead one. */
+/** Bugs that take a slow link or card for a dead one, or that tolerate it for too long. */
 import { generateSlowPlan } from '../link-plans.ts';
 import type { SlowFault } from '../slow-faults.ts';
 import type { Bug } from './bug.ts';
@@ -33,11 +33,21 @@ export const SLOW_BUGS: readonly Bug[] = [
     ...only('busyCards'),
   },
   {
-    name: 'needed-followers-dropped',
-    description: 'a leader drops all its followers while all cards are stalled',
-    file: 'core/zab/leader/leader-heartbeat',
-    from: 'handler.excusedAtMs = nowMs;',
-    to: ';',
-    ...only('busyCards'),
+    name: 'common-stall-counts-as-lag',
+    description: 'a follower loses its clients because its card stalled just before all others',
+    file: 'core/zab/leader/learner-lag',
+    from: 'if (!this.isQuorumStalled)',
+    to: 'if (true)',
+    seedsMax: 0,
+    test: 'sim/slow-conditions.slow',
+  },
+  {
+    name: 'lagging-learner-keeps-its-clients',
+    description: 'a learner keeps its clients however far it is behind the quorum',
+    file: 'core/zab/leader/learner-lag',
+    from: 'if (provenMs - missingSinceMs >= ctx.syncLimitMs)',
+    to: 'if (false)',
+    seedsMax: 0,
+    test: 'sim/slow-conditions.slow',
   },
 ];

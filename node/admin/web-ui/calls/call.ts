@@ -1,6 +1,7 @@
 /** One API request of the web UI: its caller, its parameters and its access to the tree. */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';
+import { LAGGING_REFUSAL } from '../../../core/zab/leader/catch-up.ts';
 import type { JsonObject } from '../../../formats/json.ts';
 import type { Exchange } from '../../../http/exchange.ts';
 import { HttpError } from '../../../http/http-error.ts';
@@ -130,6 +131,7 @@ export class ApiCall {
   }
 
   private checkServing(): void {
+    if (this.ui.runtime.peer.isLagging) throw new HttpError(503, LAGGING_REFUSAL);
     if (treeStateOf(this.ui.runtime) === 'closed') throw new HttpError(503, NO_QUORUM);
   }
 }

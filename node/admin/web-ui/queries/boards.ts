@@ -43,6 +43,6 @@ export function buildBoardsResponse(runtime: PeerRuntime, view: ServerView): Boa
 
 /** `old`: read-only mode, so the tree may be stale. `closed`: the tree cannot be read. */
 export function treeStateOf({ peer, clients }: PeerRuntime): BoardsResponse['tree'] {
-  if (peer.isServing) return 'current';
+  if (peer.isServing && !peer.isLagging) return 'current';
   return clients.isReadOnly ? 'old' : 'closed';
 }

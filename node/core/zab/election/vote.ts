@@ -32,6 +32,8 @@ export interface Notification extends Vote {
   readonly heartbeatMs?: number;
   /** The sender's heartbeat timeout, if it is above the minimum. */
   readonly timeout?: RaisedTimeout;
+  /** From a leader: its last commit, if the receiver is too far behind (leader/learner-lag.ts). */
+  readonly lagsBehind?: Zxid;
   /** Identifies the current run of the sender's process (its incarnation). */
   readonly boot?: string;
 }

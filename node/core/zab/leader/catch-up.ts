@@ -7,6 +7,9 @@ export const BRIEF_SYNC_MS = 1000;
 /** A learner that has not tried again by then is offline. */
 const RETRY_MS_MAX = 10_000;
 
+export const LAGGING = 'too far behind the leader to serve clients';
+export const LAGGING_REFUSAL = `This server is ${LAGGING}; try another server.`;
+
 /** Empty if there is nothing to report. */
 export function describeCatchUp(
   { nowMs, catchUpFailures }: ZabContext,

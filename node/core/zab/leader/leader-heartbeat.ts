@@ -16,10 +16,6 @@ export class LeaderHeartbeat {
   private readonly responsive = new Set<number>();
   /** When the timeouts of all learners were last reset because this process had stalled. */
   private lastStallMs = Number.NEGATIVE_INFINITY;
-  /** The last commit that `isCommitStalled` has seen, when, and when it last saw none overdue. */
-  private committed = -1;
-  private changedAtMs = 0;
-  private commitAtMs = 0;
   private readonly electedMs: number;
   /** Voters that have been LOOKING since this peer was elected, and have not connected. */
   private readonly looking = new Set<number>();
@@ -122,23 +118,24 @@ export class LeaderHeartbeat {
   /** The reason to close the link to a learner, or null. */
   findFault(handler: LearnerHandler): string | null {
     const { nowMs, syncLimitMs, initLimitMs } = this.ctx;
-    if (this.isCommitStalled() || handler.waitingZxid > this.ctx.history.committed)
-      handler.excusedAtMs = nowMs;
     const silenceMs = nowMs - handler.lastProgressMs;
     const isSynced = handler.phase === 'synced';
     if (silenceMs > (isSynced ? syncLimitMs : initLimitMs)) {
       const isAlive = handler.lastReceivedMs > handler.lastProgressMs && this.isResponsive(handler);
       return `no ${isAlive ? 'progress' : 'response'} for ${Math.round(silenceMs)} ms`;
     }
+    return null;
+  }
+
+  /** Like `findFault`, but only for a learner that the quorum does not need. */
+  findUnansweredPing(handler: LearnerHandler): string | null {
+    const { nowMs, syncLimitMs } = this.ctx;
     // A ping waits behind the proposals on a slow link.
     if (nowMs - handler.advancedAtMs < syncLimitMs) return null;
     if (handler.pingedRound > handler.answeredRound && nowMs - handler.pingedAtMs > syncLimitMs) {
       return 'a ping was not answered within syncLimit';
     }
-    const waitMs = Math.min(handler.ackWaitMs(nowMs), nowMs - handler.excusedAtMs);
-    // Without a later commit, the other disks may have stalled as well.
-    if (!isSynced || waitMs - (nowMs - this.changedAtMs) < syncLimitMs) return null;
-    return 'a proposal was not acknowledged within syncLimit';
+    return null;
   }
 
   /** Whether the leader and its responsive learners form a quorum. */
@@ -156,16 +153,6 @@ export class LeaderHeartbeat {
   /** Whether the learner responded recently, not counting stalls of this process. */
   isResponsive(handler: LearnerHandler): boolean {
     return this.ctx.nowMs <= this.responsiveUntilMs(handler);
-  }
-
-  /** Disks that stall together do so a few writes apart, so the first one lacks a commit. */
-  private isCommitStalled(): boolean {
-    const { history, nowMs, syncLimitMs } = this.ctx;
-    if (history.committed !== this.committed) this.changedAtMs = nowMs;
-    this.commitAtMs =
-      history.outstanding === 0 ? nowMs : Math.max(this.commitAtMs, this.changedAtMs);
-    this.committed = history.committed;
-    return nowMs - this.commitAtMs > syncLimitMs / 4;
   }
 
   private sendTimeout(handler: LearnerHandler): void {

@@ -36,6 +36,7 @@ import {
   sendActivation,
   sendCommits,
 } from './learner-handler.ts';
+import { LearnerLag } from './learner-lag.ts';
 import { PendingSyncs } from './pending-syncs.ts';
 import { Reconfiguration } from './reconfiguration.ts';
 import { sendDifference } from './sync-plan.ts';
@@ -63,6 +64,7 @@ export class Leader {
   private transfer: LeadershipTransfer | null = null;
   private lastProposed: Zxid = 0;
   private readonly syncs: PendingSyncs;
+  private readonly lag: LearnerLag;
   private readonly ids: IdAgreement;
   /** Whether a quorum with this peer's ensemble id elected it: see `isOutsider`. */
   private readonly isElectedByMembers: boolean;
@@ -72,7 +74,7 @@ export class Leader {
   /** The next leader, if COMMITANDACTIVATE has named another peer. */
   designatedLeader: number | null = null;
 
-  constructor(ctx: ZabContext) {
+  constructor(ctx: ZabContext, notifyOfLag: (sid: number, lagsBehind: Zxid) => void) {
     this.ctx = ctx;
     this.epochAcks = new EpochQuorum(ctx);
     this.initial = { currentEpoch: ctx.history.currentEpoch, lastZxid: ctx.history.last };
@@ -81,6 +83,7 @@ export class Leader {
     this.heartbeat = new LeaderHeartbeat(ctx);
     this.stall = new JournalStall(ctx, this.heartbeat);
     this.syncs = new PendingSyncs(ctx, this.handlers);
+    this.lag = new LearnerLag(ctx, this.handlers, this.syncs, notifyOfLag);
     this.ids = new IdAgreement(ctx, this.handlers);
     this.isElectedByMembers = ctx.affiliations.hasQuorumWithSameId;
     const { configurations } = ctx;
@@ -187,6 +190,9 @@ export class Leader {
       case 'progress':
         handler.storedPercent = message.storedPercent;
         return this.progressed(handler);
+      case 'lag':
+        handler.confirmedLagZxid = message.zxid;
+        return;
       case 'timeout':
         if (handler.isCounted) this.ctx.heartbeats.adopt(message.timeout);
         return;
@@ -195,6 +201,8 @@ export class Leader {
       case 'ping':
       case 'digest':
       case 'board':
+        if (message.type === 'ping')
+          handler.echoedRound = Math.max(handler.echoedRound, message.zxid);
         if (handler.phase !== 'synced') return;
         this.ctx.put({ type: 'fromLearner', link, sid: handler.sid, message });
         if (message.type === 'ping') this.pingAnswered(handler, message.zxid);
@@ -267,13 +275,22 @@ export class Leader {
     this.advanceTransfer();
     if (this.abandonReason !== null || !this.heartbeat.isDue) return;
     this.agreeOnId();
+    if (this.isServing) this.lag.update();
     for (const handler of this.handlers.values()) {
-      const fault = this.heartbeat.findFault(handler);
+      const fault = this.heartbeat.findFault(handler) ?? this.findSlowness(handler);
       if (fault !== null) this.drop(handler, fault);
     }
     const zxid = this.phase === 'broadcast' ? this.syncs.startPing() : this.ctx.history.last;
     this.heartbeat.sendPings(this.handlers.values(), zxid);
     this.checkQuorum();
+  }
+
+  /** The reason to drop a learner that responds, or null. Never drops one that the quorum needs. */
+  private findSlowness(handler: LearnerHandler): string | null {
+    const fault = this.heartbeat.findUnansweredPing(handler) ?? this.lag.findFault(handler);
+    if (fault === null) return null;
+    const others = [...this.handlers.values()].filter((it) => it !== handler);
+    return this.heartbeat.hasQuorum(others) ? fault : null;
   }
 
   /** Starts a leadership transfer; nothing may be proposed afterwards. `ranks`: see inputs.ts. */
@@ -481,6 +498,7 @@ export class Leader {
     this.ids.send(handler);
     const syncPoint = this.phase === 'broadcast' ? history.committed : history.last;
     sendDifference(this.ctx, handler, this.epoch, syncPoint);
+    handler.syncedZxid = syncPoint;
     handler.phase = 'syncing';
     this.heartbeat.learnerConnected(handler);
   }
@@ -497,7 +515,8 @@ export class Leader {
       return;
     }
     if (counterOf(zxid) === 0) {
-      // The ACK of UPTODATE has no meaning here; an ACK of a later epoch promises that epoch.
+      // The first is the ACK of UPTODATE; an ACK of a later epoch promises that epoch.
+      handler.servingAtMs = Math.min(handler.servingAtMs, this.ctx.nowMs);
       this.transfer?.promisedBy(handler, epochOf(zxid));
       return this.advanceTransfer();
     }

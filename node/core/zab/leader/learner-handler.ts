@@ -96,10 +96,20 @@ export class LearnerHandler {
   answeredRound: Zxid = 0;
   /** When it last acknowledged a proposal, or reported progress toward that. */
   advancedAtMs = Number.NEGATIVE_INFINITY;
-  /** When the other voters last did no better than this learner. */
-  excusedAtMs = Number.NEGATIVE_INFINITY;
+  /** The last ping round that the learner answered in any role. */
+  echoedRound: Zxid = 0;
+  /** The last commit in its DIFF or snapshot. */
+  syncedZxid: Zxid = 0;
+  /** When it acknowledged UPTODATE. */
+  servingAtMs = Number.POSITIVE_INFINITY;
+  /** The age of the oldest commit that it lacks; a lower bound above syncLimit. */
+  lagMs = 0;
+  /** Set while it is too far behind to serve clients: see learner-lag.ts. */
+  lagNotice: { readonly zxid: Zxid; readonly atMs: number } | null = null;
+  /** The zxid in its `lag` packet, until that is echoed. */
+  confirmedLagZxid: Zxid | null = null;
   /** The oldest proposal without an ACK. `waitingSinceMs` is Infinity if there is none. */
-  waitingZxid: Zxid = 0;
+  private waitingZxid: Zxid = 0;
   private waitingSinceMs = Number.POSITIVE_INFINITY;
   private lastSentZxid: Zxid = 0;
   private slowAckAtMs = Number.NEGATIVE_INFINITY;
@@ -196,6 +206,12 @@ export class LearnerHandler {
     if (this.ackWaitMs(nowMs) >= SLOW_ACK_MS) this.slowAckAtMs = nowMs;
     this.waitingZxid = zxid + 1;
     this.waitingSinceMs = zxid >= this.lastSentZxid ? Number.POSITIVE_INFINITY : nowMs;
+  }
+
+  /** Whether it is known to have the commit `zxid`, which preceded the pings of `round`. */
+  holds(zxid: Zxid, round: Zxid): boolean {
+    if (zxid <= this.syncedZxid) return true;
+    return this.isCounted ? zxid <= this.ackedZxid : round <= this.echoedRound;
   }
 
   /** For how long an ACK has been due without any arriving. */

@@ -69,6 +69,12 @@ export class PendingSyncs {
     this.pingVoters();
   }
 
+  /** Returns a round that no ping has carried yet, and that the next one will. */
+  nextRound(): Zxid {
+    this.wantedRound = this.sentRound + 1;
+    return this.wantedRound;
+  }
+
   /** Returns the round for a ping that is sent now. */
   startPing(): Zxid {
     this.sentRound = this.wantedRound;

@@ -14,7 +14,7 @@ import type { ZabContext } from '../context.ts';
 import { isNext } from '../history.ts';
 import type { EnsembleId } from '../identity.ts';
 import { type TxnRecord, toTxnRecord } from '../journal-record.ts';
-import { BRIEF_SYNC_MS } from '../leader/catch-up.ts';
+import { BRIEF_SYNC_MS, LAGGING } from '../leader/catch-up.ts';
 import { haltIfTruncatingConfirmed } from '../lost-writes.ts';
 import { parseConfiguration } from '../membership/parse-membership.ts';
 import { configurationIn, isReconfigTxn } from '../membership/reconfig-txn.ts';
@@ -64,6 +64,10 @@ export class Learner {
   private readonly acks: LearnerAcks;
   /** The last zxid that the leader reported as committed. */
   private commitZxid: Zxid = 0;
+  /** The leader has found this peer too far behind to serve clients: see leader/learner-lag.ts. */
+  isLagging = false;
+  /** Notices up to this zxid are outdated: each new election connection repeats the last one. */
+  private lagZxid = Number.POSITIVE_INFINITY;
   private isFromTransfer = false;
   /** UPTODATE was received. Set only after a transfer, when it may precede our NEWLEADER ACK. */
   private isUpToDate = false;
@@ -109,6 +113,7 @@ export class Learner {
 
   /** What this peer is doing to catch up; empty unless that takes a while. */
   get catchUp(): string {
+    if (this.isLagging) return LAGGING;
     if (this.monitor.joiningMs < BRIEF_SYNC_MS) return '';
     if (this.phase === 'synchronization') return `receiving data from server ${this.leader}`;
     if (this.phase === 'logging') return 'storing the latest transactions';
@@ -171,6 +176,20 @@ export class Learner {
     if (link !== this.link) return;
     this.monitor.touch();
     this.monitor.isPaused = isPaused;
+  }
+
+  lagsBehind(zxid: Zxid): void {
+    if (zxid <= this.lagZxid || epochOf(zxid) !== this.epoch) return;
+    this.lagZxid = zxid;
+    this.isLagging = true;
+    this.ctx.log('warn', `this server is ${LAGGING}`);
+    this.ctx.send(this.link, { type: 'lag', zxid });
+  }
+
+  private caughtUp(zxid: Zxid): void {
+    if (zxid !== this.lagZxid) return;
+    this.isLagging = false;
+    this.ctx.log('info', 'this server has caught up with the leader');
   }
 
   private answerPing(zxid: Zxid): void {
@@ -245,6 +264,8 @@ export class Learner {
         return this.upToDate();
       case 'ping':
         return this.answerPing(message.zxid);
+      case 'lag':
+        return this.caughtUp(message.zxid);
       case 'timeout':
         return this.ctx.heartbeats.adopt(message.timeout);
       case 'revalidated':
@@ -556,6 +577,7 @@ export class Learner {
     for (const entry of sync.pendingEntries()) this.acks.append([entry]);
     const reported = sync.mode === 'diff' ? (history.floor(sync.zxid) ?? 0) : sync.committed;
     this.commitZxid = Math.max(this.commitZxid, sync.committed, reported);
+    this.lagZxid = Math.max(sync.committed, reported);
     this.sync = null;
   }
 

@@ -1,5 +1,5 @@
 /** Maps board and ensemble health to a color and a label. */
-import type { BoardView } from '../../../../core/boards/board-report.ts';
+import { type BoardView, isServingRole } from '../../../../core/boards/board-report.ts';
 import { formatServers } from '../../../../core/boards/domains.ts';
 import type { BoardsResponse } from '../../api-types.ts';
 import { pluralize, toSentence } from '../parts/format.ts';
@@ -26,7 +26,8 @@ export function stateOf(
   { role, health, failoverRisk, dataProblem, catchUp }: BoardView,
   { leaderSid }: BoardsResponse,
 ): State {
-  if (catchUp && role === 'looking') return { tone: 'warn', title: 'Catching up' };
+  if (catchUp && (role === 'looking' || isServingRole(role)))
+    return { tone: 'warn', title: 'Catching up' };
   if (health === 'failed') return { tone: 'bad', title: 'Stopped' };
   if (role === 'offline') return { tone: 'bad', title: 'Offline' };
   if (role === null && leaderSid === null) return { tone: 'bad', title: 'Unreachable' };

@@ -26,8 +26,9 @@ export function ClientsView({ path }: { readonly path: string }): VNode {
       <>
         <h1>Clients</h1>
         <p class="note warn" role="alert">
-          This server has no quorum, so it serves no clients and cannot tell who holds a lock.
-          Sessions and their locks do not expire while the ensemble has no leader.
+          This server {boards.value.leaderSid === null ? 'has no quorum' : 'is catching up'}, so it
+          serves no clients and cannot tell who holds a lock. Sessions and their locks do not expire
+          while the ensemble has no leader.
         </p>
       </>
     );
