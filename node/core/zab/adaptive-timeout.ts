@@ -32,21 +32,23 @@ const HALF_LIFE_MS = 300_000;
 const DELAYS_PER_TIMEOUT = 4;
 /** Long delays get twice their length plus this, because a slow failover can cost locks. */
 const MARGIN_MS = 1000;
-/** One incident multiplies the timeout by this at most, however many servers observe it. */
-const GROWTH_MAX = 4;
+/** A default lock survives a failover with this timeout. A longer pause causes an election. */
+export const CAP_MS = 2400;
+/** Under jitter, an election is slower than the delay that caused it, so this covers Wi-Fi's. */
+const JITTER_CAP_MS = 4000;
+/** Jitter means this many separate silences in this time, which no cable pulls or scans cause. */
+const JITTER_SILENCES = 10;
+const JITTER_WINDOW_MS = 30_000;
 /** Smaller raises are ignored, so that peers cannot keep a timeout up by echoing it. */
 const GROWTH_MIN = 1.1;
-/** A silence that one raise would not cover, as from a pulled cable, must recur within this. */
-const RECURRENCE_MS = 600_000;
 
 export class AdaptiveTimeout {
   /** Counts the raises. */
   version = 0;
   private readonly limits: TimeoutLimits;
   private raise: (RaisedTimeout & { readonly atMs: number }) | null = null;
-  /** The timeout before the last incident. */
-  private previousMs = 0;
-  private outageAtMs = Number.NEGATIVE_INFINITY;
+  /** When the latest silences ended, newest first. */
+  private silenceEndsMs: readonly number[] = [];
 
   constructor(limits: TimeoutLimits) {
     this.limits = limits;
@@ -70,31 +72,25 @@ export class AdaptiveTimeout {
   /** Records a silence that has just ended, on a link with a heartbeat every `intervalMs`. */
   record(nowMs: number, silence: Silence, intervalMs = this.limits.intervalMs): void {
     const { silenceMs } = silence;
+    if (nowMs - silenceMs >= (this.silenceEndsMs[0] ?? Number.NEGATIVE_INFINITY))
+      this.silenceEndsMs = [nowMs, ...this.silenceEndsMs].slice(0, JITTER_SILENCES);
     // No permitted timeout would have outlasted it.
-    if (silenceMs > this.limits.maxMs) return;
-    const startMs = nowMs - silenceMs;
-    const ceilingMs = GROWTH_MAX * this.timeoutBefore(startMs);
-    if (silenceMs > ceilingMs) {
-      const hasRecurred = startMs > this.outageAtMs && nowMs - this.outageAtMs < RECURRENCE_MS;
-      this.outageAtMs = nowMs;
-      if (!hasRecurred) return;
-    }
+    if (silenceMs > this.maxMs(nowMs)) return;
     const delayMs = silenceMs - intervalMs;
-    const timeoutMs = Math.min(DELAYS_PER_TIMEOUT * delayMs, 2 * delayMs + MARGIN_MS, ceilingMs);
+    const timeoutMs = Math.min(DELAYS_PER_TIMEOUT * delayMs, 2 * delayMs + MARGIN_MS);
     this.adopt(nowMs, { ...silence, silenceMs: Math.round(silenceMs), timeoutMs, agoMs: 0 });
   }
 
   /** Takes over a longer timeout. An election needs the voters to give up a leader together. */
   adopt(nowMs: number, raised: RaisedTimeout): void {
-    const timeoutMs = Math.min(raised.timeoutMs, this.limits.maxMs);
+    const timeoutMs = Math.min(raised.timeoutMs, this.maxMs(nowMs));
     if (timeoutMs < GROWTH_MIN * this.timeoutMs(nowMs)) return;
-    this.previousMs = this.timeoutBefore(nowMs - raised.agoMs - raised.silenceMs);
     this.raise = { ...raised, timeoutMs, atMs: nowMs };
     this.version += 1;
   }
 
-  private timeoutBefore(startMs: number): number {
-    const isSameIncident = this.raise !== null && startMs < this.raise.atMs;
-    return isSameIncident ? this.previousMs : this.timeoutMs(startMs);
+  private maxMs(nowMs: number): number {
+    const sinceMs = this.silenceEndsMs[JITTER_SILENCES - 1] ?? Number.NEGATIVE_INFINITY;
+    return Math.min(this.limits.maxMs, nowMs - sinceMs < JITTER_WINDOW_MS ? JITTER_CAP_MS : CAP_MS);
   }
 }

@@ -18,7 +18,7 @@ export interface HeartbeatConfig {
   readonly heartbeatMs: number;
   /** Timeout between a leader and a learner that exchange heartbeats. */
   readonly heartbeatLimitMs: number;
-  /** The timeout may grow from `heartbeatLimitMs` to syncLimit. */
+  /** The timeout may grow from `heartbeatLimitMs`: see adaptive-timeout.ts. */
   readonly isTimeoutAdaptive: boolean;
 }
 

@@ -12,7 +12,7 @@ export const SLOW_BUGS: readonly Bug[] = [
     name: 'timeout-never-grows',
     description: 'jitter causes one election after another',
     file: 'core/zab/adaptive-timeout',
-    from: 'if (silenceMs > this.limits.maxMs)',
+    from: 'if (silenceMs > this.maxMs(nowMs))',
     to: 'if (true)',
     ...only('jitter'),
   },

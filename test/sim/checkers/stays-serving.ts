@@ -1,7 +1,9 @@
 /**
  * If the only fault is one of slow-faults.ts, then one leader serves for as long as it lasts, once
- * the timeouts have adapted. Where they need not adapt, every server keeps serving.
+ * the timeouts have adapted. Where they need not adapt, every server keeps serving. A pause
+ * that no timeout outlasts may cause an election, which must be short.
  */
+import { CAP_MS } from '../../../node/core/zab/adaptive-timeout.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ADAPTATION_MS, needsAdaptation, SLOW_KINDS } from '../slow-faults.ts';
 import type { Checker, CheckerContext } from './checker.ts';
@@ -12,6 +14,8 @@ export class StaysServing implements Checker {
   private readonly scene: CheckerContext;
   private readonly fromMs: number = Number.POSITIVE_INFINITY;
   private readonly needsAll: boolean = false;
+  private readonly outageMsMax: number = 0;
+  private ledAtMs = 0;
   private epoch: number | undefined;
 
   constructor(scene: CheckerContext) {
@@ -21,12 +25,15 @@ export class StaysServing implements Checker {
     if (fault === undefined || other !== undefined || lateOneIn > 0 || tickTimeMs < 2000) return;
     if (!SLOW_KINDS.some((kind) => kind === fault.kind)) return;
     this.needsAll = !needsAdaptation(fault);
+    if (fault.kind === 'pauses' && fault.pauseMs > CAP_MS) this.outageMsMax = fault.pauseMs;
     this.fromMs = fault.atMs + (this.needsAll ? 0 : ADAPTATION_MS);
   }
 
   afterEvent(): void {
     const { ensemble } = this.scene;
-    if (ensemble.time.nowMs < this.fromMs) return;
+    const { nowMs } = ensemble.time;
+    if (nowMs < this.fromMs || ensemble.leader !== undefined) this.ledAtMs = nowMs;
+    if (nowMs < this.fromMs || nowMs - this.ledAtMs < this.outageMsMax) return;
     const epoch = ensemble.leader?.peer?.peer.epoch;
     this.epoch ??= epoch;
     if (epoch === undefined || epoch !== this.epoch)

@@ -19,22 +19,26 @@ function timeoutsAfter(
 }
 
 it('grows before a delay causes a false alarm, but not for small ones', () => {
-  assert.deepEqual(timeoutsAfter([150, 300, 550, 1550]), [600, 600, 1600, 3800]);
+  assert.deepEqual(timeoutsAfter([150, 300, 550, 1550]), [600, 600, 1600, 2400]);
 });
 
-it('grows at most fourfold in one incident, however often it is observed', () => {
-  assert.deepEqual(timeoutsAfter([2000, 2100, 2200], 1), [2400, 2400, 2400]);
+it('takes a long silence for an outage, however often it recurs', () => {
+  assert.equal(timeoutsAfter(Array(20).fill(3000), 4000).at(-1), 600);
 });
 
-it('takes a long silence for an outage, unless it recurs', () => {
-  assert.deepEqual(timeoutsAfter([5000, 5000], 1), [600, 600]);
-  assert.deepEqual(timeoutsAfter([5000, 5000], 11 * MINUTE_MS), [600, 600]);
-  assert.deepEqual(timeoutsAfter([5000, 5000]), [600, 2400]);
+it('exceeds 2.4 s only under jitter, and not if one incident is observed often', () => {
+  const silences = [...Array(10).fill(400), 2000];
+  const timeouts = [1, 2000, 4000].map((everyMs) => timeoutsAfter(silences, everyMs).at(-1));
+  assert.deepEqual(timeouts, [2400, 4000, 2400]);
 });
 
-it('stays within syncLimit, and ignores longer silences', () => {
-  assert.equal(timeoutsAfter([700, 2000, 9000]).at(-1), 10_000);
-  assert.deepEqual(timeoutsAfter([10_001, 10_001]), [600, 600]);
+it("caps a peer's timeout, but stays within the configured limits", () => {
+  const timeouts = [{}, { maxMs: 1000 }, { minMs: 5000 }].map((limits) => {
+    const timeout = new AdaptiveTimeout({ ...LIMITS, ...limits });
+    timeout.adopt(0, { from: 1, to: 2, silenceMs: 4000, timeoutMs: 9000, agoMs: 0 });
+    return timeout.timeoutMs(0);
+  });
+  assert.deepEqual(timeouts, [2400, 1000, 5000]);
 });
 
 it('halves in five minutes, even while a peer echoes it', () => {
