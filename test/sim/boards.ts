@@ -51,7 +51,7 @@ export class Boards {
   }
 
   /** Starts a client that connects only to server `sid`. */
-  client(sid: number): SimClient {
+  client(sid: number, timeoutMs = 30_000): SimClient {
     this.clients += 1;
     const client = new SimClient({
       name: `c${this.clients}`,
@@ -60,7 +60,7 @@ export class Boards {
       network: this.ensemble.network,
       prng: this.ensemble.clientPrng(this.clients),
       servers: [this.ensemble.board(sid).host.address],
-      timeoutMs: 30_000,
+      timeoutMs,
       history: this.history,
       onIdle: () => undefined,
     });

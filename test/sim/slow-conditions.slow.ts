@@ -87,7 +87,7 @@ class Trial extends Boards {
 }
 
 for (const kind of SLOW_KINDS) {
-  it(`an ensemble keeps its leader under ${kind}`, async () => {
+  it(`an ensemble keeps serving under ${kind}`, async () => {
     const result = await run(generateSlowPlan(1, 15_000, kind), { linesMax: 60 });
     assert.equal(result.violation, null, result.trace.join('\n'));
     assert.equal(result.faults.get(kind), 1);
@@ -111,6 +111,48 @@ describe('the heartbeat timeout', () => {
       const trial = await Trial.start();
       await pauseLeader(trial, how);
       assert.equal(trial.elections, 1);
+    });
+  }
+
+  for (const [pullMs, failoverMs] of [
+    [2000, 2600],
+    [3000, 750],
+  ] as const) {
+    it(`allows a quick failover after three cable pulls of ${pullMs} ms`, async () => {
+      const trial = await Trial.start();
+      for (let round = 0; round < 3; round += 1) {
+        trial.link(trial.one).pause(pullMs);
+        await trial.runFor(pullMs + 3000);
+      }
+      trial.three.cutPower();
+      await trial.until(
+        () => trial.one.isServing && trial.ensemble.leader !== undefined,
+        failoverMs,
+      );
+    });
+  }
+
+  for (const links of ['the leader', 'all boards']) {
+    it(`costs no session if the links of ${links} pause for 4 s every 30 s`, async () => {
+      const trial = await Trial.start();
+      const { boards } = trial.ensemble;
+      const clients = boards.map(({ sid }) => trial.client(sid, 10_000));
+      await trial.runFor(1000);
+      const sessions = clients.map((it) => it.sessionRecord);
+      for (let round = 0; round < 3; round += 1) {
+        for (const board of links === 'all boards' ? boards : [trial.leader])
+          trial.link(board).pause(4000);
+        await trial.runFor(5000);
+        for (const client of clients) trial.write(client, 1, 10);
+        await trial.runFor(200);
+        assert.ok(
+          [1, 2, 3].every((it) => trial.leader.peer?.replica.tree.get(`/${3 * round + it}`)),
+        );
+        await trial.runFor(24_800);
+      }
+      assert.ok(
+        clients.every((it, index) => it.isConnected && it.sessionRecord === sessions[index]),
+      );
     });
   }
 
@@ -190,6 +232,35 @@ describe('a leader with a stalled card', () => {
   }
 });
 
+for (const areAllSlow of [false, true]) {
+  it(`a leader with a slow card ${areAllSlow ? 'stays if all are slow' : 'resigns'}`, async () => {
+    const trial = await Trial.start(['syncLimit=2']);
+    const client = await trial.connect();
+    for (const { drive } of areAllSlow ? trial.ensemble.boards : [trial.three])
+      drive.bytesPerMs = 500;
+    trial.write(client, 60, MB / 20);
+    for (let second = 0; second < 7; second += 1) {
+      if (second === 3) assert.equal(trial.elections, 0);
+      trial.write(client, 1, 10);
+      await trial.runFor(1000);
+    }
+    assert.equal(trial.leader.sid === 3, areAllSlow);
+  });
+}
+
+it('a long copy does not delay the election after its leader has died', async () => {
+  const trial = await Trial.start();
+  const client = await trial.connect();
+  trial.one.kill();
+  trial.write(client, 60, MB / 20);
+  await trial.runFor(1000);
+  trial.link(trial.one).bytesPerMs = 100;
+  trial.one.start();
+  await trial.runFor(24_000);
+  trial.link(trial.three).pause(60_000);
+  await trial.until(() => trial.one.peer?.peer.leaderSid === 2, 3000);
+});
+
 it('a follower stays if its card stalls one write before all the others', async () => {
   const trial = await Trial.start();
   const client = await trial.connect();
@@ -211,7 +282,7 @@ describe('a learner that is syncLimit behind', () => {
     trial.write(writer, 30, MB / 10);
     await trial.runFor(9000);
     assert.ok(client.isConnected);
-    return { writer, client };
+    return client;
   }
 
   for (const [role, sid, device] of [
@@ -222,7 +293,7 @@ describe('a learner that is syncLimit behind', () => {
     it(`keeps its link, but no clients until it has caught up: ${role}, ${device}`, async () => {
       const trial = await Trial.start([], 1);
       const board = trial.ensemble.board(sid);
-      const { client } = await fallBehind(trial, board, device);
+      const client = await fallBehind(trial, board, device);
       await trial.until(() => !client.isConnected, 3000);
       await trial.runFor(1000);
       const views = () => [trial.three, trial.two, board].map((it) => it.peer?.boards.view());
@@ -258,18 +329,20 @@ describe('a learner that is syncLimit behind', () => {
 
   it('takes no clients between a copy and the writes that followed it', async () => {
     const trial = await Trial.start();
-    await trial.leaveBehind(5);
-    trial.link(trial.one).bytesPerMs = 200;
+    const writer = await trial.connect();
+    trial.one.kill();
+    trial.write(writer, 40, MB / 20);
+    await trial.runFor(1000);
+    trial.link(trial.one).bytesPerMs = 100;
     trial.one.start();
     await trial.runFor(2000);
-    const writer = await trial.connect();
-    trial.write(writer, 30, MB / 10);
+    trial.write(writer, 10, MB / 20);
     await trial.runFor(20_000);
-    trial.write(writer, 30, MB / 10);
+    trial.write(writer, 20, MB / 20);
     await trial.until(() => trial.one.isServing, 15_000);
     assert.ok(trial.one.peer?.peer.isLagging);
     await trial.until(() => trial.one.peer?.peer.isLagging === false, 17_000);
-    assert.ok(trial.one.peer.replica.tree.get('/65'));
+    assert.ok(trial.one.peer.replica.tree.get('/70'));
   });
 });
 

@@ -456,6 +456,9 @@ export class ZabPeer {
     if (notification.state !== PeerState.looking) return;
     this.earlyVotes.add(from, notification, this.ctx.nowMs);
     const { leader, learner, vote, voteRound } = this;
+    // The sender of round 0 only asks who leads (leader-probe.ts).
+    if (learner !== null && this.isVoter(from) && notification.electionEpoch > 0)
+      learner.monitor.isInDoubt = true;
     const isSameVote = notification.zxid === vote.zxid && notification.electionEpoch === voteRound;
     if (learner?.leader === from && !learner.isServing && !isSameVote) {
       return this.startElection(`the elected leader, server ${from}, is looking for a leader`);

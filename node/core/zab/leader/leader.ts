@@ -276,6 +276,9 @@ export class Leader {
     if (this.abandonReason !== null || !this.heartbeat.isDue) return;
     this.agreeOnId();
     if (this.isServing) this.lag.update();
+    // A journal that advances is not stalled, but its backlog limits the rate of all writes.
+    if (this.lag.isLeaderBehind(Math.max(this.acks.ownZxid, this.initial.lastZxid)))
+      this.abandonReason = 'the journal is more than syncLimit behind the followers';
     for (const handler of this.handlers.values()) {
       const fault = this.heartbeat.findFault(handler) ?? this.findSlowness(handler);
       if (fault !== null) this.drop(handler, fault);

@@ -75,6 +75,14 @@ export class LearnerLag {
     return 'it is more than syncLimit behind the quorum, and still serves clients';
   }
 
+  /** Whether the followers have just committed, syncLimit ahead of this leader's own journal. */
+  isLeaderBehind(durableZxid: Zxid): boolean {
+    const { commits, clockMs, ctx } = this;
+    if (commits.at(-1)?.clockMs !== clockMs || ctx.nowMs < ctx.appendOverdueAtMs) return false;
+    const missing = commits.find(({ zxid }) => zxid > durableZxid);
+    return missing !== undefined && clockMs - missing.clockMs >= ctx.syncLimitMs;
+  }
+
   private get isQuorumStalled(): boolean {
     return this.ctx.nowMs - this.unstalledAtMs > STALL_SHARE * this.ctx.syncLimitMs;
   }

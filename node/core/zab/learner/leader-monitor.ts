@@ -37,6 +37,8 @@ export class LeaderMonitor {
   servingSinceMs = Number.POSITIVE_INFINITY;
   /** This peer is not reading, so the leader's silence means nothing. */
   isPaused = false;
+  /** Another voter has begun to look for a leader since this one was last heard. */
+  isInDoubt = false;
   private boot: string | null = null;
   private informedAtMs = Number.POSITIVE_INFINITY;
   /** The `Heartbeats.version` that the leader has been told; Infinity if it does not adapt. */
@@ -55,6 +57,7 @@ export class LeaderMonitor {
     const { leader, lastReceivedMs, servingSinceMs, heartbeatMs } = this;
     if (!this.isPaused)
       this.ctx.heartbeats.recordGap(leader, lastReceivedMs, servingSinceMs, heartbeatMs);
+    this.isInDoubt = false;
     this.lastReceivedMs = this.ctx.nowMs;
     this.sinceMs = this.ctx.nowMs;
   }
@@ -144,7 +147,7 @@ export class LeaderMonitor {
     const { config, heartbeats, syncLimitMs, initLimitMs } = this.ctx;
     if (this.isPaused) return isServing ? syncLimitMs : initLimitMs;
     if (!isServing && !awaitsSuccessor) {
-      const patienceMs = Math.min(JOIN_PATIENCE * this.joiningMs, syncLimitMs);
+      const patienceMs = this.isInDoubt ? 0 : Math.min(JOIN_PATIENCE * this.joiningMs, syncLimitMs);
       return Math.max(patienceMs, heartbeats.joinTimeoutMs(this.leader, this.earlyHeartbeatMs));
     }
     if (config.heartbeatMs === 0 || (heartbeatMs === 0 && !awaitsSuccessor)) return syncLimitMs;
