@@ -11,7 +11,6 @@ import type { Prng } from '../../../node/core/prng.ts';
 import type { Disk, DiskFile, Done, OpenMode, ReadDone } from '../../../node/log/disk.ts';
 import { SimCrash, SimFile, simError } from './sim-file.ts';
 import { Inode, SECTOR_BYTES, SimDirectory } from './sim-inode.ts';
-import { SimCorruption } from './sim-rot.ts';
 
 export { SimCrash };
 
@@ -53,7 +52,7 @@ export class SimDisk implements Disk {
   onOperation: ((operation: string) => void) | null = null;
   /** The next read from the device returns wrong bytes. */
   misreadsNext = false;
-  private readonly corruption = new SimCorruption();
+  private readonly corrupted = new Set<Inode>();
   private readonly directories = new Map<string, SimDirectory>([['/', new SimDirectory()]]);
   private readonly capacityBytes: number;
   private readonly onSubmit: (writtenBytes: number) => void;
@@ -85,14 +84,17 @@ export class SimDisk implements Disk {
     this.flushFault = null;
   }
 
-  /** Corrupts the stored bytes at `offset`: see SimCorruption. */
+  /** Corrupts the stored bytes at `offset`: see Inode. */
   corrupt(path: string, offset: number, corruptBytes: Uint8Array, isCached: boolean): void {
-    this.corruption.add(this.inode(path), offset, corruptBytes, isCached);
+    const inode = this.inode(path);
+    inode.corrupt(offset, corruptBytes, isCached);
+    this.corrupted.add(inode);
   }
 
   /** Undoes all corruption. */
   undoCorruption(): void {
-    this.corruption.undo();
+    for (const inode of this.corrupted) inode.undoCorruption();
+    this.corrupted.clear();
   }
 
   get hasCrashed(): boolean {
@@ -169,7 +171,6 @@ export class SimDisk implements Disk {
     for (const [name, directory] of this.directories) {
       copy.directories.set(name, directory.clone(inodes));
     }
-    this.corruption.copy(inodes).undo();
     return copy;
   }
 
@@ -183,7 +184,6 @@ export class SimDisk implements Disk {
     for (const [name, directory] of this.directories) {
       view.directories.set(name, directory.durableView(inodes));
     }
-    this.corruption.copy(inodes).undo();
     return view;
   }
 

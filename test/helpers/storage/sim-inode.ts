@@ -76,6 +76,9 @@ function applyChange(files: Map<string, Inode>, change: Change): void {
   }
 }
 
+/** By offset, the original values of the corrupted bytes that have not been overwritten. */
+type Originals = Map<number, number>;
+
 export class Inode {
   private cache: Uint8Array = new Uint8Array();
   private stored: Uint8Array = new Uint8Array();
@@ -84,6 +87,8 @@ export class Inode {
   private intermediate = new Map<number, Uint8Array>();
   /** The bytes are shared and must be copied before a change. */
   private isBorrowed = false;
+  private cacheOriginals: Originals = new Map();
+  private readonly storedOriginals: Originals = new Map();
 
   get size(): number {
     return this.cache.length;
@@ -98,11 +103,12 @@ export class Inode {
     const first = Math.floor(offset / SECTOR_BYTES);
     const last = Math.ceil((offset + bytes.length) / SECTOR_BYTES);
     for (let s = first; s < last; s += 1) {
-      if (this.dirty.has(s)) this.intermediate.set(s, this.sector(s));
+      if (this.dirty.has(s)) this.intermediate.set(s, this.sector(s).slice());
       this.dirty.add(s);
     }
     this.cache = growArray(this.cache, offset + bytes.length);
     this.cache.set(bytes, offset);
+    deleteRange(this.cacheOriginals, offset, bytes.length);
   }
 
   read(target: Uint8Array, offset: number): number {
@@ -114,7 +120,7 @@ export class Inode {
   sync(): void {
     if (this.dirty.size > 0 || this.stored.length !== this.cache.length) {
       const stored = growArray(this.stored, this.cache.length);
-      for (const sector of this.dirty) copySector(this.cache, stored, sector);
+      for (const sector of this.dirty) this.storeSector(stored, sector, this.sector(sector));
       this.stored = stored;
     }
     this.clearDirty();
@@ -128,24 +134,26 @@ export class Inode {
   /** Discards the dirty pages, so that reads return the stored data. */
   dropDirty(): void {
     this.cache = this.stored.slice();
+    this.cacheOriginals = new Map(this.storedOriginals);
     this.clearDirty();
   }
 
   /** Corrupts the stored bytes. With `isCached`, the page cache keeps the old ones. */
   corrupt(offset: number, bytes: Uint8Array, isCached: boolean): void {
     this.unshare();
-    this.stored.set(bytes, offset);
-    if (!isCached) this.cache.set(bytes, offset);
+    corruptBytes(this.stored, this.storedOriginals, offset, bytes);
+    if (!isCached) corruptBytes(this.cache, this.cacheOriginals, offset, bytes);
+  }
+
+  undoCorruption(): void {
+    this.restoreOriginals(this.cacheOriginals, this.storedOriginals);
+    this.cacheOriginals.clear();
+    this.storedOriginals.clear();
   }
 
   /** Reads the stored bytes. */
   readStored(offset: number, length: number): Uint8Array {
     return this.stored.slice(offset, offset + length);
-  }
-
-  /** Reads the cached bytes. */
-  readCached(offset: number, length: number): Uint8Array {
-    return this.cache.slice(offset, offset + length);
   }
 
   powerCut(prng: Prng): void {
@@ -160,44 +168,60 @@ export class Inode {
     const stored = resizeArray(this.stored, Math.max(size, this.stored.length));
     for (const sector of this.dirty) {
       const intermediateBytes = this.intermediate.get(sector);
-      if (survives()) copySector(this.cache, stored, sector);
-      else if (intermediateBytes !== undefined && mode !== 1 && prng.oneIn(2)) {
-        const start = sector * SECTOR_BYTES;
-        if (start < stored.length)
-          stored.set(intermediateBytes.subarray(0, stored.length - start), start);
-      }
+      if (survives()) this.storeSector(stored, sector, this.sector(sector));
+      else if (intermediateBytes !== undefined && mode !== 1 && prng.oneIn(2))
+        this.storeSector(stored, sector, intermediateBytes);
     }
     this.stored = stored;
-    this.cache = stored.slice();
-    this.clearDirty();
+    this.dropDirty();
   }
 
   replace(content: Uint8Array): void {
     // The slice of a Buffer is not a copy.
-    this.cache = new Uint8Array(content);
     this.stored = new Uint8Array(content);
-    this.clearDirty();
+    this.storedOriginals.clear();
+    this.dropDirty();
   }
 
+  /** A copy without the corruption. */
   clone(): Inode {
     const copy = new Inode();
     copy.cache = this.cache.slice();
     copy.stored = this.stored.slice();
     copy.dirty = new Set(this.dirty);
     copy.intermediate = new Map(this.intermediate);
+    copy.restoreOriginals(this.cacheOriginals, this.storedOriginals);
     return copy;
   }
 
   /**
-   * The file after a power loss that drops all unflushed data. It shares memory with this file, so
-   * the next write invalidates it.
+   * The file after a power loss that drops all unflushed data, without the corruption. It shares
+   * memory with this file, so the next write invalidates it.
    */
   durableView(): Inode {
     const view = new Inode();
     view.cache = this.stored;
     view.stored = this.stored;
     view.isBorrowed = true;
+    view.restoreOriginals(this.storedOriginals, this.storedOriginals);
     return view;
+  }
+
+  private restoreOriginals(cached: Originals, stored: Originals): void {
+    if (cached.size + stored.size > 0) this.unshare();
+    for (const [at, byte] of cached) this.cache[at] = byte;
+    for (const [at, byte] of stored) this.stored[at] = byte;
+  }
+
+  /** The sector is then corrupted only where the cache is. */
+  private storeSector(stored: Uint8Array, sector: number, bytes: Uint8Array): void {
+    const start = sector * SECTOR_BYTES;
+    if (start >= stored.length) return;
+    const free = stored.length - start;
+    stored.set(bytes.length > free ? bytes.subarray(0, free) : bytes, start);
+    deleteRange(this.storedOriginals, start, SECTOR_BYTES);
+    for (const [at, byte] of this.cacheOriginals)
+      if (at >= start && at < start + SECTOR_BYTES) this.storedOriginals.set(at, byte);
   }
 
   private unshare(): void {
@@ -213,14 +237,23 @@ export class Inode {
   }
 
   private sector(sector: number): Uint8Array {
-    return this.readCached(sector * SECTOR_BYTES, SECTOR_BYTES);
+    return this.cache.subarray(sector * SECTOR_BYTES, (sector + 1) * SECTOR_BYTES);
   }
 }
 
-function copySector(from: Uint8Array, to: Uint8Array, sector: number): void {
-  const start = sector * SECTOR_BYTES;
-  const end = Math.min(start + SECTOR_BYTES, from.length, to.length);
-  if (start < end) to.set(from.subarray(start, end), start);
+function corruptBytes(
+  target: Uint8Array,
+  originals: Originals,
+  offset: number,
+  bytes: Uint8Array,
+): void {
+  for (let at = offset; at < offset + bytes.length; at += 1)
+    if (!originals.has(at)) originals.set(at, target[at] ?? 0);
+  target.set(bytes, offset);
+}
+
+function deleteRange(originals: Originals, offset: number, length: number): void {
+  for (const at of originals.keys()) if (at >= offset && at < offset + length) originals.delete(at);
 }
 
 /** Grows the array to `length`, with spare capacity because a journal is written in small steps. */

@@ -168,16 +168,28 @@ test('corruption is visible once the cache is dropped, and can be undone', () =>
   assert.deepEqual([...disk.readFileSync('/d/a').subarray(599, 603)], [2, 2, 2, 2]);
 });
 
-test('data written over corruption is kept', () => {
+test('data written over corruption is kept, even if it equals the corrupted bytes', () => {
   const disk = createDiskWithUnflushedWrite();
   const file = disk.openSync('/d/a', 'update');
   file.syncSync();
-  disk.corrupt('/d/a', 600, Uint8Array.of(9), true);
+  disk.corrupt('/d/a', 600, Uint8Array.of(5), true);
   file.writeSync([Buffer.alloc(512, 5)], 512);
   file.syncSync();
+  assert.equal(disk.durableView().readFileSync('/d/a')[600], 5);
   disk.undoCorruption();
   disk.powerCut(new Prng(1));
   assert.equal(disk.readFileSync('/d/a')[600], 5);
+});
+
+test('corruption that is partly overwritten can still be undone', () => {
+  const disk = createDiskWithUnflushedWrite();
+  const file = disk.openSync('/d/a', 'update');
+  file.syncSync();
+  disk.corrupt('/d/a', 600, Uint8Array.of(9, 9), false);
+  file.writeSync([Uint8Array.of(5)], 601);
+  file.syncSync();
+  disk.undoCorruption();
+  assert.deepEqual([...disk.readDirectSync('/d/a', 600, 2)], [2, 5]);
 });
 
 test('the durable view excludes unflushed data and does not affect the disk', () => {
