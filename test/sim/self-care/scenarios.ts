@@ -19,6 +19,9 @@ const STEP_MS = 6000;
 const ANY_CHANGE = ['voter swapped', 'voters reduced', 'voters increased'] as const;
 const REPAIR = { repair: { isEnabled: true, scrubIntervalMs: 0 } };
 const SCRUB = { repair: { isEnabled: true, scrubIntervalMs: 1000 } };
+/** Without a snapshot, a server cannot start once it has lost any transaction. */
+const NO_SNAPSHOTS = { snapshotLogBytesMin: 16_777_216 };
+const LOSS = { what: 'transaction', how: 'bit' } as const;
 /** Writes a few snapshots and recycles segments within five seconds. */
 const BUSY = { clients: 2, thinkMaxMs: 60, window: 2 };
 
@@ -259,7 +262,8 @@ export const SCENARIOS = {
     // While the second is off, its connection to the leader stays open.
     plan: (prng) => ({
       ...REPAIR,
-      faults: [damage(prng, 1, 3000), { ...damage(prng, 2, 3000), forMs: 3000 }],
+      ...NO_SNAPSHOTS,
+      faults: [damage(prng, 1, 3000, LOSS), { ...damage(prng, 2, 3000, LOSS), forMs: 3000 }],
     }),
     shows: ['backup restored'],
     forbids: ['data set aside'],
@@ -267,9 +271,10 @@ export const SCENARIOS = {
   'the only two boards with a write are damaged': {
     plan: (prng) => ({
       ...REPAIR,
+      ...NO_SNAPSHOTS,
       faults: [
         off(1, 2000, 3000),
-        ...[2, 3].map((sid) => damage(prng, sid, 4000, { lure: 'initialize' })),
+        ...[2, 3].map((sid) => damage(prng, sid, 4000, { ...LOSS, lure: 'initialize' })),
       ],
     }),
     shows: ['backup restored'],

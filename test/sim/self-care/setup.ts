@@ -1,6 +1,7 @@
 /** The parts of a plan that describe repair, scrubbing and automatic voters. */
 import type { PeerConfig, RepairConfig } from '../../../node/config/peer-config.ts';
 import type { Strike } from '../reconfig-faults.ts';
+import type { DamagedPart } from '../world/bit-rot.ts';
 
 export interface VotersSetup {
   readonly max: 3 | 5;
@@ -26,7 +27,7 @@ export interface SelfCareSetup {
 export interface DamageFault {
   readonly kind: 'damage';
   readonly target: number | 'leader';
-  readonly what: 'journal' | 'newest snapshot' | 'all snapshots';
+  readonly what: DamagedPart;
   readonly how: 'bit' | 'zeroed sector';
   readonly place: number;
   /** The board is off for `forMs`, and finds the damage at startup. Otherwise only a scrub can. */

@@ -6,7 +6,9 @@ import path from 'node:path';
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
 import { readEndMark } from '../../../node/log/journal/end-mark.ts';
 import { findJournal, readSegment } from '../../../node/log/journal/journal-files.ts';
+import { RecordType } from '../../../node/log/journal/record.ts';
 import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
+import { readRepairFence } from '../../../node/log/repair-fence.ts';
 import { snapshotZxid } from '../../../node/log/snapshots/snapshot-format.ts';
 import type { SimDisk } from '../../helpers/storage/sim-disk.ts';
 import { SECTOR_BYTES } from '../../helpers/storage/sim-inode.ts';
@@ -18,6 +20,9 @@ export interface RotOptions {
   /** The files are in the page cache, so the damage is invisible until a power cut. */
   readonly isCached: boolean;
 }
+
+/** A start skips damage in parts of the `journal`, but not in a `transaction` above its snapshot. */
+export type DamagedPart = 'journal' | 'transaction' | 'newest snapshot' | 'all snapshots';
 
 /** A byte range whose loss recovery must detect. */
 interface ByteRange {
@@ -46,11 +51,14 @@ export function injectBitRot(
 export function injectDamage(
   disk: SimDisk,
   config: PeerConfig,
-  options: RotOptions & { readonly what: 'journal' | 'newest snapshot' | 'all snapshots' },
+  options: RotOptions & { readonly what: DamagedPart },
 ): string[] {
   const { what } = options;
   const snapshots = snapshotFiles(disk, config).slice(what === 'all snapshots' ? 0 : -1);
-  const choices = what === 'journal' ? [journalFiles(disk, config)] : snapshots.map((it) => [it]);
+  const choices =
+    what === 'journal' || what === 'transaction'
+      ? [journalFiles(disk, config, what)]
+      : snapshots.map((it) => [it]);
   return choices.flatMap((files) => corruptOne(disk, files, options) ?? []);
 }
 
@@ -87,14 +95,20 @@ function computeOffset(ranges: readonly ByteRange[], place: number): number {
   return (ranges.at(-1)?.to ?? 1) - 1;
 }
 
-function journalFiles(disk: SimDisk, { dataDir, dataLogDir, sid }: PeerConfig): EligibleFile[] {
+function journalFiles(
+  disk: SimDisk,
+  { dataDir, dataLogDir, sid }: PeerConfig,
+  what: 'journal' | 'transaction' = 'journal',
+): EligibleFile[] {
   const copy = disk.durableView();
+  // An interrupted repair has left only part of the journal, which no start will read.
+  if (readRepairFence(copy, path.join(dataDir, 'snapshots')) !== null) return [];
   const journal = path.join(dataLogDir, 'journal');
   const { seqs } = findJournal(copy, journal, sid);
   const mark = readEndMark(copy, path.join(dataDir, 'snapshots'));
   const markedEnd = mark !== 'torn' && mark?.seq === seqs.at(-1) ? (mark?.offset ?? 0) : 0;
   const segments = seqs.map((seq) => readSegment(copy, journal, seq));
-  return segments.map((segment, index): EligibleFile => {
+  return segments.flatMap((segment, index): EligibleFile[] => {
     const { headerRecord, path: file } = segment;
     const { records, provenEnd } = scanSegment(
       segment,
@@ -104,8 +118,12 @@ function journalFiles(disk: SimDisk, { dataDir, dataLogDir, sid }: PeerConfig): 
     const proven = isLast
       ? records.filter(({ offset }) => offset < Math.max(provenEnd, markedEnd))
       : records;
-    const ranges = [headerRecord, ...proven].map(({ offset, end }) => ({ from: offset, to: end }));
-    return { file, parts: ranges };
+    const eligible =
+      what === 'journal'
+        ? [headerRecord, ...proven]
+        : proven.filter(({ type }) => type === RecordType.txn);
+    const ranges = eligible.map(({ offset, end }) => ({ from: offset, to: end }));
+    return ranges.length === 0 ? [] : [{ file, parts: ranges }];
   });
 }
 

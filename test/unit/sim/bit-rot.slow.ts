@@ -7,9 +7,10 @@ import { CreateMode } from '../../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import { JournalDamagedError } from '../../../node/log/errors.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
+import { writeRepairFence } from '../../../node/log/repair-fence.ts';
 import { startLiveEnsemble } from '../../helpers/sim/live-ensemble.ts';
 import type { SimDisk } from '../../helpers/storage/sim-disk.ts';
-import { injectBitRot } from '../../sim/world/bit-rot.ts';
+import { injectBitRot, injectDamage } from '../../sim/world/bit-rot.ts';
 import type { SimBoard } from '../../sim/world/sim-board.ts';
 
 /** A board whose journal has a sealed segment and an open one, each with some transactions. */
@@ -70,4 +71,20 @@ test('recovery either reports bit rot or returns the intact history', async () =
   assert.ok(files.size >= 2, 'both a sealed and an open segment were corrupted');
   // Recovery must report all damage, except damage past the end of a sealed segment.
   assert.ok(reported.bit > 1500 && reported['zeroed sector'] > 1500, JSON.stringify(reported));
+});
+
+test('recovery never skips damage to a transaction above the snapshot', async () => {
+  const board = await createBoardWithHistory();
+  for (let place = 0; place < 1; place += 0.005) {
+    const disk = board.drive.disk.durableView();
+    injectDamage(disk, board.config, { what: 'transaction', how: 'bit', place, isCached: false });
+    assert.throws(() => recover(disk, board), JournalDamagedError, `at ${place}`);
+  }
+});
+
+test('a journal that a repair is setting aside gets no damage', async () => {
+  const { drive, config } = await createBoardWithHistory();
+  const disk = drive.disk.durableView();
+  writeRepairFence(disk, path.join(config.dataDir, 'snapshots'), 'moving');
+  assert.equal(injectBitRot(disk, config, { how: 'bit', place: 0, isCached: false }), null);
 });
