@@ -67,6 +67,12 @@ export class KnownBoards {
     );
   }
 
+  /** Whether the server is among `learners` only because this leader has stalled. */
+  isInDoubt(sid: number): boolean {
+    const heartbeat = this.options.zab.leading?.heartbeat;
+    return this.learners().some((it) => it.sid === sid && heartbeat?.isUnheardSinceStall(it));
+  }
+
   linkOf(sid: number): number | undefined {
     return this.learners().find((learner) => learner.sid === sid)?.link;
   }

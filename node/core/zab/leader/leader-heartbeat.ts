@@ -150,6 +150,14 @@ export class LeaderHeartbeat {
     return config.verifier.containsQuorum(this.responsive);
   }
 
+  /**
+   * Whether the learner has shown no sign of life since this process stalled. What is read just
+   * after a stall does not count, because it may have arrived at its start.
+   */
+  isUnheardSinceStall(handler: LearnerHandler): boolean {
+    return handler.lastReceivedMs < this.lastStallMs + this.intervalMs(handler);
+  }
+
   /** Whether the learner responded recently, not counting stalls of this process. */
   isResponsive(handler: LearnerHandler): boolean {
     return this.ctx.nowMs <= this.responsiveUntilMs(handler);
