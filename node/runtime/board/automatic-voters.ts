@@ -35,6 +35,8 @@ export interface AutomaticVotersOptions {
   readonly dialCheck: Pick<DialCheck, 'probe'>;
   readonly timers: Timers;
   readonly connected: () => ReadonlyMap<number, ConnectedServer>;
+  /** Whether a connected server may have failed unnoticed, while this leader was stalled. */
+  readonly isInDoubt: (sid: number) => boolean;
   readonly domains: () => Domains;
   readonly lastZxid: () => Zxid;
   readonly onCommitted: (text: string, version: Zxid) => void;
@@ -138,6 +140,8 @@ export class AutomaticVoters {
   private pauseReason(): string {
     const { config, configurations, timers } = this.options;
     if (configurations.pending !== null) return 'a reconfiguration is in progress';
+    // A demoted leader serves until its successor is ready, and would take itself for a standby.
+    if (!this.voters.includes(this.options.sid)) return 'a leadership transfer is in progress';
     if (timers.nowMs() - this.manualChangeAtMs < Math.min(MANUAL_STEP_MS, config.delayMs))
       return 'a manual change may still be in progress';
     if (configurations.committed.groups.size > 0)
@@ -215,9 +219,11 @@ export class AutomaticVoters {
 
   /** Decides again, because boards may have failed or returned during the probes. */
   private propose(probed: readonly number[]): void {
-    const { configurations, service, timers, onCommitted } = this.options;
+    const { configurations, service, timers, isInDoubt, onCommitted } = this.options;
     const change = this.evaluate();
-    if (change === null || change.promoted.some(({ sid }) => !probed.includes(sid))) {
+    const isProbed = change?.promoted.every(({ sid }) => probed.includes(sid));
+    // A change that keeps dead voters may never commit, and would block every later write.
+    if (change === null || !isProbed || this.voters.some(isInDoubt)) {
       this.isChanging = false;
       return;
     }

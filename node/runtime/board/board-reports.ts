@@ -57,6 +57,7 @@ export class BoardReports {
       lastZxid: options.lastZxid,
       dialCheck: () => options.dialCheck?.(),
       connected: () => this.connectedServers(),
+      isInDoubt: (sid) => this.known.isInDoubt(sid),
       onCommitted: () => this.refresh(),
     });
     this.known = new KnownBoards(options);

@@ -24,7 +24,7 @@ export interface VoterParts {
 
 interface VoterReportsOptions
   extends VoterParts,
-    Pick<AutomaticVotersOptions, 'connected' | 'lastZxid'> {
+    Pick<AutomaticVotersOptions, 'connected' | 'isInDoubt' | 'lastZxid'> {
   readonly dialCheck: () => DialCheck | undefined;
   readonly onCommitted: () => void;
 }
@@ -106,7 +106,7 @@ export class VoterReports {
 
   handleRoleChange(): void {
     this.stop();
-    const { config, zab, clock, connected, lastZxid, onCommitted } = this.options;
+    const { config, zab, clock, connected, isInDoubt, lastZxid, onCommitted } = this.options;
     const { configurations } = zab;
     const service = this.options.leaderService();
     const dialCheck = this.options.dialCheck();
@@ -119,6 +119,7 @@ export class VoterReports {
       dialCheck,
       timers: clock,
       connected,
+      isInDoubt,
       lastZxid,
       domains: () => this.domains,
       onCommitted: (text, version) => {

@@ -50,6 +50,7 @@ class Term extends ManualTimers {
     lastZxid: () => this.nowMs(),
     connected: () =>
       new Map(SIDS.filter((sid) => !this.offline.has(sid)).map((sid) => [sid, this.server(sid)])),
+    isInDoubt: () => false,
     dialCheck: { probe: (_sid, _boot, done) => done(this.probe()) },
     service: {
       reconfigure: (lines, version, done) => {
@@ -208,6 +209,17 @@ describe('automatic voters on a leader', () => {
     term.configurations.committed = withVoters(2);
     assert.equal(term.run(10), '12');
     assert.equal(term.run(1), '123');
+  });
+
+  it('changes nothing once the leader itself is demoted', () => {
+    const term = new Term();
+    const lines = SIDS.map(
+      (sid) => `server.${sid}=board${sid}:2888:3888${sid < 3 ? ':observer' : ''}`,
+    );
+    term.run(100);
+    term.configurations.committed = parse(lines, 9);
+    assert.equal(term.run(100), '345');
+    assert.equal(term.runtime.waitsFor, 'a leadership transfer is in progress');
   });
 
   it('retries a refused change once per delay', () => {
