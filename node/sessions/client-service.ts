@@ -392,6 +392,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
       // The fence: the client has abandoned this connection, and requests may still arrive on it.
       // This leader would reject them, but the next one does not know where the session is.
       session.connection.close('its session was used through another server');
+      this.onClose(session.connection);
     }
     return isAwaited || isOrphan;
   }

@@ -28,6 +28,7 @@ import { LogLimiter } from '../net/log-limiter.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ClientServiceOptions } from './client-service-options.ts';
 import type { ClientSession } from './client-session.ts';
+import type { Admission } from './limits/admission.ts';
 import type { ConnectionThrottle } from './limits/connection-throttle.ts';
 import type { LocalSessions } from './local-sessions.ts';
 import { issuePassword, verifyPassword } from './passwords.ts';
@@ -58,6 +59,7 @@ export interface HandshakeHost {
   readonly localSessions: LocalSessions | null;
   localSessionsFor(connection: ClientConnection): LocalSessions | null;
   readonly epoch: number;
+  readonly admission: Admission;
   readonly throttle: ConnectionThrottle;
   onClose(connection: ClientConnection): void;
   nowMs(): number;
@@ -242,6 +244,7 @@ export class Handshake {
       previous.close('its session was resumed on another connection');
       this.host.onClose(previous);
     }
+    this.host.admission.dropAbandoned(session);
     client.requestedSession = session;
     this.bySession.set(session, client);
     this.limitTimeout(client);

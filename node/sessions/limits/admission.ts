@@ -136,7 +136,19 @@ export class Admission {
   resume(): void {
     this.isPaused = false;
     this.inFlight.dropOrphans();
+    this.dropAbandoned();
     this.onCapacityFreed();
+  }
+
+  /**
+   * Drops the queued requests of closed connections, or of this session's. After an election or a
+   * handshake, the leader would accept them although the session may have written elsewhere since.
+   */
+  dropAbandoned(session?: SessionId): void {
+    const { length } = this.gate;
+    for (const client of this.gate.closedClients)
+      if (session === undefined || client.id.equals(session)) this.gate.drop(client);
+    this.options.metrics.counters.stale_requests_dropped += length - this.gate.length;
   }
 
   /**

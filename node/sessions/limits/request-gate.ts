@@ -130,6 +130,11 @@ export class RequestGate<C extends Requester> {
     if (queue !== undefined) this.closedQueues.add(queue);
   }
 
+  /** The disconnected clients that still have queued requests. */
+  get closedClients(): C[] {
+    return [...this.closedQueues].flatMap(({ requests }) => requests.head?.client ?? []);
+  }
+
   /** After one request is dropped, drops the client's later ones too, except closeSession. */
   drop(client: C): void {
     const queue = this.queues.get(client);

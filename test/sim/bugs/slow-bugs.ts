@@ -1,6 +1,7 @@
 /** Bugs that take a slow link or card for a dead one, or that tolerate it for too long. */
 import { generateSlowPlan } from '../link-plans.ts';
 import type { SlowFault } from '../slow-faults.ts';
+import { inEpisode } from './application-bugs.ts';
 import type { Bug } from './bug.ts';
 
 function only(kind: SlowFault['kind']): Pick<Bug, 'narrow' | 'seedsMax'> {
@@ -47,7 +48,6 @@ export const SLOW_BUGS: readonly Bug[] = [
     file: 'core/zab/leader/learner-lag',
     from: 'if (provenMs - missingSinceMs >= ctx.syncLimitMs)',
     to: 'if (false)',
-    seedsMax: 0,
-    test: 'sim/slow-conditions.slow',
+    ...inEpisode('slowLink', 30),
   },
 ];

@@ -377,7 +377,8 @@ export class SimBoard {
 
   /** As much of the response as the library's probes read. */
   private get srvrText(): string {
-    if (this.peer?.peer.isServing !== true) return 'not currently serving requests';
+    if (this.peer?.peer.isServing !== true || this.peer.peer.isLagging)
+      return 'not currently serving requests';
     return `Zookeeper version: 3.9\nMode: ${this.peer.role === 'leading' ? 'leader' : 'follower'}`;
   }
 
