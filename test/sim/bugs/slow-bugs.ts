@@ -48,6 +48,12 @@ export const SLOW_BUGS: readonly Bug[] = [
     file: 'core/zab/leader/learner-lag',
     from: 'if (provenMs - missingSinceMs >= ctx.syncLimitMs)',
     to: 'if (false)',
-    ...inEpisode('slowLink', 30),
+    // On a slow link, the learner also fails to renew its sessions, and so closes them.
+    extraPatch: {
+      file: 'sessions/expiry-guard',
+      from: 'upstream?.confirmTouch === undefined',
+      to: 'true',
+    },
+    ...inEpisode('slowLink', 20),
   },
 ];
