@@ -3,7 +3,7 @@
  * have been active since the leader's last ping.
  *
  * The leader does not acknowledge touches. Each report is therefore followed by a request about no
- * session, which every leader refuses. The link keeps the order, so the refusal confirms the report.
+ * session, which every leader refuses. The link is ordered, so the refusal confirms the report.
  */
 import { PendingQueue } from '../core/pending-queue.ts';
 import { OpCode } from '../core/request/op-code.ts';
