@@ -95,6 +95,15 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     seedsMax: 10,
   },
   {
+    name: 'replay-hides-part-of-a-transaction',
+    description: 'a replayed event does not name the skipped events of its own transaction',
+    file: 'mqtt/publish-items',
+    from: '{ stream: this.chain.stream, previous });',
+    to: '{ stream: this.chain.stream, previous: change.index > 0 ? replay.from : previous });',
+    narrow: (plan) => ({ ...lossyBrokerPlan(plan), participants: 1, observers: 0, faults: [] }),
+    seedsMax: 15,
+  },
+  {
     name: 'cursor-keeps-its-last-event',
     description: 'the cursor does not follow the events, so a lost tail goes unnoticed',
     file: 'mqtt/publisher',

@@ -9,7 +9,7 @@ import { PathFilter } from '../../../node/mqtt/path-filter.ts';
 import type { ReceivedEvent } from '../../helpers/mqtt/mqtt.ts';
 import { RuleSubscriber } from '../../helpers/mqtt/subscriber-rule.ts';
 import type { SimBroker } from '../world/sim-broker.ts';
-import type { Results } from './results.ts';
+import { MqttHistory } from './mqtt-history.ts';
 
 const RULE = 'verifiable';
 const CURSOR = 'picket/cursor';
@@ -48,7 +48,7 @@ export class GapChecker {
   private hasFinishedResync = false;
   private newestEpoch = 0;
   private needlessStream: string | undefined;
-  private changes: Results['changes'] = [];
+  private history = new MqttHistory([]);
 
   constructor(broker: SimBroker) {
     this.broker = broker;
@@ -76,11 +76,11 @@ export class GapChecker {
     this.newestEpoch = Math.max(this.newestEpoch, fields.epoch ?? 0);
   }
 
-  finish(changes: Results['changes'], prng: Prng): void {
+  finish(history: MqttHistory, prng: Prng): void {
     if (this.needlessStream !== undefined) {
       throw new Violation(RULE, `${this.needlessStream} starts a new stream without a reason`);
     }
-    this.changes = changes;
+    this.history = history;
     for (let i = 0; i < SUBSCRIBERS; i += 1) this.checkSubscriber(i, prng);
   }
 
@@ -131,26 +131,21 @@ export class GapChecker {
     return numbering;
   }
 
-  /** Within a transaction only the bridges know the order, so they must all agree on it. */
+  /** The messages cannot give the numbers, because a replay may skip any part of a transaction. */
   private number(filter: PathFilter): Numbering {
-    const selected = this.changes.filter(({ path }) => filter.isSelected(path));
-    const firstByZxid = new Map(selected.map(({ zxid }, i) => [zxid, i] as const).reverse());
-    const pathsByZxid = new Map<string, Map<number, string>>();
+    const events = this.history.events(filter);
+    const numbers = new Map(events.map(({ zxid, index }, i) => [`${zxid}/${index}`, i]));
+    const numberOf = ({ zxid, index }: ReceivedEvent): number =>
+      numbers.get(`${Number(zxid)}/${index}`) ?? Number.NaN;
     for (const { fields } of this.messages) {
       const { zxid, index, path, stream } = fields;
       if (index === undefined || path === undefined) continue;
       if (this.filters.get(stream)?.fingerprint !== filter.fingerprint) continue;
-      const paths = pathsByZxid.get(zxid) ?? new Map<number, string>();
-      if ((paths.get(index) ?? path) !== path || !filter.isSelected(path)) {
+      if (events[numberOf(fields)]?.path !== path) {
         throw new Violation(RULE, `${path} is published as event ${index} of ${zxid}`);
       }
-      pathsByZxid.set(zxid, paths.set(index, path));
     }
-    const numberOf = ({ zxid, index = 0 }: ReceivedEvent): number => {
-      const earlier = [...(pathsByZxid.get(zxid)?.keys() ?? [])].filter((it) => it < index);
-      return (firstByZxid.get(Number(zxid)) ?? Number.NaN) + earlier.length;
-    };
-    return { count: selected.length, numberOf };
+    return { count: events.length, numberOf };
   }
 }
 

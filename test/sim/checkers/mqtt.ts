@@ -16,7 +16,7 @@ import { STREAM } from '../ensemble.ts';
 import type { SimBroker } from '../world/sim-broker.ts';
 import type { Checker, CheckerContext } from './checker.ts';
 import { GapChecker } from './mqtt-gaps.ts';
-import { isPublic } from './mqtt-history.ts';
+import { isPublic, MqttHistory } from './mqtt-history.ts';
 import type { Results } from './results.ts';
 
 const RULE = 'published';
@@ -56,13 +56,16 @@ export class MqttChecker implements Checker {
   readonly gaps: GapChecker | undefined;
   private privateValue: string | undefined;
   private readonly scene: Pick<CheckerContext, 'ensemble' | 'plan'>;
-  private readonly results: Pick<Results, 'changes'>;
+  private readonly results: Pick<Results, 'changes' | 'committed'>;
   private readonly events: Message[] = [];
   /** The payloads of events that had left the sender's ring. */
   private readonly evicted = new Set<string>();
   private readonly dataMessages: DataMessage[] = [];
 
-  constructor(scene: Pick<CheckerContext, 'ensemble' | 'plan'>, results: Pick<Results, 'changes'>) {
+  constructor(
+    scene: Pick<CheckerContext, 'ensemble' | 'plan'>,
+    results: Pick<Results, 'changes' | 'committed'>,
+  ) {
     this.scene = scene;
     this.results = results;
     const { broker, time } = scene.ensemble;
@@ -101,7 +104,7 @@ export class MqttChecker implements Checker {
     }
     this.checkDataMessages();
     this.checkState(broker);
-    this.gaps?.finish(this.results.changes, ensemble.prng(STREAM.subscribers));
+    this.gaps?.finish(new MqttHistory(this.results.committed), ensemble.prng(STREAM.subscribers));
   }
 
   private checkEvents(filter: PathFilter): void {

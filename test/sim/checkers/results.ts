@@ -22,6 +22,7 @@ import type { Checker, CheckerContext } from './checker.ts';
 import { QuotaModel } from './quota-model.ts';
 
 export class Results extends ResponseChecker implements Checker {
+  readonly committed: Agreement['committed'];
   private readonly scene: CheckerContext;
   private readonly quotas: QuotaModel;
 
@@ -33,6 +34,7 @@ export class Results extends ResponseChecker implements Checker {
     const model = new ZnodeModel();
     const quotas = new QuotaModel(model);
     super({ history: scene.history, committed, model, quotas, isForeign });
+    this.committed = committed;
     this.scene = scene;
     this.quotas = quotas;
   }

@@ -212,6 +212,21 @@ describe('a subscriber of only the topics of a quiet subtree', () => {
     assert.equal(broker.events.filter(({ path }) => path === DOOR).length, 1 + 20);
   });
 
+  test('gets its part of a transaction, whose skipped events are gaps for others', () => {
+    const { broker, tree, burst } = start();
+    const [camera, gate, lamp, pump] = ['/yard/camera', '/gate', '/lamp', '/pump'] as const;
+    for (const path of [gate, lamp, pump]) tree.create(path, '');
+    broker.settle();
+    const before = broker.subscriber.summary.length;
+    tree.multi([camera, gate, camera, lamp], 'on');
+    tree.multi([pump, camera], 'on');
+    tree.multi([gate], 'off');
+    burst();
+    broker.settle();
+    const expected = ['gap', gate, 'gap', lamp, pump, 'gap', gate];
+    assert.deepEqual(broker.subscriber.summary.slice(before, before + expected.length), expected);
+  });
+
   test('gets them after a broker outage', () => {
     const { broker, burst, assertComplete } = start();
     broker.restart(broker.retained, burst);
