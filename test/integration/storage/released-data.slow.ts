@@ -4,12 +4,15 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { END_MARK_NAME } from '../../../node/log/journal/end-mark.ts';
+import { RecordType } from '../../../node/log/journal/record.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
 import { loadAges } from '../../../node/log/snapshots/ages-file.ts';
 import { readPicketData } from '../../../node/offline/picket-data.ts';
+import { parseStateLines } from '../../../node/replica/state-file.ts';
 import { readVoters } from '../../../node/replica/voters-file.ts';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
-import { isBefore, RELEASES } from '../../helpers/apache/released.ts';
+import { isBefore, RELEASES, RELEASES_TO_RUN } from '../../helpers/apache/released.ts';
 import { picketOutput } from '../../helpers/commands/run-picket.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
@@ -20,6 +23,7 @@ import {
   type ServerContent,
 } from '../../helpers/servers/server-content.ts';
 import { ServerHome } from '../../helpers/servers/server-home.ts';
+import { readEnd } from '../../helpers/storage/journal-end.ts';
 
 const FIXTURES = path.join(REPO_DIR, 'test/fixtures');
 const folders = RELEASES.flatMap(({ version }) => {
@@ -56,6 +60,33 @@ test('the voter list and the transaction ages stored by 0.2.0 are read', () => {
     assert.ok(ages !== null && ages.nowMs > 0 && ages.points.length > 0, name);
   }
 });
+
+for (const { version } of RELEASES.filter((it) => !isBefore(it, '0.5.0'))) {
+  test(`the checksums in the state files of ${version} are verified`, () => {
+    for (const name of ['ensemble', 'voters', 'lineage', 'superseded']) {
+      const file = path.join(FIXTURES, `released-${version}/boards/superseded/data`, name);
+      const text = fs.readFileSync(file, 'utf8');
+      assert.deepEqual(parseStateLines(Buffer.from(text)), text.match(/^[^#\n].*/gm), name);
+      assert.deepEqual(parseStateLines(Buffer.from(`${text.trimEnd()}0\n`)), [], name);
+    }
+  });
+
+  // A start ignores a mark that it cannot read, so intact data would not show that.
+  test(`the end mark of ${version} tells a lost last write from a torn one`, (context) => {
+    const home = createHomeFromFixture(`released-${version}/standalone`);
+    context.after(() => home.remove());
+    const { dataDir } = home;
+    const read = () => readPicketData({ dataDir, dataLogDir: dataDir });
+    // The stop has begun another segment, which would also reveal the loss.
+    fs.rmSync(readEnd(dataDir).file);
+    const { file, records } = readEnd(dataDir);
+    const { offset } = records.findLast(({ type }) => type === RecordType.txn) ?? assert.fail();
+    fs.writeFileSync(file, fs.readFileSync(file).fill(0, offset));
+    assert.throws(read, /which was flushed up to byte/);
+    fs.rmSync(path.join(dataDir, 'snapshots', END_MARK_NAME));
+    assert.doesNotThrow(read);
+  });
+}
 
 for (const release of RELEASES) {
   const { version } = release;
@@ -97,6 +128,10 @@ for (const folder of folders) {
       const { tree } = readPicketData({ dataDir, dataLogDir: dataDir });
       assert.deepEqual(extractContent(tree), readExpected(folder));
     });
+
+    // With `--short`, servers run on only one folder of each earlier release.
+    const isInFull = RELEASES_TO_RUN.some(({ version }) => folder.includes(version));
+    if (!isInFull && !folder.endsWith('/after-kill')) return;
 
     test('a server starts from it, serves all of it and accepts writes', async (context) => {
       const home = createHomeFromFixture(folder);

@@ -17,6 +17,7 @@ import {
   saveBoard,
 } from '../../../helpers/commands/saved-boards.ts';
 import type { SetupBoard } from '../../../helpers/commands/setup-board.ts';
+import { flipByte } from '../../../helpers/servers/server-home.ts';
 import { eventually } from '../../../helpers/system/processes.ts';
 
 const [clone = '', target = ''] = process.argv.slice(2);
@@ -40,8 +41,11 @@ async function saveRepair(name: string, isReached: (files: string[]) => boolean)
   const list = (folder: string): string[] => fs.readdirSync(third.path(`data/${folder}`));
   for (let step = 1; ; step += 1) {
     loadBoard(third, path.join(target, 'joined-3'));
-    const segment = list('journal').find((it) => it.endsWith('.seg'));
-    fs.writeFileSync(third.path(`data/journal/${segment}`), 'damage', { flag: 'r+' });
+    // A start skips damage that costs no transaction.
+    for (const file of list('journal').map((it) => third.path(`data/journal/${it}`))) {
+      const offset = fs.readFileSync(file).indexOf('/kept');
+      if (offset !== -1) flipByte(file, offset);
+    }
     const { program = [], env = {} } = killedAt(step);
     await third.run('server', { program: program.map((it) => (it === MAIN ? main : it)), env });
     const files = [...list('journal'), ...list('snapshots')];
