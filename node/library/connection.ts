@@ -66,7 +66,8 @@ export class Connection {
   private readonly queue: RequestQueue;
   private readonly closed = new AbortController();
   private hasConnected = false;
-  private hasDisconnected = false;
+  /** The latest login is that of a reconnect, so no caller would get its error. */
+  private isLoginRepeated = false;
   private closing: Promise<void> | undefined;
 
   /** A given `dial` overrides `tls` and `sasl`; `tls` then only indicates that `dial` uses TLS. */
@@ -170,6 +171,7 @@ export class Connection {
     const credentials = toCredentials(login);
     let answered: Promise<unknown> = Promise.resolve();
     const send: Request<void>['send'] = async (client) => {
+      this.isLoginRepeated = false;
       this.logins.push(login);
       this.credentials.push(credentials);
       // Errors can be ignored: if the session ends, the next session repeats the login, and a
@@ -245,11 +247,10 @@ export class Connection {
       this.failure = new PicketError('AuthFailed', {
         detail: this.session.client.failure?.message,
       });
-      // A reconnect has no caller who would get the error.
-      if (this.hasDisconnected) this.report(this.failure);
+      if (this.isLoginRepeated) this.report(this.failure);
       return void this.close();
     }
-    if (event === 'Disconnected') this.hasDisconnected = true;
+    if (event === 'Disconnected') this.isLoginRepeated = true;
     if (event === 'Expired') {
       const expired = this.session;
       this.session = this.openSession();
