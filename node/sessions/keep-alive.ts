@@ -15,8 +15,11 @@ import type { SessionReplies } from './session-replies.ts';
 
 /** A ping waits for two checks at most. kazoo allows a third of the timeout, less 0.4 s. */
 const CHECKS_PER_TIMEOUT = 10;
-/** A client that has not pinged gets a ping reply after this fraction of its timeout. */
-const SILENCE_FRACTION = 1 / 3;
+/**
+ * A client that has not pinged gets a ping reply after this fraction of its timeout: a check before
+ * the expiry guard would forbid it, if a large write delays the leader's confirmations.
+ */
+const SILENCE_FRACTION = 1 / 5;
 
 export interface KeepAliveOptions {
   readonly session: HostedSession & { lastRequestAtMs: number; readonly renewsItself: boolean };

@@ -5,8 +5,8 @@
  */
 
 const DELAY_MS = 500;
-/** `DELAY_MS` at 4 Mbit/s. On a faster link, the window doubles with each round trip. */
-const BYTES_MIN = 256 * 1024;
+/** `DELAY_MS` at 2 Mbit/s. On a faster link, the window doubles with each round trip. */
+const BYTES_MIN = 128 * 1024;
 /** Only this share of a write must fit, so that one large write travels while another is stored. */
 const FIT_FRACTION = 1 / 4;
 

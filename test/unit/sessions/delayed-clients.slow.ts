@@ -140,7 +140,7 @@ test('a client that waits without pinging is kept alive until its write complete
   ]) {
     if (expected[0] === 1) bench.commitSetData(client, 1, 1);
     bench.touchedAtMs.clear();
-    bench.clock.time.runFor(TIMEOUT_MS / 2);
+    bench.clock.time.runFor(TIMEOUT_MS / 4);
     assert.deepEqual([...xidsOf(client), bench.touchedAtMs.size], expected);
   }
 });

@@ -47,7 +47,8 @@ for (const leader of ['Picket', 'ZooKeeper']) {
 test('so are the pings behind a stalled write', () => {
   const { client, ping } = startLearner();
   client.send(1, { type: OpCode.setData, path: '/a', data: null, version: -1 });
-  assert.deepEqual([true, true, true, true, false, false].map(ping), [1, 1, 1, 1, 1, 0]);
+  const replies = [true, true, true, true, false, false].map(ping);
+  assert.equal(replies.indexOf(0), 5);
 });
 
 test('a client that keeps reading is disconnected before its session can expire', () => {

@@ -72,5 +72,5 @@ test('on a fast link, the writes in flight double with each round trip', () => {
     for (; xid <= bench.forwarded.length; xid += 1) bench.commitSetData(greedy, xid, xid);
     bench.clock.time.runFor(5);
   }
-  assert.ok(rounds <= 6, `${rounds} round trips`);
+  assert.ok(rounds <= 7, `${rounds} round trips`);
 });
