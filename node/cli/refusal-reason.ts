@@ -2,11 +2,13 @@
  * Finds out why a server refuses a session. Like ZooKeeper, a server without a quorum just closes
  * the connection, so the reason must be requested with `srvr`.
  */
+
 import { ZooKeeperError } from '../client/client-error.ts';
 import { sendFourLetterWord } from '../client/four-letter-word.ts';
 import { parseSrvr } from '../client/srvr-response.ts';
 import type { Endpoint } from '../client/transport.ts';
 import { printable } from '../core/printable.ts';
+import { LAGGING } from '../core/zab/leader/catch-up.ts';
 
 const TIMEOUT_MS = 1000;
 const REASON_LENGTH_MAX = 400;
@@ -29,6 +31,7 @@ export async function queryRefusalReason(
     return 'the server has no quorum and accepts only read-only clients';
   }
   if (kind !== 'notServing') return failure.message;
+  if (reason === LAGGING) return `the server is ${LAGGING}`;
   const detail = reason === undefined ? '' : ` (${printable(reason.slice(0, REASON_LENGTH_MAX))})`;
   return `the server has no quorum${detail}`;
 }

@@ -8,8 +8,13 @@ import { srvrStatusLines, statusLines } from '../../../node/cli/status/status-te
 import { parseSrvr } from '../../../node/client/srvr-response.ts';
 import { formatAge } from '../../../node/core/boards/board-format.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
+import { LAGGING } from '../../../node/core/zab/leader/catch-up.ts';
 import { decodeBoards } from '../../../node/ensemble/boards-response.ts';
-import type { BoardStatus, EnsembleStatus } from '../../../node/ensemble/ensemble-status.ts';
+import {
+  type BoardStatus,
+  type EnsembleStatus,
+  queryEnsembleStatus,
+} from '../../../node/ensemble/ensemble-status.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 const MINUTE_MS = 60_000;
@@ -55,6 +60,14 @@ describe('picket status output', () => {
       looking,
       /Server 1 last served with the voters 1, 2, 3, 4, 5, and it needs a majority/,
     );
+  });
+
+  it('is degraded while an observer is too far behind', async () => {
+    const observer = board(4, { role: 'observing', isObserver: true, catchUp: LAGGING });
+    const boards = [board(1), board(2, { role: 'leading' }), board(3), observer];
+    const view = { ...boardsView(ensemble({ boards })), version: '0.5.0' };
+    const result = await queryEnsembleStatus(view, { host: '127.0.0.1', port: 0 });
+    assert.match(statusLines(result, 1).join(' '), /^Degraded.* observing .* too far behind/);
   });
 
   it('does not warn about a server that waits to be added', () => {
