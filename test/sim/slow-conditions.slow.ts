@@ -237,8 +237,8 @@ for (const areAllSlow of [false, true]) {
     const trial = await Trial.start(['syncLimit=2']);
     const client = await trial.connect();
     for (const { drive } of areAllSlow ? trial.ensemble.boards : [trial.three])
-      drive.bytesPerMs = 500;
-    trial.write(client, 60, MB / 20);
+      drive.bytesPerMs = 1000;
+    trial.write(client, 120, MB / 20);
     for (let second = 0; second < 7; second += 1) {
       if (second === 3) assert.equal(trial.elections, 0);
       trial.write(client, 1, 10);

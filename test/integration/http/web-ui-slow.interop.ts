@@ -41,20 +41,22 @@ interopTest('slow peers are reported', ['chromium'], async (t) => {
     const timeout = { from: leader, to: slow, silenceMs: 25_000, timeoutMs: 50_000, agoMs: 0 };
     impostor.send({ type: 'timeout', timeout });
     await until('the metric', WAIT_MS, async () =>
-      /^zk_heartbeat_timeout_ms\t[45]\d{4}$/m.test(await fourLetter(server.clientPort, 'mntr')),
+      /^zk_heartbeat_timeout_ms\t[2-4]\d{3}$/m.test(await fourLetter(server.clientPort, 'mntr')),
     );
     await impostor.close();
     const cause = `servers ${[slow, leader].sort().join(' and ')} had no contact for 25000 ms`;
-    const line = new RegExp(`Heartbeat timeout: \\d{5} ms \\(raised \\d+ s ago, because ${cause}`);
+    const line = new RegExp(`Heartbeat timeout: \\d{4} ms \\(raised \\d+ s ago, because ${cause}`);
     assert.match(await status(), line);
     assert.match((await runPicket(['doctor', path.join(server.dir, 'zoo.cfg')])).output, line);
   });
 
-  await t.test('the progress of a copy', async () => {
+  await t.test('the progress of a copy', async (step) => {
     const url = `http://board.test:${await awaitAdminPort(ensemble, other)}/`;
     const user = await BrowserUser.open(t, browser, url, PHONE);
     const impostor = connect();
     assert.ok(await impostor.receiveHistory(slow, -1));
+    const pings = setInterval(() => impostor.send({ type: 'ping', zxid: 0, sessions: [] }), 150);
+    step.after(() => clearInterval(pings));
     const card = `article[aria-label="Server ${slow}"]`;
     for (const storedPercent of [40, 70]) {
       impostor.send({ type: 'progress', storedPercent });

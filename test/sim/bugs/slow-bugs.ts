@@ -40,7 +40,7 @@ export const SLOW_BUGS: readonly Bug[] = [
     from: 'if (!this.isQuorumStalled)',
     to: 'if (true)',
     seedsMax: 0,
-    test: 'sim/slow-conditions.slow',
+    test: 'unit/core/zab/leader-broadcast.test',
   },
   {
     name: 'lagging-learner-keeps-its-clients',

@@ -231,6 +231,24 @@ describe('a follower', () => {
     });
   }
 
+  it('stays connected if the other disks stalled one write later, and recover first', () => {
+    const driver = startLeader({ participants: 5 });
+    driver.joinLearner(40, 4, parseZxid('1.2'));
+    for (const [zxid, stallMs] of [
+      ['2.1', 0],
+      ['2.2', 3000],
+      ['2.3', 100],
+    ] as const) {
+      driver.propose(zxid);
+      for (let ms = 0; ms < stallMs; ms += 100) {
+        for (const link of [20, 30, 40]) driver.message(link, ping);
+        assert.doesNotMatch(driver.advance(100).join(), /close/);
+      }
+      driver.durable();
+      for (const link of [30, 40]) driver.ack(link, zxid);
+    }
+  });
+
   it('stays connected if it lags but keeps acknowledging', () => {
     const driver = startLeader();
     for (let i = 1; i <= 30; i += 1) {
