@@ -8,7 +8,7 @@
  * requests of one client.
  */
 
-import type { Cancel, Clock } from '../core/clock.ts';
+import { type Cancel, type Clock, COARSE_STEP_MS } from '../core/clock.ts';
 import { LIMITS } from '../core/limits.ts';
 import type { Log } from '../core/log-sink.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
@@ -64,6 +64,8 @@ export interface Proposer {
 export interface LeaderServiceOptions {
   readonly sid: number;
   readonly tickTimeMs: number;
+  /** How far delays between the servers have raised the heartbeat timeout. */
+  readonly heartbeatRiseMs: () => number;
   readonly skipAcl: boolean;
   readonly aclSchemes?: readonly string[];
   readonly anySaslUser?: string | undefined;
@@ -88,6 +90,11 @@ export interface LeaderServiceOptions {
 type ReconfigCallback = (version: Zxid | null) => void;
 
 const NO_CXID = 0;
+const EXPIRY_STEP_TICKS = 1 / 40;
+/** What a session gets beyond its timeout, for a delayed ping: usually, and on slow links. */
+const GRACE_TICKS = 3 / 8;
+const SLOW_GRACE_TICKS = 3 / 2;
+const GRACE_MS_MAX = 750;
 const SUPER_USER: Ids = [{ scheme: 'super', id: '' }];
 /** A session id and a timeout. */
 const REVALIDATE_BYTES = 12;
@@ -155,7 +162,10 @@ export class LeaderService implements Upstream {
     this.window = new ProposalWindow(options.window, this.prepMetrics, () =>
       options.proposer.journalBacklogBytes(),
     );
-    this.tracker = new SessionTracker(options.tickTimeMs);
+    const stepMs = Math.ceil(options.tickTimeMs * EXPIRY_STEP_TICKS);
+    this.tracker = new SessionTracker(stepMs, options.tickTimeMs * SLOW_GRACE_TICKS);
+    // The election has already delayed every expiry, so the usual grace starts with the first check.
+    this.setGrace(0);
     this.gate = new SessionGate(this.tracker, options.sid, options.localSessions);
     const nowMs = Math.floor(options.clock.monotonicMs());
     for (const [id, timeoutMs] of options.replica.tree.sessions.entries()) {
@@ -445,7 +455,7 @@ export class LeaderService implements Upstream {
     sid: number,
     respond: (isValid: boolean) => void,
   ): void {
-    if (this.tracker.touch(session, timeoutMs, this.nowMs())) {
+    if (this.tracker.touch(session, timeoutMs, this.nowMs(), true)) {
       respond(this.tracker.setOwner(session, sid, this.lastRequestNumber));
       return;
     }
@@ -505,11 +515,19 @@ export class LeaderService implements Upstream {
 
   private scheduleExpiry(): void {
     const { clock, tickTimeMs } = this.options;
-    const delayMs = Math.floor(tickTimeMs / 2);
+    const intervalMs = Math.floor(tickTimeMs / 2);
+    const dueMs = (this.tracker.nextDeadlineMs() ?? Number.POSITIVE_INFINITY) - this.nowMs();
+    const delayMs = Math.max(1, Math.min(intervalMs, dueMs));
     const scheduledAtMs = this.nowMs() + delayMs;
     // Read any pings that arrived during a process pause before expiring sessions.
     const expire = (): void => clock.afterIteration(() => this.expire(scheduledAtMs));
-    this.cancelExpiry = clock.after(delayMs, expire, 'coarse');
+    const isNear = dueMs < intervalMs + COARSE_STEP_MS;
+    this.cancelExpiry = clock.after(delayMs, expire, isNear ? undefined : 'coarse');
+  }
+
+  private setGrace(usualMs: number): void {
+    const { tickTimeMs, heartbeatRiseMs } = this.options;
+    this.tracker.graceMs = Math.min(usualMs + 2 * heartbeatRiseMs(), tickTimeMs * SLOW_GRACE_TICKS);
   }
 
   private expire(scheduledAtMs: number): void {
@@ -517,7 +535,9 @@ export class LeaderService implements Upstream {
     // Extend sessions after a process pause. Learners report session activity only in reply to a
     // ping, and this leader sent no pings during the pause.
     const pausedMs = this.nowMs() - scheduledAtMs;
-    if (pausedMs > this.options.tickTimeMs) this.tracker.postpone(pausedMs);
+    const { tickTimeMs } = this.options;
+    if (pausedMs > Math.min(tickTimeMs, COARSE_STEP_MS)) this.tracker.postpone(pausedMs);
+    this.setGrace(Math.min(tickTimeMs * GRACE_TICKS, GRACE_MS_MAX));
     const expired = this.tracker.takeExpired(this.nowMs());
     this.logExpired(expired);
     this.options.replica.metrics.counters.stale_sessions_expired += expired.length;

@@ -8,7 +8,7 @@ import { buildZabConfig } from '../config/zab-config.ts';
 import { formatServers } from '../core/boards/domains.ts';
 import type { Limits } from '../core/limits.ts';
 import { printable } from '../core/printable.ts';
-import type { ReconfigOptions, ReconfigState } from '../core/request/prepare-scope.ts';
+import type { ReconfigOptions } from '../core/request/prepare-scope.ts';
 import { DataTree } from '../core/tree/data-tree.ts';
 import { CONFIG_PATH } from '../core/tree/special-znodes.ts';
 import { ENSEMBLE_ID_DIGITS, type EnsembleId } from '../core/zab/identity.ts';
@@ -346,11 +346,11 @@ export function newLeaderService(
   ages: TransientAges,
   proposer: Proposer,
   clients: ClientService,
-  state: ReconfigState | null,
+  zab: ZabPeer,
 ): LeaderService {
   const logLimiter = new LogLimiter(clock);
   const reconfig: ReconfigOptions = {
-    state,
+    state: zab.leading?.reconfiguration ?? null,
     votersMin: config.standaloneEnabled ? 2 : 1,
     allowsMultipleAddresses: config.multiAddressEnabled,
     onRefused: (reason) =>
@@ -360,6 +360,7 @@ export function newLeaderService(
   return new LeaderService({
     sid: config.sid,
     tickTimeMs: config.tickTimeMs,
+    heartbeatRiseMs: () => Math.max(0, zab.heartbeatTimeout.timeoutMs - config.heartbeats.limitMs),
     skipAcl: config.skipAcl,
     aclSchemes: clients.aclSchemes,
     anySaslUser: config.logins.anySaslUser,

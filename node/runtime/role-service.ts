@@ -76,16 +76,7 @@ export class RoleService {
     const { options, limits, zab, store, net, replica, ages, clients, step } = this.parts;
     const { config, clock: timers } = options;
     this.proposer = new BatchProposer({ zab, step, timers, store, net });
-    const reconfig = zab.leading?.reconfiguration ?? null;
-    const service = newLeaderService(
-      options,
-      limits,
-      replica,
-      ages,
-      this.proposer,
-      clients,
-      reconfig,
-    );
+    const service = newLeaderService(options, limits, replica, ages, this.proposer, clients, zab);
     this.leaderService = service;
     // leaderServes=no applies only if other servers can serve the clients.
     if (config.leaderServes || config.servers.length <= 1) clients.begin(service, epoch);

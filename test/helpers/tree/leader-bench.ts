@@ -37,6 +37,7 @@ export class LeaderHarness {
   readonly syncs: number[] = [];
   readonly disconnected: number[] = [];
   journalBacklogBytes = 0;
+  heartbeatRiseMs = 0;
   private readonly hasLocalSessions: boolean;
   private zxid = 0x100000000;
   private service: LeaderService | null = null;
@@ -70,6 +71,7 @@ export class LeaderHarness {
     const service = new LeaderService({
       sid: LEADER,
       tickTimeMs: TICK_MS,
+      heartbeatRiseMs: () => this.heartbeatRiseMs,
       skipAcl: false,
       hasTtlNodes: true,
       enforcesQuota: true,

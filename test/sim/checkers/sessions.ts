@@ -23,7 +23,7 @@ const SCAN_INTERVAL = 128;
 /** The longest timeout that a client requests. */
 export const TIMEOUT_TICKS_MAX = 20;
 
-/** Deadlines are rounded up to a tick, and checked every half tick. */
+/** Covers the longest grace period of a session. */
 const SLACK_TICKS = 2;
 
 /** How long the idle phase must last for every abandoned session to expire. */

@@ -22,17 +22,17 @@ const rejectionOf = (session: SessionId) => ({
   lastZxid: 0,
 });
 
-test('a new leader gives every session in the tree its full timeout, rounded up to a tick', () => {
+test('a new leader gives every session in the tree its full timeout, and little more', () => {
   const harness = new LeaderHarness();
   harness.restoreSession(SHORT, 2000);
   harness.restoreSession(LONG, 5000);
   // The election takes longer than either session's timeout.
   harness.clock.time.runFor(60_000);
   harness.lead();
-  harness.clock.time.runFor(2900);
+  harness.clock.time.runFor(2000);
   assert.deepEqual(harness.closedSessions(), []);
   harness.clock.time.runFor(10_000);
-  assert.deepEqual(harness.closedSessions(), [`${SHORT} at 63000`, `${LONG} at 66000`]);
+  assert.deepEqual(harness.closedSessions(), [`${SHORT} at 62025`, `${LONG} at 65025`]);
 });
 
 test("the first server to forward a session's write owns it, until the client moves", () => {
@@ -58,6 +58,25 @@ test('a queued write from an earlier connection fails, even if the session has r
   service.journalFlushed();
   harness.clock.time.runFor(0);
   assert.deepEqual(harness.proposed[1]?.txn, { type: OpCode.error, err: -118 });
+});
+
+test('a session gets a tick and a half more after a late ping, or while the servers see delays', () => {
+  for (const [gapMs, riseMs, graceMs] of [
+    [1600, 0, 375],
+    [2500, 0, 1500],
+    [1600, 900, 1500],
+  ] as const) {
+    const harness = new LeaderHarness();
+    harness.restoreSession(LONG, 5000);
+    harness.heartbeatRiseMs = riseMs;
+    const service = harness.lead();
+    for (const waitMs of [gapMs, 1000]) {
+      harness.clock.time.runFor(waitMs);
+      service.touch(LONG, 5000);
+    }
+    harness.clock.time.runFor(10_000);
+    assert.deepEqual(harness.closedSessions(), [`${LONG} at ${gapMs + 6025 + graceMs}`]);
+  }
 });
 
 test('a handshake with a shorter timeout does not bring the expiry forward', () => {
@@ -93,7 +112,7 @@ test('an unknown session can write only if local sessions are enabled', () => {
     'the upgraded session belongs to server 3',
   );
   harness.clock.time.runFor(10_000);
-  assert.deepEqual(harness.closedSessions(), [`${UNKNOWN_SESSION} at 4000`]);
+  assert.deepEqual(harness.closedSessions(), [`${UNKNOWN_SESSION} at 3025`]);
   assert.equal(
     harness.forward(3, UNKNOWN_SESSION, WRITE),
     'error -112',
@@ -106,7 +125,7 @@ test('revalidating a closing session fails only once the close is committed', ()
   harness.restoreSession(SHORT, 2000);
   const service = harness.lead(true);
   harness.clock.time.runFor(10_000);
-  assert.deepEqual(harness.closedSessions(), [`${SHORT} at 3000`]);
+  assert.deepEqual(harness.closedSessions(), [`${SHORT} at 2025`]);
   harness.revalidate(2, SHORT, 2000);
   harness.revalidate(3, SHORT, 2000);
   // The next leader might lack that proposal, and then the session would survive.
@@ -139,13 +158,13 @@ test('a renewal grants a full timeout, and is answered once a quorum has confirm
   const harness = new LeaderHarness();
   harness.restoreSession(SHORT, 2000);
   const service = harness.lead(true);
-  harness.clock.time.runFor(2500);
+  harness.clock.time.runFor(500);
   service.fromLearner(2, 2, { type: 'renew', session: SHORT, id: 7 });
   assert.deepEqual([harness.sent, harness.syncs], [[], []]);
   service.syncDone(1);
   assert.deepEqual(harness.sent, [{ type: 'renewed', session: SHORT, id: 7, isValid: true }]);
   harness.clock.time.runFor(10_000);
-  assert.deepEqual(harness.closedSessions(), [`${SHORT} at 5000`]);
+  assert.deepEqual(harness.closedSessions(), [`${SHORT} at 2900`]);
 });
 
 test('a session is not renewed if it is unknown, or if its expiry waits for the disks', () => {
@@ -154,7 +173,7 @@ test('a session is not renewed if it is unknown, or if its expiry waits for the 
   harness.restoreSession(LONG, 5000);
   const service = harness.lead(true);
   harness.clock.time.runFor(10_000);
-  assert.deepEqual(harness.closedSessions(), [`${SHORT} at 3000`], 'the other expiry is queued');
+  assert.deepEqual(harness.closedSessions(), [`${SHORT} at 2025`], 'the other expiry is queued');
   for (const session of [SHORT, LONG, UNKNOWN_SESSION]) {
     service.fromLearner(2, 2, { type: 'renew', session, id: 7 });
     assert.deepEqual(harness.sent.pop(), { type: 'renewed', session, id: 7, isValid: false });

@@ -1,17 +1,26 @@
 /**
  * The leader's session table: when each session expires and which server owns it. Expiry times are
- * rounded up to whole ticks, so sessions expire in batches and a touch is cheap. A new leader
+ * rounded up to whole steps, so sessions expire in batches and a touch is cheap. A new leader
  * starts with an empty tracker and gives every session its full timeout.
  */
 import { invariant } from '../../invariant.ts';
 import { ErrorCode } from '../../request/error-code.ts';
 import { type SessionId, SessionMap } from '../../session-id.ts';
 
+/** Clients ping within a third of their timeout. One that is silent for this share is late. */
+const LATE_FRACTION = 0.45;
+/** The same before a handshake, since a client may wait this long for a dead server. */
+const LATE_HANDSHAKE_FRACTION = 2 / 3;
+/** How long a late client counts as being on a slow link. */
+const SLOW_MS = 600_000;
+
 interface TrackedSession {
   readonly id: SessionId;
   readonly timeoutMs: number;
   /** The key of the session's bucket. */
   deadlineMs: number;
+  touchedAtMs: number;
+  slowUntilMs: number;
   /** An expired session cannot be touched, but may write until its closeSession is proposed. */
   isExpired: boolean;
   isClosing: boolean;
@@ -27,13 +36,18 @@ export type SessionCheck =
   | typeof ErrorCode.sessionMoved;
 
 export class SessionTracker {
-  private readonly tickTimeMs: number;
+  /** Added to the timeout that a touch grants. */
+  graceMs = 0;
+  private readonly slowGraceMs: number;
+  private readonly stepMs: number;
   private readonly tracked = new SessionMap<TrackedSession>();
   private readonly buckets = new Map<number, Set<TrackedSession>>();
 
-  constructor(tickTimeMs: number) {
-    invariant(tickTimeMs > 0, 'the tick time is positive', { tickTimeMs });
-    this.tickTimeMs = tickTimeMs;
+  /** `slowGraceMs` replaces `graceMs` for a session whose client has recently been late. */
+  constructor(stepMs: number, slowGraceMs = 0) {
+    this.slowGraceMs = slowGraceMs;
+    invariant(stepMs > 0, 'the step is positive', { stepMs });
+    this.stepMs = stepMs;
   }
 
   get size(): number {
@@ -54,6 +68,8 @@ export class SessionTracker {
       id,
       timeoutMs,
       deadlineMs: 0,
+      touchedAtMs: nowMs,
+      slowUntilMs: 0,
       isExpired: false,
       isClosing: false,
       owner: null,
@@ -68,10 +84,15 @@ export class SessionTracker {
    * false if the session is unknown, expired or closing. The deadline never moves earlier: the
    * client may not know yet that another server has granted it a shorter timeout.
    */
-  touch(id: SessionId, timeoutMs: number | null, nowMs: number): boolean {
+  touch(id: SessionId, timeoutMs: number | null, nowMs: number, isHandshake = false): boolean {
     const session = this.tracked.get(id);
     if (session === undefined || session.isExpired || session.isClosing) return false;
-    const deadlineMs = this.deadlineOf(nowMs + (timeoutMs ?? session.timeoutMs));
+    const grantedMs = timeoutMs ?? session.timeoutMs;
+    const lateMs = grantedMs * (isHandshake ? LATE_HANDSHAKE_FRACTION : LATE_FRACTION);
+    if (nowMs - session.touchedAtMs > lateMs) session.slowUntilMs = nowMs + SLOW_MS;
+    session.touchedAtMs = nowMs;
+    const graceMs = nowMs < session.slowUntilMs ? this.slowGraceMs : this.graceMs;
+    const deadlineMs = this.deadlineOf(nowMs + grantedMs + graceMs);
     if (deadlineMs <= session.deadlineMs) return true;
     this.unschedule(session);
     this.schedule(session, deadlineMs);
@@ -173,7 +194,7 @@ export class SessionTracker {
   }
 
   private deadlineOf(expiryMs: number): number {
-    return (Math.floor(expiryMs / this.tickTimeMs) + 1) * this.tickTimeMs;
+    return (Math.floor(expiryMs / this.stepMs) + 1) * this.stepMs;
   }
 
   private schedule(session: TrackedSession, deadlineMs: number): void {
