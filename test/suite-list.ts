@@ -306,6 +306,10 @@ export const BENCHMARKS: Suites = {
     about: 'how fast the library and Curator leave a silent server',
     steps: ['bench/client-failover'],
   },
+  'bench-application': {
+    about: 'write pause and lock takeover after an unplugged board, beside Curator on ZooKeeper',
+    steps: ['bench/application'],
+  },
   'bench-field': {
     about: 'slow cards and weak links, beside ZooKeeper; root [CONDITION... --rounds N --help]',
     steps: ['bench/field/main'],
