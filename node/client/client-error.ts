@@ -47,6 +47,17 @@ export class TlsError extends ZooKeeperError {
   }
 }
 
+/** A ConnectionLoss of a write that has not taken effect, and never will. */
+export class NotAppliedError extends ZooKeeperError {
+  /** A later write has been applied, so resending this one would break their order. */
+  readonly isOvertaken: boolean;
+
+  constructor(path: string | undefined, isOvertaken: boolean) {
+    super(ErrorCode.connectionLoss, path);
+    this.isOvertaken = isOvertaken;
+  }
+}
+
 /** An AuthFailed with a one-line explanation. */
 export class LoginError extends ZooKeeperError {
   constructor(message: string) {

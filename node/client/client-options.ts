@@ -37,6 +37,11 @@ export interface ZooKeeperClientOptions {
   readonly pingsPerTimeout?: number;
   /** Leave a dead server before the connection times out. */
   readonly earlyFailover?: EarlyFailoverOptions;
+  /**
+   * If set, a write outlasts its connection where the servers support that. It gets its result from
+   * the next server, or a NotAppliedError. This is called when `isReplaying` has become false.
+   */
+  readonly onReplayed?: () => void;
   /** Connect with TLS. `{}` trusts the CAs of Node.js and presents no client certificate. */
   readonly tls?: TlsSource | undefined;
   /** Log in with SASL DIGEST-MD5 on each connection, before any other request. */

@@ -33,6 +33,8 @@ export interface SilenceMonitorOptions extends EarlyFailoverOptions {
   readonly dial: Dial;
   readonly env: Environment;
   readonly hosts: () => readonly HostPort[];
+  /** Whether the oldest request in flight is a write. */
+  readonly awaitsWrite: () => boolean;
   readonly onDead: (replacement: HostPort) => void;
 }
 
@@ -91,7 +93,7 @@ export class SilenceMonitor {
   onData(roundTripMs: number | undefined): void {
     this.probes?.onData();
     // The time of a write would measure the disks.
-    if (roundTripMs === undefined || !this.options.mayDropRequests()) return;
+    if (roundTripMs === undefined || this.options.awaitsWrite()) return;
     const ratio = Math.max(roundTripMs, ROUND_TRIP_MS_MIN) / this.typicalRoundTripMs;
     this.typicalRoundTripMs *= ratio ** ROUND_TRIP_WEIGHT;
   }

@@ -110,6 +110,7 @@ export class ZooKeeperClient {
       requestBytesMax: options.requestBytesMax ?? Number.POSITIVE_INFINITY,
       pingsPerTimeout: options.pingsPerTimeout ?? 3,
       earlyFailover: options.earlyFailover,
+      onReplayed: options.onReplayed,
       env,
       onEvent: (event) => this.onSessionEvent(event),
       onConnectFailure: (server, reason) => {
@@ -137,6 +138,11 @@ export class ZooKeeperClient {
 
   get isBusy(): boolean {
     return this.session.isBusy;
+  }
+
+  /** While true, a new request could overtake an interrupted write that its caller will resend. */
+  get isReplaying(): boolean {
+    return this.session.isReplaying;
   }
 
   /** When this process last resumed sending after a pause of more than two ping intervals. */

@@ -1,8 +1,9 @@
 /**
  * A client session, which outlives its connections. Requests are pipelined and answered in order.
  * When a connection is lost, requests in flight are rejected with ConnectionLoss (they may or may
- * not have taken effect). The session reconnects to another server with the same id, authenticates
- * again and restores its watches before any other request, so that no change is missed.
+ * not have taken effect), unless interrupted-writes.ts can find out. The session reconnects to
+ * another server with the same id, authenticates again and restores its watches before any other
+ * request, so that no change is missed.
  *
  * Requests made while disconnected wait for up to one session timeout. After the session has
  * expired, and after `close`, every request is rejected with SessionExpired.
@@ -10,7 +11,7 @@
 
 import type { Cancel } from '../core/clock.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
-import { OpCode } from '../core/request/op-code.ts';
+import { isWrite, OpCode } from '../core/request/op-code.ts';
 import type { Request } from '../core/request/requests.ts';
 import { SYNC_PROBE_PATH } from '../core/request/sync-probe.ts';
 import { NO_SESSION, type SessionId } from '../core/session-id.ts';
@@ -26,6 +27,7 @@ import { formatHostPort, type HostPort } from './connect-string.ts';
 import { type EarlyFailoverOptions, SilenceMonitor } from './early-failover.ts';
 import type { Environment } from './environment.ts';
 import { HostRotation } from './host-rotation.ts';
+import { InterruptedWrites, type SentCall } from './interrupted-writes.ts';
 import { LoginRefusals } from './login-refusals.ts';
 import { MemberWatch } from './member-watch.ts';
 import { isReadWrite, ReadWriteSearch } from './read-write-search.ts';
@@ -61,6 +63,7 @@ export interface SessionOptions {
   readonly requestBytesMax: number;
   readonly pingsPerTimeout: number;
   readonly earlyFailover: EarlyFailoverOptions | undefined;
+  readonly onReplayed: (() => void) | undefined;
   readonly env: Environment;
   readonly onEvent: (event: SessionEvent) => void;
   readonly onConnectFailure: (server: string, reason: Error) => void;
@@ -70,15 +73,10 @@ export interface SessionOptions {
   readonly buildSetWatches: (zxid: number) => Request[];
 }
 
-/** Handles a reply. `err` is the header's error code; `body` has the response if that is 0. */
-export type OnReply = (err: number, body: JuteReader) => void;
+type OnReply = SentCall['onReply'];
 
-interface Call {
+interface Call extends SentCall {
   readonly request: Request;
-  readonly path: string | undefined;
-  readonly onReply: OnReply;
-  readonly onFailure: (error: ZooKeeperError) => void;
-  xid: number;
   /** Set if the call has had to wait for a connection. */
   cancelTimeout?: Cancel;
 }
@@ -114,6 +112,10 @@ const FOUND_BETTER_SERVER = new Error('found a better server');
 export class ZooKeeperSession {
   /** Why the client cannot connect: a LoginError, or a TlsError if no server was ever reached. */
   failure: ZooKeeperError | undefined;
+  isReplaying = false;
+  /** What the current connection's server has last announced. */
+  private canReplay = false;
+  private readonly interrupted = new InterruptedWrites();
   private readonly options: SessionOptions;
   private readonly env: Environment;
   private readonly rotation: HostRotation;
@@ -181,7 +183,9 @@ export class ZooKeeperSession {
       new SilenceMonitor({
         ...earlyFailover,
         // A paused server may still close the session, which no other would do afterward.
-        mayDropRequests: () => this.closing === undefined && earlyFailover.mayDropRequests(),
+        mayDropRequests: () =>
+          this.closing === undefined && (this.canReplay || earlyFailover.mayDropRequests()),
+        awaitsWrite: () => isWrite(this.inFlight[0]?.request.type ?? OpCode.ping),
         dial,
         env,
         hosts: () => rotation.hosts,
@@ -233,7 +237,7 @@ export class ZooKeeperSession {
   ): void {
     const rejectionCode = this.rejectionCode();
     if (rejectionCode !== undefined) return onFailure(new ZooKeeperError(rejectionCode, path));
-    const call: Call = { request, path, onReply, onFailure, xid: 0 };
+    const call: Call = { request, path, onReply, onFailure, xid: 0, sinceZxid: 0 };
     if (!this.isConnected) return this.enqueueCall(call);
     this.sendCall(call);
     this.memberWatch?.ensureWatching();
@@ -301,6 +305,7 @@ export class ZooKeeperSession {
         onReply: done,
         onFailure: done,
         xid: 0,
+        sinceZxid: 0,
       });
     });
   }
@@ -350,6 +355,7 @@ export class ZooKeeperSession {
           password: this.hasRealSession ? this.password : new Uint8Array(PASSWORD_BYTES),
           readOnly: this.options.canBeReadOnly,
           hasReadOnly: true,
+          wantsReplay: this.options.onReplayed !== undefined,
         },
         {
           onHandshake: (response) => this.onHandshake(host, response),
@@ -381,6 +387,8 @@ export class ZooKeeperSession {
     for (const request of this.options.buildSetWatches(this.lastReplyZxid)) {
       this.sendFrame(Xid.setWatches, request);
     }
+    this.canReplay = response.canReplay ?? false;
+    if (!this.interrupted.isEmpty) this.requestReplay();
     for (const call of this.queuedCalls.splice(0)) this.sendCall(call);
     // Do not read the members from a read-only server. ZooKeeper would reject a later write before
     // it answers that read, and an out-of-order reply closes the connection. The server's member
@@ -393,6 +401,21 @@ export class ZooKeeperSession {
     this.onConnectedForClose?.();
   }
 
+  private requestReplay(): void {
+    if (this.canReplay) this.sendInternalRequest(this.interrupted.request, this.onReplay);
+    else this.onReplay();
+  }
+
+  /** Without a reply, the writes' outcomes stay unknown. */
+  private readonly onReplay = (err?: number, body?: JuteReader): void => {
+    this.interrupted.settle(err === 0 ? body : undefined);
+    // By then, the results have passed through the callers' promises.
+    this.env.afterIteration(() => {
+      this.isReplaying = !this.interrupted.isEmpty;
+      if (!this.isReplaying) this.options.onReplayed?.();
+    });
+  };
+
   private onFrame(frame: Buffer): void {
     const body = new JuteReader(frame);
     const { xid, zxid, err } = decodeReplyHeader(body);
@@ -400,6 +423,7 @@ export class ZooKeeperSession {
     if (xid !== Xid.notification && zxid > this.lastReplyZxid) this.lastReplyZxid = zxid;
     if (xid === Xid.notification) this.onNotification(body);
     else if (xid === Xid.auth) this.onAuthReply(err);
+    else if (xid === Xid.ping && body.remaining > 0) this.canReplay = body.boolean();
     else if (xid === Xid.ping) this.memberWatch?.ensureWatching();
     else if (xid !== Xid.setWatches) this.onReply(xid, err, body);
     if (err === ErrorCode.sessionClosedRequireSaslAuth && !this.isDone) {
@@ -442,6 +466,7 @@ export class ZooKeeperSession {
     this.currentState = 'CONNECTING';
     if (wasConnected && this.env.nowMs() - this.connectedAtMs >= STABLE_MS) this.rotation.reset();
     this.authsInFlight = [];
+    if (this.canReplay && this.closing === undefined) this.keepWrites();
     this.failInFlight(ErrorCode.connectionLoss);
     if (this.closing === undefined || this.onConnectedForClose !== undefined) this.dial();
     if (wasConnected && this.options.expiresWithoutContact) {
@@ -454,6 +479,15 @@ export class ZooKeeperSession {
     if (reason === FOUND_BETTER_SERVER) return;
     if (this.connectedAtMs === 0) this.noteTlsFailure(connection.server, reason);
     this.options.onConnectFailure(connection.server, reason);
+  }
+
+  private keepWrites(): void {
+    for (const call of this.inFlight.splice(0)) {
+      const isKept = isWrite(call.request.type) && call.onReply !== this.onReplay;
+      if (isKept) this.interrupted.add(call);
+      else this.inFlight.push(call);
+      this.isReplaying ||= isKept;
+    }
   }
 
   /** After a refused login, tries each other server next. Returns the refusal once it is final. */
@@ -498,6 +532,7 @@ export class ZooKeeperSession {
     const { connection } = this;
     this.connection = undefined;
     connection?.end(new Error('the session has ended'));
+    this.interrupted.settle(undefined);
     this.failInFlight(code);
     this.failQueued(code);
     for (const { onFailure } of this.auths.splice(0)) onFailure(new ZooKeeperError(code));
@@ -536,6 +571,7 @@ export class ZooKeeperSession {
     }
     this.lastXid = this.lastXid === XID_MAX ? 1 : this.lastXid + 1;
     call.xid = this.lastXid;
+    call.sinceZxid = this.lastZxidSeen;
     encodeRequestFrame(this.writer, call.xid, call.request);
     const frame = this.writer.take();
     const bytes = frame.length - LENGTH_PREFIX_BYTES;
@@ -552,7 +588,7 @@ export class ZooKeeperSession {
   private sendInternalRequest(request: Request, onReply: OnReply): void {
     if (this.closing !== undefined) return;
     const onFailure = (): void => undefined;
-    this.sendCall({ request, path: undefined, onReply, onFailure, xid: 0 });
+    this.sendCall({ request, path: undefined, onReply, onFailure, xid: 0, sinceZxid: 0 });
   }
 
   private sendAuthentication(authentication: Authentication): void {

@@ -9,6 +9,8 @@ import { JuteReader } from './reader.ts';
 import { JuteWriter } from './writer.ts';
 
 export const PASSWORD_BYTES = 16;
+/** "rply". It follows a request's last field, and replaces the response's protocol version. */
+const REPLAY_MARKER = 0x72706c79;
 
 export interface ConnectRequest {
   /** 0 in every client so far. */
@@ -23,6 +25,8 @@ export interface ConnectRequest {
   /** The client accepts a server that has lost its quorum. False when the field is absent. */
   readonly readOnly: boolean;
   readonly hasReadOnly: boolean;
+  /** Picket only: the client asks about interrupted writes (replay.ts). Needs `hasReadOnly`. */
+  readonly wantsReplay?: boolean;
 }
 
 export interface ConnectResponse {
@@ -33,6 +37,8 @@ export interface ConnectResponse {
   readonly readOnly: boolean;
   /** Whether to write the field: true if and only if the request had it. */
   readonly hasReadOnly: boolean;
+  /** Only in response to `wantsReplay`: every running server supports it. */
+  readonly canReplay?: boolean;
 }
 
 /** Decodes a frame without its length prefix. Ignores trailing bytes, as ZooKeeper does. */
@@ -45,7 +51,9 @@ export function decodeConnectRequest(frame: Buffer): ConnectRequest {
   const password = reader.bufferOrNull();
   const hasReadOnly = reader.remaining > 0;
   const readOnly = hasReadOnly && reader.lenientBoolean();
-  return { protocolVersion, lastZxidSeen, timeoutMs, session, password, readOnly, hasReadOnly };
+  const wantsReplay = reader.remaining >= 4 && reader.int() === REPLAY_MARKER;
+  const request = { protocolVersion, lastZxidSeen, timeoutMs, session, password, readOnly };
+  return { ...request, hasReadOnly, ...(wantsReplay && { wantsReplay }) };
 }
 
 /** The result includes the length prefix. */
@@ -55,6 +63,7 @@ export function encodeConnectRequest(request: ConnectRequest): Buffer {
   writer.int(request.protocolVersion).long(request.lastZxidSeen).int(request.timeoutMs);
   writer.session(request.session).buffer(request.password);
   if (request.hasReadOnly) writer.boolean(request.readOnly);
+  if (request.wantsReplay) writer.int(REPLAY_MARKER);
   return writer.patchInt(start, writer.length - 4).take();
 }
 
@@ -62,7 +71,8 @@ export function encodeConnectRequest(request: ConnectRequest): Buffer {
 export function encodeConnectResponse(response: ConnectResponse): Buffer {
   const writer = new JuteWriter(64);
   const start = writer.reserveInt();
-  writer.int(0).int(response.timeoutMs).session(response.session).buffer(response.password);
+  writer.int(response.canReplay ? REPLAY_MARKER : 0);
+  writer.int(response.timeoutMs).session(response.session).buffer(response.password);
   if (response.hasReadOnly) writer.boolean(response.readOnly);
   return writer.patchInt(start, writer.length - 4).take();
 }
@@ -82,12 +92,12 @@ export function encodeConnectRefusal(hasReadOnly: boolean, readOnly = false): Bu
 /** Decodes a frame without its length prefix. The password is not copied. Throws JuteError. */
 export function decodeConnectResponse(frame: Buffer): ConnectResponse {
   const reader = new JuteReader(frame);
-  reader.int();
+  const canReplay = reader.int() === REPLAY_MARKER;
   const timeoutMs = reader.int();
   const session = reader.session();
   const password = reader.bufferOrNull();
   const hasReadOnly = reader.remaining > 0;
   const readOnly = hasReadOnly && reader.boolean();
   reader.finish('ConnectResponse');
-  return { timeoutMs, session, password, readOnly, hasReadOnly };
+  return { timeoutMs, session, password, readOnly, hasReadOnly, ...(canReplay && { canReplay }) };
 }

@@ -81,6 +81,8 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
     case 'progress':
       writeHeader(writer, PacketType.progress, NO_ZXID).int(4);
       return writeNullIds(writer.int(message.storedPercent));
+    case 'replay':
+      return writePacket(writer, PacketType.replay, Number(message.isSupported), null);
     case 'lag':
       return writePacket(writer, PacketType.lag, message.zxid, null);
     case 'upToDate':
@@ -292,6 +294,8 @@ export function decodeFromLeader(bytes: Buffer, start = 0, end = bytes.length): 
         zxid,
         digest: decodeDigestBody(requireData(data, 'divergence verdict')),
       };
+    case PacketType.replay:
+      return { type: 'replay', isSupported: zxid === 1 };
     case PacketType.boards:
       return { type: 'boards', ...decodeBoardsBody(requireData(data, 'board summary')) };
     case PacketType.ensemble:

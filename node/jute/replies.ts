@@ -273,13 +273,13 @@ function writeNames(writer: JuteWriter, children: ChildNames): void {
   children.writeChildNames(writer);
 }
 
-function beginFrame(writer: JuteWriter, xid: number, zxid: Zxid, err: number): number {
+export function beginFrame(writer: JuteWriter, xid: number, zxid: Zxid, err: number): number {
   const start = writer.reserveInt();
   writer.int(xid).long(zxid).int(err);
   return start;
 }
 
-function finishFrame(writer: JuteWriter, start: number): void {
+export function finishFrame(writer: JuteWriter, start: number): void {
   writer.patchInt(start, writer.length - start - 4);
 }
 

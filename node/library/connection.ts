@@ -229,6 +229,7 @@ export class Connection {
         mayDropRequests: () => options.failoverDuringWrites || !this.queue.hasUnansweredWrite,
         connectTimeoutMs: options.timeoutMs ?? TIMEOUT_MS_DEFAULT,
       },
+      onReplayed: () => this.queue.update(),
       onState: (event) => this.onSessionEvent(event),
       onConnectFailure: (server, reason) => this.onConnectFailure(server, reason),
       onCallbackError: (error) => this.report(error),

@@ -184,10 +184,12 @@ async function createOnce(
           aclChanges: [{ path, acl }],
         });
       } catch (error) {
+        const isFindable = isProtected || flags === CreateMode.ephemeral;
+        if (isFindable && isError(error, 'ConnectionLoss') && error.outcome === 'not-done')
+          continue;
         if (!isError(error) || error.outcome === 'not-done' || sendingSession === undefined)
           throw error;
         isInDoubt = true;
-        const isFindable = isProtected || flags === CreateMode.ephemeral;
         if (!isFindable || error.code !== 'ConnectionLoss') throw error;
       }
       const found = await findOwn(connection, znode, sendingSession, deadline);

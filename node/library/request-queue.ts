@@ -1,9 +1,10 @@
 /**
  * Sends requests in order, and decides what a failure means. A request waits here while there is no
  * connection, so the queue knows which requests have been sent. After a lost connection, it resends
- * the repeatable ones; any other request that was sent fails with the outcome `unknown`.
+ * the repeatable ones, and writes that the servers report as not applied. Any other request that
+ * gets no result fails with the outcome `unknown`.
  */
-import { hasCode, MultiError, ZooKeeperError } from '../client/client-error.ts';
+import { hasCode, MultiError, NotAppliedError, ZooKeeperError } from '../client/client-error.ts';
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { ErrorCode as WireCode } from '../core/request/error-code.ts';
 import { errorMessage } from '../core/system-error.ts';
@@ -40,6 +41,7 @@ interface Call {
   readonly reject: (failure: unknown) => void;
   isSettled: boolean;
   isSent: boolean;
+  isResent?: true;
   /** `undecided`: the result of the check depends on an earlier request that was not sent yet. */
   readerCheck: 'due' | 'undecided' | 'passed';
 }
@@ -145,7 +147,7 @@ export class RequestQueue {
     }
   }
 
-  /** Whether a caller would get the outcome `unknown` if the connection were lost now. */
+  /** Whether a caller awaits a write whose outcome only the servers can tell. */
   get hasUnansweredWrite(): boolean {
     return this.unansweredWrites > 0;
   }
@@ -190,7 +192,8 @@ export class RequestQueue {
     return (
       this.checking === undefined &&
       this.inFlight < IN_FLIGHT_MAX &&
-      this.currentSession().isConnected
+      this.currentSession().isConnected &&
+      !this.currentSession().client.isReplaying
     );
   }
 
@@ -293,6 +296,14 @@ export class RequestQueue {
       if (this.closedCode === undefined) session.client.reconnect();
     }
     if (call.isSettled) return;
+    if (error instanceof NotAppliedError && !call.request.isRepeatable) {
+      call.isSent = false;
+      if (needsReply(call.request)) this.unansweredWrites -= 1;
+      // Only once, because the write itself may be what ends the connections.
+      if (call.isResent || error.isOvertaken) return this.fail(call, error);
+      call.isResent = true;
+      bindWrite(call, session);
+    }
     const isRetryable = error instanceof ZooKeeperError && RETRY_CODES.has(error.code);
     if (!isRetryable || (call.isSent && !call.request.isRepeatable)) return this.fail(call, error);
     const refusal = this.refusalOf(call.request);

@@ -367,6 +367,7 @@ export class PeerRuntime {
       if (this.leaderSnapshot.heldBytes > 0) this.limitBacklog();
       this.peerMetrics.afterStep(this.zab.state, nowMs);
       this.clients.setLagging(this.zab.isLagging);
+      if (this.zab.isServing) this.clients.setReplay(this.zab.canReplay);
       if (!this.isHalted) this.readOnlyMode?.onStep(this.mayServeReads);
     }
     this.isStepping = false;
@@ -579,6 +580,7 @@ export class PeerRuntime {
     this.clients.onTreeReplaced();
     const previousTree = this.replica.tree;
     this.replica.replace(this.leaderSnapshot.adopt(token));
+    this.clients.results.skipTo(this.replica.tree.lastZxid);
     this.ages.onTreeReplaced(previousTree);
     this.options.hooks.onTreeReplaced?.();
   }

@@ -36,6 +36,7 @@ import { opNameOf, ReadLimits } from './limits/read-limits.ts';
 import { LocalSessions } from './local-sessions.ts';
 import { ChildListCache } from './reads/child-list-cache.ts';
 import { ReadOnlyService } from './reads/read-only-service.ts';
+import { RecentResults } from './recent-results.ts';
 import { Renewals } from './renewals.ts';
 import type { SaslUserTable } from './sasl-users.ts';
 import type { HostedSession, SessionHost } from './session-host.ts';
@@ -71,6 +72,9 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   /** The last epoch in which this server served clients. */
   epoch = 0;
   authFailures = 0;
+  readonly results: RecentResults;
+  /** Whether the last leader and its learners all report the results of interrupted writes. */
+  canReplay = false;
   private readonly options: ClientServiceOptions;
   private readonly metrics: MetricsRegistry;
   private readonly wallTime: WallTime;
@@ -97,6 +101,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.timers = clock;
     this.wallTime = new WallTime(clock);
     this.replica = options.replica;
+    this.results = new RecentResults(options.replica.tree.lastZxid);
     this.metrics = options.replica.metrics;
     this.frameBytesMax = options.frameBytesMax;
     this.replyBytesMax = limits.replyBytesMax;
@@ -219,7 +224,11 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     }
   }
 
-  private closeForLostWrite({ connection }: ClientSession, write: string): void {
+  private closeForLostWrite(session: ClientSession, write: string): void {
+    const { connection } = session;
+    // The client must not send it again either.
+    session.announceReplay(false);
+    connection.flush();
     const reason =
       'two consecutive leaders were lost while processing the same write from this client';
     this.log.warn(`closed the connection from ${connection.remote}: ${reason}`, { write });
@@ -238,6 +247,12 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     if (!isLagging) return;
     for (const { session } of [...this.clients.values()])
       session.connection.close('this server is too far behind the leader');
+  }
+
+  setReplay(canReplay: boolean): void {
+    if (canReplay === this.canReplay) return;
+    this.canReplay = canReplay;
+    for (const { session } of this.clients.values()) session.announceReplay(canReplay);
   }
 
   /** Stops serving and disconnects all clients, which must find another server. */
@@ -373,6 +388,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   applied(applied: AppliedTxn): boolean {
     const { header, txn, result } = applied;
     this.audit?.onApplied(applied);
+    this.results.record(header, result);
     const client = this.bySession.get(header.session);
     const isClosing = client?.session.isDisconnected === true;
     if (isClosing) this.onClose(client.session.connection);

@@ -25,6 +25,7 @@ import type { WatchEventType } from '../core/tree/watches/watches.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from '../jute/errors.ts';
 import { JuteReader } from '../jute/reader.ts';
+import { parseReplayRequest, writeReplay, writeReplayNotice } from '../jute/replay.ts';
 import {
   writeHeaderReply,
   writePathReply,
@@ -54,6 +55,9 @@ export class ClientSession implements HostedSession {
   lastRequestAtMs = 0;
   /** The client has sent a renewal, so it does not fall silent while its requests wait. */
   renewsItself = false;
+  /** The client asks about its interrupted writes: see jute/replay.ts. */
+  wantsReplay = false;
+  private hasWritten = false;
   private readonly host: SessionHost;
   private sessionId: SessionId = NO_SESSION;
   private sessionTimeoutMs = 0;
@@ -144,13 +148,17 @@ export class ClientSession implements HostedSession {
   }
 
   confirmRenewal(startMs: number): void {
-    this.replies.send(
-      OpCode.sync,
-      Xid.renewal,
-      this.host.replica.tree.lastZxid,
-      startMs,
-      (writer) => writePathReply(writer, Xid.renewal, NO_ZXID, SYNC_CONFIRMED_PATH),
+    const { lastZxid } = this.host.replica.tree;
+    // An idle lock holder gets no other replies, and needs a recent zxid to ask for a replay.
+    const isInOrder = this.pending.length === 0 && !this.reads.isBusy;
+    const zxid = this.wantsReplay && isInOrder ? lastZxid : NO_ZXID;
+    this.replies.send(OpCode.sync, Xid.renewal, lastZxid, startMs, (writer) =>
+      writePathReply(writer, Xid.renewal, zxid, SYNC_CONFIRMED_PATH),
     );
+  }
+
+  announceReplay(canReplay: boolean): void {
+    if (this.wantsReplay) this.connection.write((writer) => writeReplayNotice(writer, canReplay));
   }
 
   /** Passes a frame to admission control, unless it would overtake a read that waits for memory. */
@@ -269,17 +277,32 @@ export class ClientSession implements HostedSession {
       this.connection.close('its session has moved to another server');
       return;
     }
+    // Only a connection's first write may ask, because the search is slow.
+    const replay = this.hasWritten ? null : this.findReplay(head.body, result);
+    this.hasWritten = true;
     this.replies.send(
       head.opCode,
       head.xid,
       zxid,
       head.startMs,
-      (writer) => writeTxnReply(writer, cxid, zxid, result),
+      (writer) =>
+        replay === null
+          ? writeTxnReply(writer, cxid, zxid, result)
+          : writeReplay(writer, cxid, zxid, replay),
       true,
     );
     this.pending.recordWrite(this.replies.lastAtMs - head.startMs);
     if (head.opCode === OpCode.closeSession) this.connection.end();
     else this.drain(true);
+  }
+
+  /** The stored replies, if this applied write asks for them and they are complete. */
+  private findReplay(body: Buffer, { results }: TxnResult): Buffer[] | null {
+    // With any other result, the leader has not accepted this connection as the session's.
+    const isFence = results?.[0]?.err === ErrorCode.noNode;
+    if (!isFence || !this.wantsReplay || !this.host.canReplay) return null;
+    const sinceZxid = parseReplayRequest(body);
+    return sinceZxid === undefined ? null : this.host.results.find(this.sessionId, sinceZxid);
   }
 
   /**

@@ -59,6 +59,7 @@ export interface HandshakeHost {
   readonly localSessions: LocalSessions | null;
   localSessionsFor(connection: ClientConnection): LocalSessions | null;
   readonly epoch: number;
+  readonly canReplay: boolean;
   readonly admission: Admission;
   readonly throttle: ConnectionThrottle;
   onClose(connection: ClientConnection): void;
@@ -152,6 +153,9 @@ export class Handshake {
     if (!connection.isUsable) return;
     // The session may have reached this server's tree only during the handshake.
     this.limitTimeout(client);
+    // A local session cannot move to another server.
+    const wantsReplay = request?.wantsReplay === true && this.host.localSessions?.has(id) !== true;
+    client.session.wantsReplay = wantsReplay;
     connection.send(
       encodeConnectResponse({
         timeoutMs: client.timeoutMs,
@@ -159,6 +163,7 @@ export class Handshake {
         password: issuePassword(id, this.options.clusterKey),
         readOnly: this.host.isReadOnly,
         hasReadOnly: request?.hasReadOnly ?? false,
+        canReplay: wantsReplay && this.host.canReplay,
       }),
     );
     // Writes from the session's earlier connections may still be outstanding. An observer has not

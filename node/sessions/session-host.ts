@@ -13,6 +13,7 @@ import type { Admission, AdmittedSession } from './limits/admission.ts';
 import type { ReadLimits } from './limits/read-limits.ts';
 import type { LocalSessions } from './local-sessions.ts';
 import type { ChildListCache } from './reads/child-list-cache.ts';
+import type { RecentResults } from './recent-results.ts';
 import type { SaslUserTable } from './sasl-users.ts';
 import type { SlicedWork } from './sliced-work.ts';
 import type { Upstream } from './upstream.ts';
@@ -43,6 +44,8 @@ export interface SessionHost extends AuthenticationOptions {
   readonly readLimits: ReadLimits;
   /** The channel to the leader. Null while this server is not serving. */
   readonly upstream: Upstream | null;
+  readonly results: RecentResults;
+  readonly canReplay: boolean;
   /** Only reads are served. */
   readonly isReadOnly: boolean;
   /** The sessions that exist only on this server; null if it creates none. */

@@ -85,6 +85,7 @@ export function buildTrailer({ heartbeatMs, boot, isTimeoutAdaptive }: ZabConfig
     supportsCumulativeAcks: true,
     supportsTransfer: true,
     supportsBoardReports: true,
+    replaysResults: true,
   };
 }
 

@@ -54,6 +54,8 @@ export const PacketType = {
   timeout: 0x5013,
   /** Picket only: exchanged with leaders that sent `Notification.lagsBehind`. */
   lag: 0x5014,
+  /** Picket only: sent to learners that sent `Trailer.replaysResults`. */
+  replay: 0x5015,
 } as const;
 
 export interface SessionTouch {
@@ -93,6 +95,8 @@ export interface Trailer {
   readonly confirmsSyncs?: boolean;
   /** From a leader: it answers `renew`. */
   readonly renewsSessions?: boolean;
+  /** The peer fences abandoned connections, and reports the results of interrupted writes. */
+  readonly replaysResults?: boolean;
   /** From a leader: it accepts `progress`. */
   readonly acceptsProgress?: boolean;
   /** From a learner: the voters in its configuration. */
@@ -208,6 +212,11 @@ export interface TimeoutMessage {
 export interface LagMessage {
   readonly type: 'lag';
   readonly zxid: Zxid;
+}
+/** Whether all learners have sent `Trailer.replaysResults`. A learner first assumes that they have. */
+export interface ReplayMessage {
+  readonly type: 'replay';
+  readonly isSupported: boolean;
 }
 /** A learner's request to validate a session and become its owner. */
 export interface RevalidateMessage {
@@ -331,6 +340,7 @@ export type ZabMessage =
   | PingMessage
   | TimeoutMessage
   | LagMessage
+  | ReplayMessage
   | RevalidateMessage
   | RevalidatedMessage
   | RenewMessage

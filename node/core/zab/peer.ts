@@ -232,6 +232,11 @@ export class ZabPeer {
     return this.learner?.monitor.renewsSessions ?? false;
   }
 
+  /** Whether the leader and all its learners report the results of interrupted writes. */
+  get canReplay(): boolean {
+    return (this.leader ?? this.learner?.monitor)?.canReplay ?? false;
+  }
+
   get heartbeatTimeout(): TimeoutStatus {
     const { learner } = this;
     return this.ctx.heartbeats.status(learner?.isServing !== true || learner.monitor.hasHeartbeats);

@@ -4,7 +4,12 @@ import type net from 'node:net';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
 import { CONFIG_PATH } from '../../../node/core/tree/special-znodes.ts';
-import { type ConnectResponse, decodeConnectResponse } from '../../../node/jute/connect.ts';
+import {
+  type ConnectResponse,
+  decodeConnectRequest,
+  decodeConnectResponse,
+  encodeConnectRequest,
+} from '../../../node/jute/connect.ts';
 import { JuteReader } from '../../../node/jute/reader.ts';
 import { writeHeaderReply } from '../../../node/jute/replies.ts';
 import { decodeRequest, encodeRequestFrame } from '../../../node/jute/requests.ts';
@@ -21,11 +26,17 @@ import { WireClient } from './wire-client.ts';
  */
 export type Mishap = 'lose-request' | 'lose-reply' | number;
 
+const HEADER_BYTES = 16;
+
 export class ClientLink extends TcpProxy {
   /** What the clients have sent, except pings and their watch on the members. */
   readonly requests: Request[] = [];
   eventCount = 0;
   connectionCount = 0;
+  /** From the next handshake on, the servers seem unable to replay the results of writes. */
+  hidesReplay = false;
+  /** What a server has last announced. */
+  canReplay = false;
   /** Delays everything that the servers send. Set it while no reply is due. */
   latencyMs = 0;
   /** The `srvr` requests, including those that are not delivered. */
@@ -121,6 +132,10 @@ export class ClientLink extends TcpProxy {
     const { server } = link;
     const mishaps = new Map<number, Mishap | undefined>();
     const onClientData = onFrames(link, (frame, isHandshake) => {
+      if (isHandshake && this.hidesReplay) {
+        const request = { ...decodeConnectRequest(frame), wantsReplay: false };
+        return void server.write(encodeConnectRequest(request));
+      }
       if (isHandshake) return void server.write(framed(frame));
       const reader = new JuteReader(frame);
       const xid = reader.int();
@@ -140,9 +155,11 @@ export class ClientLink extends TcpProxy {
       if (isHandshake) {
         this.connectionCount += 1;
         this.lastHandshake = decodeConnectResponse(frame);
+        this.canReplay = this.lastHandshake.canReplay ?? false;
         return void client.write(framed(frame));
       }
       const xid = frame.readInt32BE(0);
+      if (xid === Xid.ping && frame.length > HEADER_BYTES) this.canReplay = frame.at(-1) === 1;
       const mishap = mishaps.get(xid);
       // All renewals have the same xid.
       mishaps.delete(xid);

@@ -173,6 +173,7 @@ export function messageText(message: ZabMessage): string {
     case 'timeout':
       return `TIMEOUT ${message.timeout.timeoutMs}`;
     case 'lag':
+    case 'replay':
     case 'progress':
     case 'renew':
     case 'renewed':

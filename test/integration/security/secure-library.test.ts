@@ -11,6 +11,7 @@ import { Perms } from '../../../node/core/tree/acl/acl.ts';
 import { type ConnectOptions, connect } from '../../../node/library/index.ts';
 import { type Tamper, TamperingProxy } from '../../helpers/clients/tampering-proxy.ts';
 import { claimPorts } from '../../helpers/net/ports.ts';
+import { TcpProxy } from '../../helpers/net/tcp-proxy.ts';
 import { PicketEnsemble, REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run, until } from '../../helpers/system/processes.ts';
 import {
@@ -65,6 +66,24 @@ describe('a client with TLS and SASL', () => {
     await client.setData('/own', 'changed');
     await until('the restored watch', WAIT_MS, () => events.length > 0);
     assert.deepEqual([events, client.sessionId, connections], [['NodeDataChanged'], sessionId, 2]);
+  });
+
+  it('learns the result of an interrupted write after a new handshake and login', async (t) => {
+    const proxy = new TcpProxy();
+    let onReply: (() => void) | undefined;
+    await proxy.listen((client) => {
+      const link = proxy.connect(client, Number(secure.split(':')[1]));
+      link.forward({ onServerData: (chunk) => (onReply ? onReply() : client.write(chunk)) });
+    });
+    const options = { tls: setup.tls, sasl: BOB, sessionTimeoutMs: WAIT_MS };
+    const zk = await connect(proxy.connectString, options);
+    t.after(() => zk.close().then(() => proxy.close()));
+    await zk.create('/once', '', { acl: [{ scheme: 'sasl', id: 'bob', perms: 'rw' }] });
+    onReply = () => {
+      onReply = undefined;
+      for (const link of proxy.links) link.destroy();
+    };
+    assert.equal((await zk.set('/once', 'x')).version, 1);
   });
 
   it('explains a certificate that a server rejects after it has accepted another', async () => {

@@ -33,6 +33,8 @@ export interface Hold {
 
 export interface ApplicationEvents {
   onAcquired(hold: Hold): void;
+  /** A write is in doubt, although its session lives. Another one succeeded after `sinceMs`. */
+  onUnknown(write: Write, sinceMs: number): void;
   onFailure(application: Application, error: unknown): void;
 }
 
@@ -53,6 +55,9 @@ export class Application {
   impairedUntilMs = 0;
   isStopping = false;
   isFinished = false;
+  onConnected: (() => void) | undefined;
+  /** When the last write that succeeded was called. */
+  private lastDoneMs = 0;
   private readonly ensemble: SimEnsemble;
   private readonly events: ApplicationEvents;
   /** The sequential znodes that it has yet to delete. */
@@ -81,7 +86,10 @@ export class Application {
     };
     const zk = await this.call('connect', machine.connect(options, undefined, CHROOT));
     this.client = zk;
-    this.follow('status', zk.watchStatus(), (it) => this.note(Object.values(it).join(' ')));
+    this.follow('status', zk.watchStatus(), (status) => {
+      if (status.state === 'connected') this.onConnected?.();
+      return this.note(Object.values(status).join(' '));
+    });
     const setUp = () => this.call('set', zk.node(`${DATA}/${name}`).set(''));
     while (!(await setUp().catch(ignoreInterruption)));
     this.follow(COUNTER, zk.node(COUNTER).watch(), (entry) => entry?.value ?? '');
@@ -193,13 +201,22 @@ export class Application {
   ): Promise<void> {
     const write: Write = { id };
     this.writes.push(write);
+    const [startMs, sinceMs, session] = [
+      this.ensemble.time.nowMs,
+      this.lastDoneMs,
+      this.client?.sessionId,
+    ];
     try {
       write.zxid = await this.call(id, send(id));
       write.outcome = 'done';
+      this.lastDoneMs = startMs;
     } catch (error) {
       if (!isError(error, ...INTERRUPTIONS)) throw error;
       write.outcome = error.outcome;
       this.note(`${id}: ${error.code}, ${error.outcome}`);
+      const isInDoubt = error.code === 'ConnectionLoss' && error.outcome === 'unknown';
+      if (isInDoubt && session && session === this.client?.sessionId)
+        this.events.onUnknown(write, sinceMs);
     }
   }
 

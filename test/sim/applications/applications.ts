@@ -2,7 +2,7 @@
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Agreement } from '../checkers/agreement.ts';
 import type { Checker, CheckerContext } from '../checkers/checker.ts';
-import { Application, type ApplicationEvents, type Hold } from './application.ts';
+import { Application, type ApplicationEvents, type Hold, type Write } from './application.ts';
 import { findWrongView } from './views.ts';
 import { checkWrites } from './writes.ts';
 
@@ -30,6 +30,8 @@ export class Applications implements Checker, ApplicationEvents {
   /** When each lock was last seen with a holder that could work. */
   private readonly heldAtMs = new Map<string, number>();
   private longestTimeoutMs = 10_000;
+  /** When a server last lost the results of recent writes. */
+  private forgotAtMs = 0;
   private nextCheckMs = 0;
   private finishedAtMs: number | undefined;
   /** Thrown after the event, because the applications run in promises. */
@@ -70,6 +72,19 @@ export class Applications implements Checker, ApplicationEvents {
         `${name} and ${application.name} hold ${path}`,
       );
     });
+  }
+
+  onStart(): void {
+    this.forgotAtMs = this.scene.ensemble.time.nowMs;
+  }
+
+  onTreeReplaced(): void {
+    this.onStart();
+  }
+
+  onUnknown({ id }: Write, sinceMs: number): void {
+    if (sinceMs <= Math.max(this.forgotAtMs, this.healthyFromMs)) return;
+    this.violation ??= new Violation('known outcomes', `${id} is in doubt without a reason`);
   }
 
   onFailure({ name }: Application, error: unknown): void {

@@ -11,11 +11,16 @@ export type Victim = number | 'holder';
 export type ApplicationFault = {
   readonly kind: 'application';
   readonly victim: Victim;
-} & /** Its process is stopped, its machine is suspended, or it reaches no server. */
-(
+} /** Its process is stopped, its machine is suspended, or it reaches no server. */ & (
   | { readonly how: 'freezes' | 'is suspended' | 'is cut off' }
   /** It cannot reach its server, and what it has sent there arrives when the fault ends. */
   | { readonly how: 'sends late' }
+  /** Its server's replies are lost. Just after it has moved, one board or all lose power. */
+  | {
+      readonly how: 'is hit again';
+      readonly second: 'server' | 'leader' | 'all';
+      readonly afterMs: number;
+    }
   /** Its server's board loses power, or the server is stopped with SIGSTOP. */
   | { readonly how: 'loses its server' | 'has a frozen server' }
   /** Its server's link is slow, unless that is the leader. */
@@ -64,8 +69,8 @@ export class ApplicationFaults {
 
   private begin(fault: ApplicationFault, victim: Application, forMs: number): Heal | undefined {
     const { boards, leader, network, time } = this.ensemble;
-    const { machine, client } = victim;
-    const own = boards.find(({ host }) => client?.server?.startsWith(`${host.address}:`));
+    const { machine } = victim;
+    const own = this.serverOf(victim);
     switch (fault.how) {
       case 'freezes':
       case 'is suspended':
@@ -76,6 +81,8 @@ export class ApplicationFaults {
         return machine.host.frozen ? undefined : machine.freeze(fault.how === 'is suspended');
       case 'sends late':
         return own && machine.cutOff([own]);
+      case 'is hit again':
+        return own && this.hitTwice(victim, own, fault);
       case 'loses its server':
         own?.cutPower();
         return own && (() => own.start());
@@ -107,6 +114,36 @@ export class ApplicationFaults {
         return () => board.start();
       }
     }
+  }
+
+  private serverOf({ client }: Application): SimBoard | undefined {
+    return this.ensemble.boards.find(({ host }) => client?.server?.startsWith(`${host.address}:`));
+  }
+
+  private hitTwice(
+    victim: Application,
+    own: SimBoard,
+    { second, afterMs }: Extract<ApplicationFault, { afterMs: number }>,
+  ): Heal {
+    const { ensemble } = this;
+    const heal = victim.machine.cutOff([own], 'replies');
+    const strike = (): void => {
+      const board = second === 'server' ? this.serverOf(victim) : ensemble.leader;
+      for (const each of second === 'all' ? ensemble.boards : [board]) {
+        each?.cutPower();
+        ensemble.time.at(ensemble.time.nowMs + (second === 'all' ? 100 : 2500), () =>
+          each?.start(),
+        );
+      }
+    };
+    victim.onConnected = () => {
+      victim.onConnected = undefined;
+      ensemble.time.at(ensemble.time.nowMs + afterMs, strike);
+    };
+    return () => {
+      victim.onConnected = undefined;
+      heal();
+    };
   }
 
   private startNeighbor(

@@ -4,7 +4,13 @@ import { test } from 'node:test';
 import { run } from '../run.ts';
 import { generateApplicationPlan } from './plans.ts';
 
-for (const episode of ['absence', 'lateRequests', 'deadServer', 'slowLink', 'settings'] as const) {
+for (const episode of [
+  'absence',
+  'lateRequests',
+  'secondFailure',
+  'slowLink',
+  'settings',
+] as const) {
   test(`applications keep their guarantees through the episode ${episode}`, async () => {
     const plan = generateApplicationPlan(2, 11_000, episode);
     const { violation, trace, operations } = await run(plan, { linesMax: 60 });

@@ -16,7 +16,7 @@ interface Scene {
   readonly hit: { readonly kind: 'application'; readonly victim: Victim; readonly atMs: 0 };
 }
 
-/** Faults that go together, timed from the first. Each episode leaves a quorum healthy. */
+/** Faults that go together, timed from the first. None takes the quorum for more than a moment. */
 const EPISODES = {
   absence: ({ prng, hit }) => {
     const how = prng.pick(['freezes', 'is suspended', 'is cut off'] as const);
@@ -30,6 +30,10 @@ const EPISODES = {
   deadServer: ({ prng, hit }) => {
     const how = prng.pick(['loses its server', 'has a frozen server'] as const);
     return [{ ...hit, how, forMs: 500 + prng.below(8000) }];
+  },
+  secondFailure: ({ prng, hit }) => {
+    const second = prng.pick(['server', 'server', 'leader', 'all'] as const);
+    return [{ ...hit, how: 'is hit again', second, afterMs: prng.below(10), forMs: 6000 }];
   },
   slowLink: ({ prng, hit }) => {
     const load = { isOnLeader: prng.oneIn(2), count: 100, window: 100, bytes: 20_000 };
@@ -66,6 +70,7 @@ const MIX: readonly Episode[] = [
   ...Array<Episode>(3).fill('absence'),
   ...Array<Episode>(5).fill('lateRequests'),
   ...Array<Episode>(4).fill('deadServer'),
+  ...Array<Episode>(4).fill('secondFailure'),
   'slowLink',
   'crowd',
   'settings',

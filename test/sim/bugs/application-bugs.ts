@@ -3,6 +3,7 @@ import { type Episode, generateApplicationPlan } from '../applications/plans.ts'
 import type { Bug } from './bug.ts';
 
 const SCRIPTED = { test: 'sim/applications/sessions.slow', seedsMax: 0 };
+const NO_REPLAY = { file: 'client/zookeeper-session', from: 'this.keepWrites();', to: ';' };
 
 export function inEpisode(episode: Episode, seedsMax: number): Pick<Bug, 'narrow' | 'seedsMax'> {
   return { narrow: ({ seed }) => generateApplicationPlan(seed, 15_000, episode), seedsMax };
@@ -18,11 +19,35 @@ export const APPLICATION_BUGS: readonly Bug[] = [
     ...inEpisode('lateRequests', 30),
   },
   {
+    name: 'results-before-a-restart-assumed',
+    description: 'a restarted server reports a write as not applied, because it lacks the result',
+    file: 'sessions/recent-results',
+    from: 'this.floorZxid <= sinceZxid',
+    to: 'true',
+    ...inEpisode('secondFailure', 20),
+  },
+  {
+    name: 'results-in-a-snapshot-assumed',
+    description: 'a server reports a write as not applied, because it came in a snapshot',
+    file: 'runtime/peer-runtime',
+    from: 'this.clients.results.skipTo(this.replica.tree.lastZxid);',
+    to: '',
+    test: 'sim/applications/interrupted-writes.slow',
+    seedsMax: 0,
+  },
+  {
+    name: 'interrupted-writes-stay-unknown',
+    description: 'the client does not ask what became of its writes',
+    ...NO_REPLAY,
+    ...inEpisode('deadServer', 10),
+  },
+  {
     name: 'sync-taken-for-a-fence',
     description: 'the library concludes without a write that a create never happened',
     file: 'library/create',
     from: 'session.lease.fence()',
     to: 'session.lease.probe()',
+    extraPatch: NO_REPLAY,
     ...SCRIPTED,
   },
   {

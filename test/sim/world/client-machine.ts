@@ -46,10 +46,10 @@ export class ClientMachine implements Environment {
   }
 
   /** Returns the function that heals the links. Packets then arrive late, as retransmissions do. */
-  cutOff(boards = this.ensemble.boards): () => void {
+  cutOff(boards = this.ensemble.boards, only?: 'replies'): () => void {
     const set = (action: 'cut' | 'heal'): void => {
       for (const { host } of boards) {
-        this.ensemble.network[action](this.host, host);
+        if (only === undefined) this.ensemble.network[action](this.host, host);
         this.ensemble.network[action](host, this.host);
       }
     };

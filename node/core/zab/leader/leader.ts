@@ -69,6 +69,8 @@ export class Leader {
   /** Whether a quorum with this peer's ensemble id elected it: see `isOutsider`. */
   private readonly isElectedByMembers: boolean;
   abandonReason: string | null = null;
+  /** Whether every learner reports the results of interrupted writes. A client may move to any. */
+  canReplay = true;
   /** Null unless dynamic reconfiguration is enabled. */
   readonly reconfiguration: Reconfiguration | null;
   /** The next leader, if COMMITANDACTIVATE has named another peer. */
@@ -275,6 +277,7 @@ export class Leader {
     this.advanceTransfer();
     if (this.abandonReason !== null || !this.heartbeat.isDue) return;
     this.agreeOnId();
+    this.announceReplay();
     if (this.isServing) this.lag.update();
     // A journal that advances is not stalled, but its backlog limits the rate of all writes.
     if (this.lag.isLeaderBehind(Math.max(this.acks.ownZxid, this.initial.lastZxid)))
@@ -286,6 +289,17 @@ export class Leader {
     const zxid = this.phase === 'broadcast' ? this.syncs.startPing() : this.ctx.history.last;
     this.heartbeat.sendPings(this.handlers.values(), zxid);
     this.checkQuorum();
+  }
+
+  private announceReplay(): void {
+    this.canReplay = true;
+    for (const { lacksReplay } of this.handlers.values()) if (lacksReplay) this.canReplay = false;
+    for (const handler of this.handlers.values()) {
+      if (!handler.isUpToDate || handler.lacksReplay) continue;
+      if (handler.assumesReplay === this.canReplay) continue;
+      handler.assumesReplay = this.canReplay;
+      this.ctx.send(handler.link, { type: 'replay', isSupported: this.canReplay });
+    }
   }
 
   /** The reason to drop a learner that responds, or null. Never drops one that the quorum needs. */

@@ -76,6 +76,9 @@ export class LearnerHandler {
   /** The learner joined through a leadership transfer and is synchronized without an ACKEPOCH. */
   isFromTransfer = false;
   supportsTransfer = false;
+  lacksReplay = false;
+  /** The value of `Leader.canReplay` that the learner assumes. */
+  assumesReplay = true;
   /** The voters in the learner's configuration, or null if it did not send them. */
   voters: VoterList | null = null;
   rememberedVoters: readonly VoterList[] = [];
@@ -135,6 +138,7 @@ export class LearnerHandler {
     this.hasEarlyHeartbeats = info.earlyHeartbeats ?? false;
     this.supportsCumulativeAcks = info.supportsCumulativeAcks ?? false;
     this.supportsTransfer = info.supportsTransfer ?? false;
+    this.lacksReplay = info.replaysResults !== true;
     this.voters = info.voters ?? null;
     this.rememberedVoters = info.rememberedVoters ?? [];
     this.ensemble = info.ensemble;

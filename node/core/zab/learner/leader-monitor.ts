@@ -30,6 +30,7 @@ export class LeaderMonitor {
   supportsCumulativeAcks = false;
   confirmsSyncs = false;
   renewsSessions = false;
+  canReplay = false;
   private acceptsProgress = false;
   /** True from a leadership transfer until LEADERINFO. The heartbeat timeout applies meanwhile. */
   awaitsSuccessor = false;
@@ -73,6 +74,7 @@ export class LeaderMonitor {
     this.supportsCumulativeAcks = trailer.supportsCumulativeAcks ?? false;
     this.confirmsSyncs = trailer.confirmsSyncs ?? false;
     this.renewsSessions = trailer.renewsSessions ?? false;
+    this.canReplay = trailer.replaysResults ?? false;
     this.acceptsProgress = trailer.acceptsProgress ?? false;
     this.heartbeatMs = heartbeatMs ?? 0;
     this.earlyHeartbeatMs = earlyHeartbeats === true ? this.heartbeatMs : 0;

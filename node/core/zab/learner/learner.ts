@@ -264,6 +264,9 @@ export class Learner {
         return this.upToDate();
       case 'ping':
         return this.answerPing(message.zxid);
+      case 'replay':
+        this.monitor.canReplay = message.isSupported;
+        return;
       case 'lag':
         return this.caughtUp(message.zxid);
       case 'timeout':

@@ -39,6 +39,7 @@ export const CONNECTION_CASES: Cases = {
 
   async 'sends a write once, and reports a lost reply as unknown'({ openLinked }) {
     const [zk, link] = await openLinked();
+    link.hidesReplay = true;
     const writes = [
       [OpCode.create2, () => zk.create('/a', 'x')],
       [OpCode.setData, () => zk.set('/a', 'y')],
@@ -61,6 +62,7 @@ export const CONNECTION_CASES: Cases = {
 
   async 'completes an ephemeral or protected create exactly once'({ openLinked }) {
     const [zk, link] = await openLinked();
+    link.hidesReplay = true;
     const paths: string[] = [];
     for (const kind of [{ ephemeral: true }, { sequential: true }]) {
       for (const mishap of ['lose-request', 'lose-reply'] as const) {
@@ -75,6 +77,7 @@ export const CONNECTION_CASES: Cases = {
   async "does not take another session's ephemeral for its own"({ zk, openLinked }) {
     await zk.create('/e', '', { ephemeral: true });
     const [other, link] = await openLinked();
+    link.hidesReplay = true;
     void link.once(OpCode.create2, 'lose-reply');
     await fails(other.create('/e', '', { ephemeral: true }), 'NodeExists', { outcome: 'not-done' });
   },

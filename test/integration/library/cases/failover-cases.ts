@@ -1,6 +1,7 @@
 /**
  * When a client leaves a silent server, and when it stays. Each link to the one real server stands
- * for a server of its own. Calls time out long before the connection does.
+ * for a server of its own. Calls time out long before the connection does. The servers replay no
+ * results here; sim/applications has those cases.
  */
 import assert from 'node:assert/strict';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
@@ -136,6 +137,7 @@ export const FAILOVER_CASES: Cases = {
 
 async function openOnThree({ openLinks, openAt }: Bench, options?: ConnectOptions) {
   const links = await openLinks(3);
+  for (const link of links) link.hidesReplay = true;
   const zk = await openAt(links, { ...OPTIONS, ...options });
   await zk.sync();
   const own = links.find((it) => it.connectString === zk.server);

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { connect } from '../../../../node/library/index.ts';
 import { fourLetter } from '../../../helpers/admin/four-letter.ts';
 import type { ApacheOptions } from '../../../helpers/apache/apache.ts';
@@ -58,6 +59,31 @@ export function describeLibrary(
     });
 
     if (kind === 'Picket') {
+      for (const mishap of ['lose-request', 'lose-reply'] as const) {
+        test(`gives each write its ordinary result after ${mishap}`, { timeout }, () =>
+          run(async ({ openLinked }) => {
+            const [zk, link] = await openLinked({ login: { user: 'ana', password: 'secret' } });
+            const acl = [{ scheme: 'auth', id: '', perms: 'cdrwa' }];
+            void link.once(OpCode.create2, mishap);
+            const { path } = await zk.create('/s', '', { sequential: true, protected: false, acl });
+            assert.equal(path, '/s0000000000');
+            void link.once(OpCode.setData, mishap);
+            assert.equal((await zk.node(path).update((old) => `${old}x`)).stat.version, 1);
+            void link.once(OpCode.setAcl, mishap);
+            assert.equal((await zk.setAcl(path, acl)).aversion, 1);
+            void link.once(OpCode.multi, mishap);
+            assert.equal((await zk.transaction().create('/b').commit())[0]?.path, '/b');
+            void link.once(OpCode.multi, mishap);
+            await fails(zk.transaction().check('/').create('/b').commit(), 'NodeExists', {
+              index: 1,
+            });
+            void link.once(OpCode.delete, mishap);
+            assert.equal(await zk.delete(path), true);
+            assert.deepEqual([await zk.children('/'), link.connectionCount], [['b'], 7]);
+          }),
+        );
+      }
+
       test("logs the loss of a value that was stored on a lock's own path", { timeout }, () =>
         run(async ({ zk }) => {
           await zk.lock('/job', () => zk.set('/job', 'monday'));

@@ -47,6 +47,8 @@ export const FAULTS = {
     const due = new Map<string, Mishap[]>(WRITES.map((it) => [it, ['lose-request', 'lose-reply']]));
     const pending = () => [...due.values()].flat().length;
     for (const { link } of trial.workers) {
+      // The recipes must find out by themselves, as on ZooKeeper. The simulator covers replays.
+      link.hidesReplay = true;
       // Sessions have to survive, or their expiry would hide an orphan.
       let calmUntilMs = 0;
       link.interfere = (request) => {
