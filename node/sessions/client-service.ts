@@ -226,13 +226,13 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
 
   private closeForLostWrite(session: ClientSession, write: string): void {
     const { connection } = session;
-    // The client must not send it again either.
-    session.announceReplay(false);
-    connection.flush();
     const reason =
       'two consecutive leaders were lost while processing the same write from this client';
     this.log.warn(`closed the connection from ${connection.remote}: ${reason}`, { write });
-    connection.close(reason);
+    // The client must not send it again either.
+    session.announceReplay(false);
+    connection.end();
+    this.onClose(connection);
   }
 
   /** Disconnects clients waiting for a leader: a snapshot has no write results or watch events. */

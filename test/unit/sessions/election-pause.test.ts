@@ -47,7 +47,10 @@ test('a write in flight during two leader failures is not sent to a third leader
   late.send(1, SET);
   harness.loseLeader();
   harness.connectLeader();
-  assert.deepEqual([testClient.isOpen, other.isOpen, late.isOpen], [false, true, true]);
+  assert.deepEqual(
+    [testClient, other, late].map((it) => it.connection.isUsable),
+    [false, true, true],
+  );
   assert.deepEqual(harness.forwarded, ['2:5', '1:5']);
   assert.equal(harness.clients.outstanding, 2);
 });
