@@ -79,8 +79,8 @@ export class Lease {
 
   /**
    * Commits a write that changes nothing. Afterwards, the server has applied every earlier write of
-   * the session that will ever take effect. A `sync` is not enough: it leaves nothing in the log, so
-   * the next leader would accept a request that is still on its way on an abandoned connection.
+   * the session that will ever take effect. A `sync` is not enough: it leaves nothing in the log,
+   * so the next leader would accept a request that is still in transit on an abandoned connection.
    */
   async fence(): Promise<void> {
     const writtenAtMs = this.env.nowMs();

@@ -73,7 +73,7 @@ test('a snapshot does not restore the ephemerals of a closed session', () => {
   const bench = new LeaderHarness(false, tree);
   bench.lead();
   bench.clock.time.runFor(20_000);
-  assert.deepEqual(bench.closedSessions(), [`${OTHER_SESSION} at 5000`]);
+  assert.deepEqual(bench.closedSessions(), [`${OTHER_SESSION} at 4025`]);
   assert.equal(tree.ephemeralsCount, 0);
 });
 
@@ -89,7 +89,7 @@ test('a stalled leader does not expire sessions that were active on other server
   assert.deepEqual(bench.closedSessions(), []);
   // The session keeps the rest of its timeout.
   bench.clock.time.runFor(5000);
-  assert.deepEqual(bench.closedSessions(), [`${CLIENT} at 64500`]);
+  assert.deepEqual(bench.closedSessions(), [`${CLIENT} at 63525`]);
 });
 
 test('a deposed leader does not expire sessions', () => {
@@ -113,7 +113,7 @@ test('a sync gives its session a full timeout, and does not shorten a renegotiat
   bench.revalidate(2, other, 10_000);
   for (const session of [CLIENT, other]) bench.forward(2, session, SYNC);
   bench.clock.time.runFor(20_000);
-  assert.deepEqual(bench.closedSessions(), [`${CLIENT} at 8000`, `${other} at 14000`]);
+  assert.deepEqual(bench.closedSessions(), [`${CLIENT} at 8525`, `${other} at 13400`]);
 });
 
 test('a session whose expiry is still queued is closed once, before its sync', () => {

@@ -5,8 +5,7 @@
  */
 
 import { Prng } from '../../node/core/prng.ts';
-import type { ApplicationSetup } from './applications/applications.ts';
-import type { ApplicationFault } from './applications/faults.ts';
+import type { ApplicationFault, ApplicationSetup } from './applications/setup.ts';
 import type { LinkFault } from './link-faults.ts';
 import type { ReconfigFault, ReconfigSetup } from './reconfig-faults.ts';
 import type { SelfCareFault, SelfCareSetup } from './self-care/setup.ts';

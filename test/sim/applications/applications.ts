@@ -3,14 +3,9 @@ import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Agreement } from '../checkers/agreement.ts';
 import type { Checker, CheckerContext } from '../checkers/checker.ts';
 import { Application, type ApplicationEvents, type Hold, type Write } from './application.ts';
+import type { ApplicationSetup } from './setup.ts';
 import { findWrongView } from './views.ts';
 import { checkWrites } from './writes.ts';
-
-export interface ApplicationSetup {
-  readonly count: number;
-  /** A quorum stays healthy, so the time limits apply throughout, and not only after the faults. */
-  readonly hasHealthyQuorum: boolean;
-}
 
 /** `syncLimit`, for which a lagging server keeps its clients, plus an election and an expiry tick. */
 const FAILOVER_MS = 15_000;
