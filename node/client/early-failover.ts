@@ -35,6 +35,8 @@ export interface SilenceMonitorOptions extends EarlyFailoverOptions {
   readonly hosts: () => readonly HostPort[];
   /** Whether the oldest request in flight is a write. */
   readonly awaitsWrite: () => boolean;
+  /** Whether the servers report what became of an interrupted write. */
+  readonly canReplay: () => boolean;
   readonly onDead: (replacement: HostPort) => void;
 }
 
@@ -108,6 +110,21 @@ export class SilenceMonitor {
     this.probes = undefined;
   }
 
+  /** The first other server that answers a probe within the time. */
+  async findResponsive(current: HostPort, timeoutMs: number): Promise<HostPort | undefined> {
+    const { dial, env } = this.options;
+    const probes = this.othersThan(current).map(async (host) => {
+      const response = await sendFourLetterWord('srvr', { ...host, dial, env, timeoutMs });
+      if (response === '') throw new Error('no response');
+      return host;
+    });
+    return await Promise.any(probes).catch(() => undefined);
+  }
+
+  private othersThan(host: HostPort): HostPort[] {
+    return this.options.hosts().filter((it) => formatHostPort(it) !== formatHostPort(host));
+  }
+
   private checkIn(delayMs: number): void {
     const { env } = this.options;
     // After a pause of this process, first read the data that has arrived meanwhile.
@@ -121,8 +138,7 @@ export class SilenceMonitor {
     const { connection } = this;
     const sinceMs = connection?.silentSinceMs;
     if (connection === undefined || sinceMs === undefined || this.probes !== undefined) return;
-    const server = formatHostPort(connection.host);
-    const others = this.options.hosts().filter((it) => formatHostPort(it) !== server);
+    const others = this.othersThan(connection.host);
     const stepMs = this.limitMs(connection) / STEPS_PER_LIMIT;
     const waitMs = Math.max(sinceMs + stepMs, this.nextProbeAtMs) - this.options.env.nowMs();
     if (waitMs > 0) this.checkIn(waitMs);
@@ -186,10 +202,12 @@ export class SilenceMonitor {
 
   /**
    * A server that was only paused would still handle an abandoned request to resume the session,
-   * and so take it from its new connection, with whatever writes are in flight there.
+   * and so take it from its new connection, with whatever writes are in flight there. Only a replay
+   * makes that harmless.
    */
   private mayLeave({ phase }: MonitoredConnection): boolean {
-    return phase === 'open' ? this.options.mayDropRequests() : phase === 'connecting';
+    if (phase === 'connecting' || this.options.canReplay()) return true;
+    return phase === 'open' && this.options.mayDropRequests();
   }
 
   private limitMs({ phase }: MonitoredConnection): number {

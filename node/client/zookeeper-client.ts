@@ -200,6 +200,11 @@ export class ZooKeeperClient {
     this.session.reconnect();
   }
 
+  /** Like `reconnect`, but prefers a server that answers a probe within `waitMs`. */
+  leaveServer(waitMs: number): void {
+    void this.session.leaveServer(waitMs);
+  }
+
   /** Disconnects without closing the session. Its ephemerals remain until it expires. */
   detach(): void {
     this.session.detach();

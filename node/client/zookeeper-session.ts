@@ -150,6 +150,8 @@ export class ZooKeeperSession {
   private authsInFlight: Authentication[] = [];
   /** The servers whose last attempt failed because of TLS. */
   private readonly tlsFailures = new Map<string, TlsError>();
+  /** The server of the last handshake. */
+  private lastHost: HostPort | undefined;
   private refusals: LoginRefusals | undefined;
   private closing: Promise<void> | undefined;
   /** Set while `close` waits for a connection. */
@@ -183,8 +185,8 @@ export class ZooKeeperSession {
       new SilenceMonitor({
         ...earlyFailover,
         // A paused server may still close the session, which no other would do afterward.
-        mayDropRequests: () =>
-          this.closing === undefined && (this.canReplay || earlyFailover.mayDropRequests()),
+        mayDropRequests: () => this.closing === undefined && earlyFailover.mayDropRequests(),
+        canReplay: () => this.closing === undefined && this.canReplay,
         awaitsWrite: () => isWrite(this.inFlight[0]?.request.type ?? OpCode.ping),
         dial,
         env,
@@ -269,6 +271,16 @@ export class ZooKeeperSession {
   /** Drops the connection and continues on the next server. */
   reconnect(): void {
     if (this.isConnected) this.connection?.end(new Error('reconnecting'));
+  }
+
+  /** Like `reconnect`, but first probes for up to `waitMs`, to avoid a hung server. */
+  async leaveServer(waitMs: number): Promise<void> {
+    const { connection } = this;
+    if (connection === undefined || !this.isConnected) return;
+    const host = await this.monitor?.findResponsive(connection.host, waitMs);
+    if (connection !== this.connection || this.closing !== undefined) return;
+    if (host !== undefined) this.rotation.prefer(host);
+    this.reconnect();
   }
 
   /** Disconnects without closing the session, which then expires on the server. */
@@ -375,6 +387,7 @@ export class ZooKeeperSession {
     this.cancelExpiry?.();
     this.failure = undefined;
     this.refusals = undefined;
+    this.lastHost = host;
     this.id = response.session;
     if (response.readOnly) this.readWriteSearch.start();
     else this.hasRealSession = true;
@@ -500,7 +513,9 @@ export class ZooKeeperSession {
     }
     const { refusals, rotation } = this;
     refusals?.record(server, reason);
-    const untried = refusals?.findUntried(rotation.hosts);
+    // The server that the client has left is the least likely to respond.
+    const others = rotation.hosts.filter((host) => host !== this.lastHost);
+    const untried = refusals?.findUntried([...others, ...rotation.hosts]);
     if (untried !== undefined) rotation.prefer(untried);
     return refusals?.isFinal(rotation.hosts, nowMs) ? refusals.error : undefined;
   }

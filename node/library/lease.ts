@@ -169,7 +169,7 @@ export class Lease {
     // which needs twice the round trips.
     if (this.isRenewing && isServerSilent && !isLinkSlow) {
       this.repliedAtMs = nowMs;
-      this.client.reconnect();
+      this.client.leaveServer(intervalMs / 4);
     }
     if (ageMs >= intervalMs && !this.isRenewing) void this.renew();
     const delayMs = Math.ceil(intervalMs - (ageMs % intervalMs));

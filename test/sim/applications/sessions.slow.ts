@@ -85,6 +85,25 @@ test('watches and caches follow a wiped server that repeats its zxids', () =>
     assert.deepEqual(await next(), ['new', 'new', 'new']);
   }, new Boards(1)));
 
+test('holders on the followers keep their locks while a hung leader is replaced slowly', () =>
+  Stage.run(
+    async (stage) => {
+      const locks = [];
+      for (let index = 0; index < 12; index += 1) {
+        const [zk] = await stage.connect(stage.follower);
+        locks.push(await zk.lock(`/lock-${index}`));
+        await stage.advance(140);
+      }
+      stage.leader.freeze();
+      await stage.advance(8000);
+      assert.deepEqual(
+        locks.filter((it) => !it.isHeld).map((it) => it.path),
+        [],
+      );
+    },
+    new Boards(3, ['picket.heartbeat.limitMs=2400']),
+  ));
+
 test('an idle client leaves a dead server after its next ping', () =>
   Stage.run(async (stage) => {
     const [[zk], [writer]] = [
