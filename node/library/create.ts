@@ -166,6 +166,7 @@ async function createOnce(
 ): Promise<CreatedInSession> {
   const { path, data, flags, acl, ttlMs = 0, isProtected, isContender } = znode;
   const isEphemeral = isEphemeralMode(flags);
+  const isFindable = isProtected || flags === CreateMode.ephemeral;
   let sendingSession: Session | undefined;
   let isInDoubt = false;
   const send = async (client: ZooKeeperClient, session: Session): Promise<CreatedInSession> => {
@@ -181,12 +182,10 @@ async function createOnce(
         const session = sendingSession ?? znode.session;
         return await connection.write(path, deadline, send, session, {
           isRecoverable: isContender,
+          isAlwaysResent: isFindable,
           aclChanges: [{ path, acl }],
         });
       } catch (error) {
-        const isFindable = isProtected || flags === CreateMode.ephemeral;
-        if (isFindable && isError(error, 'ConnectionLoss') && error.outcome === 'not-done')
-          continue;
         if (!isError(error) || error.outcome === 'not-done' || sendingSession === undefined)
           throw error;
         isInDoubt = true;

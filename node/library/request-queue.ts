@@ -17,6 +17,8 @@ import type { Session } from './session.ts';
 export interface RequestDetails {
   /** True for a write whose outcome the caller always finds out after a lost reply. */
   readonly isRecoverable?: boolean | undefined;
+  /** True for a write that is resent however often it was not applied. */
+  readonly isAlwaysResent?: boolean;
   /** The request is sent only if its znode has no other readers. Later ones wait for the check. */
   readonly readers?: AclList | undefined;
   /** Required for every znode that the request may create, delete or give another ACL. */
@@ -168,6 +170,7 @@ export class RequestQueue {
   async close(code: ErrorCode, detail?: string): Promise<void> {
     this.closedDetail = detail;
     this.closedCode = code;
+    this.sendWaiting();
     // Without a check or a series ahead of them, the waiting requests would be in flight already.
     while (this.blocker !== undefined) {
       const { blocker, inFlight, nextOrder } = this;
@@ -227,6 +230,8 @@ export class RequestQueue {
       if (call.readerCheck !== 'passed') return this.checkReaders();
       if (call === this.logins[0]) {
         if ((this.oldestSeries?.order ?? call.order) < call.order) return;
+        // A write that has to be resent would follow the login, and get its permissions.
+        if (this.inFlight > 0 && this.hasUnansweredWrite && this.closedCode === undefined) return;
         this.logins.shift();
       }
       this.waiting.delete(call);
@@ -300,7 +305,8 @@ export class RequestQueue {
       call.isSent = false;
       if (needsReply(call.request)) this.unansweredWrites -= 1;
       // Only once, because the write itself may be what ends the connections.
-      if (call.isResent || error.isOvertaken) return this.fail(call, error);
+      const mayResend = call.request.isAlwaysResent || !(call.isResent || error.isOvertaken);
+      if (!mayResend) return this.fail(call, error);
       call.isResent = true;
       bindWrite(call, session);
     }

@@ -20,6 +20,31 @@ for (const role of ['leader', 'follower'] as const) {
     }));
 }
 
+test('a resent write does not get the rights of a later login', () =>
+  Stage.run(async (stage) => {
+    const [zk] = await stage.connect(stage.follower, { login: { user: 'ana', password: 'a' } });
+    stage.follower.cutPower();
+    const acl = [{ scheme: 'auth', id: '', perms: 'ra' }];
+    await Promise.all([zk.create('/own', '', { acl }), zk.login({ user: 'bob', password: 'b' })]);
+    assert.equal((await zk.getAcl('/own')).acl.length, 1);
+  }));
+
+test('a sequential create that is lost twice keeps its place', () =>
+  Stage.run(async (stage) => {
+    const [zk, machine] = await stage.connect(stage.follower);
+    const create = (name: string) => zk.create(`/${name}`, '', { sequential: true });
+    machine.cutOff([stage.follower], 'replies');
+    const applied = zk.set('/', '');
+    await stage.advance(100);
+    stage.follower.cutPower();
+    const first = create('first');
+    await applied;
+    machine.cutOff(stage.ensemble.boards.filter(({ host }) => zk.server?.startsWith(host.address)));
+    for await (const { state } of zk.watchStatus()) if (state === 'disconnected') break;
+    const [a, b] = await Promise.all([first, create('second')]);
+    assert.ok(a.stat.czxid < b.stat.czxid);
+  }));
+
 test('slow flushes do not delay the failover', () =>
   Stage.run(async (stage) => {
     const [zk] = await stage.connect(stage.follower);
