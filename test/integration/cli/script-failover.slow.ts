@@ -1,7 +1,9 @@
 /** Script commands whose server, the leader, falls silent. The servers have default timeouts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { OpCode } from '../../../node/core/request/op-code.ts';
 import { connect } from '../../../node/library/index.ts';
+import { ClientLink } from '../../helpers/clients/client-link.ts';
 import { SteeringProxy } from '../../helpers/clients/steering-proxy.ts';
 import { MAIN } from '../../helpers/commands/run-picket.ts';
 import { awaitLeader, connectStringOf } from '../../helpers/servers/ensemble.ts';
@@ -41,4 +43,24 @@ test('commands leave a silent leader, and keep their sessions', async (t) => {
   await holder.awaitSuccess(WAIT_MS);
   assert.deepEqual(await writer.contenders('/lock'), []);
   assert.ok(proxy.sessionIds.every((it) => sessionIds.includes(it)));
+});
+
+test("a command's write takes effect once, although its server falls silent", async (t) => {
+  const ensemble = await PicketEnsemble.start(1, { config: ['maxSessionTimeout=120000'] });
+  const links = [
+    await ClientLink.open(ensemble.clientPorts),
+    await ClientLink.open(ensemble.clientPorts),
+  ];
+  const zk = await connect(ensemble.connectString);
+  t.after(async () => {
+    for (const it of [zk, ...links]) await it.close();
+    await ensemble.stop();
+  });
+  await zk.create('/value');
+  for (const link of links)
+    link.interfere = ({ type }) => void (type === OpCode.setData && link.hold('all'));
+  const env = { PICKET_SERVER: links.map((it) => it.connectString).join() };
+  const args = [MAIN, ...'set /value new --timeout 2m'.split(' ')];
+  await new Program(process.execPath, args, { env }).awaitSuccess(WAIT_MS);
+  assert.equal((await zk.stat('/value'))?.version, 1);
 });

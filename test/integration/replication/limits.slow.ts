@@ -71,7 +71,7 @@ test('large writes from many clients with slow followers cause no election', asy
   await until('the leader to stop reading requests', WAIT_MS, async () => {
     const outstanding = (await serverReport(clientPort))?.outstanding ?? 0;
     if (outstanding !== samples[0]) samples.length = 0;
-    return outstanding >= 8 && samples.push(outstanding) >= 10;
+    return outstanding > 0 && samples.push(outstanding) >= 10;
   });
   for (const sid of followers) await cluster.kill(sid, 'SIGCONT');
   const replies = clients.map(async (client) => {

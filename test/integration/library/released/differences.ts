@@ -24,4 +24,21 @@ export const DIFFERENCES: readonly Difference[] = [
       'The test never looks at its permit. Such a holder cannot know of the loss, so the permit ' +
       'stays, as in 0.3.0. Releasing it let the next holder overlap.',
   },
+  {
+    versions: ['0.3.0', '0.4.0', '0.5.0'],
+    test: 'sends a write once, and reports a lost reply as unknown',
+    failure: /Missing expected rejection/,
+    reason: 'The client learns the result on its next connection, so the call succeeds.',
+  },
+  ...[
+    'waits for the reply to a write, unless its caller has given up',
+    'waits for a write that was sent while it probed',
+    'gives up an unanswered write with failoverDuringWrites',
+    'does not abandon a request to resume its session',
+  ].map((test) => ({
+    versions: ['0.5.0'],
+    test,
+    failure: /Missing expected rejection/,
+    reason: 'The test expects a call to fail on a silent server. It succeeds on another one.',
+  })),
 ];
