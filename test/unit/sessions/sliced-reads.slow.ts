@@ -191,6 +191,8 @@ test('a multiRead with thousands of operations sees one state', () => {
 
 test('getEphemerals sees one state and returns only paths with the prefix', () => {
   const harness = new ClientServiceHarness();
+  // The creates count as writes of an earlier connection, and so do not fence this one.
+  harness.lastLogged = Number.MAX_SAFE_INTEGER;
   const testClient = harness.client();
   const count = LIMITS.iterationUnitsMax / 2;
   for (let i = 0; i < count; i += 1) create(harness, `/e${i}`, testClient.session);
