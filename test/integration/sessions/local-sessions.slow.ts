@@ -200,9 +200,11 @@ test('pings keep a local session alive, and requests after closeSession are igno
     connection.send(1, buildCreate('/before-the-end'));
     connection.send(2, { type: OpCode.closeSession });
     connection.send(3, buildCreate('/after-the-end'));
-    assert.equal((await connection.reply())?.xid, 1);
-    assert.equal((await connection.reply())?.xid, 2);
-    assert.equal(await connection.reply(), null);
+    const xids: number[] = [];
+    // A write that waits for a slow disk causes unasked ping replies.
+    for (let reply = await connection.reply(); reply !== null; reply = await connection.reply())
+      if (reply.xid !== Xid.ping) xids.push(reply.xid);
+    assert.deepEqual(xids, [1, 2]);
     const reader = await newSession(ensemble, sid);
     await reader.connection.call(1, { type: OpCode.sync, path: '/' });
     const exists = { type: OpCode.exists, path: '/after-the-end', watch: false } as const;
